@@ -37,7 +37,8 @@
 #   TREE         the composed tree (_output/tree)
 #   GO_OUT       where the binaries go (_output/bin)
 #   IMAGES_OUT   where the images go (_output/images)
-#   STRIP        false to leave symbols and debugging information in what comes from the tree
+#   STRIP        false to leave symbols and debugging information in what comes from the tree; all is compiled again for it
+#   GOTAGS       more build tags, with commas between them
 #   GOGCFLAGS    flags for the compiler, as upstream's; '<packages>=-N -l' leaves out optimizations, for a debugger
 #   KUBE_GIT_VERSION, KUBE_GIT_COMMIT, SOURCE_DATE_EPOCH   version stamp
 
@@ -60,12 +61,9 @@ TOOLS=("${CLUSTER_TOOLS[@]}" gotestsum metrics-server)
 # Not built unless asked for.
 OPTIONAL=(crun kind kwok addons golangci-lint govulncheck promtool)
 
-# Go's build cache only helps when every build uses the same flags, so all of
-# them are here. -buildvcs=false because the tree's own git commit says nothing.
-export CGO_ENABLED=0
-export GOFLAGS="-trimpath -buildvcs=false"
-# The tags of upstream's release binaries.
-TAGS=selinux,notest,grpcnotrace
+# For large programs whose speed nobody depends on: without inlining they compile in three quarters of the time. The standard
+# library stays that of all others, which is in the cache.
+QUICKLY=('-gcflags=all=-dwarf=false -l' -gcflags=std=-dwarf=false)
 
 # build::progress shows that a build is alive: it counts the packages that
 # 'go build -v' names, and passes all other lines on.
@@ -150,12 +148,12 @@ build::tools() {
         "${REPO_ROOT}/hack/tools/crun/build.sh" "${GO_OUT}/crun" ;;
       crictl)
         repo=sigs.k8s.io/cri-tools
-        build::tool cri-tools "${repo}/cmd/crictl" "${GO_OUT}/crictl" \
+        build::tool cri-tools "${repo}/cmd/crictl" "${GO_OUT}/crictl" "${QUICKLY[@]}" \
           -ldflags "-s -w -X=${repo}/pkg/version.Version=$(build::version cri-tools "${repo}")" ;;
       gotestsum)
         build::tool gotestsum gotest.tools/gotestsum "${GO_OUT}/gotestsum" ;;
       metrics-server)
-        build::tool metrics-server sigs.k8s.io/metrics-server/cmd/metrics-server "${GO_OUT}/metrics-server" -ldflags "-s -w" ;;
+        build::tool metrics-server sigs.k8s.io/metrics-server/cmd/metrics-server "${GO_OUT}/metrics-server" "${QUICKLY[@]}" -ldflags "-s -w" ;;
       cni)
         mkdir -p "${GO_OUT}/cni"
         repo=github.com/containernetworking/plugins
@@ -167,14 +165,14 @@ build::tools() {
         build::tool govulncheck golang.org/x/vuln/cmd/govulncheck "${GO_OUT}/govulncheck" ;;
       promtool)
         # Without the service discovery of all clouds, which rules do not need and which takes minutes to build.
-        build::tool prometheus github.com/prometheus/prometheus/cmd/promtool "${GO_OUT}/promtool" -tags remove_all_sd -ldflags "-s -w" ;;
+        build::tool prometheus github.com/prometheus/prometheus/cmd/promtool "${GO_OUT}/promtool" "${QUICKLY[@]}" -tags remove_all_sd -ldflags "-s -w" ;;
       kind)
         build::tool kind sigs.k8s.io/kind "${GO_OUT}/kind" -ldflags "-s -w" ;;
       kwok)
         build::tool kwok sigs.k8s.io/kwok/cmd/kwok "${GO_OUT}/kwok" -ldflags "-s -w" ;;
       addons)
         mkdir -p "${GO_OUT}/addons"
-        build::tool addons github.com/rancher/local-path-provisioner "${GO_OUT}/addons/" -ldflags "-s -w" ./coredns ./kindnetd ;;
+        build::tool addons github.com/rancher/local-path-provisioner "${GO_OUT}/addons/" "${QUICKLY[@]}" -ldflags "-s -w" ./coredns ./kindnetd ;;
     esac
   done
 }
@@ -184,7 +182,7 @@ build::test() {
   build::require_tree
   log::step "building $1"
   # Cold, vetting all that upstream's specs import takes minutes.
-  go test -C "${TREE}" -v -vet=off -tags "${TAGS}" -ldflags "all=$(build::ldflags)" -c -o "${GO_OUT}/$1" "$2" 2>&1 | build::progress
+  go test -C "${TREE}" -v -vet=off -ldflags "all=$(build::ldflags)" -c -o "${GO_OUT}/$1" "$2" 2>&1 | build::progress
 }
 
 build::require_tree() {
@@ -244,7 +242,7 @@ build::main() {
   if (( ${#packages[@]} > 0 )); then
     build::require_tree
     log::step "building from the tree: ${packages[*]##*/}"
-    go build -C "${TREE}" -v -tags "${TAGS}" ${GOGCFLAGS:+"-gcflags=${GOGCFLAGS}"} -ldflags "all=$(build::ldflags)" -o "${GO_OUT}/" "${packages[@]}" 2>&1 | build::progress
+    go build -C "${TREE}" -v ${GOGCFLAGS:+"-gcflags=${GOGCFLAGS}"} -ldflags "all=$(build::ldflags)" -o "${GO_OUT}/" "${packages[@]}" 2>&1 | build::progress
   fi
   if [[ " ${kubernetes[*]} " == *" kubectl-dynamic "* ]]; then
     install "${TREE}/cmd/kubectl-dynamic/kubectl_complete-dynamic" "${GO_OUT}/"
@@ -262,8 +260,7 @@ build::main() {
     log::step "building images"
     local agnhost_version
     agnhost_version=$(<"${TREE}/test/images/agnhost/VERSION")
-    # With the tags of the others, what they have in common is not compiled again.
-    go build -C "${TREE}" -v -tags "${TAGS}" -ldflags "-s -w -X=main.Version=${agnhost_version}" -o "${IMAGES_OUT}/agnhost" ./test/images/agnhost 2>&1 | build::progress
+    go build -C "${TREE}" -v -ldflags "-s -w -X=main.Version=${agnhost_version}" -o "${IMAGES_OUT}/agnhost" ./test/images/agnhost 2>&1 | build::progress
     go build -C "${REPO_ROOT}/build/images" -o "${IMAGES_OUT}/assemble" .
     "${IMAGES_OUT}/assemble" -tree "${TREE}" -agnhost "${IMAGES_OUT}/agnhost" -out "${IMAGES_OUT}"
   fi

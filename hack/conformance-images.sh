@@ -67,9 +67,7 @@ images::build_all() {
   for name in glibc-dns-testing nginx; do
     images::build "${name}" --file="${work}/${name}" "${work}"
   done
-  # As hack/build.sh compiles, or it would compile all again.
-  export CGO_ENABLED=0 GOFLAGS="-trimpath -buildvcs=false"
-  go build -C "${TREE}" -tags selinux,notest,grpcnotrace -o "${work}/" k8s.io/sample-apiserver ./test/images/nonewprivs
+  go build -C "${TREE}" -o "${work}/" k8s.io/sample-apiserver ./test/images/nonewprivs
   mv "${work}/nonewprivs" "${work}/nnp"
   for name in sample-apiserver nonewprivs; do
     images::build "${name}" --build-arg="BASEIMAGE=${DEBIAN_IMAGE}" --file="${TREE}/test/images/${name}/Dockerfile" "${work}"

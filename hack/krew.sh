@@ -63,7 +63,7 @@ for platform in ${PLATFORMS}; do
   os=${platform%/*} arch=${platform#*/} bin=kubectl-dynamic
   [[ ${os} != windows ]] || bin+=.exe
   archive=kubectl-dynamic-${os}-${arch}.tar.gz
-  GO_OUT=${KREW_OUT}/${os}-${arch} GOOS=${os} GOARCH=${arch} "${REPO_ROOT}/hack/build.sh" kubectl-dynamic
+  GO_OUT=${KREW_OUT}/${os}-${arch} GOTAGS=notest GOOS=${os} GOARCH=${arch} "${REPO_ROOT}/hack/build.sh" kubectl-dynamic
   cp "${REPO_ROOT}/LICENSE" "${KREW_OUT}/${os}-${arch}"
   # The same commit and the same Go give the same bytes: krew refuses archives with another checksum.
   tar --create --directory="${KREW_OUT}/${os}-${arch}" --format=gnu --mtime=@0 --owner=0 --group=0 --numeric-owner --mode='u=rwX,go=rX' "${bin}" LICENSE |

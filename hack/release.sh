@@ -97,7 +97,7 @@ release::platform() {
     what+=(kubernetes)
   fi
   log::step "${platform}"
-  GOOS=${platform%/*} GOARCH=${platform#*/} GO_OUT=${bin} "${REPO_ROOT}/hack/build.sh" "${what[@]}"
+  GOTAGS=notest GOOS=${platform%/*} GOARCH=${platform#*/} GO_OUT=${bin} "${REPO_ROOT}/hack/build.sh" "${what[@]}"
   mkdir -p "${client}/kubernetes/client/bin" "${server}/kubernetes/server/bin"
   # The script for completion is no program.
   mapfile -t programs < <(printf '%s\n' "${bin}"/kube* | grep --invert-match _complete-)

@@ -23,7 +23,6 @@ set -o errexit -o nounset -o pipefail
 source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 
 PACKAGE=pkg/controller
-export CGO_ENABLED=0 GOFLAGS="-trimpath -buildvcs=false"
 
 tree=$(mktemp --directory "${REPO_ROOT}/_output/upstream-writes.XXXXXX")
 trap 'rm -rf "${tree}"' EXIT

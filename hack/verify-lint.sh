@@ -34,8 +34,6 @@ source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 TREE=${TREE:-${REPO_ROOT}/_output/tree}
 GO_OUT=${GO_OUT:-${REPO_ROOT}/_output/bin}
 CONFIG=${REPO_ROOT}/_output/golangci.yaml
-# The same flags as in hack/build.sh, so that the build cache serves both.
-export CGO_ENABLED=0 GOFLAGS="-trimpath -buildvcs=false"
 
 # lint::packages prints the folders of Go files that we add or change.
 lint::packages() {

@@ -30,7 +30,6 @@ source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 TREE=${REPO_ROOT}/_output/tree
 SERIES=${REPO_ROOT}/_output/series
 CHECKOUT=${SERIES}/checkout
-export CGO_ENABLED=0 GOFLAGS="-trimpath -buildvcs=false"
 # Without the user's hooks and signatures.
 export GIT_COMMITTER_NAME=verify-series GIT_COMMITTER_EMAIL=verify-series@localhost GIT_CONFIG_GLOBAL=/dev/null GIT_CONFIG_NOSYSTEM=1
 

@@ -28,7 +28,7 @@ deps::require jq
 
 # Upstream's scripts would fetch a Go of their own, and build all again into a cache of their own.
 GOCACHE=$(go env GOCACHE) GOMODCACHE=$(go env GOMODCACHE) GOTOOLCHAIN=$(go env GOVERSION)
-export GOCACHE GOMODCACHE FORCE_HOST_GO=1 GOTOOLCHAIN CGO_ENABLED=0 GOFLAGS="-trimpath -buildvcs=false"
+export GOCACHE GOMODCACHE FORCE_HOST_GO=1 GOTOOLCHAIN
 cd "${TREE}"
 # Upstream builds its checks with GOPROXY=off, as it has a vendor folder.
 go list -deps ./cmd/... >/dev/null

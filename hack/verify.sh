@@ -108,7 +108,7 @@ verify::quick() {
 
 # verify::platforms type-checks what upstream also builds for Windows and macOS, from its sources.
 verify::platforms() {
-  CGO_ENABLED=0 go run -C _output/tree ./test/typecheck --platform=windows/amd64,darwin/arm64 ./cmd/kubelet ./cmd/kubectl ./cmd/kubectl-dynamic ./pkg/kubelet/kuberuntime ./test/e2e
+  go run -C _output/tree ./test/typecheck --platform=windows/amd64,darwin/arm64 ./cmd/kubelet ./cmd/kubectl ./cmd/kubectl-dynamic ./pkg/kubelet/kuberuntime ./test/e2e
 }
 
 SLOW=(import-aliases import-boss testing-import test-code)

@@ -19,6 +19,15 @@ unset CDPATH
 # shellcheck disable=SC2034 # Used by the scripts that source this file.
 REPO_ROOT=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd -P)
 
+# Go's build cache serves only builds with the same flags, so those of all scripts are here: one tag more in one of them
+# compiles Kubernetes a second time. The tags are upstream's, but for 'notest', with which tests do not pass: only releases
+# add it. -buildvcs=false because the tree's own git commit says nothing.
+export CGO_ENABLED=0 GOFLAGS="-trimpath -buildvcs=false -tags=selinux,grpcnotrace${GOTAGS:+,${GOTAGS}}"
+if [[ ${STRIP:-} != false ]]; then
+  # A tenth of the compiler's time, for what the linker would throw away.
+  GOFLAGS+=" -gcflags=all=-dwarf=false"
+fi
+
 # log::step prints a line with the seconds since the script started.
 log::step() {
   printf '[%4ds] %s\n' "${SECONDS}" "$*"

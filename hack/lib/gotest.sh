@@ -18,10 +18,6 @@ TREE=$(realpath -m "${TREE:-${REPO_ROOT}/_output/tree}")
 GO_OUT=$(realpath -m "${GO_OUT:-${REPO_ROOT}/_output/bin}")
 TEST_OUT=$(realpath -m "${TEST_OUT:-${REPO_ROOT}/_output/test}")
 
-# The same flags as in hack/build.sh, so that the build cache serves both.
-export CGO_ENABLED=0
-export GOFLAGS="-trimpath -buildvcs=false"
-
 # gotest::run runs the tests of the packages as group $1.
 gotest::run() {
   local group=$1
@@ -39,6 +35,7 @@ gotest::run() {
   export TEST_SRCDIR=${TEST_OUT} TEST_WORKSPACE=src
   log::step "${group} tests of $# packages"
   cd "${TREE}" || exit
+  # Cold, vet would go through all that the tests import. It is one of the linters of 'make verify-lint'.
   "${GO_OUT}/gotestsum" --format pkgname --format-hide-empty-pkg --junitfile "${TEST_OUT}/${group}.xml" -- \
-    -timeout 1h "$@"
+    -vet=off -timeout 1h "$@"
 }
