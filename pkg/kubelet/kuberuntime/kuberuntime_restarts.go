@@ -176,7 +176,7 @@ func (m *kubeGenericRuntimeManager) killInBackground(ctx context.Context, pod *v
 
 // withoutBusy returns the indices without those of the containers that are being killed or started.
 func (m *kubeGenericRuntimeManager) withoutBusy(pod *v1.Pod, containers []v1.Container, containersToStart []int) []int {
-	return slices.DeleteFunc(slices.Clone(containersToStart), func(idx int) bool {
+	return slices.DeleteFunc(containersToStart, func(idx int) bool {
 		isBusy := m.containerStarts.isBusy(pod.UID, containers[idx].Name)
 		if isBusy {
 			m.containerStarts.skip(pod.UID, containers[idx].Name)

@@ -36,6 +36,7 @@ import (
 	utilfeature "k8s.io/apiserver/pkg/util/feature"
 	featuregatetesting "k8s.io/component-base/featuregate/testing"
 	runtimeapi "k8s.io/cri-api/pkg/apis/runtime/v1"
+	"k8s.io/klog/v2"
 	statsapi "k8s.io/kubelet/pkg/apis/stats/v1alpha1"
 	"k8s.io/kubernetes/pkg/features"
 	"k8s.io/kubernetes/pkg/kubelet/cm"
@@ -365,6 +366,39 @@ func TestPodIsResizedOnceForASidecarWhoseNewImageIsPulled(t *testing.T) {
 		p.syncAtOnce(t)
 		p.follow(t)
 		require.Contains(t, p.running(t), "w")
+	})
+}
+
+// slowPostStop holds up a sync for a grace period when it finds a main container that has stopped, which is after it has
+// looked at the sidecars.
+type slowPostStop struct {
+	cm.InternalContainerLifecycle
+}
+
+func (slowPostStop) PostStopContainer(klog.Logger, string) error {
+	time.Sleep(restartGrace)
+	synctest.Wait()
+	return nil
+}
+
+func TestPodIsResizedForASidecarWhoseKillEndsDuringASync(t *testing.T) {
+	testRestarts(t, asSidecar, func(t *testing.T, p *restartingPod) {
+		p.setImage("w", "new")
+		kubecontainer.GetContainerSpec(p.pod, "w").Resources.Requests = v1.ResourceList{v1.ResourceCPU: resource.MustParse("2")}
+		p.syncAtOnce(t)
+		p.stubborn.kill(p.running(t)["main"])
+
+		lifecycle := p.m.internalLifecycle
+		p.m.internalLifecycle = slowPostStop{lifecycle}
+		_, during := p.sync(t)
+		p.m.internalLifecycle = lifecycle
+		_, after := p.sync(t)
+		p.follow(t)
+
+		require.Contains(t, p.running(t), "w")
+		assert.True(t, slices.ContainsFunc(slices.Concat(during.SyncResults, after.SyncResults), func(r *kubecontainer.SyncResult) bool {
+			return r.Action == kubecontainer.ResizePodInPlace
+		}), "the pod was resized")
 	})
 }
 
