@@ -58,3 +58,9 @@ func countDynamicStatuses(status *v1.PodStatus) int {
 func isRemoved(pod *v1.Pod, containerName string) bool {
 	return utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) && kubecontainer.GetContainerSpec(pod, containerName) == nil
 }
+
+// isPendingForAnotherReason returns true if a change that was deferred has become infeasible, or the other way round: pending
+// changes are counted by their reason.
+func isPendingForAnotherReason(previous *v1.PodCondition, reason string) bool {
+	return utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) && previous.Reason != reason
+}

@@ -22,10 +22,13 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	v1 "k8s.io/api/core/v1"
 	"k8s.io/client-go/kubernetes/fake"
+	"k8s.io/component-base/metrics/testutil"
 	featurestesting "k8s.io/kubernetes/pkg/features/testing"
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
+	"k8s.io/kubernetes/pkg/kubelet/metrics"
 	kubepod "k8s.io/kubernetes/pkg/kubelet/pod"
 	statustest "k8s.io/kubernetes/pkg/kubelet/status/testing"
 	"k8s.io/kubernetes/pkg/kubelet/util"
@@ -163,4 +166,32 @@ func TestRemovedContainerNeverBecomesReady(t *testing.T) {
 	got, _ := m.GetPodStatus(pod.UID)
 	assert.True(t, got.ContainerStatuses[0].Ready, "main")
 	assert.False(t, got.ContainerStatuses[1].Ready, "removed container")
+}
+
+func TestPendingChangeIsCountedByItsLatestReason(t *testing.T) {
+	metrics.Register()
+	for name, tc := range map[string]struct {
+		featureOff bool
+		want       map[string]float64
+	}{
+		"feature on":               {want: map[string]float64{"deferred": 0, "infeasible": 1}},
+		"feature off, as upstream": {featureOff: true, want: map[string]float64{"deferred": 1, "infeasible": 0}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			featurestesting.SetDynamicContainersDuringTest(t, !tc.featureOff)
+			t.Cleanup(metrics.PodPendingResizes.Reset)
+			pod, podManager := getTestPod(), kubepod.NewBasicPodManager()
+			podManager.AddPod(pod)
+			m := NewManager(&fake.Clientset{}, podManager, &statustest.FakePodDeletionSafetyProvider{}, util.NewPodStartupLatencyTracker())
+
+			m.SetPodResizePendingCondition(pod.UID, v1.PodReasonDeferred, "", 1)
+			assert.True(t, m.SetPodResizePendingCondition(pod.UID, v1.PodReasonInfeasible, "", 2), "changed")
+
+			for reason, want := range tc.want {
+				got, err := testutil.GetGaugeMetricValue(metrics.PodPendingResizes.WithLabelValues(reason, string(metrics.GetPriorityBucketLabel(pod))))
+				require.NoError(t, err)
+				assert.InDelta(t, want, got, 0, reason)
+			}
+		})
+	}
 }
