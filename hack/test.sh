@@ -20,7 +20,11 @@
 # of the documentation (docs), and some random sequences of changes and faults (model), the
 # same each time, both on the local cluster.
 #
+# With the checks and the build before it, this has to end within 70 minutes on 2 cores with empty caches;
+# docs/contributing.md has the times. So each spec runs on one cluster only.
+#
 # Environment:
+#   TEST_LONG true to run our specs on both clusters, and all of upstream's for the features that ours builds on
 #   TEST_VM   true to run them in a virtual machine, too (e2e-vm), which takes an hour or more
 
 set -o errexit -o nounset -o pipefail
@@ -56,23 +60,39 @@ test::count() {
 
 deps::require libxml2-utils
 groups=(unit integration e2e docs model)
-not_run=
+not_run=()
+ours='\[sig-node\] Dynamic Containers'
+ours_on_local=${ours}
 if docker version >/dev/null 2>&1; then
   groups+=(e2e-kind)
-  not_run="not run on kind: disruptive specs; make test-e2e-kind runs them, too"
+  ours_on_local="${ours}.*\[Disruptive\]|$(e2e::known_failures kind | cut --fields=1 | paste --serial --delimiters='|')"
+  [[ ${TEST_LONG:-} == true ]] || not_run+=("on kind the disruptive specs, and on the local cluster those that ran on kind: TEST_LONG=true")
 else
-  not_run="not run: e2e-kind, because Docker does not answer"
+  not_run+=("e2e-kind: Docker does not answer")
+fi
+on_local=() on_kind=()
+if [[ ${TEST_LONG:-} != true ]]; then
+  # Outside of a virtual machine, those of a machine in trouble take a minute to skip themselves.
+  on_local=("${ours_on_local}|(Pod InPlace Resize|Ephemeral Containers).*\[Conformance\]" '--skip=\[Slow\]|machine in trouble')
+  on_kind=("${ours}" '--skip=\[Slow\]|\[Disruptive\]')
+  not_run+=("upstream's specs of resizes, but for those of conformance: TEST_LONG=true")
 fi
 if [[ ${TEST_VM:-} == true ]]; then
   groups+=(e2e-vm)
 else
-  not_run+=$'\n'"not run: e2e-vm, the specs with cgroup v2 and systemd; TEST_VM=true runs them"
+  not_run+=("e2e-vm, the specs with cgroup v2 and systemd, and of a machine in trouble: TEST_VM=true")
 fi
+not_run+=(
+  "slow specs: make test-e2e FOCUS='Dynamic Containers.*Slow'"
+  "other random sequences than the first two: make test-model"
+  "components with and without our changes beside each other: make test-skew"
+  "upstream's conformance suite: make test-conformance"
+  "linters with go vet, generators and vulnerabilities: make verify-all"
+)
 for group in "${groups[@]}"; do
   started=${SECONDS} arguments=() run=() reports=("${TEST_OUT}/${group}.xml")
   case "${group}" in
-    # Upstream tries each kind of resize with each restart policy. One policy has to do here.
-    e2e) arguments=('' '--skip=\[Slow\]' '--skip=(cpu|mem) restart resizing') ;;
+    e2e) arguments=("${on_local[@]}") ;;
     integration) reports+=("${TEST_OUT}/integration-controllers.xml") ;;
     model)
       # The first two sequences: three minutes in all.
@@ -80,7 +100,7 @@ for group in "${groups[@]}"; do
       # Without a route to anywhere, as on a machine that is offline.
       (( EUID != 0 )) || cluster::exists "${REPO_ROOT}/hack/local-up-cluster.sh" ||
         run=(unshare --net sh -c 'ip link set lo up && exec "$@"' sh) ;;
-    e2e-kind) arguments=('\[sig-node\] Dynamic Containers' '--skip=\[Slow\]' '--skip=\[Disruptive\]') ;;
+    e2e-kind) arguments=("${on_kind[@]}") ;;
   esac
   "${run[@]}" "${REPO_ROOT}/hack/test-${group}.sh" "${arguments[@]}" || failed+=("${group}")
   all=$(test::count "" "${reports[@]}")
@@ -92,12 +112,8 @@ done
 
 echo
 echo "${table}"
-echo "${not_run}"
-cat <<END
-not run, because each takes long: other random sequences than the first two (make test-model), components with and without our
-changes beside each other (make test-skew), upstream's conformance specs (make test-conformance), and those that resize a container whose
-policy is to restart (make test-e2e)
-END
+echo "Not run, because they take long unless another reason is given, and what runs them:"
+printf '  %s\n' "${not_run[@]}"
 if (( ${#failed[@]} > 0 )); then
   log::die "failed: ${failed[*]}; the results are in ${TEST_OUT}"
 fi
