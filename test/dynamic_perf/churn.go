@@ -25,7 +25,6 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/sync/errgroup"
 	"k8s.io/klog/v2"
 )
 
@@ -33,9 +32,10 @@ const (
 	// churnGoal is what the 95th percentile of an addition, until it is reported as running, must stay
 	// under for a rate to count as sustained.
 	churnGoal = time.Second
-	// churnInFlight is the number of cycles under way in each pod from which on a rate is too high: going
-	// on would only make the queue longer.
-	churnInFlight = keptStatuses
+	// churnInFlight is the number of cycles under way for each pod from which on a rate is too high: more
+	// would only make the queue longer. Few pods get minInFlight, so that they can be offered high rates, too.
+	churnInFlight = 10
+	minInFlight   = 100
 )
 
 // churn adds and removes containers at given rates, in few and in many pods.
@@ -79,16 +79,37 @@ func (b *benchmark) churn(ctx context.Context) error {
 	return nil
 }
 
-// churnAt starts cycles at a fixed rate: a container added, waited for, removed, waited for.
+// churnAt starts cycles at a mean rate: a container added, waited for, left to run, removed, waited for.
 func (b *benchmark) churnAt(ctx context.Context, name string, pods []string, rate float64) (sustained bool, err error) {
 	var lock sync.Mutex
 	var additions, removals []sample
-	sustained, err = b.atRate(ctx, name, rate, churnInFlight*len(pods), func(ctx context.Context, i int) error {
+	var arrivals []arrival
+	var delays []time.Duration
+	// The end of a container would not be seen if more were being removed from its pod than statuses are kept.
+	removing := map[string]chan struct{}{}
+	for _, pod := range pods {
+		removing[pod] = make(chan struct{}, keptStatuses)
+	}
+	inFlight := max(churnInFlight*len(pods), minInFlight) + int(rate*b.options.churnDwell.Seconds())
+	sustained, err = b.atRate(ctx, name, rate, inFlight, func(ctx context.Context, i int, at time.Duration) error {
 		pod := pods[i%len(pods)]
 		names, added, err := b.add(ctx, pod, 1)
 		if err != nil {
 			return err
 		}
+		if err := sleep(ctx, b.options.churnDwell); err != nil {
+			return err
+		}
+		select {
+		case removing[pod] <- struct{}{}:
+		default:
+			due := time.Now()
+			removing[pod] <- struct{}{}
+			lock.Lock()
+			delays = append(delays, time.Since(due))
+			lock.Unlock()
+		}
+		defer func() { <-removing[pod] }()
 		removed, err := b.remove(ctx, pod, names...)
 		if err != nil {
 			return err
@@ -96,6 +117,7 @@ func (b *benchmark) churnAt(ctx context.Context, name string, pods []string, rat
 		lock.Lock()
 		defer lock.Unlock()
 		additions, removals = append(additions, added...), append(removals, removed...)
+		arrivals = append(arrivals, arrival{at, pod, added[0]})
 		return nil
 	})
 	if err != nil {
@@ -103,14 +125,20 @@ func (b *benchmark) churnAt(ctx context.Context, name string, pods []string, rat
 	}
 	b.report.add(name, opAdd, additions...)
 	b.report.add(name, opRemove, removals...)
+	b.report.windows(name, opAdd, stageFirst, arrivals)
+	b.report.measure(name, "median first instruction of the worst pod", milliseconds(worstPod(arrivals)), "ms")
+	b.report.measure(name, "removals delayed", float64(len(delays)), "")
+	if len(delays) > 0 {
+		b.report.measure(name, "longest delay of a removal", milliseconds(slices.Max(delays)), "ms")
+	}
 	return sustained && percentile(durations(additions, stageRunning), 95) < churnGoal, nil
 }
 
-// atRate starts cycles at a fixed rate for as long as the user asked for, whether or not the cycles before have ended, and reports
-// what the components did and used meanwhile. The rate is sustained if there were never more than inFlight cycles under way.
-func (b *benchmark) atRate(ctx context.Context, name string, rate float64, inFlight int, cycle func(ctx context.Context, i int) error) (sustained bool, err error) {
+// atRate starts cycles at a mean rate for as long as the user asked for, whether or not the cycles before have ended, and reports
+// what the components did and used meanwhile. The rate is sustained if no arrival found inFlight cycles under way.
+func (b *benchmark) atRate(ctx context.Context, name string, rate float64, inFlight int, cycle cycleFunc) (sustained bool, err error) {
 	klog.FromContext(ctx).Info("Measuring", "scenario", name, "duration", b.options.churnDuration)
-	atRest, err := b.atRest(ctx)
+	atRest, err := b.coresUsed(ctx, restTime)
 	if err != nil {
 		return false, err
 	}
@@ -125,29 +153,10 @@ func (b *benchmark) atRate(ctx context.Context, name string, rate float64, inFli
 	if before.processes, err = b.readProcesses(); err != nil {
 		return false, err
 	}
-	group, groupCtx := errgroup.WithContext(ctx)
-	group.SetLimit(inFlight)
-	ticker := time.NewTicker(time.Duration(float64(time.Second) / rate))
-	defer ticker.Stop()
+	times := poisson(rate, b.options.churnDuration)
 	start := time.Now()
-	cycles, minutes := 0, 0
-	for sustained = true; time.Since(start) < b.options.churnDuration && groupCtx.Err() == nil; cycles++ {
-		i := cycles
-		if sustained = group.TryGo(func() error { return cycle(groupCtx, i) }); !sustained {
-			break
-		}
-		if passed := int(time.Since(start).Minutes()); passed > minutes {
-			minutes = passed
-			if err := b.reportMemory(ctx, name, minutes); err != nil {
-				return false, err
-			}
-		}
-		select {
-		case <-ticker.C:
-		case <-groupCtx.Done():
-		}
-	}
-	if err := group.Wait(); err != nil {
+	cycles, late, err := offer(ctx, times, inFlight, cycle, func(minutes int) error { return b.reportMemory(ctx, name, minutes) })
+	if err != nil {
 		return false, fmt.Errorf("scenario %q: %w", name, err)
 	}
 	if ctx.Err() != nil {
@@ -158,6 +167,12 @@ func (b *benchmark) atRate(ctx context.Context, name string, rate float64, inFli
 	if err != nil {
 		return false, err
 	}
+	// The load ends when its last container would be removed, had it started at once.
+	end := start.Add(times[len(times)-1] + b.options.churnDwell)
+	b.report.measure(name, "last cycle ended after the load", max(start.Add(elapsed).Sub(end), 0).Seconds(), "s")
+	if err := b.reportRest(ctx, name, end, atRest[machine]); err != nil {
+		return false, err
+	}
 	after, err := b.takeUsage(ctx)
 	if err != nil {
 		return false, err
@@ -165,12 +180,33 @@ func (b *benchmark) atRate(ctx context.Context, name string, rate float64, inFli
 	after.processes = processes
 
 	b.report.measure(name, "cycles", float64(cycles), "")
-	b.report.measure(name, "rate reached", float64(cycles)/elapsed.Seconds(), "cycles/s")
-	if !sustained {
-		b.report.note(fmt.Sprintf("%s: ended after %v with %d cycles under way", name, elapsed.Round(time.Millisecond), inFlight))
+	b.report.measure(name, "rate reached", float64(cycles)/max(elapsed-b.options.churnDwell, b.options.churnDuration).Seconds(), "cycles/s")
+	dropped := len(times) - cycles
+	b.report.measure(name, "arrivals dropped", float64(dropped), "")
+	b.report.measure(name, "longest delay of an arrival", milliseconds(late), "ms")
+	if dropped > 0 {
+		b.report.note(fmt.Sprintf("%s: %d of %d arrivals found %d cycles under way and were dropped; the times are of the others", name, dropped, len(times), inFlight))
 	}
 	b.report.usage(name, before, after, atRest, cycles, elapsed)
-	return sustained, nil
+	return dropped == 0, nil
+}
+
+// reportRest waits for a second in which the machine uses at most a tenth of its cores more than before the load, and reports how long
+// after the end of the load it began. Events and the deletion of containers may go on after the last cycle.
+func (b *benchmark) reportRest(ctx context.Context, scenario string, end time.Time, coresBefore float64) error {
+	for start := time.Now(); time.Since(start) < time.Minute; {
+		since := time.Since(end)
+		cores, err := b.coresUsed(ctx, time.Second)
+		if err != nil {
+			return err
+		}
+		if cores[machine] <= coresBefore+0.1*float64(runtime.NumCPU()) {
+			b.report.measure(scenario, "at rest after the load", max(since, 0).Seconds(), "s")
+			return nil
+		}
+	}
+	b.report.note(scenario + ": the machine was not at rest a minute after the last cycle")
+	return nil
 }
 
 // reportMemory reports the memory of the processes after some minutes of load, and logs it as well: a long run may end before there

@@ -163,12 +163,13 @@ func (b *benchmark) deleteSimulated(ctx context.Context) error {
 	)
 }
 
-// writeAt starts cycles at a fixed rate: a container is added by PATCH and, when it is reported as running, removed by PUT. Once a
+// writeAt starts cycles at a mean rate: a container is added by PATCH and, when it is reported as running, removed by PUT. Once a
 // second, the scheduler gets a pod as well.
 func (b *benchmark) writeAt(ctx context.Context, name string, pods []string, rate float64) (sustained bool, err error) {
 	var lock sync.Mutex
 	samples := map[operation][]sample{}
-	sustained, err = b.atRate(ctx, name, rate, len(pods), func(ctx context.Context, i int) error {
+	var arrivals []arrival
+	sustained, err = b.atRate(ctx, name, rate, len(pods), func(ctx context.Context, i int, at time.Duration) error {
 		ctx, cancel := b.withTimeout(ctx)
 		defer cancel()
 		taken := map[operation]sample{}
@@ -183,6 +184,7 @@ func (b *benchmark) writeAt(ctx context.Context, name string, pods []string, rat
 		}
 		lock.Lock()
 		defer lock.Unlock()
+		arrivals = append(arrivals, arrival{at: at, sample: taken[opPatch]})
 		for op, s := range taken {
 			samples[op] = append(samples[op], s)
 		}
@@ -194,6 +196,7 @@ func (b *benchmark) writeAt(ctx context.Context, name string, pods []string, rat
 	for _, op := range []operation{opPatch, opPut, opSchedule} {
 		b.report.add(name, op, samples[op]...)
 	}
+	b.report.windows(name, opPatch, stageRunning, arrivals)
 	// Until the change is reported, or a rate would count whose writes are answered while nobody gets on with them.
 	return sustained && percentile(durations(samples[opPatch], stageRunning), 99) < writeGoal, nil
 }
@@ -210,6 +213,9 @@ func (b *benchmark) patchAndPut(ctx context.Context, pod string) (patched, put s
 		return nil, nil, err
 	}
 	if patched, err = newSample(opPatch, start, map[stage]time.Time{stageAccepted: accepted, stageRunning: seen.running}); err != nil {
+		return nil, nil, err
+	}
+	if err := sleep(ctx, b.options.churnDwell); err != nil {
 		return nil, nil, err
 	}
 	start = time.Now()

@@ -39,28 +39,28 @@ import (
 // runLabel is on every sandbox of this program; its value is the namespace of the run.
 const runLabel = "dynamic-perf.k8s.io/run"
 
-// floor measures what the container runtime alone needs for so many containers at once in a sandbox
+// floor reports what the container runtime alone needs for so many containers at once in a sandbox
 // that exists, each stage until the last of them reached it: what nothing above it can be faster than.
 //
 // The kubelet ends every sandbox that it does not know, at its next housekeeping (2 s). So it is stopped
 // meanwhile, if its process is known. Otherwise each sample has a sandbox of its own, and is taken again if the
-// kubelet came in between.
-func (b *benchmark) floor(ctx context.Context, count int) (sample, error) {
+// kubelet came in between, and there is no time for the floor of removals.
+func (b *benchmark) floor(ctx context.Context, scenario string, count int) error {
 	for {
-		s, interrupted, err := b.floorOnce(ctx, count)
+		interrupted, err := b.floorOnce(ctx, scenario, count)
 		if !interrupted {
-			return s, err
+			return err
 		}
 		klog.FromContext(ctx).Info("The kubelet ended the sandbox during a sample of the floor, taking it again", "err", err)
 		b.report.floorRetries++
 	}
 }
 
-func (b *benchmark) floorOnce(ctx context.Context, count int) (s sample, interrupted bool, err error) {
+func (b *benchmark) floorOnce(ctx context.Context, scenario string, count int) (interrupted bool, err error) {
 	defer b.stopKubelet()()
 	sandbox, sandboxConfig, err := b.newSandbox(ctx)
 	if err != nil {
-		return nil, false, err
+		return false, err
 	}
 	defer func() {
 		// What the kubelet has ended may be gone by now; what is left is found by its label at the end.
@@ -69,13 +69,14 @@ func (b *benchmark) floorOnce(ctx context.Context, count int) (s sample, interru
 		}
 	}()
 
-	if _, stopped := b.options.pids["kubelet"]; stopped {
+	_, stopped := b.options.pids["kubelet"]
+	if stopped {
 		// The pods to which containers are added are at rest, too. The node is taken for lost if its kubelet is stopped for long.
 		if err := sleep(ctx, min(b.options.pause, time.Second)); err != nil {
-			return nil, false, err
+			return false, err
 		}
 	}
-	samples := make([]sample, count)
+	ids, samples := make([]string, count), make([]sample, count)
 	// The program in a container whose sandbox was ended never says when it began.
 	floorCtx, cancel := context.WithTimeout(ctx, 20*time.Second)
 	defer cancel()
@@ -83,7 +84,7 @@ func (b *benchmark) floorOnce(ctx context.Context, count int) (s sample, interru
 	start := time.Now()
 	for i := range samples {
 		group.Go(func() (err error) {
-			_, samples[i], err = b.createAndStart(groupCtx, start, fmt.Sprintf("c%d", i), sandbox, sandboxConfig)
+			ids[i], samples[i], err = b.createAndStart(groupCtx, start, fmt.Sprintf("c%d", i), sandbox, sandboxConfig)
 			return err
 		})
 	}
@@ -97,12 +98,48 @@ func (b *benchmark) floorOnce(ctx context.Context, count int) (s sample, interru
 		})
 	}
 	if ctx.Err() != nil {
-		return nil, false, context.Cause(ctx)
+		return false, context.Cause(ctx)
 	}
 	if err != nil || ended {
-		return nil, ended, err
+		return ended, err
 	}
-	return slowest(samples), false, nil
+	b.report.add(scenario, opFloor, slowest(samples))
+	if !stopped {
+		return false, nil
+	}
+	return false, b.stopFloor(ctx, scenario, ids)
+}
+
+// stopFloor lets containers come to rest, and reports what the container runtime alone needs to stop all of them at once.
+func (b *benchmark) stopFloor(ctx context.Context, scenario string, ids []string) error {
+	if err := sleep(ctx, min(b.options.pause, time.Second)); err != nil {
+		return err
+	}
+	// The kubelet must not stay stopped for a whole grace period.
+	ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
+	defer cancel()
+	samples := make([]sample, len(ids))
+	group, ctx := errgroup.WithContext(ctx)
+	start := time.Now()
+	for i, id := range ids {
+		group.Go(func() error {
+			if err := b.runtime.StopContainer(ctx, id, stopSeconds); err != nil {
+				return fmt.Errorf("stop a container of the floor: %w", err)
+			}
+			returned := time.Now()
+			status, err := b.containerStatus(ctx, id)
+			if err != nil {
+				return err
+			}
+			samples[i], err = newSample(opStopFloor, start, map[stage]time.Time{stageStopped: fromNanoseconds(status.FinishedAt), stageExited: returned})
+			return err
+		})
+	}
+	if err := group.Wait(); err != nil {
+		return err
+	}
+	b.report.add(scenario, opStopFloor, slowest(samples))
+	return nil
 }
 
 // runtimeCycles measures how many containers per second the container runtime alone creates, starts, stops and removes, when

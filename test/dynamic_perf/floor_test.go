@@ -21,6 +21,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -114,7 +115,8 @@ func TestFloorLeavesNoSandbox(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			b := newFloorBenchmark(t, &tc.runtime)
-			got, err := b.floor(t.Context(), 1)
+			err := b.floor(t.Context(), "plain", 1)
+			got := b.report.rows()
 			if tc.wantErr == "" && err != nil || tc.wantErr != "" && (err == nil || !strings.Contains(err.Error(), tc.wantErr)) {
 				t.Fatalf("got sample %v and error %v, want error %q", got, err, tc.wantErr)
 			}
@@ -153,5 +155,21 @@ func TestRemoveSandboxesOnlyRemovesThoseOfThisRun(t *testing.T) {
 		if left.Metadata.Namespace != "dynamic-perf-other" {
 			t.Errorf("the sandbox of run %s is left", left.Metadata.Namespace)
 		}
+	}
+}
+
+func TestFloorOfRemovals(t *testing.T) {
+	kubelet := exec.Command("sleep", "60")
+	if err := kubelet.Start(); err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _, _ = kubelet.Process.Kill(), kubelet.Wait() }()
+	b := newFloorBenchmark(t, &fakeRuntime{})
+	b.options.pids = map[string]int{"kubelet": kubelet.Process.Pid}
+	if err := b.floor(t.Context(), "batch", 3); err != nil {
+		t.Fatal(err)
+	}
+	if got := b.report.find("batch", opStopFloor); got == nil || len(got.samples) != 1 {
+		t.Errorf("got %+v, want one sample for all containers", got)
 	}
 }

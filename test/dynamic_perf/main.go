@@ -73,6 +73,7 @@ type options struct {
 	claims        int
 	stagger       time.Duration
 	churnDuration time.Duration
+	churnDwell    time.Duration
 	churnPods     []int
 	churnRates    []float64
 }
@@ -91,14 +92,14 @@ func parseOptions(args []string) (options, error) {
 	flags.StringVar(&o.node, "node", "", "Name of the node on which this program runs. Defaults to the only node.")
 	flags.StringVar(&o.image, "image", imageutils.GetE2EImage(imageutils.BusyBox), "Image with a shell that knows EPOCHREALTIME, present on the node. So must be agnhost, for the image change.")
 	flags.StringVar(&o.outputDir, "output-dir", "", "Directory for the report as text, as PerfData JSON and as SVG. Defaults to text on standard output only.")
-	flags.StringToIntVar(&o.pids, "pid", nil, "Processes to measure during churn, as name=pid. May be repeated. That of the kubelet is stopped while a sample of the floor is taken, for about a second.")
+	flags.StringToIntVar(&o.pids, "pid", nil, "Processes to measure during churn, as name=pid. May be repeated. That of the kubelet is stopped while a sample of the floor is taken, for a few seconds; without it, removals have no floor.")
 	flags.StringVar(&o.kubeletDir, "kubelet-dir", "", "Root directory of the kubelet, to count the writes of its checkpoints of pods during churn. Defaults to not counting them.")
 	flags.DurationVar(&o.timeout, "timeout", 5*time.Minute, "How long to wait for a single thing before the run fails.")
 	defaults := slices.DeleteFunc(scenarioNames(), func(name string) bool { return slices.Contains([]string{unpatched, race, controlPlane}, name) })
 	flags.StringSliceVar(&names, "scenarios", defaults, "Scenarios to run, always in the order of the default. Without plain, some of them have no floor to compare with. "+
 		"Instead of plain, "+unpatched+" measures the same without pods/dynamic, for binaries that do not serve it. "+
 		race+" counts the pods that a full node refuses, for as long as --churn-duration says; "+
-		controlPlane+" writes to the pods of --nodes simulated nodes, at the rates and for the duration of churn.")
+		controlPlane+" writes to the pods of --nodes simulated nodes, at the rates, with the dwell and for the duration of churn.")
 	flags.BoolVar(&o.checkOnly, "check-flags", false, "Check the flags, and do nothing.")
 	if err := flags.MarkHidden("check-flags"); err != nil {
 		return o, err
@@ -112,8 +113,9 @@ func parseOptions(args []string) (options, error) {
 	flags.IntVar(&o.claims, "claims", 30, "Number of pods that get a container at once in scenario claims.")
 	flags.DurationVar(&o.stagger, "stagger", 200*time.Millisecond, "Time between two requests of scenario staggered.")
 	flags.DurationVar(&o.churnDuration, "churn-duration", time.Minute, "How long scenario churn starts cycles at each rate.")
+	flags.DurationVar(&o.churnDwell, "churn-dwell", 0, "How long a container of churn runs before its removal, from when it is reported as running.")
 	flags.IntSliceVar(&o.churnPods, "churn-pods", []int{1, 20}, "Numbers of pods over which scenario churn spreads its cycles.")
-	flags.Float64SliceVar(&o.churnRates, "churn-rates", []float64{1, 2, 4}, "Rates of scenario churn, in cycles (a container added and removed) per second in all pods together.")
+	flags.Float64SliceVar(&o.churnRates, "churn-rates", []float64{1, 2, 4}, "Rates of scenario churn, in cycles (a container added and removed) per second in all pods together. The arrivals are Poisson, and the same in every run.")
 	if err := flags.Parse(args); err != nil {
 		return o, err
 	}
@@ -145,6 +147,9 @@ func (o *options) validate(args []string) error {
 	}
 	if min(o.timeout, o.churnDuration) <= 0 || min(o.pause, o.stagger) < 0 {
 		return fmt.Errorf("--timeout and --churn-duration must be positive, --pause and --stagger must not be negative")
+	}
+	if o.churnDwell < 0 || o.churnDwell >= o.timeout {
+		return fmt.Errorf("--churn-dwell must not be negative, and less than --timeout")
 	}
 	return nil
 }

@@ -127,6 +127,13 @@ apiserver_request_total{code="200",resource="pods",subresource="dynamic",verb="P
 apiserver_request_total{code="201",resource="events",subresource="",verb="POST"} 6
 apiserver_request_total{code="200",resource="pods",subresource="",verb="WATCH"} 9
 apiserver_request_total{code="200",resource="leases",subresource="",verb="PUT"} 9
+# TYPE apiserver_watch_events_total counter
+apiserver_watch_events_total{group="",resource="pods",version="v1"} 4
+apiserver_watch_events_total{group="coordination.k8s.io",resource="leases",version="v1"} 9
+# TYPE apiserver_watch_events_sizes histogram
+apiserver_watch_events_sizes_bucket{group="",resource="pods",version="v1",le="+Inf"} 4
+apiserver_watch_events_sizes_sum{group="",resource="pods",version="v1"} 8000
+apiserver_watch_events_sizes_count{group="",resource="pods",version="v1"} 4
 # TYPE kubelet_runtime_operations_total counter
 kubelet_runtime_operations_total{operation_type="start_container"} 2
 # TYPE kubelet_pleg_relist_duration_seconds histogram
@@ -140,6 +147,9 @@ kubelet_pleg_relist_duration_seconds_count 5
 	wantCalls := map[string]float64{"PATCH pods/status": 4, "PATCH pods/dynamic": 2, "POST events": 6}
 	if diff := cmp.Diff(wantCalls, apiCalls(metrics)); diff != "" {
 		t.Errorf("API calls (-want +got):\n%s", diff)
+	}
+	if diff := cmp.Diff(map[string]float64{"watch events of pods": 4, "watch bytes of pods": 8000}, watchTraffic(metrics)); diff != "" {
+		t.Errorf("watches (-want +got):\n%s", diff)
 	}
 	wantKubelet := map[string]float64{"CRI start_container": 2, "relists": 5, "relists of a pod": 0, "syncs of a pod": 0}
 	if diff := cmp.Diff(wantKubelet, kubeletCounters(metrics)); diff != "" {
@@ -217,6 +227,7 @@ func TestParseOptions(t *testing.T) {
 		"no runs":                   {args: []string{"--runs=0"}, wantErr: "at least 1"},
 		"no rate":                   {args: []string{"--churn-rates=1,0"}, wantErr: "positive"},
 		"no duration":               {args: []string{"--churn-duration=0"}, wantErr: "positive"},
+		"negative dwell":            {args: []string{"--churn-dwell=-1s"}, wantErr: "--churn-dwell"},
 		"arguments":                 {args: []string{"plain"}, wantErr: "unexpected arguments"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -44,6 +44,7 @@ type report struct {
 type result struct {
 	scenario  string
 	operation operation
+	stages    []stage
 	samples   []sample
 }
 
@@ -68,7 +69,7 @@ func (r *report) add(scenario string, op operation, samples ...sample) {
 	}
 	found := r.find(scenario, op)
 	if found == nil {
-		found = &result{scenario: scenario, operation: op}
+		found = &result{scenario: scenario, operation: op, stages: stagesOf[op]}
 		r.results = append(r.results, found)
 	}
 	found.samples = append(found.samples, samples...)
@@ -84,14 +85,18 @@ func (r *report) note(note string) {
 	}
 }
 
-// floor returns the floor in milliseconds: the median time until the first instruction, in the same scenario if that
-// measured one, because the machine does not stay as fast as it is.
-func (r *report) floor(scenario string) (float64, bool) {
-	res := cmp.Or(r.find(scenario, opFloor), r.find("plain", opFloor))
+// floor returns the floor in milliseconds: the median time until the first instruction or, for removals, until the container is gone,
+// in the same scenario if that measured one, because the machine does not stay as fast as it is.
+func (r *report) floor(scenario string, op operation) (float64, bool) {
+	floor, until := opFloor, stageFirst
+	if op == opRemove || op == opStopFloor {
+		floor, until = opStopFloor, stageStopped
+	}
+	res := cmp.Or(r.find(scenario, floor), r.find("plain", floor))
 	if res == nil {
 		return 0, false
 	}
-	return milliseconds(percentile(durations(res.samples, stageFirst), 50)), true
+	return milliseconds(percentile(durations(res.samples, until), 50)), true
 }
 
 // row is a line of the report: one stage of an operation in a scenario.
@@ -103,15 +108,15 @@ type row struct {
 	perc50, perc95    float64
 	perc99, highest   float64
 	ratio, aboveFloor float64
-	// compared tells whether there is a floor to compare with: removals have none.
+	// compared tells whether there is a floor to compare with.
 	compared bool
 }
 
 func (r *report) rows() []row {
 	var rows []row
 	for _, res := range r.results {
-		floor, hasFloor := r.floor(res.scenario)
-		for _, stage := range stagesOf[res.operation] {
+		floor, hasFloor := r.floor(res.scenario, res.operation)
+		for _, stage := range res.stages {
 			values := durations(res.samples, stage)
 			line := row{
 				scenario:  res.scenario,
@@ -122,7 +127,7 @@ func (r *report) rows() []row {
 				perc95:    milliseconds(percentile(values, 95)),
 				perc99:    milliseconds(percentile(values, 99)),
 				highest:   milliseconds(percentile(values, 100)),
-				compared:  hasFloor && res.operation != opRemove,
+				compared:  hasFloor,
 			}
 			if line.compared {
 				line.ratio = line.perc50 / floor
@@ -137,7 +142,7 @@ func (r *report) rows() []row {
 // writeText writes the report as tables.
 func (r *report) writeText(out io.Writer) error {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "Milliseconds from the request to each stage. The floor is the median time to its first instruction, in the same scenario or in plain.")
+	fmt.Fprintln(w, "Milliseconds from the request to each stage. The floor is the median time to its first instruction (removals: to gone in runtime), in the same scenario or in plain.")
 	fmt.Fprintln(w)
 	fmt.Fprintln(w, "SCENARIO\tOPERATION\tSTAGE\tSAMPLES\tMEDIAN\tP95\tP99\tHIGHEST\tABOVE FLOOR\tRATIO TO FLOOR")
 	for _, line := range r.rows() {

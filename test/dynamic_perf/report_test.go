@@ -44,7 +44,7 @@ func testReport() *report {
 
 func TestWriteText(t *testing.T) {
 	const want = `
-Milliseconds from the request to each stage. The floor is the median time to its first instruction, in the same scenario or in plain.
+Milliseconds from the request to each stage. The floor is the median time to its first instruction (removals: to gone in runtime), in the same scenario or in plain.
 
 SCENARIO  OPERATION  STAGE              SAMPLES  MEDIAN  P95  P99  HIGHEST  ABOVE FLOOR  RATIO TO FLOOR
 plain     floor      created            3        21.0    -    -    22.0     -20.0        0.51
@@ -144,5 +144,19 @@ func TestPictureShowsTheMedianAdditionAndTheFloor(t *testing.T) {
 	}
 	if !strings.Contains(bars[1].title, "floor") {
 		t.Errorf("the second bar is %q", bars[1].title)
+	}
+}
+
+func TestRemovalsAreComparedWithTheirOwnFloor(t *testing.T) {
+	r := testReport()
+	r.add("plain", opStopFloor, sample{stageStopped: 11 * time.Millisecond, stageExited: 50 * time.Millisecond})
+	got := map[operation]float64{}
+	for _, line := range r.rows() {
+		if line.compared && line.stage == stageStopped {
+			got[line.operation] = line.aboveFloor
+		}
+	}
+	if diff := cmp.Diff(map[operation]float64{opRemove: 20, opStopFloor: 0}, got); diff != "" {
+		t.Errorf("above the floor (-want +got):\n%s", diff)
 	}
 }

@@ -136,10 +136,9 @@ func (b *benchmark) inTurn(ctx context.Context, dynamic func(scenario string) er
 		if err := b.pause(ctx); err != nil {
 			return err
 		}
-		if s, err = b.floor(ctx, 1); err != nil {
+		if err := b.floor(ctx, name, 1); err != nil {
 			return err
 		}
-		b.report.add(name, opFloor, s)
 		if err := b.pause(ctx); err != nil {
 			return err
 		}
@@ -170,11 +169,9 @@ func (b *benchmark) inTurn(ctx context.Context, dynamic func(scenario string) er
 
 // addBesideFloor measures the floor, the addition of a container, and its removal.
 func (b *benchmark) addBesideFloor(ctx context.Context, scenario, pod string) error {
-	s, err := b.floor(ctx, 1)
-	if err != nil {
+	if err := b.floor(ctx, scenario, 1); err != nil {
 		return err
 	}
-	b.report.add(scenario, opFloor, s)
 	if err := b.pause(ctx); err != nil {
 		return err
 	}
@@ -233,11 +230,9 @@ func (b *benchmark) batch(ctx context.Context) error {
 		return err
 	}
 	err = b.repeat(ctx, name, func() error {
-		s, err := b.floor(ctx, b.options.batch)
-		if err != nil {
+		if err := b.floor(ctx, name, b.options.batch); err != nil {
 			return err
 		}
-		b.report.add(name, opFloor, s)
 		if err := b.pause(ctx); err != nil {
 			return err
 		}
@@ -299,20 +294,34 @@ func (b *benchmark) burst(ctx context.Context) error {
 }
 
 // separateRequests measures containers that are added to one pod while others are. Every container is
-// a sample, so there are more of them than runs.
+// a sample, so there are more of them than runs. Requests at once are also measured until the last, beside a floor of as many.
 func (b *benchmark) separateRequests(ctx context.Context, name string, apart time.Duration) error {
 	target, err := b.createPods(ctx, 1, 1)
 	if err != nil {
 		return err
 	}
 	err = b.repeat(ctx, name, func() error {
-		names, added, err := b.apart(ctx, b.options.batch, apart, func(ctx context.Context, _ int) (string, sample, error) {
+		last := name + ", until the last"
+		if apart == 0 {
+			if err := b.floor(ctx, last, b.options.batch); err != nil {
+				return err
+			}
+			if err := b.pause(ctx); err != nil {
+				return err
+			}
+		}
+		starts := make([]time.Time, b.options.batch)
+		names, added, err := b.apart(ctx, b.options.batch, apart, func(ctx context.Context, i int) (string, sample, error) {
+			starts[i] = time.Now()
 			return b.addOne(ctx, target[0])
 		})
 		if err != nil {
 			return err
 		}
 		b.report.add(name, opAdd, added...)
+		if apart == 0 {
+			b.report.add(last, opAdd, untilLast(added, starts))
+		}
 		_, err = b.remove(ctx, target[0], names...)
 		return err
 	})

@@ -144,6 +144,7 @@ func newFakeBenchmark(t *testing.T) (*benchmark, *fakeKubelet) {
 
 func TestScenariosTakeAllSamplesAndDeleteTheirPods(t *testing.T) {
 	b, kubelet := newFakeBenchmark(t)
+	b.options.stagger = time.Millisecond
 	for _, s := range scenarios {
 		if s.name == "churn" || s.name == controlPlane {
 			continue // They read metrics, which a fake API server has not.
@@ -169,10 +170,11 @@ func TestScenariosTakeAllSamplesAndDeleteTheirPods(t *testing.T) {
 		"4 containers in the pod: floor": 2, "4 containers in the pod: add": 2, "4 containers in the pod: remove": 2,
 		"3 pods on the node: floor": 2, "3 pods on the node: add": 2, "3 pods on the node: remove": 2,
 		"5 in one request: floor": 2, "5 in one request: add": 2, "5 in one request: remove": 2,
-		"5 requests 0s apart: add":       10,
-		"5 requests 0s apart: ephemeral": 20,
-		"5 requests at once: add":        10,
-		"6 pods at once: add":            12, "6 pods at once, until the last: add": 2,
+		"5 requests 1ms apart: add":                 10,
+		"5 requests 1ms apart: ephemeral":           20,
+		"5 requests at once: add":                   10,
+		"5 requests at once, until the last: floor": 2, "5 requests at once, until the last: add": 2,
+		"6 pods at once: add": 12, "6 pods at once, until the last: add": 2,
 		"a sibling stops for 30 s: add":    2,
 		"a sibling stops for 30 s: remove": 2,
 	}

@@ -33,6 +33,8 @@ const (
 	opEphemeral operation = "ephemeral"
 	opAdd       operation = "add"
 	opRemove    operation = "remove"
+	// What the container runtime alone needs for a removal.
+	opStopFloor operation = "floor of remove"
 	// What Kubernetes has without pods/dynamic, too.
 	opResize operation = "resize"
 	opImage  operation = "image change"
@@ -57,6 +59,8 @@ const (
 	stageRunning stage = "running in API"
 	// stageStopped: the container has exited, by the container runtime's own timestamp.
 	stageStopped stage = "gone in runtime"
+	// stageExited: StopContainer has returned. From then on the container runtime reports the container as exited.
+	stageExited stage = "reported by runtime"
 	// stageTerminated: a watcher got the event that reports the container as terminated.
 	stageTerminated stage = "terminated in API"
 	// stageDone: a watcher got the event that reports the change as made.
@@ -72,6 +76,7 @@ var stagesOf = map[operation][]stage{
 	opEphemeral: {stageAccepted, stageCreated, stageStarted, stageFirst, stageRunning},
 	opAdd:       {stageAccepted, stageCreated, stageStarted, stageFirst, stageRunning},
 	opRemove:    {stageAccepted, stageStopped, stageTerminated},
+	opStopFloor: {stageStopped, stageExited},
 	opResize:    {stageAccepted, stageDone},
 	opImage:     {stageAccepted, stageDone},
 	opPatch:     {stageAccepted, stageRunning},
@@ -105,6 +110,18 @@ func slowest(samples []sample) sample {
 	for _, s := range samples {
 		for stage, d := range s {
 			all[stage] = max(all[stage], d)
+		}
+	}
+	return all
+}
+
+// untilLast is slowest for samples whose requests were made at different times: it counts from the first of them.
+func untilLast(samples []sample, starts []time.Time) sample {
+	first := slices.MinFunc(starts, time.Time.Compare)
+	all := sample{}
+	for i, s := range samples {
+		for stage, d := range s {
+			all[stage] = max(all[stage], starts[i].Sub(first)+d)
 		}
 	}
 	return all

@@ -132,3 +132,10 @@ func TestByTime(t *testing.T) {
 		t.Errorf("stages (-want +got):\n%s", diff)
 	}
 }
+
+func TestUntilLastCountsFromTheFirstRequest(t *testing.T) {
+	got := untilLast([]sample{{stageAccepted: 1, stageFirst: 18}, {stageAccepted: 9, stageFirst: 20}}, []time.Time{time.Unix(1, 5), time.Unix(1, 0)})
+	if diff := cmp.Diff(sample{stageAccepted: 9, stageFirst: 23}, got); diff != "" {
+		t.Errorf("sample (-want +got):\n%s", diff)
+	}
+}

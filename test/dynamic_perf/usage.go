@@ -31,6 +31,8 @@ import (
 type usage struct {
 	// apiCalls counts requests on pods and events, by verb and resource; events are among them.
 	apiCalls map[string]float64
+	// watches counts what was sent to all watchers together, this program among them.
+	watches map[string]float64
 	// etcdBytes is the size of etcd's database file, which counts free pages as well.
 	etcdBytes float64
 	// kubelet holds counters of the kubelet, nil if its metrics cannot be reached.
@@ -78,6 +80,7 @@ func (b *benchmark) takeUsage(ctx context.Context) (*usage, error) {
 	if len(u.apiCalls) == 0 || len(metrics["apiserver_storage_size_bytes"]) == 0 {
 		return nil, fmt.Errorf("kube-apiserver has no metric apiserver_request_total of pods or no apiserver_storage_size_bytes")
 	}
+	u.watches = watchTraffic(metrics)
 	u.etcdBytes = sum(metrics, "apiserver_storage_size_bytes")
 
 	data, err = b.kubelet.CoreV1().RESTClient().Get().AbsPath("/metrics").DoRaw(ctx)
@@ -173,6 +176,19 @@ func apiCalls(metrics testutil.Metrics) map[string]float64 {
 	return calls
 }
 
+// watchTraffic returns the watch events that concern pods, and their bytes before any compression.
+func watchTraffic(metrics testutil.Metrics) map[string]float64 {
+	traffic := map[string]float64{}
+	for what, name := range map[string]string{"events": "apiserver_watch_events_total", "bytes": "apiserver_watch_events_sizes_sum"} {
+		for _, s := range metrics[name] {
+			if resource := string(s.Metric["resource"]); resource == "pods" || resource == "events" {
+				traffic["watch "+what+" of "+resource] += float64(s.Value)
+			}
+		}
+	}
+	return traffic
+}
+
 // kubeletCounters returns the calls of the kubelet to the container runtime, and its relists.
 func kubeletCounters(metrics testutil.Metrics) map[string]float64 {
 	counters := map[string]float64{}
@@ -228,14 +244,14 @@ func seconds(s float64) time.Duration {
 // restTime is how long the processes are watched before a load. It has two housekeepings of the kubelet, and a renewal of its lease.
 const restTime = 10 * time.Second
 
-// atRest returns how many cores each process uses when nothing is asked of it.
-func (b *benchmark) atRest(ctx context.Context) (map[string]float64, error) {
+// coresUsed watches the processes for some time, and returns how many cores each used.
+func (b *benchmark) coresUsed(ctx context.Context, duration time.Duration) (map[string]float64, error) {
 	before, err := b.readProcesses()
 	if err != nil {
 		return nil, err
 	}
 	start := time.Now()
-	if err := sleep(ctx, restTime); err != nil {
+	if err := sleep(ctx, duration); err != nil {
 		return nil, err
 	}
 	after, err := b.readProcesses()
@@ -263,6 +279,7 @@ func (r *report) usage(scenario string, before, after *usage, atRest map[string]
 		}
 	}
 	counters(before.apiCalls, after.apiCalls)
+	counters(before.watches, after.watches)
 	perCycle("etcd database", after.etcdBytes-before.etcdBytes, "bytes/cycle")
 	if before.kubelet != nil && after.kubelet != nil {
 		counters(before.kubelet, after.kubelet)
