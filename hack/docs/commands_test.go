@@ -127,7 +127,8 @@ func run(t *testing.T, root, commands string) {
 	}
 	shell := func(script string) {
 		t.Helper()
-		cmd := exec.CommandContext(t.Context(), "bash", "-o", "errexit", "-o", "nounset", "-o", "pipefail", "-c", script)
+		// Unlike a context, timeout also ends what the shell has started.
+		cmd := exec.CommandContext(t.Context(), "timeout", "--verbose", "--kill-after=5s", "6m", "bash", "-o", "errexit", "-o", "nounset", "-o", "pipefail", "-c", script)
 		cmd.Dir = dir
 		cmd.Env = append(os.Environ(), "KUBECONFIG="+filepath.Join(dir, "kubeconfig"), "NAMESPACE="+namespace)
 		if output, err := cmd.CombinedOutput(); err != nil {
