@@ -135,12 +135,17 @@ verify: ## All checks that take less than a minute; ends with their times and al
 	@hack/verify.sh
 
 .PHONY: verify-all
-verify-all: build ## All checks: those above, and the five below
+verify-all: build ## All checks: those above, and those below
 	@hack/verify.sh all
 
 .PHONY: verify-lint
-verify-lint: tree ## golangci-lint with upstream's configuration on what we add; FIX=true mends
+verify-lint: tree ## golangci-lint with upstream's configuration on what we add
 	@hack/verify-lint.sh
+
+.PHONY: update-lint
+update-lint: tree ## Mend what golangci-lint can mend, and save it
+	@FIX=true hack/verify-lint.sh
+	@$(TREE) save
 
 .PHONY: verify-upstream
 verify-upstream: tree ## Upstream's own checks that take long
