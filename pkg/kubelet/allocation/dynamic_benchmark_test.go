@@ -41,7 +41,7 @@ func BenchmarkAllocateAddedContainer(b *testing.B) {
 	for _, count := range []int{1, 100, 500} {
 		b.Run(fmt.Sprintf("pods=%d", count), func(b *testing.B) {
 			featurestesting.SetDynamicContainersDuringTest(b, true)
-			logger := klog.New(nil)
+			logger := klog.Logger{}
 			ctx := klog.NewContext(context.Background(), logger)
 			pods := map[types.UID]*v1.Pod{}
 			var active []*v1.Pod

@@ -513,7 +513,7 @@ func TestChangeThatCannotBeSavedStaysPending(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			featurestesting.SetDynamicContainersDuringTest(t, true)
-			tCtx := klog.NewContext(context.Background(), klog.New(nil))
+			tCtx := klog.NewContext(context.Background(), klog.Logger{})
 			logger := klog.FromContext(tCtx)
 			pod := initial.DeepCopy()
 			m := makeAllocationManager(t, &containertest.FakeRuntime{SwapBehavior: map[string]kubetypes.SwapBehavior{"new": kubetypes.NoSwap}}, []*v1.Pod{pod}, nil).(*manager)
@@ -546,7 +546,7 @@ func TestChangeThatCannotBeSavedStaysPending(t *testing.T) {
 func TestChangeIsAllocatedSoonAfterTheNodeWasUnderPressure(t *testing.T) {
 	featurestesting.SetDynamicContainersDuringTest(t, true)
 	synctest.Test(t, func(t *testing.T) {
-		ctx := klog.NewContext(t.Context(), klog.New(nil))
+		ctx := klog.NewContext(t.Context(), klog.Logger{})
 		logger := klog.FromContext(ctx)
 		pod := runningPod(container("main", "main:1", "1"))
 		runtime := &containertest.FakeRuntime{SwapBehavior: map[string]kubetypes.SwapBehavior{"main": kubetypes.NoSwap, "new": kubetypes.NoSwap}}
@@ -603,7 +603,7 @@ func TestRunCompletesWhatIsOnDisk(t *testing.T) {
 	featurestesting.SetDynamicContainersDuringTest(t, true)
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
-		ctx, cancel := context.WithCancel(klog.NewContext(context.Background(), klog.New(nil)))
+		ctx, cancel := context.WithCancel(klog.NewContext(context.Background(), klog.Logger{}))
 		logger := klog.FromContext(ctx)
 		m := NewManager(dir, nil, nil, nil, func(types.UID) (*v1.Pod, bool) { return nil, false },
 			config.NewSourcesReady(func(sets.Set[string]) bool { return false }), nil, logger)
@@ -616,7 +616,7 @@ func TestRunCompletesWhatIsOnDisk(t *testing.T) {
 		synctest.Wait()
 	})
 
-	old, err := state.NewStateCheckpoint(klog.New(nil), dir, allocatedPodsStateFile)
+	old, err := state.NewStateCheckpoint(klog.Logger{}, dir, allocatedPodsStateFile)
 	require.NoError(t, err)
 	_, ok := old.GetContainerResources("uid", "main")
 	assert.True(t, ok, "a kubelet without the feature knows what is allocated to the pod")
@@ -676,7 +676,7 @@ func TestRestartWithPendingChange(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			featurestesting.SetDynamicContainersDuringTest(t, true)
-			tCtx := klog.NewContext(context.Background(), klog.New(nil))
+			tCtx := klog.NewContext(context.Background(), klog.Logger{})
 			logger := klog.FromContext(tCtx)
 			dir := t.TempDir()
 			restart := func() *manager {
@@ -713,7 +713,7 @@ func TestRestartWithPendingChange(t *testing.T) {
 // To admit a pod with a container that waits for room would fail it, with all that runs.
 func TestPodGoesOnWhenTheFeatureIsSwitchedOffWhileAContainerWaits(t *testing.T) {
 	featurestesting.SetDynamicContainersDuringTest(t, true)
-	tCtx := klog.NewContext(context.Background(), klog.New(nil))
+	tCtx := klog.NewContext(context.Background(), klog.Logger{})
 	logger := klog.FromContext(tCtx)
 	dir := t.TempDir()
 	initial, desired := runningPod(container("main", "main:1", "1")), runningPod(container("main", "main:1", "1"), container("new", "new:1", "1"))
@@ -773,7 +773,7 @@ func TestAllocatedSpecSurvivesRestartAndRollback(t *testing.T) {
 // because of that, also if the kubelet was restarted, or is another version, and knows only its checkpoint.
 func TestContainersStayTheSameWhenTheAPIServerDefaultsAnotherField(t *testing.T) {
 	featurestesting.SetDynamicContainersDuringTest(t, true)
-	tCtx := klog.NewContext(context.Background(), klog.New(nil))
+	tCtx := klog.NewContext(context.Background(), klog.Logger{})
 	logger := klog.FromContext(tCtx)
 	dir := t.TempDir()
 	pod := runningPod(container("main", "main:1", "1"))

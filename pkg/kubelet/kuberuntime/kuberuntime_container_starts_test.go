@@ -225,7 +225,6 @@ func TestSlowStartDoesNotHoldUpTheOtherContainers(t *testing.T) {
 		assert.Equal(t, startWait, time.Since(start), "time that the sync waited")
 
 		// Everything else goes on while the image is pulled.
-		start = time.Now()
 		require.NoError(t, p.runtime.StopContainer(p.tCtx, p.running(t)["crashed"], 0))
 		p.remove("removed")
 		p.add(container("added", "a"))

@@ -68,7 +68,7 @@ func resourcesOnly(info PodResourceInfo) PodResourceInfo {
 }
 
 // quiet is for tests in which failures are expected: logs at the level of errors fail them.
-func quiet() klog.Logger { return klog.New(nil) }
+func quiet() klog.Logger { return klog.Logger{} }
 
 func openPods(t testing.TB, dir string) *PodCheckpointState {
 	t.Helper()
