@@ -184,10 +184,8 @@ func readCalls(ctx context.Context, f *framework.Framework, node *v1.Node) calls
 	framework.ExpectNoError(err)
 	for _, sample := range parseMetrics(data)["apiserver_request_total"] {
 		resource, subresource, verb := string(sample.Metric["resource"]), string(sample.Metric["subresource"]), string(sample.Metric["verb"])
-		switch {
-		case resource == "events":
-			result["API events"] += float64(sample.Value)
-		case resource == "pods" && subresource == "status":
+		// Events are counted in dynamic_containers_events.go: of a pod with so many containers, the kubelet drops them as spam.
+		if resource == "pods" && subresource == "status" {
 			result[fmt.Sprintf("API %s pods/status", verb)] += float64(sample.Value)
 		}
 	}

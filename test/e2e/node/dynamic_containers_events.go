@@ -18,6 +18,7 @@ package node
 
 import (
 	"context"
+	"fmt"
 	"strings"
 
 	"github.com/onsi/ginkgo/v2"
@@ -69,14 +70,16 @@ var _ = SIGDescribe("Dynamic Containers and their events", framework.WithFeature
 				if event.Reason == kubeletevents.ContainersChanged || strings.HasPrefix(event.Reason, "Resize") {
 					message, _, _ := strings.Cut(event.Message, ": ")
 					messages = append(messages, event.Reason+": "+message)
+				} else if event.InvolvedObject.FieldPath == "spec.containers{w}" {
+					messages = append(messages, fmt.Sprintf("%d %s", event.Count, event.Reason))
 				}
 			}
 			return messages, nil
 		}
 		gomega.Eventually(ctx, announced).WithTimeout(f.Timeouts.PodStart).Should(gomega.ContainElement("ResizeCompleted: Pod resize completed"))
 		gomega.Expect(announced(ctx)).To(gomega.ConsistOf(
-			`ContainersChanged: Added container "w"`,
-			`ContainersChanged: Removed container "w"`,
+			`ContainersChanged: Added container "w"`, "1 Pulled", "1 Created", "1 Started",
+			`ContainersChanged: Removed container "w"`, "1 Killing",
 			"ResizeStarted: Pod resize started",
 			"ResizeCompleted: Pod resize completed",
 		))
