@@ -35,9 +35,9 @@ source "${REPO_ROOT}/hack/lib/kind.sh"
 source "${REPO_ROOT}/hack/lib/iptables.sh"
 
 IMAGES_OUT=${IMAGES_OUT:-${REPO_ROOT}/_output/images}
-# Those of kind's images/base/Dockerfile, without what only its storage tests use.
+# Those of kind's images/base/Dockerfile, without what only its storage tests use. crun reaches systemd only through dbus.
 PACKAGES=(systemd systemd-sysv conntrack ipset iptables nftables iproute2 ethtool util-linux mount kmod libseccomp2
-  e2fsprogs bash ca-certificates curl jq procps)
+  dbus e2fsprogs bash ca-certificates curl jq procps)
 
 # image::base makes kindest/base:dynamic.
 image::base() {

@@ -29,6 +29,7 @@ source "${REPO_ROOT}/hack/lib/kind.sh"
 export KIND_CLUSTER_NAME=${DYNAMIC_CLUSTER_NAME:-dynamic}
 KUBECONFIG_FILE=${KIND_DIR}/kubeconfig
 COMPONENTS=(containerd kubelet)
+RUNTIME=${RUNTIME:-runc}
 
 usage() {
   cat <<END
@@ -54,6 +55,7 @@ Environment:
                  machine to _output/kind/config.yaml
   FEATURE_GATES  DynamicContainers=true,KubeletAllocatedPodsEndpoint=true; may be empty
   NODE_IMAGES    the images of the nodes, in their order, in place of ${KIND_IMAGE}
+  RUNTIME        runc, or crun, which is built for the libraries of this machine
 END
 }
 
@@ -69,7 +71,7 @@ kind::is_complete() {
 
 # kind::config prints a configuration for this machine: kind's defaults, if it lacks nothing.
 kind::config() {
-  local node gate gates images kubelet=() proxy=() init=()
+  local node gate gates images containerd=() kubelet=() proxy=() init=()
   cat <<'END'
 kind: Cluster
 apiVersion: kind.x-k8s.io/v1alpha4
@@ -84,7 +86,17 @@ END
   for ((node = 0; node < ${NODES:-1}; node++)); do
     echo "- role: $( ((node == 0)) && echo control-plane || echo worker)"
     echo "  image: ${images[node]:-${KIND_IMAGE}}"
+    [[ ${RUNTIME} != crun ]] || cat <<END
+  extraMounts:
+  - {hostPath: "${KIND_DIR}/crun", containerPath: /opt/crun, readOnly: true}
+  - {hostPath: "${REPO_ROOT}/hack/lib/kind/crun.conf", containerPath: /etc/systemd/system/containerd.service.d/crun.conf, readOnly: true}
+END
   done
+  if [[ ${RUNTIME} == crun ]]; then
+    containerd+=('containerd.runtimes.runc.options.BinaryName = "/opt/crun"')
+    # kind's has a hook that writes the node's UUID into each container. crun runs it when a read-only one cannot be written any more.
+    containerd+=('containerd.runtimes.runc.base_runtime_spec = ""')
+  fi
   if [[ $(host::cgroup_version) == 1 ]]; then
     kubelet+=("failCgroupV1: false")
   fi
@@ -92,12 +104,10 @@ END
     # Nobody may lower OOM scores.
     kubelet+=("oomScoreAdj: 0")
     proxy+=("oomScoreAdj: 0")
-    cat <<'END'
-containerdConfigPatches:
-- |-
-  [plugins."io.containerd.grpc.v1.cri"]
-    restrict_oom_score_adj = true
-END
+    containerd+=("restrict_oom_score_adj = true")
+  fi
+  if (( ${#containerd[@]} > 0 )); then
+    printf '%s\n' "containerdConfigPatches:" "- |-" '  [plugins."io.containerd.grpc.v1.cri"]' "${containerd[@]/#/    }"
   fi
   if (( $(nproc) < 4 )); then
     # While these are busy, components may take longer to start than the minutes that kubeadm gives them.
@@ -129,6 +139,11 @@ kind::create() {
     # Of nodes without one, kind would pull its own.
     grep -q '^[^#]*image:' "${KIND_CONFIG}" || image=(--image="${KIND_IMAGE}")
   else
+    case "${RUNTIME}" in
+      runc) ;;
+      crun) "${REPO_ROOT}/hack/tools/crun/build.sh" "${KIND_DIR}/crun" systemd ;;
+      *) log::die "RUNTIME is runc or crun, not '${RUNTIME}'" ;;
+    esac
     KIND_CONFIG=${KIND_DIR}/config.yaml
     kind::config >"${KIND_CONFIG}"
   fi
