@@ -37,7 +37,7 @@
 #   TREE         the composed tree (_output/tree)
 #   GO_OUT       where the binaries go (_output/bin)
 #   IMAGES_OUT   where the images go (_output/images)
-#   STRIP        false to leave symbols and debugging information in what comes from the tree; all is compiled again for it
+#   STRIP        false to leave symbols in what comes from the tree, and with GOGCFLAGS debugging information
 #   GOTAGS       more build tags, with commas between them
 #   GOGCFLAGS    flags for the compiler, as upstream's; '<packages>=-N -l' leaves out optimizations, for a debugger
 #   KUBE_GIT_VERSION, KUBE_GIT_COMMIT, SOURCE_DATE_EPOCH   version stamp

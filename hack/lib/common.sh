@@ -23,8 +23,8 @@ REPO_ROOT=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd -P)
 # compiles Kubernetes a second time. The tags are upstream's, but for 'notest', with which tests do not pass: only releases
 # add it. -buildvcs=false because the tree's own git commit says nothing.
 export CGO_ENABLED=0 GOFLAGS="-trimpath -buildvcs=false -tags=selinux,grpcnotrace${GOTAGS:+,${GOTAGS}}"
-if [[ ${STRIP:-} != false ]]; then
-  # A tenth of the compiler's time, for what the linker would throw away.
+if [[ -z ${GOGCFLAGS:-} ]]; then
+  # A tenth of the compiler's time, for what only a debugger reads.
   GOFLAGS+=" -gcflags=all=-dwarf=false"
 fi
 
