@@ -51,6 +51,8 @@ var _ = SIGDescribe("Dynamic Containers that restart", framework.WithFeatureGate
 		pod.Spec.TerminationGracePeriodSeconds = ptr.To(int64(grace.Seconds()))
 		pod.Spec.Containers[2].Command = ignoreSIGTERM
 		pod = podClient.CreateSync(ctx, pod)
+		// The next serial spec would wait out another grace period.
+		ginkgo.DeferCleanup(podClient.DeleteSync, pod.Name, *metav1.NewDeleteOptions(1), f.Timeouts.PodDelete)
 
 		ginkgo.By("restarting a container that ignores SIGTERM, for a new image")
 		restart := time.Now()
