@@ -65,24 +65,25 @@ OPTIONAL=(crun kind kwok addons golangci-lint govulncheck promtool)
 # library stays that of all others, which is in the cache.
 QUICKLY=('-gcflags=all=-dwarf=false -l' -gcflags=std=-dwarf=false)
 
-# build::progress shows that a build is alive: it counts the packages that
-# 'go build -v' names, and passes all other lines on.
-build::progress() {
-  local line count=0 shown=${SECONDS}
-  while IFS= read -r line; do
+# build::go runs 'go $2' in the folder $3 with the other arguments. If that takes long, it shows under the name $1 how
+# many packages are left.
+build::go() {
+  local name=$1 go=(go "$2" -C "$3") line compiled=0 total='' shown=${SECONDS}
+  shift 3
+  log::step "building ${name}"
+  "${go[@]}" -v "$@" 2>&1 | while IFS= read -r line; do
     if [[ ${line} =~ ^[A-Za-z0-9._~/-]+$ ]]; then
-      count=$((count + 1))
+      compiled=$((compiled + 1))
     elif [[ ${line} != "go: downloading "* ]]; then
       printf '%s\n' "${line}"
     fi
-    if (( SECONDS - shown >= 10 )); then
-      log::step "  ... ${count} packages compiled"
+    if (( compiled > 0 && SECONDS - shown >= 20 )); then
+      # Not before: it takes a second, and most builds have little to do.
+      total=${total:-$((compiled + $("${go[@]}" -n "$@" 2>&1 | grep --count '/compile ' || true)))}
+      log::step "  ${name}: about $((total > compiled ? total - compiled : 1)) of ${total} packages left"
       shown=${SECONDS}
     fi
   done
-  if (( count > 0 )); then
-    log::step "  ${count} packages compiled"
-  fi
 }
 
 # build::ldflags prints upstream's version stamp. The build date is the date of
@@ -123,8 +124,7 @@ build::version() {
 build::tool() {
   local module=$1 package=$2 output=$3
   shift 3
-  log::step "  $(basename "${output}")"
-  go build -C "${REPO_ROOT}/hack/tools/${module}" -v -o "${output}" "$@" "${package}" 2>&1 | build::progress
+  build::go "$(basename "${output}")" build "${REPO_ROOT}/hack/tools/${module}" -o "${output}" "$@" "${package}"
 }
 
 build::tools() {
@@ -144,7 +144,7 @@ build::tools() {
         CGO_ENABLED=1 build::tool runc github.com/opencontainers/runc "${GO_OUT}/runc" \
           -tags seccomp,netgo,osusergo -ldflags "-s -w -extldflags=-static" ;;
       crun)
-        log::step "  crun"
+        log::step "building crun"
         "${REPO_ROOT}/hack/tools/crun/build.sh" "${GO_OUT}/crun" ;;
       crictl)
         repo=sigs.k8s.io/cri-tools
@@ -180,9 +180,32 @@ build::tools() {
 # build::test builds the tests of package $2 of the tree as $1.
 build::test() {
   build::require_tree
-  log::step "building $1"
   # Cold, vetting all that upstream's specs import takes minutes.
-  go test -C "${TREE}" -v -vet=off -ldflags "all=$(build::ldflags)" -c -o "${GO_OUT}/$1" "$2" 2>&1 | build::progress
+  build::go "$1" test "${TREE}" -vet=off -ldflags "all=$(build::ldflags)" -c -o "${GO_OUT}/$1" "$2"
+}
+
+# build::tree builds the named programs of the tree.
+build::tree() {
+  local name packages=()
+  for name in "$@"; do
+    case "${name}" in
+      ginkgo) packages+=(github.com/onsi/ginkgo/v2/ginkgo) ;;
+      dynamic_perf) packages+=(./test/dynamic_perf) ;;
+      kube*) packages+=("./cmd/${name}") ;;
+    esac
+  done
+  # One 'go build' for all: packages in common are compiled once, and linking overlaps with compiling.
+  if (( ${#packages[@]} > 0 )); then
+    build::require_tree
+    build::go Kubernetes build "${TREE}" ${GOGCFLAGS:+"-gcflags=${GOGCFLAGS}"} -ldflags "all=$(build::ldflags)" -o "${GO_OUT}/" "${packages[@]}"
+  fi
+  for name in "$@"; do
+    case "${name}" in
+      kubectl-dynamic) install "${TREE}/cmd/kubectl-dynamic/kubectl_complete-dynamic" "${GO_OUT}/" ;;
+      e2e.test) build::test e2e.test ./test/e2e ;;
+      dynamic_model) build::test dynamic_model.test ./test/dynamic_model ;;
+    esac
+  done
 }
 
 build::require_tree() {
@@ -222,45 +245,15 @@ build::main() {
   command -v go >/dev/null || log::die "go is not in PATH; get it from https://go.dev/dl/"
   mkdir -p "${GO_OUT}" "${IMAGES_OUT}"
 
-  if (( ${#tools[@]} > 0 )); then
-    log::step "building tools: ${tools[*]}"
-    build::tools "${tools[@]}"
-  fi
-
-  # One 'go build' for all that comes from the tree: packages in common are
-  # compiled once, and linking overlaps with compiling.
-  local packages=() name
-  for name in "${kubernetes[@]}"; do
-    packages+=("./cmd/${name}")
-  done
-  for name in "${e2e[@]}"; do
-    case "${name}" in
-      ginkgo) packages+=("github.com/onsi/ginkgo/v2/ginkgo") ;;
-      dynamic_perf) packages+=("./test/dynamic_perf") ;;
-    esac
-  done
-  if (( ${#packages[@]} > 0 )); then
-    build::require_tree
-    log::step "building from the tree: ${packages[*]##*/}"
-    go build -C "${TREE}" -v ${GOGCFLAGS:+"-gcflags=${GOGCFLAGS}"} -ldflags "all=$(build::ldflags)" -o "${GO_OUT}/" "${packages[@]}" 2>&1 | build::progress
-  fi
-  if [[ " ${kubernetes[*]} " == *" kubectl-dynamic "* ]]; then
-    install "${TREE}/cmd/kubectl-dynamic/kubectl_complete-dynamic" "${GO_OUT}/"
-  fi
-  if [[ " ${e2e[*]} " == *" e2e.test "* ]]; then
-    build::test e2e.test ./test/e2e
-  fi
-  if [[ " ${e2e[*]} " == *" dynamic_model "* ]]; then
-    build::test dynamic_model.test ./test/dynamic_model
-  fi
+  # Side by side: while one downloads or links, the other has the cores. Unlike jobs in the background, both ends of a pipe get Ctrl-C.
+  { build::tools "${tools[@]}" >&3 | build::tree "${kubernetes[@]}" "${e2e[@]}"; } 3>&1
 
   if [[ -n ${images} ]]; then
     build::require_tree
     deps::require gcc libc6-dev busybox-static
-    log::step "building images"
     local agnhost_version
     agnhost_version=$(<"${TREE}/test/images/agnhost/VERSION")
-    go build -C "${TREE}" -v -ldflags "-s -w -X=main.Version=${agnhost_version}" -o "${IMAGES_OUT}/agnhost" ./test/images/agnhost 2>&1 | build::progress
+    build::go images build "${TREE}" -ldflags "-s -w -X=main.Version=${agnhost_version}" -o "${IMAGES_OUT}/agnhost" ./test/images/agnhost
     go build -C "${REPO_ROOT}/build/images" -o "${IMAGES_OUT}/assemble" .
     "${IMAGES_OUT}/assemble" -tree "${TREE}" -agnhost "${IMAGES_OUT}/agnhost" -out "${IMAGES_OUT}"
   fi
