@@ -38,11 +38,17 @@ series::packages() {
   git -C "${CHECKOUT}" diff --name-only --diff-filter=d HEAD~ -- '*.go' | xargs --no-run-if-empty dirname | sort -u | sed 's|^|./|'
 }
 
+# series::dependencies prints the packages of other modules that the checkout needs: those that upstream has in vendor/.
+series::dependencies() {
+  go list -C "${CHECKOUT}" -e -deps -test -f '{{if and .Module (not .Module.Main)}}{{.ImportPath}}{{end}}' work | cut --delimiter=' ' --fields=1 | sort -u
+}
+
 cd "${REPO_ROOT}"
 go run ./hack/tree series
 trap 'rm -rf "${CHECKOUT}"' EXIT
 git -c advice.detachedHead=false clone --quiet --shared --branch upstream "${TREE}" "${CHECKOUT}"
 
+vendored=$(series::dependencies)
 failed=()
 for patch in "${SERIES}"/*.patch; do
   name=$(basename "${patch}" .patch)
@@ -58,6 +64,8 @@ for patch in "${SERIES}"/*.patch; do
 done
 git -C "${CHECKOUT}" diff --exit-code --stat composed HEAD ||
   log::die "the series does not end with what 'make tree' composed"
+missing=$(series::dependencies | comm -23 - <(echo "${vendored}"))
+[[ -z ${missing} ]] || log::die "a checkout of upstream would not build, as its vendor/ lacks these; do without them: ${missing}"
 if (( ${#failed[@]} > 0 )); then
   log::die "these commits are not good on their own: ${failed[*]}"
 fi

@@ -23,7 +23,6 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/sync/semaphore"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	v1 "k8s.io/api/core/v1"
@@ -65,9 +64,9 @@ type pacedStops struct {
 type podStops struct {
 	// users are those that hold or wait for one of the turns. The lock of pacedStops is held for it.
 	users int
-	turns *semaphore.Weighted
+	turns semaphore
 	// questions lets one stop at a time ask for its signal: an answer makes an exit as well.
-	questions *semaphore.Weighted
+	questions semaphore
 	// stopping are the containers that are being stopped, and expected those that soon will be, or are. The lock is held for them, too.
 	stopping, expected int
 	// unanswered is true if the runtime did not answer the last stop that ended. The lock is held for it, too.
@@ -79,12 +78,12 @@ type podStops struct {
 // goes on although it has got its signal: how long is its own affair.
 func (s *pacedStops) begin(ctx context.Context, podUID types.UID, goesOn func() bool) (end func()) {
 	stops := s.use(podUID, 0)
-	turns := int64(1)
-	err := stops.turns.Acquire(ctx, turns)
+	turns := 1
+	err := stops.turns.acquire(ctx, turns)
 	if err == nil && s.isUnanswered(podUID) {
-		stops.turns.Release(turns)
+		stops.turns.release(turns)
 		turns = maxStopsBeginning
-		err = stops.turns.Acquire(ctx, turns)
+		err = stops.turns.acquire(ctx, turns)
 	}
 	if err != nil {
 		// What is called then fails by itself.
@@ -95,7 +94,7 @@ func (s *pacedStops) begin(ctx context.Context, podUID types.UID, goesOn func() 
 	ended := make(chan struct{})
 	giveBack := sync.OnceFunc(func() {
 		close(ended)
-		stops.turns.Release(turns)
+		stops.turns.release(turns)
 		s.leave(podUID, 0)
 	})
 	if turns == maxStopsBeginning {
@@ -128,10 +127,10 @@ func (s *pacedStops) begin(ctx context.Context, podUID types.UID, goesOn func() 
 
 // ask returns whether the container of a stop that has not ended goes on.
 func (p *podStops) ask(ctx context.Context, ended <-chan struct{}, goesOn func() bool) bool {
-	if p.questions.Acquire(ctx, 1) != nil {
+	if p.questions.acquire(ctx, 1) != nil {
 		return false
 	}
-	defer p.questions.Release(1)
+	defer p.questions.release(1)
 	select {
 	case <-ended:
 		return false
@@ -148,7 +147,7 @@ func (s *pacedStops) use(podUID types.UID, stopping int) *podStops {
 	}
 	stops := s.pods[podUID]
 	if stops == nil {
-		stops = &podStops{turns: semaphore.NewWeighted(maxStopsBeginning), questions: semaphore.NewWeighted(1)}
+		stops = &podStops{turns: newSemaphore(maxStopsBeginning), questions: newSemaphore(1)}
 		s.pods[podUID] = stops
 	}
 	stops.users++
@@ -259,4 +258,39 @@ func (m *kubeGenericRuntimeManager) stopContainer(ctx context.Context, pod *v1.P
 	endKill := m.beginStop(ctx, pod.UID, id)
 	defer endKill()
 	return stop(0)
+}
+
+// semaphore serves those that wait in their order. That of golang.org/x/sync is not in vendor/.
+type semaphore struct {
+	// first is held by the one that is served: two that each have a part of what they need would wait for each other.
+	first, held chan struct{}
+}
+
+func newSemaphore(size int) semaphore {
+	return semaphore{first: make(chan struct{}, 1), held: make(chan struct{}, size)}
+}
+
+// acquire takes n, or nothing if the context is done before they are free.
+func (s semaphore) acquire(ctx context.Context, n int) error {
+	select {
+	case s.first <- struct{}{}:
+		defer func() { <-s.first }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	for taken := range n {
+		select {
+		case s.held <- struct{}{}:
+		case <-ctx.Done():
+			s.release(taken)
+			return ctx.Err()
+		}
+	}
+	return nil
+}
+
+func (s semaphore) release(n int) {
+	for range n {
+		<-s.held
+	}
 }

@@ -307,3 +307,18 @@ func TestStopAfterAnUnansweredOneDoesNotWaitForWhatGoesOn(t *testing.T) {
 		assert.Empty(t, s.pods, "what is known of pods when all is over")
 	})
 }
+
+func TestSemaphoreKeepsNothingForWhoGaveUp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSemaphore(3)
+		acquire := func(n int) error {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			defer cancel()
+			return s.acquire(ctx, n)
+		}
+		require.NoError(t, acquire(1))
+		require.ErrorIs(t, acquire(3), context.DeadlineExceeded)
+		require.NoError(t, acquire(2))
+		require.ErrorIs(t, acquire(1), context.DeadlineExceeded)
+	})
+}
