@@ -54,6 +54,7 @@ type knownStatuses struct {
 type knownStatus struct {
 	*runtimeapi.ContainerStatusResponse
 	resizes int64
+	askedAt time.Time
 }
 
 // get returns the status of a container that the runtime has just listed, and asks for it if it is not known.
@@ -62,24 +63,27 @@ func (k *knownStatuses) get(listed *kubecontainer.Container, ask func() (*runtim
 	resizes := k.resizes.Load()
 	if value, ok := k.byID.Get(listed.ID.ID); ok {
 		known := value.(knownStatus)
-		if known.resizes == resizes && toKubeContainerState(known.Status.State) == listed.State {
+		if known.resizes == resizes && toKubeContainerState(known.Status.State) == listed.State && known.holds() {
 			return known.ContainerStatusResponse, nil
 		}
 	}
+	askedAt := time.Now()
 	response, err := ask()
-	if err == nil && isLasting(response.GetStatus()) {
-		k.byID.Add(listed.ID.ID, knownStatus{response, resizes})
+	if err == nil && response.GetStatus() != nil {
+		k.byID.Add(listed.ID.ID, knownStatus{response, resizes, askedAt})
 	}
 	return response, err
 }
 
-// isLasting returns true if the status stays as it is until the container changes its state, or is resized.
-func isLasting(status *runtimeapi.ContainerStatus) bool {
-	switch status.GetState() {
+// holds returns true if the status need not be asked for again, unless the container has changed its state, or was resized.
+func (k knownStatus) holds() bool {
+	switch k.Status.State {
 	case runtimeapi.ContainerState_CONTAINER_RUNNING:
 		return true
 	case runtimeapi.ContainerState_CONTAINER_EXITED:
-		return status.FinishedAt > 0 && time.Since(time.Unix(0, status.FinishedAt)) > endSettles
+		// Until the end has settled, it is asked for whenever it is twice as long ago. In a busy pod, all that are kept have only just ended.
+		age := k.askedAt.Sub(time.Unix(0, k.Status.FinishedAt))
+		return k.Status.FinishedAt > 0 && (age > endSettles || time.Since(k.askedAt) < age)
 	}
 	return false
 }

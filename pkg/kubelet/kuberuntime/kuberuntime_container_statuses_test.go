@@ -118,15 +118,15 @@ func TestStatusesThatLastAreAskedForOnce(t *testing.T) {
 		meanwhile, onAsked func(m *kubeGenericRuntimeManager, s *countedStatuses)
 		want               int
 	}{
-		"running":                       {state: runs, want: 1},
-		"without the gate":              {state: runs, featureOff: true, want: 2},
-		"created":                       {state: runtimeapi.ContainerState_CONTAINER_CREATED, want: 2},
-		"exited long ago":               {state: exited, finishedAt: now.Add(-time.Minute), want: 1},
-		"exited, when is not known yet": {state: exited, finishedAt: time.Unix(0, 0), want: 2},
-		"exited a moment ago":           {state: exited, finishedAt: now.Add(-time.Second), want: 2},
-		"resized":                       {state: runs, meanwhile: resize, want: 2},
-		"resized while asked":           {state: runs, onAsked: resize, want: 2},
-		"exits between the two":         {state: runs, meanwhile: func(_ *kubeGenericRuntimeManager, s *countedStatuses) { s.state = exited }, want: 2},
+		"running":                             {state: runs, want: 1},
+		"without the gate":                    {state: runs, featureOff: true, want: 2},
+		"created":                             {state: runtimeapi.ContainerState_CONTAINER_CREATED, want: 2},
+		"exited long ago":                     {state: exited, finishedAt: now.Add(-time.Minute), want: 1},
+		"exited, when is not known yet":       {state: exited, finishedAt: time.Unix(0, 0), want: 2},
+		"exited, then the clock was set back": {state: exited, finishedAt: now.Add(time.Hour), want: 2},
+		"resized":                             {state: runs, meanwhile: resize, want: 2},
+		"resized while asked":                 {state: runs, onAsked: resize, want: 2},
+		"exits between the two":               {state: runs, meanwhile: func(_ *kubeGenericRuntimeManager, s *countedStatuses) { s.state = exited }, want: 2},
 	} {
 		t.Run(name, func(t *testing.T) {
 			featurestesting.SetDynamicContainersDuringTest(t, !tc.featureOff)
@@ -150,6 +150,23 @@ func TestStatusesThatLastAreAskedForOnce(t *testing.T) {
 			assert.Equal(t, tc.want, service.asked, "requests")
 		})
 	}
+}
+
+func TestAnEndIsAskedForLessAndLessOften(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var known knownStatuses
+		var asked []float64
+		end := time.Now()
+		for range 600 {
+			time.Sleep(100 * time.Millisecond)
+			_, err := known.get(&kubecontainer.Container{State: kubecontainer.ContainerStateExited}, func() (*runtimeapi.ContainerStatusResponse, error) {
+				asked = append(asked, time.Since(end).Seconds())
+				return &runtimeapi.ContainerStatusResponse{Status: &runtimeapi.ContainerStatus{State: runtimeapi.ContainerState_CONTAINER_EXITED, FinishedAt: end.UnixNano()}}, nil
+			})
+			require.NoError(t, err)
+		}
+		assert.Equal(t, []float64{0.1, 0.2, 0.4, 0.8, 1.6, 3.2, 6.4, 12.8}, asked, "seconds after the end")
+	})
 }
 
 func resize(m *kubeGenericRuntimeManager, _ *countedStatuses) {

@@ -58,6 +58,8 @@ func newPodWithRemovedContainers(t *testing.T) (*dynamicPod, *requestCounter) {
 		}
 	}
 	p.runtime.FakeRuntimeService.Unlock()
+	// No runtime changes the time of an end.
+	p.m.knownStatuses.byID.Clear()
 	p.settle(t)
 	requests := &requestCounter{}
 	p.allocations.RuntimeHelper = requests
