@@ -71,8 +71,13 @@ func (b *benchmark) newPod(containers int) *v1.Pod {
 			EnableServiceLinks:            ptr.To(false),
 		},
 	}
-	for range containers {
-		pod.Spec.Containers = append(pod.Spec.Containers, b.newContainer("main", printTimeAndSleep))
+	for i := range containers {
+		container := b.newContainer("main", printTimeAndSleep)
+		if i > 0 {
+			// So that hundreds fit on a node with two cores.
+			container.Resources.Requests[v1.ResourceCPU] = resource.MustParse("1m")
+		}
+		pod.Spec.Containers = append(pod.Spec.Containers, container)
 	}
 	return pod
 }
