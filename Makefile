@@ -155,6 +155,11 @@ verify-upstream: tree ## Upstream's own checks that take long
 verify-codegen: build ## Check that generated files are what upstream's generators write
 	@hack/verify-codegen.sh
 
+.PHONY: update-codegen
+update-codegen: build ## Run these generators, and save what they write
+	@FIX=true hack/verify-codegen.sh
+	@$(TREE) save
+
 .PHONY: verify-alerts
 verify-alerts: ## Test the alerts, and check the queries of the dashboard, with promtool
 	@hack/verify-alerts.sh

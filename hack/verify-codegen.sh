@@ -20,6 +20,9 @@
 # Not run, because it needs protoc, which is not to be had as a package in
 # upstream's version: the protobuf generator. No message has changed, only the
 # comments in generated.proto.
+#
+# Environment:
+#   FIX   true to put what they write into the tree: run 'make save' after it
 
 set -o errexit -o nounset -o pipefail
 
@@ -62,10 +65,13 @@ codegen::run hack/update-codegen.sh validation swagger client applyconfigs opena
 codegen::run hack/update-featuregates.sh
 ETCD_PORT=23790 PATH=${GO_OUT}:${PATH} codegen::run hack/update-openapi-spec.sh
 
-if [[ -n $(git status --porcelain) ]]; then
+if [[ ${FIX:-} == true ]]; then
+  git add --all
+  git diff --cached --binary | git -C "${TREE}" apply --allow-empty --stat --apply
+elif [[ -n $(git status --porcelain) ]]; then
   git --no-pager diff | head -n 100
   git status --short
-  log::die "generated files are not what the generators write; run them in _output/tree (see 'Generated-by:' in the patches), then 'make save'"
+  log::die "generated files are not what the generators write; run: make update-codegen"
 fi
 log::step "generated files are what the generators write"
 rm -rf "${COPY}" "${COPY}.log"
