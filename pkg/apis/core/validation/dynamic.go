@@ -869,9 +869,9 @@ func nameHasStatus(path *field.Path, name, where string, pod *core.Pod) *field.E
 	}) {
 		return field.Invalid(path, name, "a container of this name was removed from the pod and has not stopped yet; "+
 			"a removal cannot be taken back, not even one that the node has yet to allocate; "+
-			"use another name, or wait until the container has stopped and its entry in status.containerStatuses is gone")
+			"use another name")
 	}
-	return field.Invalid(path, name, fmt.Sprintf("a container of this name still has an entry in status.%s; use another name, or wait until that entry is gone", where))
+	return field.Invalid(path, name, fmt.Sprintf("a container of this name still has an entry in status.%s; use another name: the node keeps those of the containers that were removed last", where))
 }
 
 // restartAllMayBeInProgress returns true if all containers of the pod may be

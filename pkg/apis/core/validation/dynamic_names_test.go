@@ -69,7 +69,7 @@ func TestValidatePodDynamicUpdateNames(t *testing.T) {
 					Name: "gone", State: core.ContainerState{Terminated: &core.ContainerStateTerminated{}}})
 			},
 			update:   add("gone"),
-			wantErrs: []string{`spec.containers[2].name: Invalid value: "gone": a container of this name still has an entry in status.containerStatuses; use another name, or wait`},
+			wantErrs: []string{`spec.containers[2].name: Invalid value: "gone": a container of this name still has an entry in status.containerStatuses; use another name`},
 		},
 		"a removal is taken back before the container has stopped": {
 			old:      goneStillRuns,
