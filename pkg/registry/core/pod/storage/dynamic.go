@@ -24,6 +24,7 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/types"
 	genericapirequest "k8s.io/apiserver/pkg/endpoints/request"
 	genericregistry "k8s.io/apiserver/pkg/registry/generic/registry"
 	"k8s.io/apiserver/pkg/registry/rest"
@@ -36,6 +37,7 @@ import (
 // removing them from a running pod.
 type DynamicREST struct {
 	store *genericregistry.Store
+	turns writeTurns
 }
 
 var _ rest.Patcher = &DynamicREST{}
@@ -73,6 +75,8 @@ func (r *DynamicREST) Update(ctx context.Context, name string, objInfo rest.Upda
 	if info, ok := genericapirequest.RequestInfoFrom(ctx); ok && info.Verb == "patch" && !forceAllowCreate {
 		objInfo = rest.WrapUpdatedObjectInfo(objInfo, keepFirstContainer)
 	}
+	endTurn := r.turns.take(ctx, types.NamespacedName{Namespace: genericapirequest.NamespaceValue(ctx), Name: name})
+	defer endTurn()
 	// We are explicitly setting forceAllowCreate to false in the call to the underlying storage because
 	// subresources should never allow create on update.
 	return r.store.Update(ctx, name, objInfo, createValidation, updateValidation, false, options)

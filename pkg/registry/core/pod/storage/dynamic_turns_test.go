@@ -1,0 +1,67 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package storage
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"k8s.io/apimachinery/pkg/types"
+)
+
+func TestWriteTurns(t *testing.T) {
+	const ms = time.Millisecond
+	for name, tc := range map[string]struct {
+		pods           []string
+		takes, timeout time.Duration
+		wantBegins     []time.Duration
+	}{
+		"one pod, in their order":   {pods: []string{"a", "a", "a"}, takes: 10 * ms, timeout: time.Minute, wantBegins: []time.Duration{0, 10 * ms, 20 * ms}},
+		"another pod does not wait": {pods: []string{"a", "b", "a"}, takes: 10 * ms, timeout: time.Minute, wantBegins: []time.Duration{0, 0, 10 * ms}},
+		"a webhook hangs":           {pods: []string{"a", "a"}, takes: time.Minute, timeout: time.Minute, wantBegins: []time.Duration{0, maxTurn}},
+		"the client gives up":       {pods: []string{"a", "a"}, takes: 10 * ms, timeout: ms, wantBegins: []time.Duration{0, ms}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				var turns writeTurns
+				ctx, cancel := context.WithTimeout(t.Context(), tc.timeout)
+				defer cancel()
+				start, begins := time.Now(), make([]time.Duration, len(tc.pods))
+				for i, pod := range tc.pods {
+					go func() {
+						defer turns.take(ctx, types.NamespacedName{Name: pod})()
+						begins[i] = time.Since(start)
+						time.Sleep(tc.takes)
+					}()
+					synctest.Wait()
+				}
+				time.Sleep(time.Hour)
+				synctest.Wait()
+				if diff := cmp.Diff(tc.wantBegins, begins); diff != "" {
+					t.Errorf("beginnings (-want +got):\n%s", diff)
+				}
+				for pod := range turns.last.Range {
+					t.Errorf("%v is not forgotten", pod)
+				}
+			})
+		})
+	}
+}
