@@ -64,8 +64,8 @@ for patch in "${SERIES}"/*.patch; do
 done
 git -C "${CHECKOUT}" diff --exit-code --stat composed HEAD ||
   log::die "the series does not end with what 'make tree' composed"
-missing=$(series::dependencies | comm -23 - <(echo "${vendored}"))
-[[ -z ${missing} ]] || log::die "a checkout of upstream would not build, as its vendor/ lacks these; do without them: ${missing}"
+unvendored=$(series::dependencies | comm -23 - <(echo "${vendored}"))
+[[ -z ${unvendored} ]] || log::die "a checkout of upstream would not build, as its vendor/ lacks these; do without them: ${unvendored}"
 if (( ${#failed[@]} > 0 )); then
   log::die "these commits are not good on their own: ${failed[*]}"
 fi

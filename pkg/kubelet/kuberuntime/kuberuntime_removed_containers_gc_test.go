@@ -49,17 +49,14 @@ func newPodWithRemovedContainers(t *testing.T) (*dynamicPod, *requestCounter) {
 	p.settle(t)
 	require.NoError(t, p.runtime.StopContainer(p.tCtx, p.running(t)["done"], 0))
 	p.pod.Spec.Containers = p.pod.Spec.Containers[:2]
-	p.settle(t)
 	p.runtime.FakeRuntimeService.Lock()
 	for _, c := range p.runtime.Containers {
 		var i int
 		if _, err := fmt.Sscanf(c.Metadata.Name, "w%d", &i); err == nil {
-			c.FinishedAt = time.Now().Add(-time.Duration(i+1) * time.Hour).UnixNano()
+			c.State, c.FinishedAt = runtimeapi.ContainerState_CONTAINER_EXITED, time.Now().Add(-time.Duration(i+1)*time.Hour).UnixNano()
 		}
 	}
 	p.runtime.FakeRuntimeService.Unlock()
-	// No runtime changes the time of an end.
-	p.m.knownStatuses.byID.Clear()
 	p.settle(t)
 	requests := &requestCounter{}
 	p.allocations.RuntimeHelper = requests
