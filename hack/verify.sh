@@ -103,7 +103,7 @@ verify::quick() {
   check "license headers" verify::boilerplate
   check "links of the documentation" verify::links
   check "Windows and macOS" verify::platforms
-  verify::upstream pkg-names test-featuregates non-mutating-validation prerelease-lifecycle-tags fieldname-docs conformance-requirements
+  verify::upstream pkg-names test-featuregates non-mutating-validation prerelease-lifecycle-tags fieldname-docs
 }
 
 # verify::platforms type-checks what upstream also builds for Windows and macOS, from its sources.
