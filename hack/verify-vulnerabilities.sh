@@ -14,7 +14,7 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# Compares the programs of Kubernetes with Go's vulnerability database, and fails if one has a vulnerable function that
+# Compares the programs of a release with Go's vulnerability database, and fails if one has a vulnerable function that
 # hack/known-vulnerabilities.txt does not judge. The database is the newest that the module proxy has, so this can fail
 # without a change of ours.
 #
@@ -28,15 +28,12 @@ source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 GO_OUT=${GO_OUT:-${REPO_ROOT}/_output/bin}
 KNOWN=${REPO_ROOT}/hack/known-vulnerabilities.txt
 WORK=${REPO_ROOT}/_output/vulnerabilities
-PROGRAMS=(kube-apiserver kube-controller-manager kube-scheduler kube-proxy kubelet kubeadm kubectl)
+PROGRAMS=(kube-apiserver kube-controller-manager kube-scheduler kube-proxy kubelet kubeadm kubectl kubectl-convert kubectl-dynamic)
 
 deps::require jq
-if [[ $(go env GOVERSION) != "$(version::toolchain)" ]]; then
-  log::warn "releases are built with $(version::toolchain), and this with $(go env GOVERSION): Go's own library may have other vulnerabilities there"
-fi
 "${REPO_ROOT}/hack/build.sh" govulncheck
-# Only a program that was not stripped tells which functions of a module are in it.
-GO_OUT=${WORK} STRIP=false "${REPO_ROOT}/hack/build.sh" "${@:-${PROGRAMS[@]}}"
+# As a release is built, since Go's own library is part of it. But only a program that was not stripped tells which functions are in it.
+GOTOOLCHAIN=$(version::toolchain) GOTAGS=notest GO_OUT=${WORK} STRIP=false "${REPO_ROOT}/hack/build.sh" "${@:-${PROGRAMS[@]}}"
 database=$(cd "${WORK}" && GOFLAGS='' go mod download -json golang.org/x/vulndb@latest | jq --raw-output .Dir)
 log::step "the database is of ${database##*@}"
 
