@@ -70,6 +70,7 @@ var _ = SIGDescribe("Dynamic Containers and kubectl dynamic", framework.WithFeat
 			"it ends at once":        {args: []string{image, "--", "true"}},
 			"it takes a while":       {args: []string{image, "--", "sh", "-c", "for i in 1 2 3; do echo $i; sleep 1; done"}, wantOutput: "1\n2\n3\n"},
 			"it reads":               {args: []string{image, "-i", "--", "sh", "-c", "echo before; cat"}, stdin: "some\ninput\n", wantOutput: "before\nsome\ninput\n"},
+			"there is no terminal":   {args: []string{image, "-it", "--", "sh"}, stdin: "echo out\n", wantOutput: "out\n"},
 			"its command is missing": {args: []string{image, "--", "/no/such/command"}, wantExitCode: 1},
 		} {
 			ginkgo.By(name)
