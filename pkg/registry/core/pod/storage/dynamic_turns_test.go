@@ -24,7 +24,11 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+	genericapirequest "k8s.io/apiserver/pkg/endpoints/request"
+	"k8s.io/apiserver/pkg/registry/rest"
 )
 
 func TestWriteTurns(t *testing.T) {
@@ -63,5 +67,20 @@ func TestWriteTurns(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+func TestDynamicUpdateWaitsForItsTurn(t *testing.T) {
+	storage, _, _, server := newStorage(t)
+	defer server.Terminate(t)
+	defer storage.Store.DestroyFunc()
+	dynamic, pod := newDynamicREST(*storage.Store), validNewPod()
+	ctx := genericapirequest.WithNamespace(t.Context(), pod.Namespace)
+
+	start := time.Now()
+	defer dynamic.turns.take(ctx, types.NamespacedName{Namespace: pod.Namespace, Name: pod.Name})()
+	_, _, err := dynamic.Update(ctx, pod.Name, rest.DefaultUpdatedObjectInfo(pod), nil, nil, false, &metav1.UpdateOptions{})
+	if took := time.Since(start); !apierrors.IsNotFound(err) || took < maxTurn {
+		t.Errorf("got error %v after %v, want NotFound after %v", err, took, maxTurn)
 	}
 }
