@@ -36,7 +36,7 @@ cluster::exists "${LOCAL_UP_CLUSTER}" || trap '"${LOCAL_UP_CLUSTER}" down' EXIT
 # Also if it runs: with what was built since.
 "${LOCAL_UP_CLUSTER}" up
 DOCS_KUBECONFIG=$("${LOCAL_UP_CLUSTER}" status -o json | jq --raw-output .kubeconfig)
-export DOCS_KUBECONFIG PATH="${GO_OUT}:${PATH}"
+export DOCS_KUBECONFIG LOCAL_UP_CLUSTER PATH="${GO_OUT}:${PATH}"
 mkdir -p "${TEST_OUT}"
 cd "${REPO_ROOT}"
 log::step "the commands of the documentation"

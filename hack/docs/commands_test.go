@@ -58,6 +58,10 @@ var examples = strings.NewReplacer(
 	"--image=proxy:2", "--image=registry.k8s.io/e2e-test-images/agnhost:2.66.1",
 	"--namespace=team", "--namespace=$NAMESPACE",
 	"proxy=proxy:2", "proxy=registry.k8s.io/e2e-test-images/agnhost:2.66.1",
+	"/usr/local/bin/", ".",
+	"/path/to/this/repository", "$PWD",
+	"hack/local-up-cluster.sh", `"$LOCAL_UP_CLUSTER"`,
+	"kubectl apply --namespace=monitoring -f -", "kubectl label --local -f - a=b -o json | jq --exit-status .spec | promtool check rules",
 )
 
 // codeBlock matches the blocks that are run, and the manifests.
@@ -117,13 +121,15 @@ func apply(manifest string) string {
 // run runs the commands in a namespace with the pod web, and in a folder with the files that the pages speak of.
 func run(t *testing.T, root, commands string) {
 	dir, namespace := t.TempDir(), "docs-"+strings.ToLower(filepath.Base(t.Name()))
-	for name, content := range map[string]string{"web.yaml": web, "proxy.yaml": proxy, "proxy-2.yaml": "name: proxy-2" + proxy} {
+	for name, content := range map[string]string{"web.yaml": web, "proxy.yaml": proxy, "proxy-2.yaml": "name: proxy-2" + proxy, "go.mod": "module controller\n"} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(content), 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if err := os.Symlink(filepath.Join(root, "_output"), filepath.Join(dir, "_output")); err != nil {
-		t.Fatal(err)
+	for _, name := range []string{"_output", "docs", "test"} {
+		if err := os.Symlink(filepath.Join(root, name), filepath.Join(dir, name)); err != nil {
+			t.Fatal(err)
+		}
 	}
 	shell := func(script string) {
 		t.Helper()
@@ -135,6 +141,8 @@ func run(t *testing.T, root, commands string) {
 			t.Fatalf("%v\n%s\n%s", err, script, output)
 		}
 	}
+	// Also after a failure: its pods would take the room of the next page's.
+	defer shell(`kubectl delete namespace "$NAMESPACE" --wait=false --ignore-not-found`)
 	shell(fmt.Sprintf(`cp '%s' kubeconfig
 		kubectl create namespace "$NAMESPACE"
 		kubectl config set-context --current --namespace="$NAMESPACE"
@@ -142,5 +150,4 @@ func run(t *testing.T, root, commands string) {
 		kubectl apply -f web.yaml
 		kubectl wait --for=condition=Ready pod/web --timeout=5m`, os.Getenv("DOCS_KUBECONFIG")))
 	shell(commands)
-	shell(`kubectl delete namespace "$NAMESPACE" --wait=false`)
 }
