@@ -42,10 +42,11 @@ found=$(
     "${GO_OUT}/govulncheck" -db="file://${database}/data/osv" -mode=binary -format=json "${WORK}/${program}" || exit
   done | jq --raw-output --slurp '
     (map(.osv // empty | {key: .id, value: .summary}) | from_entries) as $summaries |
-    map(.finding // empty | select(.trace[0].function)) | group_by(.osv)[] | .[0] |
+    map(.finding // empty | select(.trace[0].function)) | group_by(.osv, .trace[0].module == "stdlib")[] | .[0] |
     "\(.osv) \(.trace[0].module)@\(.trace[0].version), fixed in \(.fixed_version // "none"): \($summaries[.osv])"'
 )
-new=$(grep --invert-match --word-regexp --file=<(grep --only-matching '^GO-[0-9-]*' "${KNOWN}") <<<"${found}" || true)
+# One ID may be of a module and of its copy in the standard library, for which there is a newer Go.
+new=$(awk 'NR == FNR { known[$1]; next } !($1 in known) || $2 ~ /^stdlib@/' "${KNOWN}" - <<<"${found}")
 log::step "$(grep --count . <<<"${found}" || true) vulnerabilities, $(grep --count . <<<"${new}" || true) of them not judged in ${KNOWN#"${REPO_ROOT}/"}"
 if [[ -n ${new} ]]; then
   echo "${new}"
