@@ -77,7 +77,7 @@ func TestDynamicApplyByTwoManagers(t *testing.T) {
 			}
 			// The rest of the container is defaulted, and owned by nobody.
 			for _, reset := range []string{"f:status", "f:ownerReferences", "f:finalizers"} {
-				if strings.Contains(string(entry.FieldsV1.Raw), reset) {
+				if strings.Contains(entry.FieldsV1.GetRawString(), reset) {
 					t.Errorf("%s: manager owns %s", step.name, reset)
 				}
 			}
