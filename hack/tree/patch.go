@@ -17,6 +17,7 @@ limitations under the License.
 package main
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"regexp"
@@ -135,6 +136,13 @@ func (p *patch) partly(upstream string, chosen func(change string) bool) string 
 		}
 	}
 	return b.String() + strings.Join(lines[next:], "")
+}
+
+// makes tells whether the patch makes that result of the upstream file.
+func (p *patch) makes(upstream, result []byte) bool {
+	var made bytes.Buffer
+	files, _, err := gitdiff.Parse(strings.NewReader(p.diff))
+	return err == nil && gitdiff.Apply(&made, bytes.NewReader(upstream), files[0]) == nil && bytes.Equal(made.Bytes(), result)
 }
 
 // freshHeader is the header of a patch that was just made. Verify insists that it is filled in.

@@ -41,6 +41,7 @@ const (
 	occupied
 	gone
 	baseMissing
+	editedByHand
 	fileTaken
 	fileDiffers
 )
@@ -59,6 +60,7 @@ var outcomes = []struct{ title, todo string }{
 	fileTaken:         {title: "our file, removed, as upstream has the same"},
 	fileDiffers:       {"our file, and upstream has another one there", "remove ours, 'make tree', bring what upstream's lacks into _output/tree, 'make save'"},
 	baseMissing:       {"the upstream file that it was made for is not at hand", "'make tree' with the pins of that release, then again with the new ones"},
+	editedByHand:      {"edited by hand", "take the edit back, and make it in _output/tree after the rebase"},
 }
 
 // rebased is a patch and what became of it, or a file of ours that upstream has now, which has nothing but a path.
@@ -178,6 +180,8 @@ func (t *tree) carry(p *rebased, now blob, contents map[string][]byte) error {
 		p.outcome, p.rewrite = deletesChanged, true
 	case base == nil || ours == nil:
 		p.outcome = baseMissing
+	case !p.makes(base, ours):
+		p.outcome = editedByHand
 	default:
 		p.outcome, p.rewrite = carried, true
 		if p.to != p.path {

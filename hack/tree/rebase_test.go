@@ -96,11 +96,31 @@ removed, as upstream has the change: 1
 	if got := strings.Join(h.fails(h.verify), "\n"); !strings.Contains(got, "pkg/other.go.patch: has conflict markers") {
 		t.Errorf("verify accepts conflict markers: %s", got)
 	}
+	if got := strings.Join(h.fails(h.series), "\n"); !strings.Contains(got, "pkg/other.go.patch: has conflict markers") {
+		t.Errorf("the series is not refused for its conflict markers: %s", got)
+	}
 	h.edit("pkg/other.go", strings.Replace(numbers(20), "v05 = 5", "v05 = 5550", 1))
 	h.must(h.save)
 	h.must(h.verify)
 	if diff := cmp.Diff("3 patches, for upstream v1.37.3\n\nfits as it is: 3\n", h.must(h.rebase)); diff != "" {
 		t.Errorf("unexpected output (-want +got):\n%s", diff)
+	}
+}
+
+func TestRebaseLeavesAPatchThatWasEditedByHand(t *testing.T) {
+	const name = "pkg/numbers.go.patch"
+	h := withOverlay(t)
+	edited := strings.Replace(h.read(h.own(name)), "v10 = 1000", "v10 = 1001", 1)
+	h.write(name, edited)
+	next := nextRelease()
+	next["k8s.io/kubernetes@v1.37.3"]["pkg/numbers.go"] = "// Package numbers counts.\n" + numbers(40)
+	h.pin(next)
+
+	if got := strings.Join(h.fails(h.rebase), "\n"); !strings.Contains(got, "1: edited by hand") {
+		t.Errorf("got error: %s", got)
+	}
+	if diff := cmp.Diff(edited, h.read(h.own(name))); diff != "" {
+		t.Errorf("the patch was changed:\n%s", diff)
 	}
 }
 

@@ -219,6 +219,13 @@ func (w *workspace) series() error {
 	if err != nil {
 		return err
 	}
+	contents, err := o.contents(t.git)
+	if err != nil {
+		return err
+	}
+	if problems := lintOverlay(o, contents); len(problems) > 0 {
+		return errors.New(strings.Join(problems, "\n"))
+	}
 	last, err := t.buildSeries(w.root, o, composed)
 	if err != nil {
 		return err

@@ -59,17 +59,7 @@ func (w *workspace) verify() error {
 	if err != nil {
 		return err
 	}
-	for _, path := range slices.Sorted(maps.Keys(o.patches)) {
-		p := o.patches[path]
-		for _, problem := range lintPatch(p, contents[p.pre]) {
-			problems = append(problems, path+patchSuffix+": "+problem)
-		}
-	}
-	for _, path := range slices.Sorted(maps.Keys(o.files)) {
-		for _, problem := range lintFile(path, contents[o.files[path].hash]) {
-			problems = append(problems, path+": "+problem)
-		}
-	}
+	problems = append(problems, lintOverlay(o, contents)...)
 	tools, err := w.lintTools()
 	if err != nil {
 		return err
@@ -97,6 +87,23 @@ func (t *tree) roundTrip(commit string, o *overlay) error {
 		}
 	}
 	return errors.Join(errs...)
+}
+
+// lintOverlay checks the patches and the files of the overlay.
+func lintOverlay(o *overlay, contents map[string][]byte) []string {
+	var problems []string
+	for _, path := range slices.Sorted(maps.Keys(o.patches)) {
+		p := o.patches[path]
+		for _, problem := range lintPatch(p, contents[p.pre]) {
+			problems = append(problems, path+patchSuffix+": "+problem)
+		}
+	}
+	for _, path := range slices.Sorted(maps.Keys(o.files)) {
+		for _, problem := range lintFile(path, contents[o.files[path].hash]) {
+			problems = append(problems, path+": "+problem)
+		}
+	}
+	return problems
 }
 
 // lintTools checks the Go files of this repository that are not in the overlay.
