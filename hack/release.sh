@@ -19,7 +19,7 @@
 #   _output/release/kubernetes-server-<platform>.tar.gz   the programs, and images of the control plane and kube-proxy, as
 #                                                         'kind build node-image --type file' takes them
 #   _output/release/kubernetes-client-<platform>.tar.gz   kubectl, kubectl-convert and kubectl-dynamic
-#   _output/release/kubernetes-<platform>.spdx.json       what the programs are made of
+#   _output/release/kubernetes-<platform>.spdx.json       what the programs and images are made of
 #   _output/release/SHA256SUMS
 #
 # The same commit gives the same bytes with the same Go, pigz and (for the image of kube-proxy) Debian packages.
@@ -75,7 +75,6 @@ release::source() {
 
 # release::images adds the images of the control plane and of kube-proxy to the server archive in $2, from the programs in $1.
 release::images() {
-  deps::require iptables nftables ipset kmod
   iptables::files | sed 's|^/||' | tar --create --sort=name --format=gnu --mtime=@0 --owner=0 --group=0 --numeric-owner --dereference \
     --directory=/ --files-from=- >"${WORK}/iptables.tar"
   go build -C "${REPO_ROOT}/build/images" -o "${WORK}/assemble" .
@@ -92,9 +91,14 @@ release::images() {
 # release::platform makes the archives of one platform, such as linux/arm64.
 release::platform() {
   local platform=$1 tag=${1/\//-}
-  local bin=${WORK}/bin/${tag} client=${WORK}/client/${tag} server=${WORK}/server/${tag} what=(kubectl kubectl-convert kubectl-dynamic) programs
+  local bin=${WORK}/bin/${tag} client=${WORK}/client/${tag} server=${WORK}/server/${tag} what=(kubectl kubectl-convert kubectl-dynamic) programs debian=''
   if [[ ${platform} == linux/* ]]; then
     what+=(kubernetes)
+    if [[ ${platform} == "${HOST}" ]]; then
+      deps::require iptables nftables ipset kmod
+      # shellcheck disable=SC2016 # Variables of dpkg-query.
+      debian=$(iptables::packages | xargs dpkg-query --show --showformat='${Package}=${Version} ')
+    fi
   fi
   log::step "${platform}"
   GOTAGS=notest GOOS=${platform%/*} GOARCH=${platform#*/} GO_OUT=${bin} "${REPO_ROOT}/hack/build.sh" "${what[@]}"
@@ -102,7 +106,7 @@ release::platform() {
   # The script for completion is no program.
   mapfile -t programs < <(printf '%s\n' "${bin}"/kube* | grep --invert-match _complete-)
   "${WORK}/sbom" -version "${KUBE_GIT_VERSION}" -epoch "${SOURCE_DATE_EPOCH}" -licenses "${client}/kubernetes/LICENSES/vendor" \
-    "${programs[@]}" >"${RELEASE_OUT}/kubernetes-${tag}.spdx.json"
+    -debian "${debian}" "${programs[@]}" >"${RELEASE_OUT}/kubernetes-${tag}.spdx.json"
   cp "${REPO_ROOT}/LICENSE" "${client}/kubernetes/LICENSES/"
   cp -r "${TREE}/LICENSES/third_party" "${client}/kubernetes/LICENSES/"
   cp --link "${bin}"/kubectl* "${client}/kubernetes/client/bin/"

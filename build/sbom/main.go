@@ -43,8 +43,9 @@ func main() {
 	version := flag.String("version", "", "the version of the programs, and of the modules that are built from the same sources")
 	epoch := flag.Int64("epoch", 0, "when they were made, in seconds since 1970")
 	licenses := flag.String("licenses", "", "the directory that receives the license files")
+	debian := flag.String("debian", "", "the Debian packages in the images: name=version, with spaces between them")
 	flag.Parse()
-	d, err := describe(*version, time.Unix(*epoch, 0), flag.Args())
+	d, err := describe(*version, time.Unix(*epoch, 0), flag.Args(), strings.Fields(*debian))
 	if err == nil {
 		err = json.Write(&d.Document, os.Stdout, json.Indent("  "))
 	}
@@ -57,8 +58,8 @@ func main() {
 	}
 }
 
-// describe makes the document of the programs in the given files.
-func describe(version string, created time.Time, programs []string) (*document, error) {
+// describe makes the document of the programs in the given files, and of Debian packages, each as name=version.
+func describe(version string, created time.Time, programs, debian []string) (*document, error) {
 	d := &document{version: version, packages: map[common.ElementID]bool{}, names: sha256.New()}
 	d.DataLicense, d.SPDXVersion, d.SPDXIdentifier = spdx.DataLicense, spdx.Version, "DOCUMENT"
 	d.DocumentName = "kubernetes-" + version
@@ -70,6 +71,11 @@ func describe(version string, created time.Time, programs []string) (*document, 
 		if err := d.addProgram(program); err != nil {
 			return nil, fmt.Errorf("%s: %w", program, err)
 		}
+	}
+	for _, p := range debian {
+		name, version, _ := strings.Cut(p, "=")
+		fmt.Fprintln(d.names, p)
+		d.relate("DOCUMENT", common.TypeRelationshipDescribe, d.add(dependency("deb/debian", name, version), "debian-"+name))
 	}
 	// A name that no other document has.
 	d.DocumentNamespace = fmt.Sprintf("https://spdx.org/spdxdocs/dynamic-containers-%s-%x", version, d.names.Sum(nil)[:16])
@@ -83,7 +89,7 @@ type document struct {
 	packages map[common.ElementID]bool
 	// modules are those that were downloaded.
 	modules []module.Version
-	// names hashes the content of all programs.
+	// names hashes the content of all programs, and the versions of Debian packages.
 	names hash.Hash
 }
 
@@ -121,17 +127,22 @@ func (d *document) addProgram(path string) error {
 		case m != stdlib:
 			d.modules = append(d.modules, module.Version{Path: m.Path, Version: version})
 		}
-		d.relate(program, common.TypeRelationshipContains, d.add(&spdx.Package{
-			PackageName:    m.Path,
-			PackageVersion: version,
-			PackageExternalReferences: []*spdx.PackageExternalReference{{
-				Category: common.CategoryPackageManager,
-				RefType:  common.TypePackageManagerPURL,
-				Locator:  "pkg:golang/" + m.Path + "@" + url.QueryEscape(version),
-			}},
-		}, "module-"+m.Path+"-"+version))
+		d.relate(program, common.TypeRelationshipContains, d.add(dependency("golang", m.Path, version), "module-"+m.Path+"-"+version))
 	}
 	return nil
+}
+
+// dependency returns a package with its package URL, by which scanners know it.
+func dependency(kind, name, version string) *spdx.Package {
+	return &spdx.Package{
+		PackageName:    name,
+		PackageVersion: version,
+		PackageExternalReferences: []*spdx.PackageExternalReference{{
+			Category: common.CategoryPackageManager,
+			RefType:  common.TypePackageManagerPURL,
+			Locator:  "pkg:" + kind + "/" + name + "@" + url.QueryEscape(version),
+		}},
+	}
 }
 
 var notInID = regexp.MustCompile(`[^a-zA-Z0-9.-]+`)

@@ -21,6 +21,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"strings"
 	"testing"
 	"time"
 
@@ -35,7 +36,7 @@ func TestDescribe(t *testing.T) {
 		t.Fatal(err)
 	}
 	document := func() string {
-		d, err := describe("v1.37.2+dynamic.1", time.Unix(0, 0), []string{self})
+		d, err := describe("v1.37.2+dynamic.1", time.Unix(0, 0), []string{self}, []string{"libc6=2.36-9+deb12u1"})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -64,19 +65,22 @@ func TestDescribe(t *testing.T) {
 	if versions["github.com/spdx/tools-golang"] == "" {
 		t.Errorf("a module of the program is missing: %v", versions)
 	}
+	if url := "pkg:deb/debian/libc6@2.36-9%2Bdeb12u1"; !strings.Contains(text, url) {
+		t.Errorf("%s is missing", url)
+	}
 	described := 0
 	for _, r := range d.Relationships {
 		if r.RefA.ElementRefID == "DOCUMENT" && r.Relationship == "DESCRIBES" {
 			described++
 		}
 	}
-	if described != 1 || d.SPDXVersion != spdx.Version {
-		t.Errorf("want a document of version %s that describes one program, got %s, %d", spdx.Version, d.SPDXVersion, described)
+	if described != 2 || d.SPDXVersion != spdx.Version {
+		t.Errorf("want a document of version %s that describes a program and a package, got %s, %d", spdx.Version, d.SPDXVersion, described)
 	}
 }
 
 func TestDescribeRefusesWhatIsNotAProgram(t *testing.T) {
-	if _, err := describe("v1", time.Now(), []string{"main.go"}); err == nil {
+	if _, err := describe("v1", time.Now(), []string{"main.go"}, nil); err == nil {
 		t.Error("a source file is taken for a program")
 	}
 }

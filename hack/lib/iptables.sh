@@ -21,16 +21,22 @@ iptables::files() {
   { printf '%s\n' "${programs[@]}"; ldd "${programs[@]}" | grep -o '/[^ :]*'; } | sort -u
 }
 
-# iptables::licenses copies the copyright files of the Debian packages that these files are from to folder $1.
-iptables::licenses() {
-  local file files=() package
+# iptables::packages lists the Debian packages that these files are from.
+iptables::packages() {
+  local file files=()
   while IFS= read -r file; do
     # Packages name files as they were before /lib, /bin and /sbin became links into /usr, or as they are since.
     files+=("${file}" "$(readlink --canonicalize "${file}")" "${file#/usr}")
   done < <(iptables::files)
-  { dpkg-query --search "${files[@]}" 2>/dev/null || true; } | sed 's/[:,].*//' | sort -u |
-    while IFS= read -r package; do
-      mkdir -p "$1/${package}"
-      cp --dereference "/usr/share/doc/${package}/copyright" "$1/${package}/"
-    done
+  { dpkg-query --search "${files[@]}" 2>/dev/null || true; } | sed 's/[:,].*//' | sort -u
+}
+
+# iptables::licenses copies the copyright files of these packages to folder $1, with the licenses that they refer to.
+iptables::licenses() {
+  local package
+  for package in $(iptables::packages); do
+    mkdir -p "$1/${package}"
+    cp --dereference "/usr/share/doc/${package}/copyright" "$1/${package}/"
+  done
+  cp --recursive --dereference /usr/share/common-licenses "$1/"
 }
