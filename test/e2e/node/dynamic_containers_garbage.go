@@ -97,7 +97,7 @@ var _ = SIGDescribe("Dynamic Containers of a node that runs out of disk space", 
 				return func() string { return "statuses of removed containers are left: " + describeStatus(pod) }, nil
 			})))
 			expectUntouched(pod, current, "main")
-			gomega.Eventually(ctx, free).WithTimeout(time.Minute).Should(gomega.BeNumerically(">", threshold), "what is free")
+			gomega.Eventually(ctx, free).WithTimeout(time.Minute).Should(gomega.BeNumerically(">", threshold), "what is free; other programs must not fill the disk of the node meanwhile")
 			gomega.Expect(cluster.onNode(ctx, "ls", filepath.Join(cluster.PodLogsDir, fmt.Sprintf("%s_%s_%s", pod.Namespace, pod.Name, pod.UID)))).
 				To(gomega.Equal("main\n"), "containers whose logs are left")
 
