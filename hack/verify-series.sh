@@ -20,7 +20,7 @@
 # Usage: hack/verify-series.sh
 #
 # Environment:
-#   TEST   true to run the tests of these packages as well, which takes hours on 2 cores
+#   TEST   true to run the tests of these packages as well, which takes half an hour on 2 cores after "make test"
 
 set -o errexit -o nounset -o pipefail
 
