@@ -29,7 +29,7 @@ require (
 )
 
 // Upstream: the modules that hack/tree composes _output/tree from, verified by go.sum. Nothing here imports them, so
-// 'go mod tidy' would drop them; see docs/bump.md before changing them.
+// 'go mod tidy' would drop them; see docs/development/bump.md before changing them.
 require (
 	k8s.io/kubernetes v1.37.2
 	k8s.io/api v0.37.2

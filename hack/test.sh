@@ -21,7 +21,7 @@
 # same each time, both on the local cluster.
 #
 # With the checks and the build before it, this has to end within 70 minutes on 2 cores with empty caches;
-# docs/contributing.md has the times. So each spec runs on one cluster only.
+# docs/development/contributing.md has the times. So each spec runs on one cluster only.
 #
 # Environment:
 #   TEST_LONG true to run our specs on both clusters, and all of upstream's for the features that ours builds on

@@ -14,7 +14,7 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# Runs the tests of the alerts in docs/monitoring, and checks them and the queries of the dashboard, with promtool.
+# Runs the tests of the alerts in docs/operations/monitoring, and checks them and the queries of the dashboard, with promtool.
 
 set -o errexit -o nounset -o pipefail
 
@@ -25,7 +25,7 @@ GO_OUT=${GO_OUT:-${REPO_ROOT}/_output/bin}
 
 deps::require jq
 "${REPO_ROOT}/hack/build.sh" promtool
-cd "${REPO_ROOT}/docs/monitoring"
+cd "${REPO_ROOT}/docs/operations/monitoring"
 "${GO_OUT}/promtool" check rules --lint-fatal alerts.yaml
 "${GO_OUT}/promtool" test rules alerts_test.yaml
 # promtool knows no dashboards, but JSON is YAML, and a query can be a rule.

@@ -15,7 +15,7 @@ limitations under the License.
 */
 
 // Command dashboard draws the panels of a Grafana dashboard as an SVG, with the data that a Prometheus server has of the
-// last while. docs/monitoring/dashboard.svg is made with it.
+// last while. docs/operations/monitoring/dashboard.svg is made with it.
 package main
 
 import (

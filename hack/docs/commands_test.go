@@ -43,7 +43,7 @@ spec:
   - {name: proxy, image: "registry.k8s.io/e2e-test-images/agnhost:2.66.1"}
 `
 
-// proxy is the container in the file that docs/sidecar-upgrade.md speaks of.
+// proxy is the container in the file that docs/tasks/upgrade-sidecar.md speaks of.
 const proxy = `
 image: registry.k8s.io/e2e-test-images/agnhost:2.66.1
 args: [netexec, --http-port=8082, --udp-port=-1]

@@ -100,7 +100,7 @@ func TestMetrics(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	queries := readQueries(t, filepath.Join(root, "docs", "monitoring"))
+	queries := readQueries(t, filepath.Join(root, "docs", "operations", "monitoring"))
 	if len(queries) < 20 {
 		t.Errorf("only %d queries were found: %q", len(queries), queries)
 	}

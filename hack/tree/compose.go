@@ -117,7 +117,7 @@ func (t *tree) build(o *overlay) (string, error) {
 	)
 	for _, path := range slices.Sorted(maps.Keys(o.files)) {
 		if _, ok := before[path]; ok {
-			errs = append(errs, fmt.Errorf("%s: would overwrite an upstream file: change it with a patch (edit it in %s, then 'make save'), or see docs/bump.md if upstream has it since the bump", path, t.name))
+			errs = append(errs, fmt.Errorf("%s: would overwrite an upstream file: change it with a patch (edit it in %s, then 'make save'), or see docs/development/bump.md if upstream has it since the bump", path, t.name))
 			continue
 		}
 		add.WriteString(o.files[path].indexLine(path))
@@ -128,7 +128,7 @@ func (t *tree) build(o *overlay) (string, error) {
 		case !ok:
 			errs = append(errs, fmt.Errorf("%s%s: there is no upstream file %s", path, patchSuffix, path))
 		case old.hash != p.pre:
-			errs = append(errs, fmt.Errorf("%s%s: upstream file %s changed: the patch expected %s, found %s (see docs/bump.md)", path, patchSuffix, path, p.pre, old.hash))
+			errs = append(errs, fmt.Errorf("%s%s: upstream file %s changed: the patch expected %s, found %s (see docs/development/bump.md)", path, patchSuffix, path, p.pre, old.hash))
 		default:
 			apply = append(apply, p)
 			patches.WriteString(p.diff)

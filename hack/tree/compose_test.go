@@ -215,9 +215,9 @@ func TestComposeListsEveryFailure(t *testing.T) {
 	got := h.fails(h.compose)
 	slices.Sort(got)
 	h.wantLines(got,
-		"pkg/dos.txt: would overwrite an upstream file: change it with a patch (edit it in _output/tree, then 'make save'), or see docs/bump.md if upstream has it since the bump",
+		"pkg/dos.txt: would overwrite an upstream file: change it with a patch (edit it in _output/tree, then 'make save'), or see docs/development/bump.md if upstream has it since the bump",
 		"pkg/gone.go.patch: there is no upstream file pkg/gone.go",
-		"pkg/numbers.go.patch: upstream file pkg/numbers.go changed: the patch expected "+zeros+", found "+index[1]+" (see docs/bump.md)",
+		"pkg/numbers.go.patch: upstream file pkg/numbers.go changed: the patch expected "+zeros+", found "+index[1]+" (see docs/development/bump.md)",
 		"pkg/other.go.patch: corrupt patch: git apply: error: patch failed: pkg/other.go:1; error: pkg/other.go: patch does not apply (edit the tree and 'make save' instead of editing patches)",
 		"pkg/text.txt.patch: must hold the diff of one file, holds 0",
 		"pkg/zz_generated.deepcopy.go.patch: corrupt patch: its index line promises "+indexLine.FindStringSubmatch(wrong)[2]+", it makes "+strings.TrimSpace(hash)+" (edit the tree and 'make save' instead of editing patches)",
@@ -291,7 +291,7 @@ func TestComposeChecksThePins(t *testing.T) {
 			func(h *house) {
 				h.write("go.mod", strings.Replace(h.read(h.own("go.mod")), "require k8s.io/api v0.37.2\n", "", 1))
 			},
-			"go.mod must pin at v0.37.2, to go with k8s.io/kubernetes v1.37.2: k8s.io/api (see docs/bump.md)",
+			"go.mod must pin at v0.37.2, to go with k8s.io/kubernetes v1.37.2: k8s.io/api (see docs/development/bump.md)",
 		},
 		"kubernetes dropped by tidy": {
 			func(h *house) { h.write("go.mod", "module dynamic-containers\n") },

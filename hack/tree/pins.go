@@ -68,7 +68,7 @@ func readPins(root string) (*pins, error) {
 		}
 	}
 	if p.versions[kubernetesModule] == "" {
-		return nil, fmt.Errorf("go.mod does not pin %s (did 'go mod tidy' drop it? see docs/bump.md)", kubernetesModule)
+		return nil, fmt.Errorf("go.mod does not pin %s (did 'go mod tidy' drop it? see docs/development/bump.md)", kubernetesModule)
 	}
 	sums, err := os.ReadFile(filepath.Join(root, "go.sum"))
 	if err != nil {
@@ -81,7 +81,7 @@ func readPins(root string) (*pins, error) {
 	}
 	for _, m := range p.modules() {
 		if p.sums[m] == "" {
-			return nil, fmt.Errorf("go.sum has no checksum of %s: get it with 'go mod download %s' (see docs/bump.md)", m, m)
+			return nil, fmt.Errorf("go.sum has no checksum of %s: get it with 'go mod download %s' (see docs/development/bump.md)", m, m)
 		}
 	}
 	return p, nil
@@ -131,7 +131,7 @@ func (p *pins) staging(kubernetes *modfile.File) (map[module.Version]string, err
 		folders[m] = folder
 	}
 	if len(wrong) > 0 {
-		return nil, fmt.Errorf("go.mod must pin at %s, to go with %s %s: %s (see docs/bump.md)",
+		return nil, fmt.Errorf("go.mod must pin at %s, to go with %s %s: %s (see docs/development/bump.md)",
 			want, kubernetesModule, p.release(), strings.Join(wrong, ", "))
 	}
 	return folders, nil

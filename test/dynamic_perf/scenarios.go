@@ -35,7 +35,7 @@ type scenario struct {
 // unpatched is plain without pods/dynamic, for binaries that do not serve it.
 const unpatched = "unpatched"
 
-// race is of interest to who decides on the strategy for it, docs/scheduling.md.
+// race is of interest to who decides on the strategy for it, docs/operations/scheduling.md.
 const race = "race"
 
 // controlPlane is of interest to who has many nodes, and needs kwok.

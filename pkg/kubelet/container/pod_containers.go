@@ -34,7 +34,7 @@ import (
 const MaxRemovedContainerStatuses = 10
 
 // ContainerStage says how far a main container of a pod is on its way from the request that adds
-// it until nothing is left of it. docs/how-it-works.md has the table.
+// it until nothing is left of it. docs/development/how-it-works.md has the table.
 type ContainerStage string
 
 const (

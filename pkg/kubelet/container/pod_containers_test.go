@@ -212,7 +212,7 @@ func TestContainerThatIsRestartedRunsForThoseWhoLookAtItsStatus(t *testing.T) {
 	}
 }
 
-// TestContainerStages is the table of docs/how-it-works.md. Each row has one container named c beside
+// TestContainerStages is the table of docs/development/how-it-works.md. Each row has one container named c beside
 // the container main, which is always there.
 func TestContainerStages(t *testing.T) {
 	instance := func(id string, state State) *Status {

@@ -35,7 +35,7 @@ const (
 	// containerd (seen with 2.4.2) hands the exits of its children, the containers and the processes of
 	// runc, on through buffers that hold 32. A stop makes two at once; with more exits than that
 	// outstanding, the shim blocks for a second at each, and with 20 stops for minutes. More at the same time
-	// would not be over any sooner. See docs/runtimes.md.
+	// would not be over any sooner. See docs/operations/runtimes.md.
 	maxStopsBeginning = 10
 	// signalDelay is more than it takes until a container has got its signal and has exited, on a node that is not busy.
 	signalDelay = 500 * time.Millisecond

@@ -41,7 +41,7 @@ import (
 // quick is how long it takes to stop a container that does not resist.
 const quick = 50 * time.Millisecond
 
-// shimBuffer is how many exits the shim of containerd can hold: with more it blocks, see docs/runtimes.md.
+// shimBuffer is how many exits the shim of containerd can hold: with more it blocks, see docs/operations/runtimes.md.
 const shimBuffer = 32
 
 // shimRuntime is a runtime whose containers stop after a time, and that records when they begin to.

@@ -63,7 +63,7 @@ var _ = SIGDescribe("Dynamic Containers of a node that runs out of disk space", 
 			}
 
 			pod := dynamicPod("main", "large", "small")
-			// The kubelet evicts any other pod if containerd has not made the room when it looks, see docs/runtimes.md.
+			// The kubelet evicts any other pod if containerd has not made the room when it looks, see docs/operations/runtimes.md.
 			pod.Spec.PriorityClassName = "system-node-critical"
 			large := &pod.Spec.Containers[1]
 			large.Command[2] = fmt.Sprintf("%s && touch /written; %s", tc.fill, large.Command[2])

@@ -42,7 +42,7 @@ var _ = SIGDescribe("Dynamic Containers of which many stop at once", framework.W
 	exitOnSIGTERM := []string{"sh", "-c", "trap 'exit 0' TERM; sleep 3600 & wait"}
 	ignoreSIGTERM := []string{"sleep", "3600"}
 	// Unpaced, 50 took 5 minutes, whether they heed SIGTERM or not. Paced, they take about as long as the runtime
-	// needs, see docs/runtimes.md: for 100 that is 5 s on one machine with two cores, and 25 s on another.
+	// needs, see docs/operations/runtimes.md: for 100 that is 5 s on one machine with two cores, and 25 s on another.
 	const grace, margin = 10 * time.Second, 3 * time.Minute
 
 	var podClient *e2epod.PodClient

@@ -31,7 +31,7 @@ import (
 	"testing"
 )
 
-const tree = "../../_output/tree"
+const tree = "../../../_output/tree"
 
 // TestMetricsExist looks for all metrics that the files name, with their labels, in the sources that define them.
 func TestMetricsExist(t *testing.T) {

@@ -12,7 +12,7 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: Changes of {{ $value }} running pods wait on {{ $labels.instance }}
-      runbook: docs/troubleshooting.md#the-container-does-not-start
+      runbook: docs/operations/troubleshooting.md#the-container-does-not-start
 
   - alert: PodChangeInfeasible
     expr: sum by (instance) (kubelet_pod_pending_resizes{reason="infeasible"}) > 0
@@ -20,7 +20,7 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: Changes of {{ $value }} running pods can never be made on {{ $labels.instance }}
-      runbook: docs/troubleshooting.md#the-container-does-not-start
+      runbook: docs/operations/troubleshooting.md#the-container-does-not-start
 
   # The KEP's objectives: a median below 0.5 s and a 95th percentile below 5 s, without pulls of images. The metric includes
   # these, so nodes that have pulled one are left out; and so are nodes with too few additions for a 95th percentile.
@@ -41,14 +41,14 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: Containers that are added to running pods start slowly on {{ $labels.instance }}
-      runbook: docs/troubleshooting.md#added-containers-start-slowly
+      runbook: docs/operations/troubleshooting.md#added-containers-start-slowly
 
   - alert: RemovedContainerGoesOn
     expr: increase(kubelet_overdue_container_removals_total[30m]) > 0
     labels: {severity: warning}
     annotations:
       summary: The container runtime of {{ $labels.instance }} has not stopped a removed container in time
-      runbook: docs/troubleshooting.md#a-removed-container-goes-on
+      runbook: docs/operations/troubleshooting.md#a-removed-container-goes-on
 
   # A single error is nothing: the kubelet gives up a stop when it has to stop the container sooner.
   - alert: ContainersCannotBeStopped
@@ -57,7 +57,7 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: The container runtime of {{ $labels.instance }} fails to stop containers
-      runbook: docs/troubleshooting.md#a-removed-container-goes-on
+      runbook: docs/operations/troubleshooting.md#a-removed-container-goes-on
 
   - alert: ContainerChangeRefused
     expr: |
@@ -69,7 +69,7 @@ groups:
     labels: {severity: info}
     annotations:
       summary: Changes of containers are refused because the {{ $labels.kind }} {{ $labels.name }} does not see {{ $labels.operation }} of {{ $labels.resource }}
-      runbook: docs/troubleshooting.md#the-request-is-refused
+      runbook: docs/operations/troubleshooting.md#the-request-is-refused
 
   # A container that was added meanwhile may have taken the room that the scheduler had given to a pod.
   - alert: PodsRefusedForRoom
@@ -80,7 +80,7 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: New pods have failed on {{ $labels.instance }}, which had no room for them ({{ $labels.reason }})
-      runbook: docs/troubleshooting.md#new-pods-fail-with-outofcpu
+      runbook: docs/operations/troubleshooting.md#new-pods-fail-with-outofcpu
 
   - alert: AllocationNotSaved
     expr: |
@@ -90,4 +90,4 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: The kubelet of {{ $labels.instance }} cannot write down what is allocated to pods
-      runbook: docs/troubleshooting.md#the-node-cannot-save-changes
+      runbook: docs/operations/troubleshooting.md#the-node-cannot-save-changes
