@@ -30,61 +30,62 @@ import (
 	volumeutil "k8s.io/kubernetes/pkg/volume/util"
 )
 
-// How often volumes are set up again for the user of an added container, and for how long it waits for that.
-// The volume manager looks for what there is to do ten times per second.
+// The retry interval and timeout for remounting volumes so that the user of an added container can
+// read them. The interval matches the volume manager's reconciler period.
 const (
 	volumeSetUpRetryInterval = 100 * time.Millisecond
 	volumeSetUpTimeout       = time.Minute
 )
 
-// withoutAddedContainers returns the pod for whose volumes a sync has to wait. The start of a container that was added to the
-// pod, and that the runtime does not know yet, waits for its own, so that the others go on, and start again in another sandbox,
-// if there is none to mount.
+// withoutAddedContainers returns the pod with only the containers whose volumes SyncPod must wait
+// for. An added container that the runtime has not created yet waits for its volumes when it
+// starts. A volume that cannot be mounted therefore does not block the other containers or their
+// restart in a new sandbox.
 func (kl *Kubelet) withoutAddedContainers(pod *v1.Pod, podStatus *kubecontainer.PodStatus) *v1.Pod {
 	if !kubecontainer.AllocatesPodSpec(pod) || !kubecontainer.IsUpdated(pod) {
 		return pod
 	}
-	isKnown := func(name string) bool {
+	existsInRuntime := func(name string) bool {
 		return slices.ContainsFunc(podStatus.AllContainerStatuses(), func(s *kubecontainer.Status) bool { return s.Name == name })
 	}
-	known := *pod
-	known.Spec.EphemeralContainers = slices.DeleteFunc(slices.Clone(pod.Spec.EphemeralContainers), func(c v1.EphemeralContainer) bool { return !isKnown(c.Name) })
+	filtered := *pod
+	filtered.Spec.EphemeralContainers = slices.DeleteFunc(slices.Clone(pod.Spec.EphemeralContainers), func(c v1.EphemeralContainer) bool { return !existsInRuntime(c.Name) })
 	generations, hasRun := kl.GetContainerGenerations(pod.UID), kubecontainer.HasRun(pod, podStatus)
-	known.Spec.Containers = slices.DeleteFunc(slices.Clone(pod.Spec.Containers), func(c v1.Container) bool {
-		return !isKnown(c.Name) && (hasRun || generations[c.Name] != 0)
+	filtered.Spec.Containers = slices.DeleteFunc(slices.Clone(pod.Spec.Containers), func(c v1.Container) bool {
+		return !existsInRuntime(c.Name) && (hasRun || generations[c.Name] != 0)
 	})
-	return &known
+	return &filtered
 }
 
-// waitForAddedContainerVolumes waits until the volumes of the container are mounted, and its user can read them. Those of
-// containers that were there when the pod started are.
+// waitForAddedContainerVolumes waits until the container's volumes are mounted and readable by the
+// container's user. SyncPod has already waited for the volumes of the pod's original containers.
 func (kl *Kubelet) waitForAddedContainerVolumes(ctx context.Context, pod *v1.Pod, container *v1.Container) error {
 	if !kubecontainer.AllocatesPodSpec(pod) {
 		return nil
 	}
-	alone := *pod
-	alone.Spec.InitContainers, alone.Spec.EphemeralContainers = nil, nil
-	alone.Spec.Containers = []v1.Container{*container}
-	mounts, devices, _ := volumeutil.GetPodVolumeNames(&alone, false)
+	singleContainerPod := *pod
+	singleContainerPod.Spec.InitContainers, singleContainerPod.Spec.EphemeralContainers = nil, nil
+	singleContainerPod.Spec.Containers = []v1.Container{*container}
+	mounts, devices, _ := volumeutil.GetPodVolumeNames(&singleContainerPod, false)
 	mounted := kl.volumeManager.GetMountedVolumesForPod(volumeutil.GetUniquePodName(pod))
-	if !sets.KeySet(mounted).IsSuperset(mounts.Union(devices)) || !areSetUpFor(pod, container, mounts, mounted) {
+	if !sets.KeySet(mounted).IsSuperset(mounts.Union(devices)) || !volumesSetUpFor(pod, container, mounts, mounted) {
 		err := wait.PollUntilContextTimeout(ctx, volumeSetUpRetryInterval, volumeSetUpTimeout, true, func(context.Context) (bool, error) {
-			// This also has the volumes set up again that are mounted.
-			if err := kl.volumeManager.WaitForAttachAndMount(ctx, &alone); err != nil {
+			// WaitForAttachAndMount also triggers a remount of the volumes that are already mounted.
+			if err := kl.volumeManager.WaitForAttachAndMount(ctx, &singleContainerPod); err != nil {
 				return false, err
 			}
 			mounted = kl.volumeManager.GetMountedVolumesForPod(volumeutil.GetUniquePodName(pod))
-			return areSetUpFor(pod, container, mounts, mounted), nil
+			return volumesSetUpFor(pod, container, mounts, mounted), nil
 		})
 		if err != nil {
 			return fmt.Errorf("unable to attach or mount volumes: %w", err)
 		}
 	}
-	return makeNestedMountpoints(&alone, mounts, mounted)
+	return makeNestedMountpoints(&singleContainerPod, mounts, mounted)
 }
 
-// makeNestedMountpoints makes the directories on which the container of the pod mounts volumes inside of others that it cannot
-// write to. Those that were set up when it was not there have none for it.
+// makeNestedMountpoints creates the mount points that the pod's container needs inside read-only
+// volumes. Volumes that were set up before the container was added lack these directories.
 func makeNestedMountpoints(pod *v1.Pod, names sets.Set[string], mounted kubecontainer.VolumeMap) error {
 	for name := range names {
 		mounter := mounted[name].Mounter
@@ -98,9 +99,9 @@ func makeNestedMountpoints(pod *v1.Pod, names sets.Set[string], mounted kubecont
 	return nil
 }
 
-// areSetUpFor returns false if one of the named volumes that are mounted has yet to become readable for the
+// volumesSetUpFor returns false if any of the named volumes is mounted but not yet readable by the
 // container.
-func areSetUpFor(pod *v1.Pod, container *v1.Container, names sets.Set[string], mounted kubecontainer.VolumeMap) bool {
+func volumesSetUpFor(pod *v1.Pod, container *v1.Container, names sets.Set[string], mounted kubecontainer.VolumeMap) bool {
 	for name := range names {
 		if !projected.IsSetUpFor(mounted[name].Mounter, pod, container) {
 			return false

@@ -37,21 +37,21 @@ import (
 	"k8s.io/utils/ptr"
 )
 
-// A volume that only an added container mounts, and that the node cannot attach, must not end the
-// containers that run.
+// If a volume that only an added container mounts exceeds the node's attach limit, the running
+// containers must keep running.
 func TestVolumeOverTheAttachLimitDoesNotFailARunningPod(t *testing.T) {
 	main := &kubecontainer.Status{Name: "main", State: kubecontainer.ContainerStateRunning}
 	for name, tc := range map[string]struct {
-		featureOff   bool
+		gateDisabled bool
 		inRuntime    []*kubecontainer.Status
 		wantRejected bool
 	}{
-		"running pod":              {inRuntime: []*kubecontainer.Status{main}},
-		"new pod":                  {wantRejected: true},
-		"running pod, feature off": {featureOff: true, inRuntime: []*kubecontainer.Status{main}, wantRejected: true},
+		"running pod":                {inRuntime: []*kubecontainer.Status{main}},
+		"new pod":                    {wantRejected: true},
+		"running pod, gate disabled": {gateDisabled: true, inRuntime: []*kubecontainer.Status{main}, wantRejected: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			tCtx, testKubelet := newDynamicKubelet(t, !tc.featureOff)
+			tCtx, testKubelet := newDynamicKubelet(t, !tc.gateDisabled)
 			kl := testKubelet.kubelet
 			kl.volumeManager = volumemanager.NewFakeVolumeManager(nil, 0, nil, true)
 			pod := podOfContainers("main")
@@ -63,14 +63,14 @@ func TestVolumeOverTheAttachLimitDoesNotFailARunningPod(t *testing.T) {
 			})
 
 			assert.Equal(t, tc.wantRejected, isTerminal)
-			assert.Equal(t, tc.wantRejected, err == nil, "a pod that is not rejected is tried again: %v", err)
+			assert.Equal(t, tc.wantRejected, err == nil, "a pod that is not rejected should return an error to be retried: %v", err)
 			status, _ := kl.statusManager.GetPodStatus(pod.UID)
 			assert.Equal(t, tc.wantRejected, status.Phase == v1.PodFailed, "phase %s", status.Phase)
 		})
 	}
 }
 
-// brokenVolumes is a volume manager that mounts all volumes but the one named broken.
+// brokenVolumes is a volume manager that mounts all volumes except the one named "broken".
 type brokenVolumes struct {
 	volumemanager.VolumeManager
 	waits int
@@ -88,7 +88,7 @@ func (v *brokenVolumes) GetMountedVolumesForPod(volumetypes.UniquePodName) kubec
 	return kubecontainer.VolumeMap{"data": {}}
 }
 
-func TestVolumeThatCannotBeMountedHoldsUpOnlyTheAddedContainer(t *testing.T) {
+func TestUnmountableVolumeBlocksOnlyAddedContainer(t *testing.T) {
 	tCtx, testKubelet := newDynamicKubelet(t, true)
 	kl := testKubelet.kubelet
 	volumes := &brokenVolumes{VolumeManager: kl.volumeManager}
@@ -114,16 +114,16 @@ func TestVolumeThatCannotBeMountedHoldsUpOnlyTheAddedContainer(t *testing.T) {
 		require.NoError(t, kl.allocationManager.SetAllocatedResources(tCtx.Logger(), allocated))
 	}
 	_, _, err = kl.SyncPod(tCtx, kubetypes.SyncPodUpdate, pod, nil, &kubecontainer.PodStatus{ID: "uid"})
-	require.NoError(t, err, "sync of a pod that gets another sandbox")
+	require.NoError(t, err, "sync of a pod whose sandbox is recreated")
 
 	volumes.waits = 0
 	assert.ErrorContains(t, kl.waitForAddedContainerVolumes(tCtx, pod, &containers[1]), "broken is not mounted", "start of the added container")
 	assert.Equal(t, 1, volumes.waits)
-	assert.NoError(t, kl.waitForAddedContainerVolumes(tCtx, pod, &containers[0]), "restart of the container that ran")
-	assert.Equal(t, 1, volumes.waits, "volumes that are mounted are not waited for")
+	assert.NoError(t, kl.waitForAddedContainerVolumes(tCtx, pod, &containers[0]), "restart of the existing container")
+	assert.Equal(t, 1, volumes.waits, "the start should not wait for volumes that are already mounted")
 }
 
-// tokenVolumes is a volume manager that sets up a projected volume again some time after it is asked to.
+// tokenVolumes is a volume manager that remounts a projected volume with a delay.
 type tokenVolumes struct {
 	volumemanager.VolumeManager
 	mounter volume.Mounter
@@ -168,9 +168,9 @@ func TestAddedContainerWaitsUntilItsUserCanReadTheToken(t *testing.T) {
 
 	require.NoError(t, kl.waitForAddedContainerVolumes(tCtx, changed, &changed.Spec.Containers[2]))
 
-	assert.Same(t, after, volumes.mounter, "the container starts before the volume was set up for its user")
-	require.NoError(t, kl.waitForAddedContainerVolumes(tCtx, changed, &changed.Spec.Containers[2]), "it waits no second time")
+	assert.Same(t, after, volumes.mounter, "the container should wait until the volume is set up for its user")
+	require.NoError(t, kl.waitForAddedContainerVolumes(tCtx, changed, &changed.Spec.Containers[2]), "a second start should not wait")
 
 	require.NoError(t, kl.waitForAddedContainerVolumes(tCtx, changed, nested))
-	assert.DirExists(t, filepath.Join(after.GetPath(), "data"), "the container cannot make it, because it can only read the volume")
+	assert.DirExists(t, filepath.Join(after.GetPath(), "data"), "the kubelet should create the mount point inside the read-only volume")
 }

@@ -29,7 +29,8 @@ import (
 	"k8s.io/kubernetes/pkg/kubelet/status"
 )
 
-// asAllocated returns the pod with what is allocated to it, if that is more than resources.
+// asAllocated returns the pod with its allocated spec. It returns the pod unchanged if the feature
+// gate is disabled or the pod is static.
 func (kl *Kubelet) asAllocated(pod *v1.Pod) *v1.Pod {
 	if kubecontainer.AllocatesPodSpec(pod) {
 		pod, _ = kl.allocationManager.UpdatePodFromAllocation(pod)
@@ -37,13 +38,13 @@ func (kl *Kubelet) asAllocated(pod *v1.Pod) *v1.Pod {
 	return pod
 }
 
-// isAllocated returns false if it is known that nothing is allocated to the pod.
+// isAllocated returns true if the pod has an allocation or the feature gate is disabled.
 func (kl *Kubelet) isAllocated(pod *v1.Pod) bool {
 	return !utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) || kl.allocationManager.HasPodAllocatedResources(pod.UID)
 }
 
-// getAllocatablePodByUID returns the pod unless it is being terminated, or is terminal, for whatever
-// reason: nothing is allocated any more then.
+// getAllocatablePodByUID returns the pod unless it is terminating or terminal. The kubelet does not
+// allocate updates to such pods.
 func (kl *Kubelet) getAllocatablePodByUID(uid types.UID) (*v1.Pod, bool) {
 	pod, ok := kl.podManager.GetPodByUID(uid)
 	if !ok || !kubecontainer.AllocatesPodSpec(pod) {
@@ -55,9 +56,9 @@ func (kl *Kubelet) getAllocatablePodByUID(uid types.UID) (*v1.Pod, bool) {
 	return pod, true
 }
 
-// addSource takes note of a source of pods that was seen. When it was the last one, what changed while the
-// kubelet was down is allocated: the pods were added before that, and nothing else may ask for it for
-// half a minute.
+// addSource marks a pod source as seen. When the last source becomes ready, it allocates the
+// updates that arrived while the kubelet was down. Those pods were added before all sources were
+// ready, so their updates could otherwise wait 30 seconds for the periodic retry.
 func (kl *Kubelet) addSource(ctx context.Context, source string) {
 	wereReady := kl.sourcesReady.AllReady()
 	kl.sourcesReady.AddSource(source)
@@ -67,8 +68,8 @@ func (kl *Kubelet) addSource(ctx context.Context, source string) {
 	kl.allocationManager.RetryPendingResizes(ctx, allocation.TriggerReasonPodsAdded)
 }
 
-// statusPodManager gives the status manager the allocated pods: it judges readiness by the
-// containers of the pod, and one that is not allocated does not count.
+// statusPodManager provides allocated pods to the status manager, so that unallocated containers do
+// not affect pod readiness.
 type statusPodManager struct {
 	status.PodManager
 	kl *Kubelet
@@ -90,8 +91,8 @@ func (m *statusPodManager) GetPodByUID(uid types.UID) (*v1.Pod, bool) {
 	return m.kl.asAllocated(pod), true
 }
 
-// TranslatePodUID returns the UID of the static pod if podUID is that of its mirror pod, and
-// podUID otherwise.
+// TranslatePodUID returns the UID of the static pod if podUID belongs to a mirror pod and
+// DynamicContainers is enabled. Otherwise, it returns podUID.
 func (kl *Kubelet) TranslatePodUID(podUID types.UID) types.UID {
 	if !utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) {
 		return podUID

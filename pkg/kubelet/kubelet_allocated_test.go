@@ -41,7 +41,7 @@ import (
 )
 
 // A probe result that arrives between an update and the next sync must not make the pod unready.
-func TestUnallocatedContainerDoesNotCountWhenProbed(t *testing.T) {
+func TestReadinessUpdateIgnoresUnallocatedContainer(t *testing.T) {
 	tCtx, testKubelet := newDynamicKubelet(t, true)
 	kl := testKubelet.kubelet
 	kl.statusManager = status.NewManager(&fake.Clientset{}, kl.podManagerForStatus(), &statustest.FakePodDeletionSafetyProvider{}, kl.podStartupLatencyTracker)
@@ -64,24 +64,24 @@ func TestUnallocatedContainerDoesNotCountWhenProbed(t *testing.T) {
 	assert.True(t, podutil.IsPodReadyConditionTrue(got), "conditions: %v", got.Conditions)
 }
 
-func TestNothingIsAllocatedToTerminatingPods(t *testing.T) {
+func TestTerminatingPodsAreNotAllocatable(t *testing.T) {
 	for name, tc := range map[string]struct {
-		featureOff           bool
+		gateDisabled         bool
 		mutate               func(*v1.Pod)
 		terminationRequested bool
 		want                 bool
 	}{
-		"running":                    {want: true},
-		"deleted":                    {mutate: func(pod *v1.Pod) { pod.DeletionTimestamp = &metav1.Time{} }},
-		"succeeded":                  {mutate: func(pod *v1.Pod) { pod.Status.Phase = v1.PodSucceeded }},
-		"being evicted":              {terminationRequested: true},
-		"being evicted, feature off": {featureOff: true, terminationRequested: true, want: true},
-		"being evicted, static manifest": {terminationRequested: true, mutate: func(pod *v1.Pod) {
+		"running":                      {want: true},
+		"deleted":                      {mutate: func(pod *v1.Pod) { pod.DeletionTimestamp = &metav1.Time{} }},
+		"succeeded":                    {mutate: func(pod *v1.Pod) { pod.Status.Phase = v1.PodSucceeded }},
+		"being evicted":                {terminationRequested: true},
+		"being evicted, gate disabled": {gateDisabled: true, terminationRequested: true, want: true},
+		"being evicted, static pod": {terminationRequested: true, mutate: func(pod *v1.Pod) {
 			pod.Annotations = map[string]string{kubetypes.ConfigSourceAnnotationKey: kubetypes.FileSource}
 		}, want: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			_, testKubelet := newDynamicKubelet(t, !tc.featureOff)
+			_, testKubelet := newDynamicKubelet(t, !tc.gateDisabled)
 			kl := testKubelet.kubelet
 			pod := podOfContainers("main")
 			if tc.mutate != nil {
@@ -101,11 +101,11 @@ func TestHandlePodUpdatesAllocatesEveryChange(t *testing.T) {
 		"added container without resources": func(pod *v1.Pod) {
 			pod.Spec.Containers = append(pod.Spec.Containers, v1.Container{Name: "new", Image: "i"})
 		},
-		"removed container":                  func(pod *v1.Pod) { pod.Spec.Containers = pod.Spec.Containers[1:] },
-		"changed image":                      func(pod *v1.Pod) { pod.Spec.Containers[0].Image = "j" },
-		"changed image of an init container": func(pod *v1.Pod) { pod.Spec.InitContainers[0].Image = "j" },
-		"another container of the same name": func(pod *v1.Pod) { pod.Spec.Containers[0].Command = []string{"c"} },
-		"reordered containers":               func(pod *v1.Pod) { slices.Reverse(pod.Spec.Containers) },
+		"removed container":                     func(pod *v1.Pod) { pod.Spec.Containers = pod.Spec.Containers[1:] },
+		"changed image":                         func(pod *v1.Pod) { pod.Spec.Containers[0].Image = "j" },
+		"changed image of an init container":    func(pod *v1.Pod) { pod.Spec.InitContainers[0].Image = "j" },
+		"replaced container with the same name": func(pod *v1.Pod) { pod.Spec.Containers[0].Command = []string{"c"} },
+		"reordered containers":                  func(pod *v1.Pod) { slices.Reverse(pod.Spec.Containers) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			featurestesting.SetDynamicContainersDuringTest(t, true)
@@ -121,7 +121,7 @@ func TestHandlePodUpdatesAllocatesEveryChange(t *testing.T) {
 			update(updated)
 			allocated, pending := kl.allocationManager.UpdatePodFromAllocation(updated)
 			require.True(t, pending)
-			require.Empty(t, cmp.Diff(pod.Spec, allocated.Spec), "nothing changes before it is allocated")
+			require.Empty(t, cmp.Diff(pod.Spec, allocated.Spec), "the spec should not change before allocation")
 
 			kl.HandlePodUpdates(tCtx, []*v1.Pod{updated})
 
@@ -132,11 +132,11 @@ func TestHandlePodUpdatesAllocatesEveryChange(t *testing.T) {
 	}
 }
 
-// After a kubelet restart, the pods of a source are added before the source counts as seen.
+// After a kubelet restart, the pods of a source are added before the source is marked as seen.
 func TestChangesWhileTheKubeletWasDownAreAllocated(t *testing.T) {
-	for name, featureOff := range map[string]bool{"feature on": false, "feature off": true} {
+	for name, gateDisabled := range map[string]bool{"gate enabled": false, "gate disabled": true} {
 		t.Run(name, func(t *testing.T) {
-			if !featureOff {
+			if !gateDisabled {
 				featurestesting.SetDynamicContainersDuringTest(t, true)
 			}
 			tCtx := ktesting.Init(t)
@@ -153,7 +153,7 @@ func TestChangesWhileTheKubeletWasDownAreAllocated(t *testing.T) {
 			require.NoError(t, kl.allocationManager.SetAllocatedResources(tCtx.Logger(), pod))
 			updated := pod.DeepCopy()
 			updated.Spec.Containers[0].Resources = cpuRequest("2")
-			if !featureOff {
+			if !gateDisabled {
 				updated.Spec.Containers = append(updated.Spec.Containers, v1.Container{Name: "new", Image: "i"})
 			}
 			iterate := func(update kubetypes.PodUpdate) {
@@ -163,19 +163,19 @@ func TestChangesWhileTheKubeletWasDownAreAllocated(t *testing.T) {
 			}
 
 			iterate(kubetypes.PodUpdate{Op: kubetypes.ADD, Source: kubetypes.ApiserverSource, Pods: []*v1.Pod{updated}})
-			assert.True(t, kl.allocationManager.HasPendingResizes(), "the static pods are not known")
+			assert.True(t, kl.allocationManager.HasPendingResizes(), "the update should wait until the static pod source is ready")
 
 			iterate(kubetypes.PodUpdate{Op: kubetypes.ADD, Source: kubetypes.FileSource})
-			assert.Equal(t, featureOff, kl.allocationManager.HasPendingResizes())
+			assert.Equal(t, gateDisabled, kl.allocationManager.HasPendingResizes())
 			allocated, pending := kl.allocationManager.UpdatePodFromAllocation(updated)
-			assert.Equal(t, featureOff, pending)
-			assert.Equal(t, featureOff, cmp.Diff(updated.Spec, allocated.Spec) != "")
+			assert.Equal(t, gateDisabled, pending)
+			assert.Equal(t, gateDisabled, cmp.Diff(updated.Spec, allocated.Spec) != "")
 		})
 	}
 }
 
-// What a container held is free when it has stopped, and not when it is removed.
-func TestStoppedContainerRetriesWhatWasDeferred(t *testing.T) {
+// A container's resources are released when it terminates, not when it is removed from the spec.
+func TestContainerTerminationRetriesDeferredUpdates(t *testing.T) {
 	featurestesting.SetDynamicContainersDuringTest(t, true)
 	tCtx := ktesting.Init(t)
 	testKubelet := newTestKubeletExcludeAdmitHandlers(t, false, true)
@@ -196,21 +196,21 @@ func TestStoppedContainerRetriesWhatWasDeferred(t *testing.T) {
 
 	running := pod.DeepCopy()
 	kl.HandlePodReconcile(tCtx, []*v1.Pod{running})
-	assert.True(t, kl.allocationManager.HasPendingResizes(), "the container still runs")
+	assert.True(t, kl.allocationManager.HasPendingResizes(), "the update should be pending while the container runs")
 
 	stopped := pod.DeepCopy()
 	stopped.Status.ContainerStatuses[0].State = v1.ContainerState{Terminated: &v1.ContainerStateTerminated{}}
 	kl.HandlePodReconcile(tCtx, []*v1.Pod{stopped})
-	assert.False(t, kl.allocationManager.HasPendingResizes(), "the container has stopped")
+	assert.False(t, kl.allocationManager.HasPendingResizes(), "the update should be allocated after the container terminates")
 }
 
-// A pod that the kubelet has not admitted, or rejects, has no allocated spec. The desired one must
-// not be passed off as such.
+// A pod that the kubelet has not admitted has no allocated spec. The kubelet must not return the
+// desired spec in its place.
 func TestGetAllocatedPodByNameNeverReturnsDesiredPod(t *testing.T) {
 	featurestesting.SetDynamicContainersDuringTest(t, true)
 	tests := map[string]map[string]string{
-		"pod of the API server": nil,
-		"static pod":            {kubetypes.ConfigSourceAnnotationKey: kubetypes.FileSource},
+		"API server pod": nil,
+		"static pod":     {kubetypes.ConfigSourceAnnotationKey: kubetypes.FileSource},
 	}
 	for name, annotations := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -227,7 +227,7 @@ func TestGetAllocatedPodByNameNeverReturnsDesiredPod(t *testing.T) {
 
 			got, err := kl.GetAllocatedPodByName("ns", "p")
 			require.NoError(t, err)
-			assert.Nil(t, got, "nothing is allocated")
+			assert.Nil(t, got, "the pod should have no allocation")
 
 			require.NoError(t, kl.allocationManager.SetAllocatedResources(tCtx.Logger(), pod))
 			desired := pod.DeepCopy()
@@ -263,8 +263,8 @@ func TestTranslatePodUID(t *testing.T) {
 	}
 }
 
-// What KubeletAllocatedPodsEndpoint alone says of a pod is what upstream's kubelet does.
-func TestAllocatedPodWithFeatureOff(t *testing.T) {
+// With only KubeletAllocatedPodsEndpoint enabled, the kubelet behaves as upstream does.
+func TestAllocatedPodWithGateDisabled(t *testing.T) {
 	_, testKubelet := newDynamicKubelet(t, false)
 	kl := testKubelet.kubelet
 	pod := podOfContainers("main")
@@ -274,12 +274,12 @@ func TestAllocatedPodWithFeatureOff(t *testing.T) {
 
 	got, err := kl.GetAllocatedPodByName("ns", "p")
 	require.NoError(t, err)
-	assert.Equal(t, pod, got, "a pod to which nothing is allocated")
+	assert.Equal(t, pod, got, "pod without an allocation")
 	assert.Equal(t, types.UID("mirror-uid"), kl.TranslatePodUID("mirror-uid"))
 }
 
-// A kubelet used to panic in its sync loop when a container disappeared from the spec of a pod,
-// whatever its feature gates.
+// The sync loop must not panic when a container disappears from a pod spec, regardless of feature
+// gates.
 func TestHandlePodUpdatesSurvivesRemovedContainer(t *testing.T) {
 	for _, enabled := range []bool{false, true} {
 		t.Run(fmt.Sprintf("DynamicContainers=%v", enabled), func(t *testing.T) {

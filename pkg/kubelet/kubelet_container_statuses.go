@@ -34,43 +34,45 @@ import (
 	kubetypes "k8s.io/kubernetes/pkg/kubelet/types"
 )
 
-// continuedStatus returns the previous status without the containers that were removed and whose name
-// is in the spec again: the new container does not continue the old one. Resources of the pod that its cgroup
-// does not have are taken from the previous status, too: that has those of the containers that it has now.
-func continuedStatus(pod *v1.Pod, podStatus *kubecontainer.PodStatus, previous v1.PodStatus) v1.PodStatus {
+// carryOverStatus returns the previous pod status as input for generating the next one. It drops
+// the statuses of removed containers, so that a new container with the same name does not inherit
+// their state. It also resets the pod's resources to the current allocation, because values that
+// the pod cgroup does not report are copied from the previous status.
+func carryOverStatus(pod *v1.Pod, podStatus *kubecontainer.PodStatus, previous v1.PodStatus) v1.PodStatus {
 	if previous.Resources != nil && kubecontainer.AllocatesPodSpec(pod) {
 		previous.Resources = getEffectiveAllocatedResources(pod)
 	}
-	ended := sets.New[string]()
+	removedIDs := sets.New[string]()
 	for _, status := range podStatus.Containers.In(kubecontainer.ContainerRemoving, kubecontainer.ContainerRemoved, kubecontainer.ContainerSuperseded, kubecontainer.ContainerExpired).Statuses() {
-		ended.Insert(status.ID.String())
+		removedIDs.Insert(status.ID.String())
 	}
 	previous.ContainerStatuses = slices.DeleteFunc(slices.Clone(previous.ContainerStatuses), func(status v1.ContainerStatus) bool {
-		return ended.Has(status.ContainerID)
+		return removedIDs.Has(status.ContainerID)
 	})
 	return previous
 }
 
-// addDynamicContainerStatuses completes the API status s of the allocated pod with the statuses of
-// the containers that are not in its spec: those that were removed from it, and those that were
-// added in the API and are not allocated yet. They are never ready.
+// addDynamicContainerStatuses adds statuses to s for the containers that are not in the allocated
+// spec: removed containers and unallocated containers. These containers are never ready. See
+// KEP-5972, "Container Status".
 func (kl *Kubelet) addDynamicContainerStatuses(ctx context.Context, allocatedPod *v1.Pod, podStatus *kubecontainer.PodStatus, oldPodStatus, s *v1.PodStatus) {
 	if !kubecontainer.AllocatesPodSpec(allocatedPod) {
 		return
 	}
 	kl.allocationManager.ObserveContainers(podStatus)
-	kl.completeWaitingStatuses(allocatedPod.UID, podStatus, s.ContainerStatuses)
+	kl.populateWaitingStatuses(allocatedPod.UID, podStatus, s.ContainerStatuses)
 	for i := range s.ContainerStatuses {
-		// A container that is restarted is reported as its old instance until the new one has started.
-		if status := &s.ContainerStatuses[i]; hasStopped(podStatus, status.Name) {
+		// A restarting container reports the status of its previous attempt until the new attempt starts.
+		// Mark it as not ready during that time.
+		if status := &s.ContainerStatuses[i]; isAwaitingStart(podStatus, status.Name) {
 			status.Ready = false
 		}
 	}
 
 	unallocated := podStatus.Containers.In(kubecontainer.ContainerUnallocated)
 	reported := podStatus.Containers.In(kubecontainer.ContainerRemoving, kubecontainer.ContainerRemoved).Statuses()
-	// What kept a container that was removed since from starting must not be reported of it, nor
-	// of a later one of that name.
+	// Evict the start errors of removed containers, so that they are not reported for the removed
+	// container or for a later container with the same name.
 	for i := range oldPodStatus.ContainerStatuses {
 		if name := oldPodStatus.ContainerStatuses[i].Name; kubecontainer.GetContainerSpec(allocatedPod, name) == nil {
 			kl.reasonCache.Remove(allocatedPod.UID, name)
@@ -80,7 +82,7 @@ func (kl *Kubelet) addDynamicContainerStatuses(ctx context.Context, allocatedPod
 		return
 	}
 
-	// The conversion looks up containers by name: one of each is all that it needs of the spec.
+	// The conversion looks up containers by name, so one minimal spec per name is enough.
 	var specs []v1.Container
 	for _, status := range reported {
 		if !slices.ContainsFunc(specs, func(c v1.Container) bool { return c.Name == status.Name }) {
@@ -97,18 +99,18 @@ func (kl *Kubelet) addDynamicContainerStatuses(ctx context.Context, allocatedPod
 		if statuses[i].State.Terminated != nil {
 			continue
 		}
-		// What may still run keeps its resources until it has stopped.
+		// A terminating container holds its resources until it exits.
 		if old, ok := podutil.GetContainerStatus(oldPodStatus.ContainerStatuses, statuses[i].Name); ok {
 			started = statuses[i].State.Running != nil && old.Started != nil && *old.Started
 			statuses[i].Resources, statuses[i].AllocatedResources = old.Resources, old.AllocatedResources
 		}
 		if statuses[i].Resources == nil {
-			// It was removed before they were reported.
+			// The container was removed before its resources were reported.
 			statuses[i].Resources, statuses[i].AllocatedResources = kl.actuatedResources(allocatedPod.UID, statuses[i].Name)
 		}
 	}
-	// A container that was added under the name of one that still runs starts when that one has
-	// stopped. Until then the name stands for what runs.
+	// A container that reuses the name of a terminating container starts only after that container
+	// exits. Until then, report the terminating container under that name.
 	s.ContainerStatuses = slices.DeleteFunc(s.ContainerStatuses, func(status v1.ContainerStatus) bool {
 		_, removed := podutil.GetContainerStatus(statuses, status.Name)
 		return removed
@@ -131,10 +133,10 @@ func (kl *Kubelet) addDynamicContainerStatuses(ctx context.Context, allocatedPod
 	sort.Sort(kubetypes.SortedContainerStatuses(s.ContainerStatuses))
 }
 
-// completeWaitingStatuses completes the statuses of the allocated containers that have not started. They say
-// what is allocated, as those of the others do: it counts also if a later change of the spec is infeasible,
-// and if the container is removed while it starts.
-func (kl *Kubelet) completeWaitingStatuses(podUID types.UID, podStatus *kubecontainer.PodStatus, statuses []v1.ContainerStatus) {
+// populateWaitingStatuses sets allocatedResources and any WaitingForResources reason on allocated
+// containers that have not started. Their resources must be counted even if a later update is
+// infeasible or the container is removed while it starts.
+func (kl *Kubelet) populateWaitingStatuses(podUID types.UID, podStatus *kubecontainer.PodStatus, statuses []v1.ContainerStatus) {
 	for _, c := range podStatus.Containers.In(kubecontainer.ContainerWaiting, kubecontainer.ContainerToStart, kubecontainer.ContainerStarting) {
 		i := slices.IndexFunc(statuses, func(s v1.ContainerStatus) bool { return s.Name == c.Name && s.ContainerID == "" })
 		if i < 0 || c.Spec == nil {
@@ -150,16 +152,17 @@ func (kl *Kubelet) completeWaitingStatuses(podUID types.UID, podStatus *kubecont
 	}
 }
 
-// hasStopped returns true if nothing runs of an allocated container, or nothing that counts, although it goes on.
-func hasStopped(podStatus *kubecontainer.PodStatus, name string) bool {
+// isAwaitingStart returns true if the allocated container is waiting to start, is starting, or has
+// exited for a restart.
+func isAwaitingStart(podStatus *kubecontainer.PodStatus, name string) bool {
 	return slices.ContainsFunc(podStatus.Containers, func(c kubecontainer.PodContainer) bool {
 		return c.Name == name && (c.Stage == kubecontainer.ContainerToStart || c.Stage == kubecontainer.ContainerStarting ||
 			c.Stage == kubecontainer.ContainerStopping && !c.Status.MayRun())
 	})
 }
 
-// actuatedResources returns the resources that a container runs with, and its requests, or nil if
-// they are not known.
+// actuatedResources returns the container's actuated resources and requests, or nil if they are
+// unknown.
 func (kl *Kubelet) actuatedResources(podUID types.UID, containerName string) (*v1.ResourceRequirements, v1.ResourceList) {
 	resources, ok := kl.dynamicRuntime.GetActuatedResources(podUID, containerName)
 	if !ok {
@@ -168,33 +171,36 @@ func (kl *Kubelet) actuatedResources(podUID types.UID, containerName string) (*v
 	return &resources, resources.Requests
 }
 
-// dynamicPodPhase returns the phase of a pod whose allocated containers, of which info has the statuses, would put
-// it into the given phase. A pod that has run does not go back to Pending while an added container is
-// pulled or started, also if its sandbox dies meanwhile, and does not end before what was removed from it has stopped.
-// It fails if a container has yet to start and never will.
+// dynamicPodPhase adjusts the phase that getPhase computed from the statuses of the allocated
+// containers (info). It applies these rules:
+//   - A pod that has run does not return to Pending while an added container starts, even if its
+//     sandbox dies in the meantime.
+//   - A pod does not become terminal until its removed containers have terminated.
+//   - A pod fails if a container is waiting to start but can never start.
 func (kl *Kubelet) dynamicPodPhase(logger klog.Logger, phase v1.PodPhase, pod *v1.Pod, info []v1.ContainerStatus, podStatus *kubecontainer.PodStatus, oldPodStatus *v1.PodStatus, podIsTerminal bool) v1.PodPhase {
 	if !kubecontainer.AllocatesPodSpec(pod) {
 		return phase
 	}
 	switch phase {
 	case v1.PodRunning:
-		// A container is to be restarted, and no sandbox is made for it.
-		if !podIsTerminal && !podStatus.IsRemovalInProgress() && !startsAgain(pod, podStatus, oldPodStatus) &&
+		// A container needs a restart, but the runtime manager will not create a new sandbox.
+		if !podIsTerminal && !podStatus.IsRemovalInProgress() && !canStartContainers(pod, podStatus, oldPodStatus) &&
 			!slices.ContainsFunc(info, func(s v1.ContainerStatus) bool { return s.State.Running != nil }) {
 			return v1.PodFailed
 		}
 	case v1.PodPending:
-		// What was added says that the pod has run, also if init containers have made it Pending since.
+		// A pod with added containers has run before, even if rerunning init containers has made it
+		// Pending.
 		if oldPodStatus.Phase != v1.PodRunning && (oldPodStatus.Phase != v1.PodPending || len(kl.GetContainerGenerations(pod.UID)) == 0) {
 			return phase
 		}
-		if podIsTerminal || !startsAgain(pod, podStatus, oldPodStatus) {
+		if podIsTerminal || !canStartContainers(pod, podStatus, oldPodStatus) {
 			return v1.PodFailed
 		}
 		if kubecontainer.HasRun(pod, podStatus) {
 			return v1.PodRunning
 		}
-		// Its sandbox was made anew: only init containers that run again make it Pending.
+		// The sandbox was recreated. The pod is Pending only while its init containers rerun.
 		info = slices.Clone(info)
 		for i := range info {
 			if podcontainers.Find(pod.Spec.Containers, info[i].Name) != nil {
@@ -210,9 +216,9 @@ func (kl *Kubelet) dynamicPodPhase(logger klog.Logger, phase v1.PodPhase, pod *v
 	return phase
 }
 
-// startsAgain returns false if the sandbox of the pod has died and the runtime manager makes no other one, see
-// computePodActions there: nothing will start in the pod any more.
-func startsAgain(pod *v1.Pod, podStatus *kubecontainer.PodStatus, oldPodStatus *v1.PodStatus) bool {
+// canStartContainers returns false if the pod's sandbox has died and the runtime manager will not
+// recreate it. This mirrors the logic in computePodActions.
+func canStartContainers(pod *v1.Pod, podStatus *kubecontainer.PodStatus, oldPodStatus *v1.PodStatus) bool {
 	if pod.Spec.RestartPolicy != v1.RestartPolicyNever || len(podStatus.ContainerStatuses) == 0 ||
 		utilfeature.DefaultFeatureGate.Enabled(features.RestartAllContainersOnContainerExits) && kubecontainer.ShouldAllContainersRestart(pod, podStatus, oldPodStatus) {
 		return true

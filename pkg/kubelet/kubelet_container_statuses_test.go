@@ -62,15 +62,15 @@ func TestDynamicContainersInPodStatus(t *testing.T) {
 		allocated []string
 		desired   []string
 		runtime   []*kubecontainer.Status
-		// killed has the containers whose instance is killed to be restarted, or was.
+		// killed holds the containers that the kubelet is killing or has killed for a restart.
 		killed map[string]kubecontainer.ContainerStage
 		// newSandbox is true if the runtime's containers were in a sandbox that has died.
 		newSandbox bool
 		// added is the container that was added to the pod.
 		added string
-		// isTerminal is true if the pod was stopped.
+		// isTerminal is true if the pod was terminated.
 		isTerminal bool
-		// oldPhase is Running if it is not set.
+		// oldPhase defaults to Running.
 		oldPhase      v1.PodPhase
 		restartPolicy v1.RestartPolicy
 		wantStates    map[string]string
@@ -78,7 +78,7 @@ func TestDynamicContainersInPodStatus(t *testing.T) {
 		wantPhase     v1.PodPhase
 		wantPodReady  v1.ConditionStatus
 	}{
-		"a pod succeeds whose removed container has failed": {
+		"a failed removed container does not prevent the pod from succeeding": {
 			allocated:     []string{"main"},
 			desired:       []string{"main"},
 			runtime:       []*kubecontainer.Status{succeeded, exited("w")},
@@ -87,7 +87,7 @@ func TestDynamicContainersInPodStatus(t *testing.T) {
 			wantPhase:     v1.PodSucceeded,
 			wantPodReady:  v1.ConditionFalse,
 		},
-		"an added container that is not allocated does not make the pod unready": {
+		"an unallocated container does not make the pod unready": {
 			allocated:    []string{"main"},
 			desired:      []string{"main", "w"},
 			runtime:      running("main"),
@@ -115,7 +115,7 @@ func TestDynamicContainersInPodStatus(t *testing.T) {
 			wantPhase:    v1.PodPending,
 			wantPodReady: v1.ConditionFalse,
 		},
-		"a pod that has run before is Running again although an added container has not started": {
+		"a pod that has run before returns to Running while an added container is waiting": {
 			allocated:    []string{"main", "w"},
 			desired:      []string{"main", "w"},
 			added:        "w",
@@ -126,7 +126,7 @@ func TestDynamicContainersInPodStatus(t *testing.T) {
 			wantPhase:    v1.PodRunning,
 			wantPodReady: v1.ConditionFalse,
 		},
-		"a container whose removal is not allocated is ready as before": {
+		"a container stays ready until its removal is allocated": {
 			allocated:    []string{"main", "w"},
 			desired:      []string{"main"},
 			runtime:      running("main", "w"),
@@ -135,7 +135,7 @@ func TestDynamicContainersInPodStatus(t *testing.T) {
 			wantPhase:    v1.PodRunning,
 			wantPodReady: v1.ConditionTrue,
 		},
-		"a removed container is Running, and not ready, until it has stopped": {
+		"a terminating container is Running but not ready": {
 			allocated:    []string{"main"},
 			desired:      []string{"main"},
 			runtime:      running("main", "w"),
@@ -144,7 +144,7 @@ func TestDynamicContainersInPodStatus(t *testing.T) {
 			wantPhase:    v1.PodRunning,
 			wantPodReady: v1.ConditionTrue,
 		},
-		"the status of a removed container is kept and counts for nothing": {
+		"a retained status does not affect phase or readiness": {
 			allocated:     []string{"main"},
 			desired:       []string{"main"},
 			runtime:       append(running("main"), exited("w")),
@@ -154,7 +154,7 @@ func TestDynamicContainersInPodStatus(t *testing.T) {
 			wantPhase:     v1.PodRunning,
 			wantPodReady:  v1.ConditionTrue,
 		},
-		"all containers swapped: the pod stays Running while the new one starts": {
+		"all containers replaced: the pod stays Running while the new one starts": {
 			allocated:    []string{"new"},
 			desired:      []string{"new"},
 			runtime:      []*kubecontainer.Status{exited("main")},
@@ -171,7 +171,7 @@ func TestDynamicContainersInPodStatus(t *testing.T) {
 			wantPhase:    v1.PodRunning,
 			wantPodReady: v1.ConditionFalse,
 		},
-		"the sandbox dies before an added container has started, and there will be no other one: the pod has failed": {
+		"the sandbox dies before an added container has started and is not recreated: the pod fails": {
 			allocated:     []string{"main", "new"},
 			desired:       []string{"main", "new"},
 			runtime:       []*kubecontainer.Status{exited("main")},
@@ -181,7 +181,7 @@ func TestDynamicContainersInPodStatus(t *testing.T) {
 			wantPhase:     v1.PodFailed,
 			wantPodReady:  v1.ConditionFalse,
 		},
-		"the sandbox dies when all that has run was removed: there will be another one": {
+		"the sandbox dies after all started containers were removed: the pod stays Running": {
 			allocated:     []string{"new"},
 			desired:       []string{"new"},
 			runtime:       []*kubecontainer.Status{exited("main")},
@@ -191,7 +191,7 @@ func TestDynamicContainersInPodStatus(t *testing.T) {
 			wantPhase:     v1.PodRunning,
 			wantPodReady:  v1.ConditionFalse,
 		},
-		"the sandbox dies, and there will be no other one for a container that is to restart": {
+		"the sandbox dies and is not recreated for a container that needs a restart: the pod fails": {
 			allocated:     []string{"main", "restarting"},
 			desired:       []string{"main", "restarting"},
 			runtime:       []*kubecontainer.Status{exited("main"), exited("restarting")},
@@ -201,7 +201,7 @@ func TestDynamicContainersInPodStatus(t *testing.T) {
 			wantPhase:     v1.PodFailed,
 			wantPodReady:  v1.ConditionFalse,
 		},
-		"the pod is stopped before an added container has started: it does not become Pending": {
+		"the pod is terminated before an added container has started: the pod fails": {
 			allocated:    []string{"main", "new"},
 			desired:      []string{"main", "new"},
 			runtime:      []*kubecontainer.Status{exited("main")},
@@ -210,7 +210,7 @@ func TestDynamicContainersInPodStatus(t *testing.T) {
 			wantPhase:    v1.PodFailed,
 			wantPodReady: v1.ConditionFalse,
 		},
-		"a pod that has ended stays so": {
+		"a terminal phase does not change": {
 			allocated:    []string{"main", "new"},
 			desired:      []string{"main", "new"},
 			runtime:      running("main", "w"),
@@ -220,7 +220,7 @@ func TestDynamicContainersInPodStatus(t *testing.T) {
 			wantPhase:    v1.PodSucceeded,
 			wantPodReady: v1.ConditionFalse,
 		},
-		"the pod does not end before a removed container has stopped": {
+		"the pod stays Running until a removed container terminates": {
 			allocated:     []string{"main"},
 			desired:       []string{"main"},
 			runtime:       append(running("w"), exited("main")),
@@ -229,7 +229,7 @@ func TestDynamicContainersInPodStatus(t *testing.T) {
 			wantPhase:     v1.PodRunning,
 			wantPodReady:  v1.ConditionFalse,
 		},
-		"a container that is killed to be restarted is what it was until it has stopped": {
+		"a container that is being killed for a restart stays ready until it exits": {
 			allocated:     []string{"main"},
 			desired:       []string{"main"},
 			runtime:       running("main"),
@@ -240,7 +240,7 @@ func TestDynamicContainersInPodStatus(t *testing.T) {
 			wantPhase:     v1.PodRunning,
 			wantPodReady:  v1.ConditionTrue,
 		},
-		"a container that was killed to be restarted does not end its pod, and is not ready": {
+		"a container that was killed for a restart is not ready, and the pod stays Running": {
 			allocated:     []string{"main"},
 			desired:       []string{"main"},
 			runtime:       []*kubecontainer.Status{exited("main")},
@@ -327,14 +327,14 @@ func TestDynamicContainersInPodStatus(t *testing.T) {
 	}
 }
 
-func TestRemovedContainerHoldsItsResourcesUntilItHasStopped(t *testing.T) {
+func TestRemovedContainerHoldsResourcesUntilTerminated(t *testing.T) {
 	reported := cpuRequest("3")
 	for name, tc := range map[string]struct {
 		previous []v1.ContainerStatus
 		state    kubecontainer.State
 		wantCPU  string
 	}{
-		"its resources were reported": {
+		"resources were reported": {
 			previous: []v1.ContainerStatus{{
 				Name: "w", State: v1.ContainerState{Running: &v1.ContainerStateRunning{}},
 				Resources: &reported, AllocatedResources: reported.Requests,
@@ -342,20 +342,20 @@ func TestRemovedContainerHoldsItsResourcesUntilItHasStopped(t *testing.T) {
 			state:   kubecontainer.ContainerStateRunning,
 			wantCPU: "4",
 		},
-		"it was removed before any status was reported": {
+		"removed before any status was reported": {
 			state:   kubecontainer.ContainerStateRunning,
 			wantCPU: "3",
 		},
-		"it was removed after it was reported to be created": {
+		"removed while reported as ContainerCreating": {
 			previous: []v1.ContainerStatus{{Name: "w", State: v1.ContainerState{Waiting: &v1.ContainerStateWaiting{Reason: ContainerCreating}}}},
 			state:    kubecontainer.ContainerStateRunning,
 			wantCPU:  "3",
 		},
-		"nobody knows whether it runs": {
+		"state is unknown": {
 			state:   kubecontainer.ContainerStateUnknown,
 			wantCPU: "3",
 		},
-		"it has stopped": {
+		"exited": {
 			state:   kubecontainer.ContainerStateExited,
 			wantCPU: "1",
 		},
@@ -382,26 +382,26 @@ func TestRemovedContainerHoldsItsResourcesUntilItHasStopped(t *testing.T) {
 			got := resourcehelper.PodRequests(pod, resourcehelper.PodResourcesOptions{UseStatusResources: true})
 			assert.Equal(t, tc.wantCPU, got.Cpu().String(), "CPU that the pod requests")
 			_, found := podutil.GetContainerStatus(pod.Status.ContainerStatuses, "w")
-			assert.True(t, found, "the container is reported")
+			assert.True(t, found, "the container should have a status")
 		})
 	}
 }
 
-func TestLimitsOfAPodEndWithItsContainers(t *testing.T) {
+func TestPodLimitsExcludeRemovedContainers(t *testing.T) {
 	limits := func(cpu string) v1.ResourceRequirements {
 		return v1.ResourceRequirements{Limits: v1.ResourceList{v1.ResourceCPU: resource.MustParse(cpu)}}
 	}
 	for name, tc := range map[string]struct {
-		featureOff bool
-		want       string
+		gateDisabled bool
+		want         string
 	}{
 		"a container with a limit was removed": {want: "1"},
-		"feature off":                          {featureOff: true, want: "3"},
+		"gate disabled":                        {gateDisabled: true, want: "3"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			tCtx, testKubelet := newDynamicKubelet(t, !tc.featureOff)
+			tCtx, testKubelet := newDynamicKubelet(t, !tc.gateDisabled)
 			kl := testKubelet.kubelet
-			// One of the containers has no limit: neither has the cgroup of the pod.
+			// One container has no limit, so the pod cgroup has none either.
 			pod := podOfContainers("limited", "unlimited")
 			pod.Spec.Containers[0].Resources = limits("1")
 			pod.Status.Resources = ptr.To(limits("3"))
@@ -416,7 +416,7 @@ func TestLimitsOfAPodEndWithItsContainers(t *testing.T) {
 	}
 }
 
-func TestStatusOfARemovedContainerIsKeptWithoutTheContainer(t *testing.T) {
+func TestRetainedStatusSurvivesRuntimeContainerDeletion(t *testing.T) {
 	now := time.Now().Truncate(time.Second)
 	runtimeStatus := func(name string, state kubecontainer.State) *kubecontainer.Status {
 		return &kubecontainer.Status{
@@ -426,13 +426,14 @@ func TestStatusOfARemovedContainerIsKeptWithoutTheContainer(t *testing.T) {
 		}
 	}
 	for name, tc := range map[string]struct {
-		// lastSeen is the state in which the container was reported before it was deleted from the runtime.
+		// lastSeen is the state in which the container was reported before it was deleted from the
+		// runtime.
 		lastSeen   kubecontainer.State
 		wantReason string
 		wantCode   int32
 	}{
-		"it had exited": {lastSeen: kubecontainer.ContainerStateExited, wantReason: "Error", wantCode: 3},
-		"it ran":        {lastSeen: kubecontainer.ContainerStateRunning, wantReason: kubecontainer.ContainerReasonStatusUnknown, wantCode: 137},
+		"last reported as exited":  {lastSeen: kubecontainer.ContainerStateExited, wantReason: "Error", wantCode: 3},
+		"last reported as running": {lastSeen: kubecontainer.ContainerStateRunning, wantReason: kubecontainer.ContainerReasonStatusUnknown, wantCode: 137},
 	} {
 		t.Run(name, func(t *testing.T) {
 			pod := podOfContainers("main")
@@ -449,28 +450,28 @@ func TestStatusOfARemovedContainerIsKeptWithoutTheContainer(t *testing.T) {
 					pod = pod.DeepCopy()
 					pod.Status, _ = kl.statusManager.GetPodStatus(pod.UID)
 					w, ok := podutil.GetContainerStatus(pod.Status.ContainerStatuses, "w")
-					require.True(t, ok, "the container is reported")
+					require.True(t, ok, "the container should have a status")
 					return &w
 				}
 			}
 			report := start()
 			seen := report(main, runtimeStatus("w", tc.lastSeen))
-			kept := report(main)
+			retained := report(main)
 
-			require.NotNil(t, kept.State.Terminated)
-			assert.Equal(t, tc.wantCode, kept.State.Terminated.ExitCode)
-			assert.Equal(t, tc.wantReason, kept.State.Terminated.Reason)
-			// All but the state is as it was.
-			seen.State = kept.State
-			assert.Equal(t, seen, kept)
-			assert.Equal(t, kept, report(main), "the next sync")
+			require.NotNil(t, retained.State.Terminated)
+			assert.Equal(t, tc.wantCode, retained.State.Terminated.ExitCode)
+			assert.Equal(t, tc.wantReason, retained.State.Terminated.Reason)
+			// Only the state may differ.
+			seen.State = retained.State
+			assert.Equal(t, seen, retained)
+			assert.Equal(t, retained, report(main), "status after the next sync")
 			report = start()
-			assert.Equal(t, kept, report(main), "after a restart of the kubelet")
+			assert.Equal(t, retained, report(main), "status after a kubelet restart")
 		})
 	}
 }
 
-func TestStatusOfContainersWithAHistory(t *testing.T) {
+func TestStatusAfterRemovalOrNameReuse(t *testing.T) {
 	now := time.Now()
 	runtimeStatus := func(name, id string, state kubecontainer.State) *kubecontainer.Status {
 		return &kubecontainer.Status{
@@ -496,13 +497,13 @@ func TestStatusOfContainersWithAHistory(t *testing.T) {
 			wantRestarts: 4,
 			wantID:       "test://old",
 		},
-		"a name is reused after the old container has stopped": {
+		"a name is reused after the old container has exited": {
 			spec:      []string{"main", "w"},
 			removed:   runtimeStatus("w", "old", kubecontainer.ContainerStateExited),
 			previous:  v1.ContainerState{Terminated: &v1.ContainerStateTerminated{ContainerID: "test://old"}},
 			wantState: "Waiting: ContainerCreating",
 		},
-		"a container is removed while it backs off": {
+		"a container is removed during CrashLoopBackOff": {
 			spec:         []string{"main"},
 			removed:      runtimeStatus("w", "old", kubecontainer.ContainerStateExited),
 			previous:     v1.ContainerState{Waiting: &v1.ContainerStateWaiting{Reason: "CrashLoopBackOff"}},

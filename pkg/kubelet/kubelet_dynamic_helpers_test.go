@@ -46,7 +46,7 @@ func containerNames(pod *v1.Pod) []string {
 	return names
 }
 
-// statusCache has one status, whatever the pod.
+// statusCache returns the same status for every pod.
 type statusCache struct {
 	kubecontainer.Cache
 	status *kubecontainer.PodStatus
@@ -54,13 +54,14 @@ type statusCache struct {
 
 func (c *statusCache) Get(types.UID) (*kubecontainer.PodStatus, error) { return c.status, nil }
 
-// statusOfMain returns the status of a pod whose container main runs.
+// statusOfMain returns a pod status with one running container named "main".
 func statusOfMain() *kubecontainer.PodStatus {
 	statuses := []*kubecontainer.Status{{Name: "main", State: kubecontainer.ContainerStateRunning}}
 	return &kubecontainer.PodStatus{ID: "uid", ContainerStatuses: statuses, ActiveContainerStatuses: statuses}
 }
 
-// newDynamicKubelet returns a kubelet with the feature on or off, which the test cleans up.
+// newDynamicKubelet returns a test kubelet with the feature gate enabled or disabled, and registers
+// its cleanup.
 func newDynamicKubelet(t *testing.T, enabled bool) (ktesting.TContext, *TestKubelet) {
 	t.Helper()
 	featurestesting.SetDynamicContainersDuringTest(t, enabled)
@@ -74,7 +75,7 @@ func cpuRequest(cpu string) v1.ResourceRequirements {
 	return v1.ResourceRequirements{Requests: v1.ResourceList{v1.ResourceCPU: resource.MustParse(cpu)}}
 }
 
-// removingRuntime records which removed containers it is told to kill and to delete.
+// removingRuntime records the removed containers that the kubelet kills and deletes.
 type removingRuntime struct {
 	*containertest.FakeRuntime
 	killed, deleted []string

@@ -26,8 +26,10 @@ import (
 	"k8s.io/kubernetes/pkg/features"
 )
 
-// updateHostsFile writes the hosts file of a pod, which each start of a container does. Others may read it meanwhile: it
-// is never empty, and what is the same is not written. It cannot be replaced, since it is mounted into them.
+// updateHostsFile writes the pod's hosts file. The kubelet calls it on every container start.
+// Running containers may read the file concurrently, so updateHostsFile never empties it and skips
+// the write if the content is unchanged. An atomic rename is not possible, because the file is
+// bind-mounted into the containers.
 func updateHostsFile(fileName string, content []byte, perm os.FileMode) error {
 	if !utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) {
 		return os.WriteFile(fileName, content, perm)
@@ -37,7 +39,7 @@ func updateHostsFile(fileName string, content []byte, perm os.FileMode) error {
 		return err
 	}
 	defer file.Close()
-	// Containers can write it, too: it may have any size.
+	// Containers can write to the file, so it can have any size. Limit the read.
 	current := make([]byte, len(content)+1)
 	if n, err := io.ReadFull(file, current); errors.Is(err, io.ErrUnexpectedEOF) && bytes.Equal(current[:n], content) {
 		return nil

@@ -47,7 +47,7 @@ func TestHostsFileIsNeverEmptyWhileContainersStart(t *testing.T) {
 			default:
 			}
 			if content, err := os.ReadFile(fileName); err != nil || len(content) == 0 {
-				t.Errorf("a container reads %q: %v", content, err)
+				t.Errorf("concurrent read returned %q: %v", content, err)
 				return
 			}
 		}
@@ -68,9 +68,10 @@ func TestHostsFileIsNeverEmptyWhileContainersStart(t *testing.T) {
 	start("10.0.0.1")
 	info, err := os.Stat(fileName)
 	require.NoError(t, err)
-	assert.True(t, info.ModTime().Equal(written), "the same is not written again")
+	assert.True(t, info.ModTime().Equal(written), "unchanged content should not be rewritten")
 
-	// A container can do that. It must not cost the kubelet its memory.
+	// A container can make the file arbitrarily large. The kubelet must not read all of it into
+	// memory.
 	require.NoError(t, os.Truncate(fileName, 1<<40))
 	start("10.0.0.1")
 	content, err = os.ReadFile(fileName)

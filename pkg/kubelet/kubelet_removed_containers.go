@@ -31,29 +31,31 @@ import (
 	"k8s.io/mount-utils"
 )
 
-// syncRemovedContainers kills the containers that were removed from the pod, and deletes what is
-// left of those that have exited and whose status is not kept. It waits for neither: it comes
-// before all that a sync may have to wait for, like volumes and the network.
+// syncRemovedContainers starts terminating the pod's removed containers, and starts deleting the
+// exited ones whose statuses are not retained. It does not wait for either operation. SyncPod calls
+// it before any step that can block, such as waiting for volumes or the network. See KEP-5972,
+// "Container Termination".
 func (kl *Kubelet) syncRemovedContainers(ctx context.Context, pod *v1.Pod, podStatus *kubecontainer.PodStatus) {
 	if !kubecontainer.AllocatesPodSpec(pod) {
 		return
 	}
 	kl.dynamicRuntime.KillRemovedContainers(ctx, pod, podStatus)
-	for _, name := range kl.leftContainerDirs(pod, podStatus) {
+	for _, name := range kl.orphanedContainerDirs(pod, podStatus) {
 		if err := kl.removeContainerDirs(pod, name); err != nil {
-			klog.FromContext(ctx).Error(err, "Failed to remove the directories of a container that was removed from the pod",
+			klog.FromContext(ctx).Error(err, "Failed to remove the directories of a removed container",
 				"pod", klog.KObj(pod), "containerName", name)
 		}
 	}
 	kl.dynamicRuntime.DeleteRemovedContainers(ctx, pod, podStatus)
 }
 
-// leftContainerDirs returns the names of the containers that have a directory in that of the pod and
-// are neither in its spec nor reported. They may have failed before the runtime knew of them.
-func (kl *Kubelet) leftContainerDirs(pod *v1.Pod, podStatus *kubecontainer.PodStatus) []string {
+// orphanedContainerDirs returns the names of the containers that have a directory under the pod
+// directory but are not in the spec, terminating or retained. This includes containers that failed
+// before the runtime created them.
+func (kl *Kubelet) orphanedContainerDirs(pod *v1.Pod, podStatus *kubecontainer.PodStatus) []string {
 	names := sets.New[string]()
 	for _, pattern := range []string{kl.getPodContainerDir(pod.UID, "*"), filepath.Join(kl.getPodVolumeSubpathsDir(pod.UID), "*", "*")} {
-		// The pattern is well-formed, and where there is no directory nothing is left.
+		// Glob fails only for a malformed pattern.
 		paths, _ := filepath.Glob(pattern)
 		for _, path := range paths {
 			name := filepath.Base(path)
@@ -65,12 +67,13 @@ func (kl *Kubelet) leftContainerDirs(pod *v1.Pod, podStatus *kubecontainer.PodSt
 	return sets.List(names)
 }
 
-// removeContainerDirs removes the directory of a container and an empty one for its logs, and
-// unmounts and removes the subpaths of volumes that were made for it.
+// removeContainerDirs unmounts the container's volume subpaths and deletes its directories.
 func (kl *Kubelet) removeContainerDirs(pod *v1.Pod, containerName string) error {
-	// The runtime removes it with the logs, unless it has never known the container.
+	// The runtime manager deletes the log directory together with the logs. If the container was never
+	// created, an empty directory remains.
 	_ = os.Remove(kuberuntime.BuildContainerLogsDirectory(kl.podLogsDirectory, pod.Namespace, pod.Name, pod.UID, containerName))
-	// As in subpath.CleanSubPaths: <pod>/volume-subpaths/<volume>/<container>/<index of the mount>
+	// The layout matches subpath.CleanSubPaths:
+	// <pod>/volume-subpaths/<volume>/<container>/<mount index>
 	subPaths, err := filepath.Glob(filepath.Join(kl.getPodVolumeSubpathsDir(pod.UID), "*", containerName, "*"))
 	if err != nil {
 		return err
@@ -78,16 +81,16 @@ func (kl *Kubelet) removeContainerDirs(pod *v1.Pod, containerName string) error 
 	var errs []error
 	for _, subPath := range subPaths {
 		if err := mount.CleanupMountPoint(subPath, kl.mounter, true); err != nil {
-			errs = append(errs, fmt.Errorf("clean up subpath mount %s: %w", subPath, err))
+			errs = append(errs, fmt.Errorf("failed to clean up subpath mount %s: %w", subPath, err))
 			continue
 		}
-		// The directory of the container goes with its last subpath.
+		// This succeeds only after the container's last subpath is gone.
 		_ = os.Remove(filepath.Dir(subPath))
 	}
 	return utilerrors.NewAggregate(append(errs, os.RemoveAll(kl.getPodContainerDir(pod.UID, containerName))))
 }
 
-// removedContainerTTY returns whether a container that is not in the spec of its pod has a terminal.
+// removedContainerTTY returns true if the removed container has a TTY.
 func (kl *Kubelet) removedContainerTTY(ctx context.Context, pod *v1.Pod, container *kubecontainer.Container) (bool, error) {
 	if !kubecontainer.AllocatesPodSpec(pod) {
 		return false, fmt.Errorf("container %s not found in pod %s", container.Name, kubecontainer.GetPodFullName(pod))

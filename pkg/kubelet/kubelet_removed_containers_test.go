@@ -52,12 +52,12 @@ func TestRemovalDoesNotWaitForTheNetwork(t *testing.T) {
 		{Name: "created", State: kubecontainer.ContainerStateCreated},
 	}})
 
-	require.ErrorContains(t, err, NetworkNotReadyErrorMsg, "the sync does not get further")
+	require.ErrorContains(t, err, NetworkNotReadyErrorMsg, "the sync should stop at the network check")
 	assert.Equal(t, []string{"w"}, runtime.killed, "killed")
 	assert.Equal(t, []string{"created"}, runtime.deleted, "deleted")
 }
 
-func TestDirectoriesOfContainersThatLeaveNothingAreRemoved(t *testing.T) {
+func TestDirectoriesOfUnretainedContainersAreRemoved(t *testing.T) {
 	tCtx, testKubelet := newDynamicKubelet(t, true)
 	kl := testKubelet.kubelet
 	kl.dynamicRuntime = &removingRuntime{FakeRuntime: testKubelet.fakeRuntime}
@@ -66,7 +66,7 @@ func TestDirectoriesOfContainersThatLeaveNothingAreRemoved(t *testing.T) {
 	subPaths := kl.getPodVolumeSubpathsDir(pod.UID)
 	var dirs []string
 	var mounts []mount.MountPoint
-	for _, name := range []string{"main", "dropped", "kept", "never-created", "without-mounts"} {
+	for _, name := range []string{"main", "dropped", "retained", "never-created", "without-mounts"} {
 		dir := kl.getPodContainerDir(pod.UID, name)
 		if name == "without-mounts" {
 			dir = filepath.Join(subPaths, "volume", name)
@@ -85,7 +85,7 @@ func TestDirectoriesOfContainersThatLeaveNothingAreRemoved(t *testing.T) {
 	kl.mounter = mounter
 
 	kl.syncRemovedContainers(tCtx, pod, kl.classifyContainers(pod, &kubecontainer.PodStatus{ContainerStatuses: []*kubecontainer.Status{
-		{Name: "kept", State: kubecontainer.ContainerStateExited}, {Name: "dropped", State: kubecontainer.ContainerStateCreated},
+		{Name: "retained", State: kubecontainer.ContainerStateExited}, {Name: "dropped", State: kubecontainer.ContainerStateCreated},
 	}}))
 
 	var left []string
@@ -102,7 +102,7 @@ func TestDirectoriesOfContainersThatLeaveNothingAreRemoved(t *testing.T) {
 	assert.Len(t, mounter.MountPoints, 2, "mounts")
 }
 
-// attachingRuntime records whether it is told that the container has a terminal.
+// attachingRuntime records the tty and stderr arguments of GetAttach.
 type attachingRuntime struct {
 	*removingRuntime
 	tty, stderr bool
@@ -125,7 +125,7 @@ func (r *attachingRuntime) GetPortForward(context.Context, string, string, types
 	return &url.URL{}, nil
 }
 
-func TestAttachToARemovedContainerThatRuns(t *testing.T) {
+func TestAttachToTerminatingContainer(t *testing.T) {
 	tCtx, testKubelet := newDynamicKubelet(t, true)
 	kl := testKubelet.kubelet
 	pod := podWithUIDNameNsSpec("uid", "p", "ns", v1.PodSpec{Containers: []v1.Container{{Name: "main"}}})
@@ -139,14 +139,15 @@ func TestAttachToARemovedContainerThatRuns(t *testing.T) {
 
 	_, err := kl.GetAttach(tCtx, kubecontainer.GetPodFullName(pod), pod.UID, "w", remotecommandserver.Options{Stderr: true})
 	require.NoError(t, err)
-	assert.True(t, runtime.tty, "the terminal of the container that was removed")
-	assert.False(t, runtime.stderr, "runtimes refuse it beside a terminal, which kubectl does not know of")
+	assert.True(t, runtime.tty, "attach should use the TTY setting of the removed container")
+	assert.False(t, runtime.stderr, "stderr should be disabled, because runtimes reject it together with a TTY")
 	_, err = kl.GetAttach(tCtx, kubecontainer.GetPodFullName(pod), pod.UID, "gone", remotecommandserver.Options{})
 	require.ErrorContains(t, err, "not found")
 }
 
-// A kubelet without the feature takes a container that is not in the spec of its pod for what upstream's does.
-func TestRemovedContainerWithFeatureOff(t *testing.T) {
+// With the feature gate disabled, the kubelet treats a container that is not in the pod spec as
+// upstream does.
+func TestRemovedContainerWithGateDisabled(t *testing.T) {
 	tCtx, testKubelet := newDynamicKubelet(t, false)
 	kl := testKubelet.kubelet
 	runtime := &attachingRuntime{removingRuntime: &removingRuntime{FakeRuntime: testKubelet.fakeRuntime}}
@@ -169,7 +170,7 @@ func TestRemovedContainerWithFeatureOff(t *testing.T) {
 	}}
 	dir := kl.getPodContainerDir(pod.UID, "stopped")
 	require.NoError(t, os.MkdirAll(dir, 0o750))
-	assert.Same(t, podStatus, kl.classifyContainers(pod, podStatus), "nobody sees another status")
+	assert.Same(t, podStatus, kl.classifyContainers(pod, podStatus), "the status should be returned unchanged")
 	_, _, err := kl.SyncPod(tCtx, kubetypes.SyncPodUpdate, pod, nil, podStatus)
 	require.NoError(t, err)
 	assert.Empty(t, runtime.killed, "killed")

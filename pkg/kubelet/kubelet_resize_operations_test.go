@@ -23,7 +23,7 @@ import (
 	v1 "k8s.io/api/core/v1"
 )
 
-// An update of a static pod that has a UID may drop containers.
+// If a static pod manifest sets a UID, an update can drop containers from the pod.
 func TestResizeOperationsWithoutContainer(t *testing.T) {
 	pod := &v1.Pod{Spec: v1.PodSpec{Containers: []v1.Container{{Name: "main"}, {Name: "gone"}}}}
 	updated := pod.DeepCopy()

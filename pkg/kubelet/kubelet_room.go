@@ -56,7 +56,7 @@ func (kl *Kubelet) roomOf(ctx context.Context, pod *v1.Pod, podStatus *kubeconta
 		Requests: sync.OnceValue(func() v1.ResourceList {
 			node, err := kl.getNodeAnyWay(ctx)
 			if err != nil {
-				klog.FromContext(ctx).Error(err, "Failed to get the node, the pod gets no more of it than is allocated to the pod", "pod", klog.KObj(pod))
+				klog.FromContext(ctx).Error(err, "Failed to get node, limiting the pod to its allocated resources", "pod", klog.KObj(pod))
 				node = &v1.Node{}
 			}
 			return kl.allocationManager.GetRoom(pod, node.Status.Allocatable)
@@ -81,5 +81,5 @@ func (kl *Kubelet) describeWait(podUID types.UID, podStatus *kubecontainer.PodSt
 	if more := len(holders) - maxNamedContainers; more > 0 {
 		holders = append(holders[:maxNamedContainers], fmt.Sprintf("%d more", more))
 	}
-	return fmt.Sprintf("there is not enough %s until removed containers of the pod have stopped: %s", missing, strings.Join(holders, ", "))
+	return fmt.Sprintf("Insufficient %s: waiting for removed containers to terminate: %s", missing, strings.Join(holders, ", "))
 }

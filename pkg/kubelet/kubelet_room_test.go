@@ -109,7 +109,7 @@ func TestSwapOnAFullNode(t *testing.T) {
 
 			wantWaiting := &v1.ContainerStatus{Name: "y", Image: "i", Started: new(bool), AllocatedResources: cpuRequest("1850m").Requests, State: v1.ContainerState{Waiting: &v1.ContainerStateWaiting{
 				Reason:  "WaitingForResources",
-				Message: `there is not enough cpu until removed containers of the pod have stopped: "x"`,
+				Message: `Insufficient cpu: waiting for removed containers to terminate: "x"`,
 			}}}
 			if diff := cmp.Diff(wantWaiting, sync(kubecontainer.ContainerStateRunning)); diff != "" {
 				t.Errorf("status of y while x stops (-want +got):\n%s", diff)

@@ -45,8 +45,8 @@ import (
 	"k8s.io/utils/ptr"
 )
 
-// allocatedSpec returns the part of the pod spec to record as allocated, or nil if only the
-// resources of the pod are allocated.
+// allocatedSpec returns a copy of the pod spec to checkpoint, or nil if the kubelet allocates only
+// the resources of the pod.
 func allocatedSpec(pod *v1.Pod) *v1.PodSpec {
 	if !kubecontainer.AllocatesPodSpec(pod) {
 		return nil
@@ -54,11 +54,11 @@ func allocatedSpec(pod *v1.Pod) *v1.PodSpec {
 	return pod.Spec.DeepCopy()
 }
 
-// flushInterval is how long it may take until a kubelet without this feature would know of an
-// allocation, and until an allocation is written that could not be written before.
+// flushInterval is how often the manager retries failed checkpoint writes and updates the shared
+// checkpoint that a kubelet without this feature reads.
 const flushInterval = 5 * time.Second
 
-// flushAllocations completes what is on disk until the context is done.
+// flushAllocations starts a goroutine that periodically flushes the checkpoints until ctx is done.
 func (m *manager) flushAllocations(ctx context.Context) {
 	allocated, ok := m.allocated.(*state.PodCheckpointState)
 	if !ok {
@@ -69,13 +69,13 @@ func (m *manager) flushAllocations(ctx context.Context) {
 		start := time.Now()
 		if err := allocated.Flush(); err != nil {
 			metrics.AllocationCheckpointDuration.WithLabelValues("error").Observe(metrics.SinceInSeconds(start))
-			logger.Error(err, "Allocations are not saved completely; will retry", "retryAfter", flushInterval)
+			logger.Error(err, "Failed to flush allocation checkpoints, will retry", "retryAfter", flushInterval)
 		}
 	}, flushInterval)
 }
 
-// saveAllocation saves what is allocated to the pod.
-func (m *manager) saveAllocation(logger klog.Logger, pod *v1.Pod) error {
+// checkpointAllocation checkpoints the pod's spec and resources as its allocation.
+func (m *manager) checkpointAllocation(logger klog.Logger, pod *v1.Pod) error {
 	info := ResourceInfoForPod(pod)
 	if info.AllocatedSpec = allocatedSpec(pod); info.AllocatedSpec != nil {
 		current, _ := m.allocated.GetPodResourceInfo(pod.UID)
@@ -91,9 +91,10 @@ func (m *manager) saveAllocation(logger klog.Logger, pod *v1.Pod) error {
 	return err
 }
 
-// updateContainersFromAllocation overwrites the main containers, and the images of the init
-// containers, with the allocated ones. It copies the pod if that makes a difference, unless
-// alreadyUpdated says that the pod is a copy. Returns the pod, and whether it is an updated copy.
+// updateContainersFromAllocation replaces the pod's regular containers and init container images
+// with the allocated values. It copies the pod before the first change, unless alreadyUpdated
+// indicates that the pod is already a copy. The boolean result is true if the returned pod is an
+// updated copy.
 func updateContainersFromAllocation(pod *v1.Pod, allocated state.PodResourceInfo, alreadyUpdated bool) (*v1.Pod, bool) {
 	updated := alreadyUpdated
 	copyOnce := func() {
@@ -104,7 +105,8 @@ func updateContainersFromAllocation(pod *v1.Pod, allocated state.PodResourceInfo
 	}
 
 	containers := allocatedContainers(pod, allocated)
-	// Without a spec in the record, they are those of the pod, or some of them.
+	// Without a checkpointed spec, containers is a subset of the pod's containers, so equal lengths
+	// mean that nothing differs.
 	if allocated.AllocatedSpec == nil && len(containers) == len(pod.Spec.Containers) {
 		return pod, updated
 	}
@@ -126,9 +128,10 @@ func updateContainersFromAllocation(pod *v1.Pod, allocated state.PodResourceInfo
 	return pod, updated
 }
 
-// allocatedContainers returns the allocated main containers of the pod. A record written while the
-// feature was off knows the names and the resources of the containers only; the containers with
-// these names are taken from the pod, and so is every other one that has been started.
+// allocatedContainers returns the allocated regular containers of the pod. A checkpoint that was
+// written with the feature gate disabled has only container names and resources. In that case, the
+// result is the desired containers that are in the checkpoint or that the runtime has already
+// created.
 func allocatedContainers(pod *v1.Pod, allocated state.PodResourceInfo) []v1.Container {
 	if allocated.AllocatedSpec != nil {
 		return allocated.AllocatedSpec.Containers
@@ -140,22 +143,22 @@ func allocatedContainers(pod *v1.Pod, allocated state.PodResourceInfo) []v1.Cont
 		}
 	}
 	if len(containers) == 0 {
-		// A pod always has a main container: this record says nothing about them.
+		// A pod always has a regular container, so this checkpoint has no usable container information.
 		return pod.Spec.Containers
 	}
 	return containers
 }
 
-// wasCreated returns true if the pod reports an instance of the container.
+// wasCreated returns true if the pod status has a container ID for the named container.
 func wasCreated(pod *v1.Pod, name string) bool {
 	status, ok := podutil.GetContainerStatus(pod.Status.ContainerStatuses, name)
 	return ok && status.ContainerID != ""
 }
 
-// recoverAllocation returns the pod as it is allocated by its own account if it runs and there is no
-// record of what was allocated to it: without the containers that it reports as unallocated, or that were added
-// since it reported any, and with the resources that it reports as allocated. A change that is pending would otherwise be taken
-// as part of the pod, which does not fit on the node then, and is stopped.
+// recoverAllocation reconstructs the allocation of a running pod from its status if the pod has no
+// checkpoint. The returned pod omits containers that are reported as Unallocated or that have no
+// status yet, and uses the reported resources. Otherwise, the kubelet would treat a pending update
+// as part of the pod, find that the pod does not fit on the node, and terminate it.
 func (m *manager) recoverAllocation(pod *v1.Pod) *v1.Pod {
 	if !kubecontainer.AllocatesPodSpec(pod) || pod.Status.Phase != v1.PodRunning || m.HasPodAllocatedResources(pod.UID) {
 		return pod
@@ -179,8 +182,8 @@ func (m *manager) recoverAllocation(pod *v1.Pod) *v1.Pod {
 	return pod
 }
 
-// retainedContainers calls f with the main and init containers that are in both pods.
-func retainedContainers(allocatedPod, pod *v1.Pod, f func(allocated, desired *v1.Container)) {
+// forEachExistingContainer calls f for each init and regular container that is in both pods.
+func forEachExistingContainer(allocatedPod, pod *v1.Pod, f func(allocated, desired *v1.Container)) {
 	for _, lists := range [][2][]v1.Container{
 		{allocatedPod.Spec.InitContainers, pod.Spec.InitContainers},
 		{allocatedPod.Spec.Containers, pod.Spec.Containers},
@@ -193,33 +196,33 @@ func retainedContainers(allocatedPod, pod *v1.Pod, f func(allocated, desired *v1
 	}
 }
 
-// resourcesDiffer returns true if a container that both pods have, one of their memory-backed
-// volumes, or the pods themselves ask for different resources.
+// resourcesDiffer returns true if the pods differ in their pod-level resources, the size of a
+// memory-backed volume, or the resources of an existing container.
 func resourcesDiffer(allocatedPod, pod *v1.Pod) bool {
 	differ := !apiequality.Semantic.DeepEqual(allocatedPod.Spec.Resources, pod.Spec.Resources) ||
 		IsMemoryBackedVolumeResizeRequested(allocatedPod, pod)
-	retainedContainers(allocatedPod, pod, func(allocated, desired *v1.Container) {
+	forEachExistingContainer(allocatedPod, pod, func(allocated, desired *v1.Container) {
 		differ = differ || !apiequality.Semantic.DeepEqual(allocated.Resources, desired.Resources)
 	})
 	return differ
 }
 
-// isResize returns true if the change from allocatedPod to pod is reported as a resize, by
-// conditions and events: containers are added or removed, or resources change.
+// isResize returns true if the update from allocatedPod to pod adds or removes containers or
+// changes resources. The kubelet reports such an update through the resize conditions and events.
 func isResize(allocatedPod, pod *v1.Pod) bool {
-	return changesContainers(allocatedPod, pod) || resourcesDiffer(allocatedPod, pod)
+	return addsOrRemovesContainers(allocatedPod, pod) || resourcesDiffer(allocatedPod, pod)
 }
 
-// asksForMore returns true if the change from allocatedPod to pod takes anything from the node that
-// the pod does not have. What does not is never held up by the state of the node: it may be what
-// relieves it.
-func asksForMore(allocatedPod, pod *v1.Pod) bool {
-	more := len(kubecontainer.DiffContainers(allocatedPod, pod).Added) > 0
-	retainedContainers(allocatedPod, pod, func(allocated, desired *v1.Container) {
-		more = more || grows(&allocated.Resources, &desired.Resources)
+// needsCapacityAdmission returns true if the update from allocatedPod to pod adds a container or
+// increases a request, a limit or the size of a memory-backed volume. Any other update skips
+// capacity admission, because it may be the update that relieves an overcommitted node.
+func needsCapacityAdmission(allocatedPod, pod *v1.Pod) bool {
+	increases := len(kubecontainer.DiffContainers(allocatedPod, pod).Added) > 0
+	forEachExistingContainer(allocatedPod, pod, func(allocated, desired *v1.Container) {
+		increases = increases || resourcesIncrease(&allocated.Resources, &desired.Resources)
 	})
 	allocated, desired := ptr.Deref(allocatedPod.Spec.Resources, v1.ResourceRequirements{}), ptr.Deref(pod.Spec.Resources, v1.ResourceRequirements{})
-	more = more || grows(&allocated, &desired)
+	increases = increases || resourcesIncrease(&allocated, &desired)
 	for i := range pod.Spec.Volumes {
 		volume := &pod.Spec.Volumes[i]
 		if !VolHasMemoryBackedEmptyDirSizeLimit(volume) {
@@ -228,15 +231,15 @@ func asksForMore(allocatedPod, pod *v1.Pod) bool {
 		for j := range allocatedPod.Spec.Volumes {
 			allocated := &allocatedPod.Spec.Volumes[j]
 			if allocated.Name == volume.Name && VolHasMemoryBackedEmptyDirSizeLimit(allocated) {
-				more = more || volume.EmptyDir.SizeLimit.Cmp(*allocated.EmptyDir.SizeLimit) > 0
+				increases = increases || volume.EmptyDir.SizeLimit.Cmp(*allocated.EmptyDir.SizeLimit) > 0
 			}
 		}
 	}
-	return more
+	return increases
 }
 
-// grows returns true if a request or a limit is higher than it was, or a limit is gone.
-func grows(allocated, desired *v1.ResourceRequirements) bool {
+// resourcesIncrease returns true if a request or limit increases, or if a limit is removed.
+func resourcesIncrease(allocated, desired *v1.ResourceRequirements) bool {
 	for name, request := range desired.Requests {
 		if request.Cmp(allocated.Requests[name]) > 0 {
 			return true
@@ -250,37 +253,40 @@ func grows(allocated, desired *v1.ResourceRequirements) bool {
 	return false
 }
 
-// allocatePodSpec allocates the pod in place of allocatedPod, from which it differs. Returns true if something is
-// allocated, or an error if it could not be saved, which is to be tried again.
+// allocatePodSpec tries to replace the allocation allocatedPod with pod. It returns true if an
+// update was allocated. It returns an error if the checkpoint write failed, in which case the
+// caller must retry. See KEP-5972, "Allocation".
 func (m *manager) allocatePodSpec(ctx context.Context, allocatedPod, pod *v1.Pod) (bool, error) {
-	allocated, err := m.allocateChange(ctx, allocatedPod, pod)
-	// Whoever has changed the pod since it was read has compared it with what was allocated before.
-	if current := m.newest(pod); current.Generation > pod.Generation {
-		again, err := m.handlePodResourcesResize(ctx, current)
-		return allocated || again, err
+	allocated, err := m.allocateUpdate(ctx, allocatedPod, pod)
+	// If a newer update arrived in the meantime, its handler compared it with the previous allocation
+	// and may not have queued it. Handle that update now.
+	if current := m.latestPod(pod); current.Generation > pod.Generation {
+		allocatedLatest, err := m.handlePodResourcesResize(ctx, current)
+		return allocated || allocatedLatest, err
 	}
 	return allocated, err
 }
 
-// newest returns the pod as it is now, which may have changed since it was read.
-func (m *manager) newest(pod *v1.Pod) *v1.Pod {
+// latestPod returns the current version of the pod, or pod itself if the pod is not found.
+func (m *manager) latestPod(pod *v1.Pod) *v1.Pod {
 	if current, found := m.getPodByUID(pod.UID); found {
 		return current
 	}
 	return pod
 }
 
-// allocateChange allocates all of the change from allocatedPod to pod, or nothing if it does not fit or cannot be saved.
-func (m *manager) allocateChange(ctx context.Context, allocatedPod, pod *v1.Pod) (bool, error) {
+// allocateUpdate atomically allocates the update from allocatedPod to pod. If the update does not
+// fit or cannot be checkpointed, the allocation is unchanged.
+func (m *manager) allocateUpdate(ctx context.Context, allocatedPod, pod *v1.Pod) (bool, error) {
 	logger := klog.FromContext(ctx)
 	defer m.beingAllocated.Store(nil)
 
 	resize := isResize(allocatedPod, pod)
 	if resize {
-		if fit, reason, message := m.canAllocateChange(ctx, allocatedPod, pod); !fit {
-			m.setPending(logger, allocatedPod, pod, reason, message)
+		if fit, reason, message := m.canAllocateUpdate(ctx, allocatedPod, pod); !fit {
+			m.reportPending(logger, allocatedPod, pod, reason, message)
 			if reason == eviction.Reason {
-				// Nobody says when the node is no longer under pressure.
+				// Nothing triggers a retry when node pressure ends, so poll at the shorter interval.
 				m.ticker.Reset(initialRetryDelay)
 			}
 			return false, nil
@@ -288,9 +294,9 @@ func (m *manager) allocateChange(ctx context.Context, allocatedPod, pod *v1.Pod)
 	}
 
 	if err := m.SetAllocatedResources(logger, pod); err != nil {
-		err = fmt.Errorf("the change could not be saved on the node, which will try again: %w", err)
+		err = fmt.Errorf("failed to checkpoint the allocation, will retry: %w", err)
 		if resize {
-			m.setPending(logger, allocatedPod, pod, v1.PodReasonDeferred, err.Error())
+			m.reportPending(logger, allocatedPod, pod, v1.PodReasonDeferred, err.Error())
 		} else {
 			logBlockedImages(logger, allocatedPod, pod, v1.PodReasonDeferred, err.Error())
 		}
@@ -299,24 +305,24 @@ func (m *manager) allocateChange(ctx context.Context, allocatedPod, pod *v1.Pod)
 	}
 
 	diff := kubecontainer.DiffContainers(allocatedPod, pod)
-	m.latency.allocated(pod.UID, names(diff.Added), names(diff.Removed))
+	m.latency.recordAllocation(pod.UID, containerNames(diff.Added), containerNames(diff.Removed))
 
 	m.statusManager.ClearPodResizePendingCondition(pod.UID, metrics.DeferredResizeResolutionAccepted)
 	if resize {
-		m.announceAllocated(logger, allocatedPod, pod)
+		m.reportAllocated(logger, allocatedPod, pod)
 	}
 	return true, nil
 }
 
-func names(containers []*v1.Container) (names []string) {
+func containerNames(containers []*v1.Container) (names []string) {
 	for _, c := range containers {
 		names = append(names, c.Name)
 	}
 	return names
 }
 
-// infeasibleReasons are the reasons of admission handlers for which a change will be refused for as
-// long as the kubelet runs, with the label that metrics have for them.
+// infeasibleReasons maps the admission failure reasons that cannot change while the kubelet runs to
+// their metric labels.
 var infeasibleReasons = map[string]string{
 	lifecycle.ExceedsNodeAllocatable:             "exceeds_node_allocatable",
 	lifecycle.AppArmorNotAdmittedReason:          "apparmor",
@@ -325,30 +331,33 @@ var infeasibleReasons = map[string]string{
 	cpumanager.ErrorSMTAlignment:                 "smt_alignment",
 }
 
-// misaligned is how the message begins of an SMTAlignmentError for CPUs that are no whole cores. Another one may only
-// want for free ones.
-var misaligned, _, _ = strings.Cut(cpumanager.SMTAlignmentError{}.Error(), "0")
+// partialCoreMessagePrefix is the prefix of the SMTAlignmentError message for a request that is not
+// a whole number of cores. The other SMTAlignmentError reports a lack of free cores, which is
+// temporary.
+var partialCoreMessagePrefix, _, _ = strings.Cut(cpumanager.SMTAlignmentError{}.Error(), "0")
 
 func isInfeasible(result lifecycle.PodAdmitResult) bool {
 	return infeasibleReasons[result.Reason] != "" &&
-		(result.Reason != cpumanager.ErrorSMTAlignment || strings.HasPrefix(result.Message, misaligned))
+		(result.Reason != cpumanager.ErrorSMTAlignment || strings.HasPrefix(result.Message, partialCoreMessagePrefix))
 }
 
-// canAllocateChange asks the admission handlers whether the change from allocatedPod to pod can be
-// allocated. If it cannot, it returns a reason, which is Infeasible if that will not change, and a
-// message.
-func (m *manager) canAllocateChange(ctx context.Context, allocatedPod, pod *v1.Pod) (bool, string, string) {
-	more := asksForMore(allocatedPod, pod)
+// canAllocateUpdate runs the admission handlers on the update from allocatedPod to pod. If a
+// handler rejects the update, it returns false, a reason and a message. The reason is Infeasible if
+// a retry cannot succeed.
+func (m *manager) canAllocateUpdate(ctx context.Context, allocatedPod, pod *v1.Pod) (bool, string, string) {
+	checkCapacity := needsCapacityAdmission(allocatedPod, pod)
 	attrs := &lifecycle.PodAdmitAttributes{Pod: pod, Operation: lifecycle.ResizeOperation, AllocatedPod: allocatedPod}
-	if more {
+	if checkCapacity {
 		attrs.OtherPods = slices.DeleteFunc(m.withStoppingContainers(m.GetAllocatedPods()), func(p *v1.Pod) bool { return p.UID == pod.UID })
-		// From here on, an added container counts as one that runs, and would keep what another one of its name had.
+		// Release the resources of removed containers first. Once beingAllocated is set, the resource
+		// managers treat an added container as active, and it would inherit the resources of a removed
+		// container with the same name.
 		lifecycle.ReleaseRemovedContainers(ctx, m.admitHandlers, allocatedPod)
 	}
 	m.beingAllocated.Store(pod)
 	for _, handler := range m.admitHandlers {
-		// Whether the change is possible at all does not depend on how much it asks for.
-		if _, ok := handler.(*podResizesAdmitHandler); !ok && !more {
+		// The feasibility checks also apply to updates that request no additional resources.
+		if _, ok := handler.(*podResizesAdmitHandler); !ok && !checkCapacity {
 			continue
 		}
 		result := handler.Admit(ctx, attrs)
@@ -365,17 +374,17 @@ func (m *manager) canAllocateChange(ctx context.Context, allocatedPod, pod *v1.P
 	return true, "", ""
 }
 
-// maxDescribedContainers bounds the messages of conditions and events.
+// maxDescribedContainers limits the length of condition and event messages.
 const maxDescribedContainers = 10
 
-// describeChange says which containers ask for what in the change from allocatedPod to pod.
-func describeChange(allocatedPod, pod *v1.Pod) string {
+// describeUpdate summarizes the containers and requests that change from allocatedPod to pod.
+func describeUpdate(allocatedPod, pod *v1.Pod) string {
 	var parts []string
 	diff := kubecontainer.DiffContainers(allocatedPod, pod)
 	for _, c := range diff.Added {
 		parts = append(parts, describeContainer("added", c, ": "))
 	}
-	retainedContainers(allocatedPod, pod, func(allocated, desired *v1.Container) {
+	forEachExistingContainer(allocatedPod, pod, func(allocated, desired *v1.Container) {
 		if !apiequality.Semantic.DeepEqual(allocated.Resources, desired.Resources) {
 			parts = append(parts, fmt.Sprintf("container %q: %s, allocated %s", desired.Name,
 				describeRequests(desired.Resources.Requests), describeRequests(allocated.Resources.Requests)))
@@ -388,7 +397,7 @@ func describeChange(allocatedPod, pod *v1.Pod) string {
 		parts = append(parts, "pod: "+describeRequests(pod.Spec.Resources.Requests))
 	}
 	if len(parts) == 0 {
-		return "volumes of the pod"
+		return "pod volumes"
 	}
 	if more := len(parts) - maxDescribedContainers; more > 0 {
 		parts = append(parts[:maxDescribedContainers], fmt.Sprintf("and %d more", more))
@@ -416,26 +425,26 @@ func describeRequests(requests v1.ResourceList) string {
 	return strings.Join(parts, ", ")
 }
 
-// disallowContainerChanges returns true, with a message and the label that metrics have for the
-// reason, if containers cannot be added to the pod on this node, however much of its resources is free.
-// A removal is always possible: it cannot be taken back, and no later change of the pod would be.
+// disallowContainerChanges returns true, a message and a metric label if this node cannot add
+// containers to the pod regardless of available capacity. A removal is always allowed, because
+// users cannot undo it and rejecting it would block every later update of the pod.
 func (h *podResizesAdmitHandler) disallowContainerChanges(pod, allocatedPod *v1.Pod) (bool, string, string) {
 	added := kubecontainer.DiffContainers(allocatedPod, pod).Added
 	if len(added) == 0 {
 		return false, "", ""
 	}
 	if !kubecontainer.AllocatesPodSpec(pod) {
-		// The change was asked for before the feature was switched off.
-		return true, fmt.Sprintf("Container %q cannot be added: the feature gate %s is off on this node", added[0].Name, features.DynamicContainers), "dynamic_containers_disabled"
+		// The API server accepted the update before the feature gate was disabled on this node.
+		return true, fmt.Sprintf("Container %q cannot be added: the %s feature gate is disabled on this node", added[0].Name, features.DynamicContainers), "dynamic_containers_disabled"
 	}
 
 	for c := range podutil.ContainerIter(&pod.Spec, podutil.InitContainers|podutil.Containers) {
 		if h.containerRuntime.GetContainerSwapBehavior(pod, c) != kubetypes.NoSwap {
-			return true, fmt.Sprintf("Container %q cannot be added: container %q may use swap, which is not supported", added[0].Name, c.Name), "swap_limitation"
+			return true, fmt.Sprintf("Container %q cannot be added: container %q can use swap, and adding containers to a pod that can use swap is not supported", added[0].Name, c.Name), "swap_limitation"
 		}
 	}
 
-	// What has a pool of its own as a pod cannot give a part of it to a container that comes later.
+	// The resource managers cannot assign part of a pod-level pool to a container that is added later.
 	nodeConfig := h.containerManager.GetNodeConfig()
 	if v1qos.GetPodQOS(pod) != v1.PodQOSGuaranteed || !utilfeature.DefaultFeatureGate.Enabled(features.PodLevelResourceManagers) ||
 		!resourcehelper.IsPodLevelResourcesSet(pod) {
@@ -450,24 +459,24 @@ func (h *podResizesAdmitHandler) disallowContainerChanges(pod, allocatedPod *v1.
 		{nodeConfig.MemoryManagerPolicy == string(memorymanager.PolicyTypeStatic), v1.ResourceMemory, "guaranteed_pod_memory_manager_static_policy"},
 	} {
 		if manager.static {
-			return true, fmt.Sprintf("Containers cannot be added to a Guaranteed pod with pod-level resources alongside the static policy for %s", manager.resource), manager.label
+			return true, fmt.Sprintf("Containers cannot be added to a Guaranteed pod with pod-level resources when the %s manager policy is static", manager.resource), manager.label
 		}
 	}
 	return false, "", ""
 }
 
-// withoutAddedContainers returns the pod without the containers that are added to the allocated one: they are
-// no resize of a container.
+// withoutAddedContainers returns the pod without its added containers, so that the resize checks
+// apply only to existing containers.
 func withoutAddedContainers(pod, allocatedPod *v1.Pod) *v1.Pod {
 	added := kubecontainer.DiffContainers(allocatedPod, pod).Added
 	if len(added) == 0 {
 		return pod
 	}
-	retained := *pod
-	retained.Spec.Containers = slices.DeleteFunc(slices.Clone(pod.Spec.Containers), func(c v1.Container) bool {
+	existing := *pod
+	existing.Spec.Containers = slices.DeleteFunc(slices.Clone(pod.Spec.Containers), func(c v1.Container) bool {
 		return slices.ContainsFunc(added, func(a *v1.Container) bool { return a.Name == c.Name })
 	})
-	return &retained
+	return &existing
 }
 
 // GetPodBeingAllocated implements Manager.
@@ -488,26 +497,27 @@ func (m *manager) GetContainerGenerations(podUID types.UID) map[string]int64 {
 func (m *manager) GetContainerGeneration(podUID types.UID, container *v1.Container) (int64, error) {
 	info, _ := m.allocated.GetPodResourceInfo(podUID)
 	if info.AllocatedSpec != nil && !kubecontainer.IsSameContainer(podcontainers.Find(info.AllocatedSpec.Containers, container.Name), container) {
-		return 0, fmt.Errorf("container %q was removed from the pod, or replaced, meanwhile", container.Name)
+		return 0, fmt.Errorf("container %q is no longer allocated: it was removed from the pod or replaced", container.Name)
 	}
 	return info.ContainerGenerations[container.Name], nil
 }
 
 // ObserveContainers implements Manager.
 func (m *manager) ObserveContainers(podStatus *kubecontainer.PodStatus) {
-	m.latency.observe(podStatus)
+	m.latency.recordStarts(podStatus)
 }
 
-// notePending records when the update of the pod was seen that is to be allocated.
-func (m *manager) notePending(podUID types.UID) {
+// recordPendingUpdate records when the kubelet first saw the pod update, for the allocation latency
+// metric.
+func (m *manager) recordPendingUpdate(podUID types.UID) {
 	if pod, ok := m.getPodByUID(podUID); ok && kubecontainer.AllocatesPodSpec(pod) {
-		m.latency.updated(podUID, pod.Generation)
+		m.latency.recordUpdate(podUID, pod.Generation)
 	}
 }
 
-// logBlockedImages logs the image updates that wait until the rest of the change is allocated.
+// logBlockedImages logs the image updates that must wait until the rest of the update is allocated.
 func logBlockedImages(logger klog.Logger, allocatedPod, pod *v1.Pod, reason, message string) {
-	retainedContainers(allocatedPod, pod, func(allocated, desired *v1.Container) {
+	forEachExistingContainer(allocatedPod, pod, func(allocated, desired *v1.Container) {
 		if allocated.Image != desired.Image {
 			logger.Info("Image update is blocked until the pod can be allocated", "pod", klog.KObj(pod), "containerName", desired.Name,
 				"allocatedImage", allocated.Image, "image", desired.Image, "reason", reason, "message", message)

@@ -35,8 +35,8 @@ import (
 	kubeletutil "k8s.io/kubernetes/pkg/kubelet/util"
 )
 
-// BenchmarkAllocateAddedContainer measures what comes between an update that adds a container and
-// the sync that starts it, with that many pods of ten containers on the node.
+// BenchmarkAllocateAddedContainer measures the time to allocate an added container on nodes with
+// different numbers of pods. Each pod has ten containers.
 func BenchmarkAllocateAddedContainer(b *testing.B) {
 	for _, count := range []int{1, 100, 500} {
 		b.Run(fmt.Sprintf("pods=%d", count), func(b *testing.B) {

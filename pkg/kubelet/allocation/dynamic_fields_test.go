@@ -31,35 +31,35 @@ import (
 	"k8s.io/utils/ptr"
 )
 
-// origin says which pod a field comes from.
+// origin identifies the source of a field in the allocated pod.
 type origin int
 
 const (
-	// fromAPI is a field that takes effect at once, or that the API does not let anyone change.
+	// fromAPI marks a field that is immutable or takes effect immediately.
 	fromAPI origin = iota + 1
-	// fromAllocation is a field that takes effect when it is allocated.
+	// fromAllocation marks a field that takes effect only after allocation.
 	fromAllocation
 )
 
-// podSpecFields has every field of the spec of a pod. One that is new must be decided: whether the
-// containers that run may see it change before the kubelet agreed to it.
+// podSpecFields classifies every PodSpec field. For a new field, decide whether running containers
+// may see a change before the kubelet allocates it.
 var podSpecFields = map[string]origin{
 	"Containers": fromAllocation,
 	"Resources":  fromAllocation,
 
-	// By container, see initContainerFields.
+	// Classified per field in initContainerFields.
 	"InitContainers": fromAPI,
-	// Except for the limits of memory-backed volumes.
+	// Only the size limits of memory-backed volumes come from the allocation.
 	"Volumes": fromAPI,
 
-	// Are changed, and take effect at once.
+	// Mutable fields that take effect immediately.
 	"ActiveDeadlineSeconds":         fromAPI,
 	"EphemeralContainers":           fromAPI,
 	"SchedulingGates":               fromAPI,
 	"TerminationGracePeriodSeconds": fromAPI,
 	"Tolerations":                   fromAPI,
 
-	// Are not changed once the pod runs.
+	// Fields that are immutable in a running pod.
 	"Affinity":                     fromAPI,
 	"AutomountServiceAccountToken": fromAPI,
 	"DNSConfig":                    fromAPI,
@@ -96,54 +96,54 @@ var podSpecFields = map[string]origin{
 	"TopologySpreadConstraints":    fromAPI,
 }
 
-// containerChange says what a main container is that differs from the allocated one of its name.
+// containerChange describes how a change to a field affects the identity of a regular container.
 type containerChange int
 
 const (
-	// sameAfterChange is a change that the API allows in a container, or that nothing which runs depends
-	// on.
-	sameAfterChange containerChange = iota + 1
-	// anotherContainer is a change that nobody makes but by removing the container and adding another
-	// one of that name, which has to be admitted like any other that is added.
-	anotherContainer
+	// preservesIdentity marks a field that is mutable or does not affect a running container.
+	preservesIdentity containerChange = iota + 1
+	// replacesContainer marks a field that can change only by removing the container and adding a new
+	// one with the same name. The new container must pass admission like any added container.
+	replacesContainer
 )
 
-// containerFields has every field of a container. All are allocated for main containers; a new one
-// must be decided.
+// containerFields classifies every Container field. For regular containers, all fields take effect
+// only after allocation.
 var containerFields = map[string]containerChange{
-	"Image":           sameAfterChange,
-	"ImagePullPolicy": sameAfterChange,
-	"ResizePolicy":    sameAfterChange,
-	"Resources":       sameAfterChange, // but its claims
+	"Image":           preservesIdentity,
+	"ImagePullPolicy": preservesIdentity,
+	"ResizePolicy":    preservesIdentity,
+	"Resources":       preservesIdentity, // except claims
 
-	"Args":                     anotherContainer,
-	"Command":                  anotherContainer,
-	"Env":                      anotherContainer,
-	"EnvFrom":                  anotherContainer,
-	"Lifecycle":                anotherContainer,
-	"LivenessProbe":            anotherContainer,
-	"Name":                     anotherContainer,
-	"Ports":                    anotherContainer,
-	"ReadinessProbe":           anotherContainer,
-	"RestartPolicy":            anotherContainer,
-	"RestartPolicyRules":       anotherContainer,
-	"SecurityContext":          anotherContainer,
-	"StartupProbe":             anotherContainer,
-	"Stdin":                    anotherContainer,
-	"StdinOnce":                anotherContainer,
-	"TTY":                      anotherContainer,
-	"TerminationMessagePath":   anotherContainer,
-	"TerminationMessagePolicy": anotherContainer,
-	"VolumeDevices":            anotherContainer,
-	"VolumeMounts":             anotherContainer,
-	"WorkingDir":               anotherContainer,
+	"Args":                     replacesContainer,
+	"Command":                  replacesContainer,
+	"Env":                      replacesContainer,
+	"EnvFrom":                  replacesContainer,
+	"Lifecycle":                replacesContainer,
+	"LivenessProbe":            replacesContainer,
+	"Name":                     replacesContainer,
+	"Ports":                    replacesContainer,
+	"ReadinessProbe":           replacesContainer,
+	"RestartPolicy":            replacesContainer,
+	"RestartPolicyRules":       replacesContainer,
+	"SecurityContext":          replacesContainer,
+	"StartupProbe":             replacesContainer,
+	"Stdin":                    replacesContainer,
+	"StdinOnce":                replacesContainer,
+	"TTY":                      replacesContainer,
+	"TerminationMessagePath":   replacesContainer,
+	"TerminationMessagePolicy": replacesContainer,
+	"VolumeDevices":            replacesContainer,
+	"VolumeMounts":             replacesContainer,
+	"WorkingDir":               replacesContainer,
 }
 
-// initContainerFields are the fields of init containers that are allocated.
+// initContainerFields lists the init container fields that take effect only after allocation.
 var initContainerFields = []string{"Image", "Resources"}
 
-// filled returns a value of the type with everything in it set, different for each seed.
-func filled(typ reflect.Type, seed int) reflect.Value {
+// filledValue returns a value of the given type with every field set. Each seed produces a
+// different value.
+func filledValue(typ reflect.Type, seed int) reflect.Value {
 	v := reflect.New(typ).Elem()
 	if typ == reflect.TypeFor[resource.Quantity]() {
 		return reflect.ValueOf(resource.MustParse(fmt.Sprint(seed)))
@@ -159,16 +159,16 @@ func filled(typ reflect.Type, seed int) reflect.Value {
 		v.SetUint(uint64(seed))
 	case reflect.Pointer:
 		v.Set(reflect.New(typ.Elem()))
-		v.Elem().Set(filled(typ.Elem(), seed))
+		v.Elem().Set(filledValue(typ.Elem(), seed))
 	case reflect.Slice:
-		v = reflect.Append(v, filled(typ.Elem(), seed))
+		v = reflect.Append(v, filledValue(typ.Elem(), seed))
 	case reflect.Map:
 		v.Set(reflect.MakeMap(typ))
-		v.SetMapIndex(filled(typ.Key(), 0), filled(typ.Elem(), seed))
+		v.SetMapIndex(filledValue(typ.Key(), 0), filledValue(typ.Elem(), seed))
 	case reflect.Struct:
 		for i := range typ.NumField() {
 			if typ.Field(i).IsExported() {
-				v.Field(i).Set(filled(typ.Field(i).Type, seed))
+				v.Field(i).Set(filledValue(typ.Field(i).Type, seed))
 			}
 		}
 	default:
@@ -177,8 +177,9 @@ func filled(typ reflect.Type, seed int) reflect.Value {
 	return v
 }
 
-// differing returns two pods with one main and one init container that differ in what change does.
-func differing(change func(spec *v1.PodSpec, seed int)) (allocated, desired *v1.Pod) {
+// differingPods returns two pods, each with one regular and one init container. It applies change
+// to each pod with a different seed.
+func differingPods(change func(spec *v1.PodSpec, seed int)) (allocated, desired *v1.Pod) {
 	pods := [2]*v1.Pod{}
 	for i := range pods {
 		pods[i] = runningPod(container("main", "main:1", "1"))
@@ -188,20 +189,20 @@ func differing(change func(spec *v1.PodSpec, seed int)) (allocated, desired *v1.
 	return pods[0], pods[1]
 }
 
-// overlaid returns the desired pod with what is allocated.
-func overlaid(allocated, desired *v1.Pod) *v1.Pod {
+// applyAllocation returns the desired pod with the allocation applied.
+func applyAllocation(allocated, desired *v1.Pod) *v1.Pod {
 	info := ResourceInfoForPod(allocated)
 	info.AllocatedSpec = allocatedSpec(allocated)
 	pod, _ := updatePodFromAllocation(desired, info)
 	return pod
 }
 
-func TestEveryPodSpecFieldIsDecided(t *testing.T) {
+func TestEveryPodSpecFieldIsClassified(t *testing.T) {
 	featurestesting.SetDynamicContainersDuringTest(t, true)
 	typ := reflect.TypeFor[v1.PodSpec]()
 	for name := range podSpecFields {
 		if _, ok := typ.FieldByName(name); !ok {
-			t.Errorf("field %s is gone: drop it from podSpecFields", name)
+			t.Errorf("field %s no longer exists: remove it from podSpecFields", name)
 		}
 	}
 	for i := range typ.NumField() {
@@ -209,12 +210,12 @@ func TestEveryPodSpecFieldIsDecided(t *testing.T) {
 		t.Run(field.Name, func(t *testing.T) {
 			want, ok := podSpecFields[field.Name]
 			if !ok {
-				t.Fatalf("decide in podSpecFields whether PodSpec.%s takes effect at once or when it is allocated", field.Name)
+				t.Fatalf("add PodSpec.%s to podSpecFields: decide whether it takes effect immediately or after allocation", field.Name)
 			}
-			allocated, desired := differing(func(spec *v1.PodSpec, seed int) {
-				value := filled(field.Type, seed)
+			allocated, desired := differingPods(func(spec *v1.PodSpec, seed int) {
+				value := filledValue(field.Type, seed)
 				if field.Name == "InitContainers" {
-					return // by container
+					return // covered by TestEveryContainerFieldIsClassified
 				}
 				reflect.ValueOf(spec).Elem().FieldByIndex(field.Index).Set(value)
 			})
@@ -222,19 +223,19 @@ func TestEveryPodSpecFieldIsDecided(t *testing.T) {
 			if want == fromAllocation {
 				wantPod = allocated
 			}
-			if diff := cmp.Diff(wantPod.Spec, overlaid(allocated, desired).Spec); diff != "" {
+			if diff := cmp.Diff(wantPod.Spec, applyAllocation(allocated, desired).Spec); diff != "" {
 				t.Errorf("allocated spec (-want +got):\n%s", diff)
 			}
 		})
 	}
 }
 
-func TestEveryContainerFieldIsDecided(t *testing.T) {
+func TestEveryContainerFieldIsClassified(t *testing.T) {
 	featurestesting.SetDynamicContainersDuringTest(t, true)
 	typ := reflect.TypeFor[v1.Container]()
 	for name := range containerFields {
 		if _, ok := typ.FieldByName(name); !ok {
-			t.Errorf("field %s is gone: drop it from containerFields", name)
+			t.Errorf("field %s no longer exists: remove it from containerFields", name)
 		}
 	}
 	for i := range typ.NumField() {
@@ -242,31 +243,31 @@ func TestEveryContainerFieldIsDecided(t *testing.T) {
 		t.Run(field.Name, func(t *testing.T) {
 			want, ok := containerFields[field.Name]
 			if !ok {
-				t.Fatalf("decide in containerFields whether a container with another %s is another one", field.Name)
+				t.Fatalf("add Container.%s to containerFields: decide whether a change replaces the container", field.Name)
 			}
 			set := func(c *v1.Container, seed int) {
-				reflect.ValueOf(c).Elem().FieldByIndex(field.Index).Set(filled(field.Type, seed))
+				reflect.ValueOf(c).Elem().FieldByIndex(field.Index).Set(filledValue(field.Type, seed))
 				c.Resources.Claims = nil
 			}
 
-			allocated, desired := differing(func(spec *v1.PodSpec, seed int) { set(&spec.Containers[0], seed) })
-			if diff := cmp.Diff(allocated.Spec, overlaid(allocated, desired).Spec); diff != "" {
-				t.Errorf("allocated spec with another %s of the main container (-want +got):\n%s", field.Name, diff)
+			allocated, desired := differingPods(func(spec *v1.PodSpec, seed int) { set(&spec.Containers[0], seed) })
+			if diff := cmp.Diff(allocated.Spec, applyAllocation(allocated, desired).Spec); diff != "" {
+				t.Errorf("allocated spec after changing %s of the regular container (-want +got):\n%s", field.Name, diff)
 			}
-			if added := len(kubecontainer.DiffContainers(allocated, desired).Added) > 0; added != (want == anotherContainer) {
-				t.Errorf("main container with another %s is taken for an added one: %t", field.Name, added)
+			if added := len(kubecontainer.DiffContainers(allocated, desired).Added) > 0; added != (want == replacesContainer) {
+				t.Errorf("regular container with a changed %s: got added=%t, want the opposite", field.Name, added)
 			}
 
 			if field.Name == "Name" || field.Name == "RestartPolicy" {
-				return // make it another kind of init container
+				return // these fields change the identity or kind of the init container
 			}
-			allocated, desired = differing(func(spec *v1.PodSpec, seed int) { set(&spec.InitContainers[0], seed) })
+			allocated, desired = differingPods(func(spec *v1.PodSpec, seed int) { set(&spec.InitContainers[0], seed) })
 			wantPod := desired
 			if slices.Contains(initContainerFields, field.Name) {
 				wantPod = allocated
 			}
-			if got := overlaid(allocated, desired); !apiequality.Semantic.DeepEqual(wantPod.Spec, got.Spec) {
-				t.Errorf("allocated spec with another %s of the init container (-want +got):\n%s", field.Name, cmp.Diff(wantPod.Spec, got.Spec))
+			if got := applyAllocation(allocated, desired); !apiequality.Semantic.DeepEqual(wantPod.Spec, got.Spec) {
+				t.Errorf("allocated spec after changing %s of the init container (-want +got):\n%s", field.Name, cmp.Diff(wantPod.Spec, got.Spec))
 			}
 		})
 	}

@@ -81,10 +81,10 @@ func TestUpdatePodFromAllocationWithDynamicContainers(t *testing.T) {
 	allocated := runningPod(container("main", "main:1", "1"), container("w", "w:1", ""))
 
 	for name, tc := range map[string]struct {
-		featureOff bool
-		// mutateRecord changes the record of the allocated pod.
-		mutateRecord func(*state.PodResourceInfo)
-		// mutateDesired changes the pod in the API, which starts as the allocated one.
+		gateDisabled bool
+		// mutateCheckpoint modifies the checkpointed allocation.
+		mutateCheckpoint func(*state.PodResourceInfo)
+		// mutateDesired modifies the desired pod, which starts as a copy of the allocated pod.
 		mutateDesired func(*v1.Pod)
 		want          []v1.Container
 		wantInit      string
@@ -106,7 +106,7 @@ func TestUpdatePodFromAllocationWithDynamicContainers(t *testing.T) {
 			want:          allocated.Spec.Containers,
 			wantUpdated:   true,
 		},
-		"all containers swapped": {
+		"all containers removed and a new one added": {
 			mutateDesired: func(pod *v1.Pod) { pod.Spec.Containers = []v1.Container{container("new", "new:1", "")} },
 			want:          allocated.Spec.Containers,
 			wantUpdated:   true,
@@ -119,7 +119,7 @@ func TestUpdatePodFromAllocationWithDynamicContainers(t *testing.T) {
 			want:        allocated.Spec.Containers,
 			wantUpdated: true,
 		},
-		"other fields take effect at once": {
+		"other fields take effect immediately": {
 			mutateDesired: func(pod *v1.Pod) {
 				pod.Labels = map[string]string{"a": "b"}
 				pod.Spec.ActiveDeadlineSeconds = ptr.To[int64](5)
@@ -127,8 +127,8 @@ func TestUpdatePodFromAllocationWithDynamicContainers(t *testing.T) {
 			},
 			want: allocated.Spec.Containers,
 		},
-		"feature off: containers and images of the API": {
-			featureOff: true,
+		"gate disabled: containers and images come from the desired spec": {
+			gateDisabled: true,
 			mutateDesired: func(pod *v1.Pod) {
 				pod.Spec.Containers = []v1.Container{container("main", "main:2", "1")}
 				pod.Spec.InitContainers[0].Image = "init:2"
@@ -136,14 +136,14 @@ func TestUpdatePodFromAllocationWithDynamicContainers(t *testing.T) {
 			want:     []v1.Container{container("main", "main:2", "1")},
 			wantInit: "init:2",
 		},
-		"feature off: what was added before and is not allocated is pending, as a resize is": {
-			featureOff:    true,
-			mutateRecord:  func(info *state.PodResourceInfo) { info.AllocatedSpec = nil },
-			mutateDesired: func(pod *v1.Pod) { pod.Spec.Containers = append(pod.Spec.Containers, container("new", "new:1", "")) },
-			want:          allocated.Spec.Containers,
-			wantUpdated:   true,
+		"gate disabled: a previously added, unallocated container stays pending": {
+			gateDisabled:     true,
+			mutateCheckpoint: func(info *state.PodResourceInfo) { info.AllocatedSpec = nil },
+			mutateDesired:    func(pod *v1.Pod) { pod.Spec.Containers = append(pod.Spec.Containers, container("new", "new:1", "")) },
+			want:             allocated.Spec.Containers,
+			wantUpdated:      true,
 		},
-		"static pod: containers and images of the manifest": {
+		"static pod: containers and images come from the manifest": {
 			mutateDesired: func(pod *v1.Pod) {
 				pod.Annotations = map[string]string{kubetypes.ConfigSourceAnnotationKey: kubetypes.FileSource}
 				pod.Spec.Containers = []v1.Container{container("main", "main:2", "1")}
@@ -152,8 +152,8 @@ func TestUpdatePodFromAllocationWithDynamicContainers(t *testing.T) {
 			want:     []v1.Container{container("main", "main:2", "1")},
 			wantInit: "init:2",
 		},
-		"record of a kubelet without the feature: what it names is allocated with the spec of the API": {
-			mutateRecord: func(info *state.PodResourceInfo) { info.AllocatedSpec = nil },
+		"version 1 checkpoint: listed containers are allocated with their desired spec": {
+			mutateCheckpoint: func(info *state.PodResourceInfo) { info.AllocatedSpec = nil },
 			mutateDesired: func(pod *v1.Pod) {
 				pod.Spec.Containers = []v1.Container{container("main", "main:2", "1"), container("new", "new:1", "")}
 				pod.Spec.InitContainers[0].Image = "init:2"
@@ -162,8 +162,8 @@ func TestUpdatePodFromAllocationWithDynamicContainers(t *testing.T) {
 			wantInit:    "init:2",
 			wantUpdated: true,
 		},
-		"record of a kubelet without the feature: what it does not name but runs": {
-			mutateRecord: func(info *state.PodResourceInfo) { info.AllocatedSpec = nil },
+		"version 1 checkpoint: an unlisted running container is allocated": {
+			mutateCheckpoint: func(info *state.PodResourceInfo) { info.AllocatedSpec = nil },
 			mutateDesired: func(pod *v1.Pod) {
 				pod.Spec.Containers = append(pod.Spec.Containers, container("runs", "r:1", ""), container("new", "n:1", ""))
 				pod.Status.ContainerStatuses = []v1.ContainerStatus{{Name: "runs", ContainerID: "containerd://1"}, {Name: "new"}}
@@ -171,8 +171,8 @@ func TestUpdatePodFromAllocationWithDynamicContainers(t *testing.T) {
 			want:        append(slices.Clone(allocated.Spec.Containers), container("runs", "r:1", "")),
 			wantUpdated: true,
 		},
-		"record of a kubelet without the feature: nothing it names is left": {
-			mutateRecord: func(info *state.PodResourceInfo) { info.AllocatedSpec = nil },
+		"version 1 checkpoint: no listed container is in the desired spec": {
+			mutateCheckpoint: func(info *state.PodResourceInfo) { info.AllocatedSpec = nil },
 			mutateDesired: func(pod *v1.Pod) {
 				pod.Spec.Containers = []v1.Container{container("new", "new:1", "")}
 			},
@@ -183,10 +183,10 @@ func TestUpdatePodFromAllocationWithDynamicContainers(t *testing.T) {
 			featurestesting.SetDynamicContainersDuringTest(t, true)
 			info := ResourceInfoForPod(allocated)
 			info.AllocatedSpec = allocatedSpec(allocated)
-			if tc.mutateRecord != nil {
-				tc.mutateRecord(&info)
+			if tc.mutateCheckpoint != nil {
+				tc.mutateCheckpoint(&info)
 			}
-			if tc.featureOff {
+			if tc.gateDisabled {
 				featuregatetesting.SetFeatureGateDuringTest(t, utilfeature.DefaultFeatureGate, features.DynamicContainers, false)
 			}
 			desired := allocated.DeepCopy()
@@ -208,22 +208,22 @@ func TestUpdatePodFromAllocationWithDynamicContainers(t *testing.T) {
 			assert.Equal(t, desired.Spec.ActiveDeadlineSeconds, got.Spec.ActiveDeadlineSeconds, "activeDeadlineSeconds")
 			assert.Equal(t, desired.Spec.Tolerations, got.Spec.Tolerations, "tolerations")
 			if diff := cmp.Diff(before, desired); diff != "" {
-				t.Errorf("the pod of the API was changed (-before +after):\n%s", diff)
+				t.Errorf("the desired pod was modified (-before +after):\n%s", diff)
 			}
 
-			// What is handed out is not the record itself.
+			// The returned pod must not share memory with the checkpointed spec.
 			if updated && info.AllocatedSpec != nil {
 				got.Spec.Containers[0].Image = "changed"
-				assert.Equal(t, "main:1", info.AllocatedSpec.Containers[0].Image, "image in the record")
+				assert.Equal(t, "main:1", info.AllocatedSpec.Containers[0].Image, "checkpointed image")
 			}
 		})
 	}
 }
 
-// refusingHandler refuses every pod, as under pressure on the node.
-type refusingHandler struct{ result lifecycle.PodAdmitResult }
+// rejectingHandler returns a fixed admission result, for example to simulate node pressure.
+type rejectingHandler struct{ result lifecycle.PodAdmitResult }
 
-func (h *refusingHandler) Admit(context.Context, *lifecycle.PodAdmitAttributes) lifecycle.PodAdmitResult {
+func (h *rejectingHandler) Admit(context.Context, *lifecycle.PodAdmitAttributes) lifecycle.PodAdmitResult {
 	return h.result
 }
 
@@ -243,9 +243,9 @@ func TestAllocateDynamicContainers(t *testing.T) {
 			pod.Spec.Containers[0].Resources.Requests = v1.ResourceList{v1.ResourceCPU: resource.MustParse(cpu)}
 		}
 	}
-	// replaced has the name of a container of the pod, and is another one.
+	// replaced swaps a container for a different one with the same name.
 	replaced := func(pod *v1.Pod) { pod.Spec.Containers[1].Command = []string{"other"} }
-	stillRuns := func(name, cpu string) func(*v1.Pod) {
+	withTerminating := func(name, cpu string) func(*v1.Pod) {
 		return func(pod *v1.Pod) {
 			pod.Status.ContainerStatuses = append(pod.Status.ContainerStatuses, v1.ContainerStatus{
 				Name: name, State: v1.ContainerState{Running: &v1.ContainerStateRunning{}},
@@ -259,15 +259,16 @@ func TestAllocateDynamicContainers(t *testing.T) {
 	for name, tc := range map[string]struct {
 		update        []func(*v1.Pod)
 		underPressure bool
-		// othersStop is what the other pod holds with a container that is being stopped.
-		othersStop string
-		refuse     string
-		refuseCPUs error
-		swap       map[string]kubetypes.SwapBehavior
-		nodeConfig *cm.NodeConfig
-		// wantPending is the reason of the PodResizePending condition. The pod is allocated without one.
+		// otherPodTerminatingCPU is the CPU request of a terminating container in the other pod.
+		otherPodTerminatingCPU string
+		rejectReason           string
+		cpuManagerErr          error
+		swap                   map[string]kubetypes.SwapBehavior
+		nodeConfig             *cm.NodeConfig
+		// wantPending is the reason of the PodResizePending condition, or empty if the update is
+		// allocated.
 		wantPending string
-		// wantMessage is what the message of that condition contains.
+		// wantMessage lists substrings of the condition message.
 		wantMessage    []string
 		wantInProgress bool
 	}{
@@ -281,74 +282,74 @@ func TestAllocateDynamicContainers(t *testing.T) {
 			update: []func(*v1.Pod){added("2500m")}, wantPending: v1.PodReasonInfeasible,
 			wantMessage: []string{"resource: cpu, requested: 4500m", "capacity: 4 ", `added container "new": cpu 2500m`},
 		},
-		"nothing of an update that does not fit": {
+		"deferred update is not partially allocated": {
 			update: []func(*v1.Pod){removed, newImage, added("2600m")}, wantPending: v1.PodReasonDeferred,
 			wantMessage: []string{"requested: 3600m, used: 500m, capacity: 4", `added container "new": cpu 2600m`, `removed container "w": frees cpu 1`},
 		},
-		"nothing of a swap that never fits": {
+		"infeasible update is not partially allocated": {
 			update: []func(*v1.Pod){removed, added("3100m")}, wantPending: v1.PodReasonInfeasible,
 			wantMessage: []string{"requested: 4100m", "capacity: 4 ", `added container "new": cpu 3100m`, `removed container "w": frees cpu 1`},
 		},
-		"swap of containers that fits":                                         {update: []func(*v1.Pod){removed, newImage, added("1")}, wantInProgress: true},
-		"swap of containers that fits once the removed one has stopped":        {update: []func(*v1.Pod){removed, added("2500m")}, wantInProgress: true},
-		"added container that fits once one removed before has stopped":        {update: []func(*v1.Pod){added("1"), stillRuns("gone", "1")}, wantInProgress: true},
-		"container that grows into the place of a removed one":                 {update: []func(*v1.Pod){removed, resized("3500m")}, wantInProgress: true},
-		"swap of containers that another pod is in the way of, until it stops": {update: []func(*v1.Pod){removed, added("2")}, othersStop: "600m", wantPending: v1.PodReasonDeferred},
-		"swap for no more than the pod has, whatever another pod stops":        {update: []func(*v1.Pod){removed, added("1")}, othersStop: "3", wantInProgress: true},
-		"removed container":                         {update: []func(*v1.Pod){removed}, wantInProgress: true},
-		"removed container, node under pressure":    {update: []func(*v1.Pod){removed}, underPressure: true, wantInProgress: true},
-		"changed image":                             {update: []func(*v1.Pod){newImage}},
-		"changed image, node under pressure":        {update: []func(*v1.Pod){newImage}, underPressure: true},
-		"changed image and removed, under pressure": {update: []func(*v1.Pod){newImage, removed}, underPressure: true, wantInProgress: true},
-		"smaller, node under pressure":              {update: []func(*v1.Pod){resized("500m")}, underPressure: true, wantInProgress: true},
-		"larger, node under pressure": {
+		"removal and addition that fit":                                          {update: []func(*v1.Pod){removed, newImage, added("1")}, wantInProgress: true},
+		"addition that fits after the removed container terminates":              {update: []func(*v1.Pod){removed, added("2500m")}, wantInProgress: true},
+		"addition that fits after a previously removed container terminates":     {update: []func(*v1.Pod){added("1"), withTerminating("gone", "1")}, wantInProgress: true},
+		"resize into the resources of a removed container":                       {update: []func(*v1.Pod){removed, resized("3500m")}, wantInProgress: true},
+		"removal and addition blocked by a terminating container of another pod": {update: []func(*v1.Pod){removed, added("2")}, otherPodTerminatingCPU: "600m", wantPending: v1.PodReasonDeferred},
+		"no net increase: terminating containers of other pods are ignored":      {update: []func(*v1.Pod){removed, added("1")}, otherPodTerminatingCPU: "3", wantInProgress: true},
+		"removed container":                              {update: []func(*v1.Pod){removed}, wantInProgress: true},
+		"removed container, node under pressure":         {update: []func(*v1.Pod){removed}, underPressure: true, wantInProgress: true},
+		"changed image":                                  {update: []func(*v1.Pod){newImage}},
+		"changed image, node under pressure":             {update: []func(*v1.Pod){newImage}, underPressure: true},
+		"changed image and removal, node under pressure": {update: []func(*v1.Pod){newImage, removed}, underPressure: true, wantInProgress: true},
+		"downward resize, node under pressure":           {update: []func(*v1.Pod){resized("500m")}, underPressure: true, wantInProgress: true},
+		"upward resize, node under pressure": {
 			update: []func(*v1.Pod){resized("1100m")}, underPressure: true, wantPending: v1.PodReasonDeferred,
 			wantMessage: []string{`container "main": cpu 1100m, allocated cpu 1`},
 		},
-		"removed and larger in its place, node under pressure": {
+		"removal and upward resize, node under pressure": {
 			update: []func(*v1.Pod){resized("2"), removed}, underPressure: true, wantPending: v1.PodReasonDeferred,
 		},
-		"smaller, with an image that waits for nothing else": {update: []func(*v1.Pod){resized("500m"), newImage}, wantInProgress: true},
-		"nothing of an update with a container that cannot grow": {
+		"downward resize and changed image": {update: []func(*v1.Pod){resized("500m"), newImage}, wantInProgress: true},
+		"deferred resize blocks the rest of the update": {
 			update: []func(*v1.Pod){removed, newImage, added(""), resized("3800m")}, wantPending: v1.PodReasonDeferred,
 		},
-		"image of a container that cannot grow": {update: []func(*v1.Pod){resized("2800m"), newImage}, wantPending: v1.PodReasonDeferred},
+		"deferred resize blocks an image update": {update: []func(*v1.Pod){resized("2800m"), newImage}, wantPending: v1.PodReasonDeferred},
 		"added container, node under pressure": {
 			update: []func(*v1.Pod){added("")}, underPressure: true, wantPending: v1.PodReasonDeferred,
 			wantMessage: []string{`(added container "new")`},
 		},
-		"replaced container":                      {update: []func(*v1.Pod){replaced}, wantInProgress: true},
-		"replaced container, node under pressure": {update: []func(*v1.Pod){replaced}, underPressure: true, wantPending: v1.PodReasonDeferred},
-		"feature that the node does not have":     {update: []func(*v1.Pod){added("")}, refuse: lifecycle.PodFeatureUnsupported, wantPending: v1.PodReasonInfeasible},
-		"AppArmor profile that the node lacks":    {update: []func(*v1.Pod){added("")}, refuse: lifecycle.AppArmorNotAdmittedReason, wantPending: v1.PodReasonInfeasible},
-		"added container with CPUs that are no whole cores": {
-			update: []func(*v1.Pod){added("1")}, refuseCPUs: cpumanager.SMTAlignmentError{RequestedCPUs: 1, CpusPerCore: 2}, wantPending: v1.PodReasonInfeasible,
+		"replaced container":                       {update: []func(*v1.Pod){replaced}, wantInProgress: true},
+		"replaced container, node under pressure":  {update: []func(*v1.Pod){replaced}, underPressure: true, wantPending: v1.PodReasonDeferred},
+		"feature unsupported by the node":          {update: []func(*v1.Pod){added("")}, rejectReason: lifecycle.PodFeatureUnsupported, wantPending: v1.PodReasonInfeasible},
+		"AppArmor profile unsupported by the node": {update: []func(*v1.Pod){added("")}, rejectReason: lifecycle.AppArmorNotAdmittedReason, wantPending: v1.PodReasonInfeasible},
+		"added container that requests a partial core": {
+			update: []func(*v1.Pod){added("1")}, cpuManagerErr: cpumanager.SMTAlignmentError{RequestedCPUs: 1, CpusPerCore: 2}, wantPending: v1.PodReasonInfeasible,
 		},
-		"added container with more whole cores than are free": {
-			update: []func(*v1.Pod){added("1")}, refuseCPUs: cpumanager.SMTAlignmentError{RequestedCPUs: 2, CpusPerCore: 2, CausedByPhysicalCPUs: true}, wantPending: v1.PodReasonDeferred,
+		"added container that requests more whole cores than are free": {
+			update: []func(*v1.Pod){added("1")}, cpuManagerErr: cpumanager.SMTAlignmentError{RequestedCPUs: 2, CpusPerCore: 2, CausedByPhysicalCPUs: true}, wantPending: v1.PodReasonDeferred,
 		},
-		"removed container, whatever the node has": {update: []func(*v1.Pod){removed}, refuse: lifecycle.PodFeatureUnsupported, wantInProgress: true},
-		"added container in a pod that may use swap": {
+		"removal skips node feature checks": {update: []func(*v1.Pod){removed}, rejectReason: lifecycle.PodFeatureUnsupported, wantInProgress: true},
+		"added container that can use swap": {
 			update: []func(*v1.Pod){added("")}, swap: map[string]kubetypes.SwapBehavior{"new": kubetypes.LimitedSwap}, wantPending: v1.PodReasonInfeasible,
 			wantMessage: []string{`Container "new" cannot be added`},
 		},
-		"added container beside one that may use swap": {
+		"added container in a pod with another container that can use swap": {
 			update: []func(*v1.Pod){added("")}, swap: map[string]kubetypes.SwapBehavior{"main": kubetypes.LimitedSwap}, wantPending: v1.PodReasonInfeasible,
-			wantMessage: []string{`container "main" may use swap`},
+			wantMessage: []string{`container "main" can use swap`},
 		},
-		"removed container that may use swap": {
+		"removed container that can use swap": {
 			update: []func(*v1.Pod){removed}, swap: map[string]kubetypes.SwapBehavior{"w": kubetypes.LimitedSwap}, wantInProgress: true,
 		},
-		"image of a container that may use swap":                     {update: []func(*v1.Pod){newImage}, swap: map[string]kubetypes.SwapBehavior{"main": kubetypes.LimitedSwap}},
+		"changed image of a container that can use swap":             {update: []func(*v1.Pod){newImage}, swap: map[string]kubetypes.SwapBehavior{"main": kubetypes.LimitedSwap}},
 		"added container with CPUs, static policy, Guaranteed pod":   {update: []func(*v1.Pod){added("1"), guaranteed}, nodeConfig: static, wantInProgress: true},
 		"removed container with CPUs, static policy, Guaranteed pod": {update: []func(*v1.Pod){removed, guaranteed}, nodeConfig: static, wantInProgress: true},
-		"added beside one that is resized, static policy, Guaranteed pod": {
+		"addition and resize, static policy, Guaranteed pod": {
 			update: []func(*v1.Pod){resized("500m"), added("1"), guaranteed}, nodeConfig: static, wantPending: v1.PodReasonInfeasible,
 			wantMessage: []string{"Resize is infeasible for Guaranteed Pods"},
 		},
 		"added container with CPUs, static policy, Burstable pod": {update: []func(*v1.Pod){added("1")}, nodeConfig: static, wantInProgress: true},
 		"changed image, static policy, Guaranteed pod":            {update: []func(*v1.Pod){newImage, guaranteed}, nodeConfig: static},
-		"reordered containers restart and wait for nothing": {
+		"reordered containers are allocated without admission": {
 			update: []func(*v1.Pod){func(pod *v1.Pod) {
 				pod.Spec.Containers[0], pod.Spec.Containers[1] = pod.Spec.Containers[1], pod.Spec.Containers[0]
 			}},
@@ -368,20 +369,20 @@ func TestAllocateDynamicContainers(t *testing.T) {
 			runtime := &containertest.FakeRuntime{SwapBehavior: swap}
 			other := runningPod(container("other", "other:1", "500m"))
 			other.UID, other.Name = "other", "other"
-			if tc.othersStop != "" {
-				stillRuns("gone", tc.othersStop)(other)
+			if tc.otherPodTerminatingCPU != "" {
+				withTerminating("gone", tc.otherPodTerminatingCPU)(other)
 			}
 			m := makeAllocationManager(t, runtime, []*v1.Pod{pod, other}, tc.nodeConfig)
 			require.NoError(t, m.SetAllocatedResources(logger, initial))
 			require.NoError(t, m.SetAllocatedResources(logger, other))
 			if tc.underPressure {
-				tc.refuse = eviction.Reason
+				tc.rejectReason = eviction.Reason
 			}
-			if tc.refuse != "" {
-				m.AddPodAdmitHandlers(lifecycle.PodAdmitHandlers{&refusingHandler{lifecycle.PodAdmitResult{Reason: tc.refuse, Message: "no"}}})
+			if tc.rejectReason != "" {
+				m.AddPodAdmitHandlers(lifecycle.PodAdmitHandlers{&rejectingHandler{lifecycle.PodAdmitResult{Reason: tc.rejectReason, Message: "no"}}})
 			}
-			if tc.refuseCPUs != nil {
-				m.AddPodAdmitHandlers(lifecycle.PodAdmitHandlers{&refusingHandler{admission.GetPodAdmitResult(tc.refuseCPUs)}})
+			if tc.cpuManagerErr != nil {
+				m.AddPodAdmitHandlers(lifecycle.PodAdmitHandlers{&rejectingHandler{admission.GetPodAdmitResult(tc.cpuManagerErr)}})
 			}
 
 			m.PushPendingResize(logger, pod.UID)
@@ -395,7 +396,7 @@ func TestAllocateDynamicContainers(t *testing.T) {
 			if diff := cmp.Diff(want, allocatedPod.Spec.Containers); diff != "" {
 				t.Errorf("allocated containers (-want +got):\n%s", diff)
 			}
-			assert.Equal(t, tc.wantPending != "", pending, "the API wants what is not allocated")
+			assert.Equal(t, tc.wantPending != "", pending, "update is pending")
 
 			conditions := map[v1.PodConditionType]string{}
 			message := ""
@@ -409,7 +410,7 @@ func TestAllocateDynamicContainers(t *testing.T) {
 			}
 			if tc.wantInProgress {
 				wantConditions[v1.PodResizeInProgress] = ""
-				if changesContainers(initial, pod) {
+				if addsOrRemovesContainers(initial, pod) {
 					wantConditions[v1.PodResizeInProgress] = events.ContainersChanged
 				}
 			}
@@ -420,39 +421,39 @@ func TestAllocateDynamicContainers(t *testing.T) {
 				assert.Contains(t, message, want)
 			}
 			assert.Equal(t, len(wantConditions), len(m.(*manager).recorder.(*record.FakeRecorder).Events), "events")
-			assert.Equal(t, tc.wantPending == v1.PodReasonDeferred, m.HasPendingResizes(), "tried again")
+			assert.Equal(t, tc.wantPending == v1.PodReasonDeferred, m.HasPendingResizes(), "update is queued for retry")
 
 			if tc.wantPending != "" {
-				// Reverted, nothing is left of it.
+				// Reverting the update clears all pending state.
 				*pod = *initial
 				m.RetryPendingResizes(tCtx, TriggerReasonPodUpdated)
 				if tc.wantPending == v1.PodReasonInfeasible {
 					m.PushPendingResize(logger, pod.UID)
 					m.RetryPendingResizes(tCtx, TriggerReasonPodUpdated)
 				}
-				assert.Empty(t, m.(*manager).statusManager.GetPodResizeConditions(pod.UID), "conditions of the reverted change")
-				assert.False(t, m.HasPendingResizes(), "the reverted change is pending")
+				assert.Empty(t, m.(*manager).statusManager.GetPodResizeConditions(pod.UID), "conditions after reverting the update")
+				assert.False(t, m.HasPendingResizes(), "a reverted update should not be pending")
 			}
 		})
 	}
 }
 
-// slowHandler answers when something has happened.
-type slowHandler struct {
-	meanwhile func()
-	result    lifecycle.PodAdmitResult
+// callbackHandler calls onAdmit before it returns its result, to simulate a concurrent update.
+type callbackHandler struct {
+	onAdmit func()
+	result  lifecycle.PodAdmitResult
 }
 
-func (h *slowHandler) Admit(context.Context, *lifecycle.PodAdmitAttributes) lifecycle.PodAdmitResult {
-	h.meanwhile()
+func (h *callbackHandler) Admit(context.Context, *lifecycle.PodAdmitAttributes) lifecycle.PodAdmitResult {
+	h.onAdmit()
 	return h.result
 }
 
-func TestChangeThatIsTakenBackWhileItIsAllocated(t *testing.T) {
+func TestUpdateRevertedDuringAllocation(t *testing.T) {
 	for name, result := range map[string]lifecycle.PodAdmitResult{
-		"it fits":      {Admit: true},
-		"it does not":  {Reason: "NoRoom"},
-		"it never can": {Reason: lifecycle.PodFeatureUnsupported},
+		"admitted":   {Admit: true},
+		"deferred":   {Reason: "NoCapacity"},
+		"infeasible": {Reason: lifecycle.PodFeatureUnsupported},
 	} {
 		t.Run(name, func(t *testing.T) {
 			featurestesting.SetDynamicContainersDuringTest(t, true)
@@ -464,12 +465,12 @@ func TestChangeThatIsTakenBackWhileItIsAllocated(t *testing.T) {
 			m := makeAllocationManager(t, &containertest.FakeRuntime{SwapBehavior: map[string]kubetypes.SwapBehavior{"new": kubetypes.NoSwap}}, []*v1.Pod{current}, nil).(*manager)
 			m.getPodByUID = func(types.UID) (*v1.Pod, bool) { return current, true }
 			require.NoError(t, m.SetAllocatedResources(logger, initial))
-			m.AddPodAdmitHandlers(lifecycle.PodAdmitHandlers{&slowHandler{result: result, meanwhile: func() {
-				// As in HandlePodUpdates.
+			m.AddPodAdmitHandlers(lifecycle.PodAdmitHandlers{&callbackHandler{result: result, onAdmit: func() {
+				// Simulate HandlePodUpdates.
 				current = initial.DeepCopy()
 				current.Generation = 3
 				_, pending := m.UpdatePodFromAllocation(current)
-				assert.False(t, pending, "nothing seems to be left to do")
+				assert.False(t, pending, "the reverted pod should match the previous allocation")
 				m.statusManager.ClearPodResizePendingCondition(current.UID, "")
 			}}})
 
@@ -477,7 +478,7 @@ func TestChangeThatIsTakenBackWhileItIsAllocated(t *testing.T) {
 			m.RetryPendingResizes(tCtx, triggerReasonPeriodic)
 
 			allocatedPod, pending := m.UpdatePodFromAllocation(current)
-			assert.False(t, pending, "a change is pending")
+			assert.False(t, pending, "no update should be pending")
 			assert.Equal(t, initial.Spec.Containers, allocatedPod.Spec.Containers, "allocated containers")
 			for _, c := range m.statusManager.GetPodResizeConditions(current.UID) {
 				assert.NotEqual(t, v1.PodResizePending, c.Type)
@@ -486,7 +487,7 @@ func TestChangeThatIsTakenBackWhileItIsAllocated(t *testing.T) {
 	}
 }
 
-// failingState fails to save anything as long as err is set.
+// failingState fails every write while err is set.
 type failingState struct {
 	state.State
 	err error
@@ -499,7 +500,7 @@ func (s *failingState) SetPodResourceInfo(logger klog.Logger, podUID types.UID, 
 	return s.State.SetPodResourceInfo(logger, podUID, info)
 }
 
-func TestChangeThatCannotBeSavedStaysPending(t *testing.T) {
+func TestUpdateStaysPendingIfCheckpointFails(t *testing.T) {
 	initial := runningPod(container("main", "main:1", "1"))
 	for name, tc := range map[string]struct {
 		update        func(*v1.Pod)
@@ -531,19 +532,19 @@ func TestChangeThatCannotBeSavedStaysPending(t *testing.T) {
 			for _, c := range m.statusManager.GetPodResizeConditions(pod.UID) {
 				assert.Contains(t, c.Message, "no space left on device")
 			}
-			assert.True(t, m.HasPendingResizes(), "the change is tried again")
+			assert.True(t, m.HasPendingResizes(), "the update should be queued for retry")
 
 			disk.err = nil
 			m.RetryPendingResizes(tCtx, triggerReasonPeriodic)
 			_, pending := m.UpdatePodFromAllocation(pod)
-			assert.False(t, pending, "a change is pending")
+			assert.False(t, pending, "no update should be pending")
 			assert.False(t, m.statusManager.IsPodResizeDeferred(pod.UID))
 			assert.False(t, m.HasPendingResizes())
 		})
 	}
 }
 
-func TestChangeIsAllocatedSoonAfterTheNodeWasUnderPressure(t *testing.T) {
+func TestUpdateIsAllocatedSoonAfterNodePressureEnds(t *testing.T) {
 	featurestesting.SetDynamicContainersDuringTest(t, true)
 	synctest.Test(t, func(t *testing.T) {
 		ctx := klog.NewContext(t.Context(), klog.Logger{})
@@ -552,7 +553,7 @@ func TestChangeIsAllocatedSoonAfterTheNodeWasUnderPressure(t *testing.T) {
 		runtime := &containertest.FakeRuntime{SwapBehavior: map[string]kubetypes.SwapBehavior{"main": kubetypes.NoSwap, "new": kubetypes.NoSwap}}
 		m := makeAllocationManager(t, runtime, []*v1.Pod{pod}, nil)
 		require.NoError(t, m.SetAllocatedResources(logger, pod))
-		pressure := &refusingHandler{lifecycle.PodAdmitResult{Reason: eviction.Reason}}
+		pressure := &rejectingHandler{lifecycle.PodAdmitResult{Reason: eviction.Reason}}
 		m.AddPodAdmitHandlers(lifecycle.PodAdmitHandlers{pressure})
 		m.Run(ctx)
 
@@ -561,12 +562,12 @@ func TestChangeIsAllocatedSoonAfterTheNodeWasUnderPressure(t *testing.T) {
 		m.RetryPendingResizes(ctx, TriggerReasonPodUpdated)
 		time.Sleep(10 * time.Minute)
 		synctest.Wait()
-		require.True(t, m.HasPendingResizes(), "the change waits for as long as there is pressure")
+		require.True(t, m.HasPendingResizes(), "the update should stay pending while the node is under pressure")
 
 		pressure.result.Admit = true
 		time.Sleep(initialRetryDelay)
 		synctest.Wait()
-		assert.False(t, m.HasPendingResizes(), "the change still waits")
+		assert.False(t, m.HasPendingResizes(), "the update should be allocated after the pressure ends")
 	})
 }
 
@@ -599,7 +600,7 @@ func TestBlockedImageUpdatesAreLogged(t *testing.T) {
 	assert.Equal(t, []string{"init:2", "main:2"}, blocked)
 }
 
-func TestRunCompletesWhatIsOnDisk(t *testing.T) {
+func TestRunFlushesSharedCheckpoint(t *testing.T) {
 	featurestesting.SetDynamicContainersDuringTest(t, true)
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
@@ -619,7 +620,7 @@ func TestRunCompletesWhatIsOnDisk(t *testing.T) {
 	old, err := state.NewStateCheckpoint(klog.Logger{}, dir, allocatedPodsStateFile)
 	require.NoError(t, err)
 	_, ok := old.GetContainerResources("uid", "main")
-	assert.True(t, ok, "a kubelet without the feature knows what is allocated to the pod")
+	assert.True(t, ok, "a kubelet without the feature should be able to read the allocation")
 }
 
 func TestAllocationIsRecoveredFromTheStatus(t *testing.T) {
@@ -641,7 +642,7 @@ func TestAllocationIsRecoveredFromTheStatus(t *testing.T) {
 			ok, reason, message := m.AddPod(tCtx, []*v1.Pod{pod}, pod)
 			require.True(t, ok, "%s: %s", reason, message)
 			allocatedPod, pending := m.UpdatePodFromAllocation(pod)
-			assert.True(t, pending, "the change is pending as before")
+			assert.True(t, pending, "the update should still be pending")
 			if diff := cmp.Diff([]v1.Container{container("main", "main:1", "1")}, allocatedPod.Spec.Containers); diff != "" {
 				t.Errorf("allocated containers (-want +got):\n%s", diff)
 			}
@@ -649,26 +650,26 @@ func TestAllocationIsRecoveredFromTheStatus(t *testing.T) {
 	}
 }
 
-// A pod that runs is admitted again with what is allocated to it, and goes on, whatever it is to
-// become and whatever happened to the record of that.
+// After a kubelet restart, a running pod is readmitted with its allocated spec and keeps running,
+// even if it has a pending update or a corrupt checkpoint.
 func TestRestartWithPendingChange(t *testing.T) {
 	initial := runningPod(container("main", "main:1", "1"), container("w", "w:1", "1"))
 	desired := runningPod(container("main", "main:2", "30"), container("new", "new:1", "30"))
 	desired.Generation = 2
 	for name, tc := range map[string]struct {
-		damage func(t *testing.T, dir string)
-		want   []v1.Container
+		corrupt func(t *testing.T, dir string)
+		want    []v1.Container
 	}{
-		"record intact": {want: initial.Spec.Containers},
-		// The image, and the container that is removed, are known from nowhere else.
-		"record of the pod damaged": {
-			damage: func(t *testing.T, dir string) {
+		"intact checkpoints": {want: initial.Spec.Containers},
+		// Only the per-pod checkpoint stores the previous image and the removed container.
+		"corrupt per-pod checkpoint": {
+			corrupt: func(t *testing.T, dir string) {
 				require.NoError(t, os.WriteFile(filepath.Join(dir, allocatedPodsStateFile+"_by_pod", "uid"), []byte("{"), 0o600))
 			},
 			want: []v1.Container{container("main", "main:2", "1")},
 		},
-		"record of all pods damaged": {
-			damage: func(t *testing.T, dir string) {
+		"corrupt shared checkpoint": {
+			corrupt: func(t *testing.T, dir string) {
 				require.NoError(t, os.WriteFile(filepath.Join(dir, allocatedPodsStateFile), nil, 0o600))
 			},
 			want: initial.Spec.Containers,
@@ -688,11 +689,11 @@ func TestRestartWithPendingChange(t *testing.T) {
 			before := restart()
 			require.NoError(t, before.SetAllocatedResources(logger, initial))
 			require.NoError(t, before.allocated.(*state.PodCheckpointState).Flush())
-			if tc.damage != nil {
-				tc.damage(t, dir)
+			if tc.corrupt != nil {
+				tc.corrupt(t, dir)
 			}
 
-			for _, when := range []string{"after a restart", "after another one"} {
+			for _, when := range []string{"after a restart", "after a second restart"} {
 				m := restart()
 				ok, reason, message := m.AddPod(tCtx, nil, desired)
 				require.True(t, ok, "%s: %s: %s", when, reason, message)
@@ -700,18 +701,19 @@ func TestRestartWithPendingChange(t *testing.T) {
 				m.RetryPendingResizes(tCtx, TriggerReasonPodsAdded)
 
 				allocatedPod, pending := m.UpdatePodFromAllocation(desired)
-				assert.True(t, pending, "the change is pending "+when)
+				assert.True(t, pending, "the update should be pending "+when)
 				if diff := cmp.Diff(tc.want, allocatedPod.Spec.Containers); diff != "" {
 					t.Errorf("allocated containers %s (-want +got):\n%s", when, diff)
 				}
-				assert.True(t, m.statusManager.IsPodResizeInfeasible(desired.UID), "a node of 4 CPUs has no 60")
+				assert.True(t, m.statusManager.IsPodResizeInfeasible(desired.UID), "a request for 60 CPUs should be infeasible on a node with 4")
 			}
 		})
 	}
 }
 
-// To admit a pod with a container that waits for room would fail it, with all that runs.
-func TestPodGoesOnWhenTheFeatureIsSwitchedOffWhileAContainerWaits(t *testing.T) {
+// Admitting the pod together with its unallocated container could fail the whole pod, including its
+// running containers.
+func TestPodSurvivesDisablingGateWithUnallocatedContainer(t *testing.T) {
 	featurestesting.SetDynamicContainersDuringTest(t, true)
 	tCtx := klog.NewContext(context.Background(), klog.Logger{})
 	logger := klog.FromContext(tCtx)
@@ -751,27 +753,28 @@ func TestAllocatedSpecSurvivesRestartAndRollback(t *testing.T) {
 
 	desired := runningPod(container("main", "main:2", "100m"), container("new", "new:1", ""))
 	got, pending := open().UpdatePodFromAllocation(desired)
-	assert.True(t, pending, "a change is pending after a restart")
+	assert.True(t, pending, "the update should be pending after a restart")
 	if diff := cmp.Diff(allocated.Spec.Containers, got.Spec.Containers); diff != "" {
 		t.Errorf("allocated containers after a restart (-want +got):\n%s", diff)
 	}
 
-	// A kubelet with the feature off still knows the allocated resources.
+	// A kubelet with the feature gate disabled still reads the allocated resources.
 	featuregatetesting.SetFeatureGateDuringTest(t, utilfeature.DefaultFeatureGate, features.DynamicContainers, false)
 	resized := allocated.DeepCopy()
 	resized.Spec.Containers[0].Resources.Requests[v1.ResourceCPU] = resource.MustParse("2")
 	got, pending = open().UpdatePodFromAllocation(resized)
-	assert.True(t, pending, "a resize is pending after a rollback")
+	assert.True(t, pending, "the resize should be pending after a rollback")
 	if diff := cmp.Diff(allocated.Spec.Containers, got.Spec.Containers); diff != "" {
 		t.Errorf("allocated containers after a rollback (-want +got):\n%s", diff)
 	}
 	_, ok := open().allocated.GetPodResourceInfo(types.UID("unknown"))
-	assert.False(t, ok, "a pod that was never allocated")
+	assert.False(t, ok, "an unknown pod should have no allocation")
 }
 
-// A field that a newer API server defaults is in every container of every pod. None of them is another one
-// because of that, also if the kubelet was restarted, or is another version, and knows only its checkpoint.
-func TestContainersStayTheSameWhenTheAPIServerDefaultsAnotherField(t *testing.T) {
+// A newer API server may default a new field in every container. The kubelet must not treat those
+// containers as replaced, even if it restarted or was upgraded and has only its checkpoint to
+// compare with.
+func TestNewAPIDefaultDoesNotReplaceContainers(t *testing.T) {
 	featurestesting.SetDynamicContainersDuringTest(t, true)
 	tCtx := klog.NewContext(context.Background(), klog.Logger{})
 	logger := klog.FromContext(tCtx)
@@ -801,13 +804,13 @@ func TestContainersStayTheSameWhenTheAPIServerDefaultsAnotherField(t *testing.T)
 	m.RetryPendingResizes(tCtx, TriggerReasonPodsAdded)
 
 	_, pending := m.UpdatePodFromAllocation(pod)
-	assert.False(t, pending, "the new default is allocated")
-	assert.Empty(t, m.statusManager.GetPodResizeConditions(pod.UID), "nothing is resized")
+	assert.False(t, pending, "the new default should be allocated")
+	assert.Empty(t, m.statusManager.GetPodResizeConditions(pod.UID), "no resize should be reported")
 	for name, want := range map[string]int64{"main": 0, "w": 2} {
 		got, err := restart().GetContainerGeneration(pod.UID, podcontainers.Find(pod.Spec.Containers, name))
 		require.NoError(t, err)
 		assert.Equal(t, want, got, "generation of %s", name)
 	}
 	_, err := m.GetContainerGeneration(pod.UID, &v1.Container{Name: "w", Command: []string{"other"}})
-	assert.ErrorContains(t, err, `container "w" was removed from the pod, or replaced, meanwhile`)
+	assert.ErrorContains(t, err, `container "w" is no longer allocated: it was removed from the pod or replaced`)
 }

@@ -26,14 +26,15 @@ import (
 	"k8s.io/kubernetes/pkg/kubelet/metrics"
 )
 
-// changeLatency measures how long the changes of running pods take: from the update until it is
-// allocated, and from there until the added containers run. The zero value is ready to use.
-type changeLatency struct {
+// latencyTracker records two latencies of pod updates: from receiving the update to allocating it,
+// and from allocation to the start of each added container. The zero value is ready to use.
+type latencyTracker struct {
 	mux sync.Mutex
-	// pending are the updates that are not allocated.
+	// pending holds the updates that are not allocated yet.
 	pending map[types.UID]pendingUpdate
-	// starting has the times, by name, from which on allocated containers could start that do not run yet. They are zero while these
-	// wait until removed containers have stopped.
+	// starting holds, by pod UID and container name, the time at which each added container became
+	// eligible to start. The time is zero while the container waits for removed containers to
+	// terminate.
 	starting map[types.UID]map[string]time.Time
 }
 
@@ -42,8 +43,8 @@ type pendingUpdate struct {
 	seen       time.Time
 }
 
-// updated records that the generation of the pod is to be allocated.
-func (l *changeLatency) updated(podUID types.UID, generation int64) {
+// recordUpdate records that the given generation of the pod is waiting for allocation.
+func (l *latencyTracker) recordUpdate(podUID types.UID, generation int64) {
 	l.mux.Lock()
 	defer l.mux.Unlock()
 	if update, ok := l.pending[podUID]; ok && update.generation == generation {
@@ -55,8 +56,8 @@ func (l *changeLatency) updated(podUID types.UID, generation int64) {
 	l.pending[podUID] = pendingUpdate{generation: generation, seen: time.Now()}
 }
 
-// allocated records that the pod is allocated, with the named containers added to it and removed from it.
-func (l *changeLatency) allocated(podUID types.UID, added, removed []string) {
+// recordAllocation observes the allocation latency and starts timing the added containers.
+func (l *latencyTracker) recordAllocation(podUID types.UID, added, removed []string) {
 	l.mux.Lock()
 	defer l.mux.Unlock()
 	now := time.Now()
@@ -78,27 +79,27 @@ func (l *changeLatency) allocated(podUID types.UID, added, removed []string) {
 	}
 }
 
-// observe looks for added containers that have started.
-func (l *changeLatency) observe(podStatus *kubecontainer.PodStatus) {
+// recordStarts observes the start latency of the added containers that have started.
+func (l *latencyTracker) recordStarts(podStatus *kubecontainer.PodStatus) {
 	l.mux.Lock()
 	defer l.mux.Unlock()
 	starting := l.starting[podStatus.ID]
-	for name, allocated := range starting {
+	for name, eligibleAt := range starting {
 		if podStatus.Containers.Has(name, kubecontainer.ContainerWaiting) {
 			starting[name] = time.Time{}
 			continue
 		}
-		if allocated.IsZero() {
-			// It is started after this.
+		if eligibleAt.IsZero() {
+			// The wait is over, and the current sync starts the container.
 			starting[name] = time.Now()
 			continue
 		}
 		status := podStatus.FindContainerStatusByName(name)
-		// One that started before is what had the name until it was removed.
-		if status == nil || status.StartedAt.Before(allocated) {
+		// An earlier start time belongs to a removed container with the same name.
+		if status == nil || status.StartedAt.Before(eligibleAt) {
 			continue
 		}
-		metrics.AddedContainerStartDuration.Observe(status.StartedAt.Sub(allocated).Seconds())
+		metrics.AddedContainerStartDuration.Observe(status.StartedAt.Sub(eligibleAt).Seconds())
 		delete(starting, name)
 	}
 	if len(starting) == 0 {
@@ -106,8 +107,8 @@ func (l *changeLatency) observe(podStatus *kubecontainer.PodStatus) {
 	}
 }
 
-// forgetOthers forgets all pods but the remaining ones.
-func (l *changeLatency) forgetOthers(remainingPods sets.Set[types.UID]) {
+// removeOrphanedPods deletes the state of all pods that are not in remainingPods.
+func (l *latencyTracker) removeOrphanedPods(remainingPods sets.Set[types.UID]) {
 	l.mux.Lock()
 	defer l.mux.Unlock()
 	for podUID := range sets.KeySet(l.pending).Union(sets.KeySet(l.starting)).Difference(remainingPods) {

@@ -31,7 +31,7 @@ import (
 	kubeletmetrics "k8s.io/kubernetes/pkg/kubelet/metrics"
 )
 
-func TestChangeLatency(t *testing.T) {
+func TestLatencyTracker(t *testing.T) {
 	toAllocation, toStart := kubeletmetrics.PodUpdateAllocationDuration, kubeletmetrics.AddedContainerStartDuration
 	toAllocation.Create(nil)
 	toStart.Create(nil)
@@ -41,51 +41,51 @@ func TestChangeLatency(t *testing.T) {
 		require.NoError(t, err)
 		return value
 	}
-	// Other tests observe as well.
+	// Other tests record to the same histograms.
 	allocationBefore, startBefore := sum(toAllocation), sum(toStart)
 	const delta = 1e-6
 
 	synctest.Test(t, func(t *testing.T) {
-		l := changeLatency{}
+		l := latencyTracker{}
 		status := func(name string, started time.Time) *kubecontainer.PodStatus {
 			return &kubecontainer.PodStatus{ID: "uid", ContainerStatuses: []*kubecontainer.Status{{Name: name, StartedAt: started}}}
 		}
 
-		// An update that is deferred is measured from when it was first seen; another one from there.
-		l.updated("uid", 2)
+		// A retry does not reset the timer, but a new generation does.
+		l.recordUpdate("uid", 2)
 		time.Sleep(10 * time.Second)
-		l.updated("uid", 3)
+		l.recordUpdate("uid", 3)
 		time.Sleep(time.Second)
-		l.updated("uid", 3)
+		l.recordUpdate("uid", 3)
 		time.Sleep(time.Second)
-		l.allocated("uid", []string{"new", "removed before it started"}, nil)
+		l.recordAllocation("uid", []string{"new", "removed before it started"}, nil)
 		assert.InDelta(t, allocationBefore+2, sum(toAllocation), delta)
 
-		l.observe(status("new", time.Now().Add(-time.Hour)))
-		l.observe(status("new", time.Time{}))
-		assert.InDelta(t, startBefore, sum(toStart), delta, "an earlier container of the name is not the one that was added")
+		l.recordStarts(status("new", time.Now().Add(-time.Hour)))
+		l.recordStarts(status("new", time.Time{}))
+		assert.InDelta(t, startBefore, sum(toStart), delta, "an earlier container with the same name should be ignored")
 		time.Sleep(time.Second)
 		started := time.Now()
 		time.Sleep(time.Second)
-		l.observe(status("new", started))
-		l.observe(status("new", started))
-		assert.InDelta(t, startBefore+1, sum(toStart), delta, "from the allocation to the start, whenever that is seen, once")
+		l.recordStarts(status("new", started))
+		l.recordStarts(status("new", started))
+		assert.InDelta(t, startBefore+1, sum(toStart), delta, "the time from allocation to start should be recorded once")
 
-		l.allocated("uid", []string{"second"}, nil)
+		l.recordAllocation("uid", []string{"second"}, nil)
 		waiting := &kubecontainer.PodStatus{ID: "uid", Containers: kubecontainer.PodContainers{{Name: "second", Stage: kubecontainer.ContainerWaiting}}}
-		l.observe(waiting)
+		l.recordStarts(waiting)
 		time.Sleep(30 * time.Second)
-		l.observe(status("", time.Time{}))
+		l.recordStarts(status("", time.Time{}))
 		time.Sleep(time.Second)
-		l.observe(status("second", time.Now()))
-		assert.InDelta(t, startBefore+2, sum(toStart), delta, "the time that it waited for a removed one to stop does not count")
+		l.recordStarts(status("second", time.Now()))
+		assert.InDelta(t, startBefore+2, sum(toStart), delta, "the wait for a removed container should be excluded")
 
-		l.allocated("uid", nil, []string{"removed before it started"})
-		assert.Empty(t, l.starting["uid"], "what is kept of containers that never start")
+		l.recordAllocation("uid", nil, []string{"removed before it started"})
+		assert.Empty(t, l.starting["uid"], "containers that never start should not be tracked")
 
-		l.updated("gone", 1)
-		l.allocated("uid", []string{"a"}, nil)
-		l.forgetOthers(sets.New[types.UID]("other"))
+		l.recordUpdate("gone", 1)
+		l.recordAllocation("uid", []string{"a"}, nil)
+		l.removeOrphanedPods(sets.New[types.UID]("other"))
 		assert.Empty(t, l.pending)
 		assert.Empty(t, l.starting)
 	})

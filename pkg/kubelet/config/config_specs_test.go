@@ -23,7 +23,8 @@ import (
 	v1 "k8s.io/api/core/v1"
 )
 
-// Each event of a pod compares all pods of the node, which takes no time for as long as they share their specs.
+// Every pod event compares all pods on the node. The comparison is fast only if equal specs share
+// memory.
 func TestEqualSpecsAreShared(t *testing.T) {
 	existing := &v1.Pod{Spec: v1.PodSpec{Containers: []v1.Container{{Name: "c"}}}}
 	ref := existing.DeepCopy()

@@ -25,7 +25,7 @@ import (
 
 // ErrStartAbandoned is the cause with which the context of a start is cancelled when the container is not
 // to be started any more, or not like this.
-var ErrStartAbandoned = errors.New("the start of the container was abandoned")
+var ErrStartAbandoned = errors.New("container start was canceled")
 
 // IsStartAbandoned returns whether the context is that of a start that was abandoned. What it made end
 // has not failed.

@@ -53,7 +53,7 @@ func exitedStatus(reported *v1.ContainerStatus) *Status {
 	case reported.State.Running != nil:
 		terminated = &v1.ContainerStateTerminated{
 			Reason:    ContainerReasonStatusUnknown,
-			Message:   "The container could not be located when it was removed from the pod.  It used to be Running",
+			Message:   "The container could not be located when it was removed from the pod. The container used to be Running",
 			ExitCode:  137,
 			StartedAt: reported.State.Running.StartedAt,
 			// It is kept for as long as others that finished now.

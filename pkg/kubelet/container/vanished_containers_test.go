@@ -60,7 +60,7 @@ func TestContainersThatVanishedFromTheRuntime(t *testing.T) {
 			want: func() *Status {
 				unknown := kept
 				unknown.ExitCode, unknown.Reason = 137, ContainerReasonStatusUnknown
-				unknown.Message = "The container could not be located when it was removed from the pod.  It used to be Running"
+				unknown.Message = "The container could not be located when it was removed from the pod. The container used to be Running"
 				unknown.FinishedAt = time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC) // now
 				return &unknown
 			}(),

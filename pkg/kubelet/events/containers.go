@@ -25,12 +25,14 @@ import (
 	"k8s.io/kubernetes/pkg/features"
 )
 
-// ContainersChanged is the reason of the event that names the containers which are added to a running pod
-// or removed from it, and of the condition PodResizeInProgress while that is done.
+// ContainersChanged is the reason of the event that lists the containers added to or removed from a
+// running pod. It is also the reason of the PodResizeInProgress condition while the kubelet applies
+// that update.
 const ContainersChanged = "ContainersChanged"
 
-// CorrelatorOptions returns the options of the recorder of events. Each container of a pod may be warned of as often as a pod is without
-// the feature: one that is restarted again and again must not silence what is said of others, and of the pod itself.
+// CorrelatorOptions returns the options for the kubelet's event correlator. With DynamicContainers
+// enabled, warnings are rate-limited per container instead of per pod, so that a crash-looping
+// container cannot suppress warnings about other containers or about the pod.
 func CorrelatorOptions() record.CorrelatorOptions {
 	if !utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) {
 		return record.CorrelatorOptions{}

@@ -27,8 +27,8 @@ import (
 	featurestesting "k8s.io/kubernetes/pkg/features/testing"
 )
 
-func TestWarningsOfOneContainerDoNotSilenceOthers(t *testing.T) {
-	for name, enabled := range map[string]bool{"feature on": true, "feature off": false} {
+func TestWarningsAreRateLimitedPerContainer(t *testing.T) {
+	for name, enabled := range map[string]bool{"gate enabled": true, "gate disabled": false} {
 		t.Run(name, func(t *testing.T) {
 			featurestesting.SetDynamicContainersDuringTest(t, enabled)
 			correlator := record.NewEventCorrelatorWithOptions(CorrelatorOptions())
@@ -45,9 +45,9 @@ func TestWarningsOfOneContainerDoNotSilenceOthers(t *testing.T) {
 			}
 
 			assert.True(t, isDropped(v1.EventTypeWarning, BackOffStartContainer, "spec.containers{a}"))
-			assert.Equal(t, !enabled, isDropped(v1.EventTypeWarning, FailedToPullImage, "spec.containers{b}"), "a warning of another container")
-			assert.Equal(t, !enabled, isDropped(v1.EventTypeWarning, ResizeDeferred, ""), "a warning of the pod")
-			assert.True(t, isDropped(v1.EventTypeNormal, StartedContainer, "spec.containers{b}"), "more than the API server is to keep")
+			assert.Equal(t, !enabled, isDropped(v1.EventTypeWarning, FailedToPullImage, "spec.containers{b}"), "warning about another container dropped")
+			assert.Equal(t, !enabled, isDropped(v1.EventTypeWarning, ResizeDeferred, ""), "warning about the pod dropped")
+			assert.True(t, isDropped(v1.EventTypeNormal, StartedContainer, "spec.containers{b}"), "normal events should still be rate-limited per pod")
 		})
 	}
 }

@@ -31,7 +31,8 @@ import (
 	"k8s.io/kubernetes/test/utils/ktesting"
 )
 
-// deletingRuntime has lost each container by the time that somebody asks for its status.
+// deletingRuntime simulates containers that are deleted between listing them and getting their
+// status.
 type deletingRuntime struct {
 	*containertest.FakeRuntime
 }
@@ -40,7 +41,7 @@ func (deletingRuntime) GetContainerStatus(context.Context, types.UID, container.
 	return nil, status.Error(codes.NotFound, "no such container")
 }
 
-func TestImagesAreFoundWhileARemovedContainerIsDeleted(t *testing.T) {
+func TestDetectImagesToleratesDeletedContainer(t *testing.T) {
 	featurestesting.SetDynamicContainersDuringTest(t, true)
 	manager, runtime := newRealImageGCManager(ImageGCPolicy{}, nil)
 	runtime.ImageList = []container.Image{makeImage(0, 1024)}

@@ -375,7 +375,7 @@ func (m *kubeGenericRuntimeManager) withStarted(ctx context.Context, runningPod 
 	current, err := m.GetPod(ctx, runningPod.ID)
 	if err != nil {
 		// They are killed with the sandbox.
-		klog.FromContext(ctx).Error(err, "Failed to get the containers that were started last", "pod", klog.KRef(runningPod.Namespace, runningPod.Name))
+		klog.FromContext(ctx).Error(err, "Failed to get recently started containers", "pod", klog.KRef(runningPod.Namespace, runningPod.Name))
 		return runningPod
 	}
 	containers := slices.Clone(runningPod.Containers)

@@ -141,7 +141,7 @@ func (m *kubeGenericRuntimeManager) releaseName(ctx context.Context, pod *v1.Pod
 		}
 		if err := m.deleteRemovedContainer(ctx, pod, status); err != nil {
 			failure := kubecontainer.NewSyncResult(kubecontainer.StartContainer, container.Name)
-			failure.Fail(ErrCreateContainer, fmt.Sprintf("failed to delete the removed container of the same name: %v", err))
+			failure.Fail(ErrCreateContainer, fmt.Sprintf("failed to delete the removed container with the same name: %v", err))
 			result.AddSyncResult(failure)
 			return false
 		}

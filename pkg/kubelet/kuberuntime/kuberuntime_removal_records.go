@@ -60,7 +60,7 @@ func newRemovalRecords(logger klog.Logger, rootDirectory string) removalRecords 
 	dir := filepath.Join(rootDirectory, removalRecordsDir)
 	files, err := store.NewFileStore(dir, &utilfs.DefaultFs{})
 	if err != nil {
-		logger.Error(err, "Removals of containers will begin again when the kubelet is restarted", "directory", dir)
+		logger.Error(err, "Failed to create the container termination checkpoint directory, grace periods will start over after a kubelet restart", "directory", dir)
 		return removalRecords{}
 	}
 	return removalRecords{store: files}
@@ -76,7 +76,7 @@ func (r removalRecords) get(logger klog.Logger, containerID string) (record remo
 		err = json.Unmarshal(data, &record)
 	}
 	if err != nil && !errors.Is(err, store.ErrKeyNotFound) {
-		logger.Error(err, "The removal of the container begins again: its record cannot be read", "containerID", containerID)
+		logger.Error(err, "Failed to read container termination checkpoint, restarting the grace period", "containerID", containerID)
 		return removalRecord{}
 	}
 	return record
@@ -91,7 +91,7 @@ func (r removalRecords) save(logger klog.Logger, containerID string, record remo
 		err = r.store.Write(containerID, data)
 	}
 	if err != nil {
-		logger.Error(err, "The removal of the container would begin again if the kubelet was restarted", "containerID", containerID)
+		logger.Error(err, "Failed to checkpoint container termination state", "containerID", containerID)
 	}
 }
 
@@ -100,7 +100,7 @@ func (r removalRecords) delete(logger klog.Logger, containerID string) {
 		return
 	}
 	if err := r.store.Delete(containerID); err != nil {
-		logger.Error(err, "Failed to delete the record of a removal that is over", "containerID", containerID)
+		logger.Error(err, "Failed to delete container termination checkpoint", "containerID", containerID)
 	}
 }
 
@@ -111,7 +111,7 @@ func (r removalRecords) forget(logger klog.Logger, isGone func(types.UID) bool) 
 	}
 	ids, err := r.store.List()
 	if err != nil {
-		logger.Error(err, "Failed to list the records of removals")
+		logger.Error(err, "Failed to list container termination checkpoints")
 		return
 	}
 	for _, id := range ids {

@@ -245,7 +245,7 @@ func (m *kubeGenericRuntimeManager) KillRemovedContainers(ctx context.Context, p
 		if !container.setKilling(true) {
 			continue
 		}
-		logger.V(2).Info("Killing container that was removed from the pod", "pod", klog.KObj(pod), "podUID", pod.UID,
+		logger.V(2).Info("Killing removed container", "pod", klog.KObj(pod), "podUID", pod.UID,
 			"containerName", status.Name, "containerID", status.ID)
 		// The kill goes on when the sync is cancelled because the pod is deleted.
 		kills = append(kills, func() { m.killRemovedContainer(context.WithoutCancel(ctx), pod, status, container) })
@@ -296,7 +296,7 @@ func (m *kubeGenericRuntimeManager) killRemovedContainer(ctx context.Context, po
 			isOverdue = true
 			metrics.OverdueContainerRemovals.Inc()
 		}
-		logger.Error(err, "Failed to kill container that was removed from the pod, will try again", "pod", klog.KObj(pod), "podUID", pod.UID,
+		logger.Error(err, "Failed to kill removed container, will retry", "pod", klog.KObj(pod), "podUID", pod.UID,
 			"containerName", status.Name, "containerID", status.ID, "delay", delay)
 		// Those that failed at the same time are not tried again at the same time.
 		time.Sleep(wait.Jitter(delay, 0.5))
@@ -328,7 +328,7 @@ func (m *kubeGenericRuntimeManager) DeleteRemovedContainers(ctx context.Context,
 		defer utilruntime.HandleCrashWithContext(ctx)
 		for _, status := range expired {
 			if err := m.deleteRemovedContainer(ctx, pod, status); err != nil {
-				klog.FromContext(ctx).Error(err, "Failed to delete container that was removed from the pod, the next sync will try again",
+				klog.FromContext(ctx).Error(err, "Failed to delete removed container, will retry in the next sync",
 					"pod", klog.KObj(pod), "containerName", status.Name, "containerID", status.ID)
 			}
 		}

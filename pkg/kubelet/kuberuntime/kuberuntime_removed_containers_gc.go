@@ -181,10 +181,10 @@ func (m *kubeGenericRuntimeManager) evictKeptContainers(ctx context.Context, kep
 			continue
 		}
 		podUIDs.Insert(c.pod.UID)
-		logger.V(4).Info("Evicting container that was removed from the pod", "pod", klog.KObj(c.pod), "podUID", c.pod.UID,
+		logger.V(4).Info("Garbage collecting removed container", "pod", klog.KObj(c.pod), "podUID", c.pod.UID,
 			"containerName", c.status.Name, "containerID", c.status.ID)
 		if err := m.deleteRemovedContainer(ctx, c.pod, c.status); err != nil {
-			logger.Error(err, "Failed to evict container that was removed from the pod, the next sync will try again",
+			logger.Error(err, "Failed to garbage collect removed container, will retry in the next sync",
 				"pod", klog.KObj(c.pod), "containerName", c.status.Name, "containerID", c.status.ID)
 		}
 	}

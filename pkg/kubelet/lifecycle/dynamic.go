@@ -32,24 +32,26 @@ import (
 	"k8s.io/kubernetes/pkg/scheduler/framework/plugins/nodeaffinity"
 )
 
-// ExceedsNodeAllocatable is the reason of a change to an allocated pod that asks for more of a
-// resource than the node has to give, whatever else runs on it.
+// ExceedsNodeAllocatable is the admission failure reason for an update that requests more of a
+// resource than the node's allocatable amount. Such an update cannot fit even on an empty node.
 const ExceedsNodeAllocatable = "ExceedsNodeAllocatable"
 
-// addedContainersHandler lets a handler that gives exclusive resources of the node to the containers of new
-// pods do so for containers that are added to an allocated one.
+// addedContainersHandler wraps the admission handler that allocates exclusive resources to new
+// pods, so that it also allocates them to added containers.
 type addedContainersHandler struct {
 	PodAdmitHandler
-	// unasked counts the additions about which the handler was not asked.
-	unasked atomic.Int32
+	// skippedAdditions counts the additions that skipped the wrapped handler.
+	skippedAdditions atomic.Int32
 }
 
-// unaskedAtMost bounds the books of the CPU manager and the memory manager: they have each container that was started, and those
-// that are gone are only taken out when the managers are asked for something.
-const unaskedAtMost = 100
+// staleStateCleanupInterval is the number of skipped additions between calls to removeStaleState.
+// The CPU manager and the memory manager track every started container, and they drop deleted
+// containers only when they handle an admission request.
+const staleStateCleanupInterval = 100
 
-// WithAddedContainers returns the handler, which allocates exclusive CPUs, memory and devices, so that it does
-// for containers that are added to a pod, too. What a container has already, it keeps.
+// WithAddedContainers wraps the handler that allocates exclusive CPUs, memory and devices, so that
+// it also handles containers that are added to a running pod. Existing containers keep their
+// allocations.
 func WithAddedContainers(handler PodAdmitHandler) PodAdmitHandler {
 	return &addedContainersHandler{PodAdmitHandler: handler}
 }
@@ -59,9 +61,9 @@ func (h *addedContainersHandler) Admit(ctx context.Context, attrs *PodAdmitAttri
 	if attrs.addedContainers() == nil {
 		return h.PodAdmitHandler.Admit(ctx, attrs)
 	}
-	if !mayHoldResources(attrs.Pod) {
-		if h.unasked.Add(1)%unaskedAtMost == 0 {
-			h.askForNothing(ctx, attrs.Pod)
+	if !mayHaveExclusiveResources(attrs.Pod) {
+		if h.skippedAdditions.Add(1)%staleStateCleanupInterval == 0 {
+			h.removeStaleState(ctx, attrs.Pod)
 		}
 		return PodAdmitResult{Admit: true}
 	}
@@ -73,38 +75,42 @@ func (h *addedContainersHandler) Admit(ctx context.Context, attrs *PodAdmitAttri
 		result = h.PodAdmitHandler.Admit(ctx, &added)
 	}
 	if !result.Admit && len(kubecontainer.DiffContainers(attrs.AllocatedPod, attrs.Pod).Removed) > 0 {
-		result.Message += "; what removed containers have to themselves is free once they have stopped: remove them first, and add others then"
+		result.Message += "; exclusively allocated resources are released only after the removed containers terminate: remove them first, then add containers in a separate update"
 	}
 	return result
 }
 
-// ReleaseRemovedContainers has the handlers that WithAddedContainers returned take back what they gave to containers
-// that the pod has no more. They do so whenever they are asked for anything: here, for nothing.
+// ReleaseRemovedContainers makes the resource managers release the exclusive resources of removed
+// containers that have terminated. It uses only the handlers that WithAddedContainers returned.
 func ReleaseRemovedContainers(ctx context.Context, handlers PodAdmitHandlers, pod *v1.Pod) {
-	if !mayHoldResources(pod) {
+	if !mayHaveExclusiveResources(pod) {
 		return
 	}
 	for _, handler := range handlers {
 		if h, ok := handler.(*addedContainersHandler); ok {
-			h.askForNothing(ctx, pod)
+			h.removeStaleState(ctx, pod)
 		}
 	}
 }
 
-func (h *addedContainersHandler) askForNothing(ctx context.Context, pod *v1.Pod) {
-	undemanding := &v1.Pod{ObjectMeta: pod.ObjectMeta, Spec: v1.PodSpec{Containers: []v1.Container{{Name: pod.Spec.Containers[0].Name}}}}
-	h.PodAdmitHandler.Admit(ctx, &PodAdmitAttributes{Pod: undemanding, Operation: AddOperation})
+// removeStaleState admits a copy of the pod that requests no resources. The resource managers
+// remove their stale state as a side effect of every admission request.
+func (h *addedContainersHandler) removeStaleState(ctx context.Context, pod *v1.Pod) {
+	emptyPod := &v1.Pod{ObjectMeta: pod.ObjectMeta, Spec: v1.PodSpec{Containers: []v1.Container{{Name: pod.Spec.Containers[0].Name}}}}
+	h.PodAdmitHandler.Admit(ctx, &PodAdmitAttributes{Pod: emptyPod, Operation: AddOperation})
 }
 
-// mayHoldResources returns whether added containers of the pod may get something of the node to themselves: CPUs or memory, as they have no
-// devices. To ask for nothing costs as well: the managers look at all pods of the node each time.
-func mayHoldResources(pod *v1.Pod) bool {
+// mayHaveExclusiveResources returns true if containers added to the pod can get exclusive CPUs or
+// memory. Added containers cannot request devices. Skipping the resource managers for other pods
+// saves time, because each call scans all pods on the node.
+func mayHaveExclusiveResources(pod *v1.Pod) bool {
 	return v1qos.GetPodQOS(pod) == v1.PodQOSGuaranteed
 }
 
-// withoutDevices returns the pod without the requests for devices. An added container has none, and one that has
-// its devices already is refused while they are unhealthy or their plugin restarts. Otherwise they count: CPUs
-// are to be near them.
+// withoutDevices returns a copy of the pod without device requests, for a second admission attempt.
+// Added containers have no devices, but the device manager rejects an existing container while its
+// devices are unhealthy or their plugin restarts. The first attempt includes the devices, so that
+// CPUs are aligned with them.
 func withoutDevices(pod *v1.Pod) *v1.Pod {
 	pod = pod.DeepCopy()
 	isDevice := func(name v1.ResourceName, _ resource.Quantity) bool { return v1helper.IsExtendedResourceName(name) }
@@ -117,8 +123,8 @@ func withoutDevices(pod *v1.Pod) *v1.Pod {
 	return pod
 }
 
-// addedContainers returns the pod with only those of its main containers that are added to the
-// allocated pod, or nil if none is.
+// addedContainers returns a copy of the pod that has only the added containers, or nil if the
+// update adds none.
 func (a *PodAdmitAttributes) addedContainers() *v1.Pod {
 	if a.AllocatedPod == nil {
 		return nil
@@ -135,10 +141,12 @@ func (a *PodAdmitAttributes) addedContainers() *v1.Pod {
 	return &pod
 }
 
-// withoutAllocated returns the reasons without those that a change of an allocated pod does not add to:
-// the labels of the node have changed since the pod was scheduled, or the pod asks for no more of the resource than
-// it has. What it removes counts as free, however long it takes to stop: what is added waits for that.
-func (a *PodAdmitAttributes) withoutAllocated(reasons []PredicateFailureReason) []PredicateFailureReason {
+// withoutPreexistingFailures drops the failure reasons that an update to an allocated pod did not
+// cause:
+//   - A node affinity mismatch. Node labels can change after scheduling.
+//   - A shortage of a resource whose request does not increase. The resources of removed containers
+//     count as free, because added containers wait for those containers to terminate.
+func (a *PodAdmitAttributes) withoutPreexistingFailures(reasons []PredicateFailureReason) []PredicateFailureReason {
 	if a.AllocatedPod == nil || len(reasons) == 0 {
 		return reasons
 	}
@@ -149,16 +157,16 @@ func (a *PodAdmitAttributes) withoutAllocated(reasons []PredicateFailureReason) 
 		if !ok {
 			return reason.GetReason() == nodeaffinity.ErrReasonPod
 		}
-		has := allocated[insufficient.ResourceName]
+		allocatedQuantity := allocated[insufficient.ResourceName]
 		if insufficient.ResourceName == v1.ResourceCPU {
-			return insufficient.Requested <= has.MilliValue()
+			return insufficient.Requested <= allocatedQuantity.MilliValue()
 		}
-		return insufficient.Requested <= has.Value()
+		return insufficient.Requested <= allocatedQuantity.Value()
 	})
 }
 
-// exceededAllocatable returns the first of the reasons that will be there whatever else runs on the
-// node, or nil. It only looks at changes of an allocated pod.
+// exceededAllocatable returns the first reason whose request exceeds the node's allocatable amount.
+// It returns nil if there is no such reason or the pod is not allocated yet.
 func (a *PodAdmitAttributes) exceededAllocatable(reasons []PredicateFailureReason) *InsufficientResourceError {
 	if a.AllocatedPod == nil {
 		return nil
@@ -171,8 +179,8 @@ func (a *PodAdmitAttributes) exceededAllocatable(reasons []PredicateFailureReaso
 	return nil
 }
 
-// describe returns the message of the error. For a change of an allocated pod, its quantities are as specs have them:
-// "2210m" cpu, and not "2210".
+// describe returns the error message. For an update to an allocated pod, it formats quantities as
+// in a pod spec, for example "2210m" instead of "2210".
 func (a *PodAdmitAttributes) describe(err *InsufficientResourceError) string {
 	if a.AllocatedPod == nil {
 		return err.Error()

@@ -38,11 +38,11 @@ func requesting(name, cpu string) v1.Container {
 	return v1.Container{Name: name, Resources: v1.ResourceRequirements{Requests: v1.ResourceList{v1.ResourceCPU: resource.MustParse(cpu)}}}
 }
 
-// confinedContainers refuses pods with AppArmor profiles, as on a host without it.
-type confinedContainers struct{}
+// noAppArmorValidator rejects pods with AppArmor profiles, like a host without AppArmor.
+type noAppArmorValidator struct{}
 
-func (confinedContainers) ValidateHost() error { return nil }
-func (confinedContainers) Validate(pod *v1.Pod) error {
+func (noAppArmorValidator) ValidateHost() error { return nil }
+func (noAppArmorValidator) Validate(pod *v1.Pod) error {
 	for _, c := range pod.Spec.Containers {
 		if c.SecurityContext != nil && c.SecurityContext.AppArmorProfile != nil {
 			return errors.New("not enabled on the host: " + c.Name)
@@ -59,32 +59,32 @@ func TestAppArmorOfAddedContainers(t *testing.T) {
 		allocated, pod *v1.Pod
 		want           bool
 	}{
-		"resize without added containers":               {allocated: podWith(confined("main")), pod: podWith(confined("main")), want: true},
-		"removed container":                             {allocated: podWith(confined("main"), confined("w")), pod: podWith(confined("main")), want: true},
-		"added container without a profile":             {allocated: podWith(confined("main")), pod: podWith(confined("main"), v1.Container{Name: "w"}), want: true},
-		"profile of another container of the same name": {allocated: podWith(v1.Container{Name: "main"}), pod: podWith(confined("main"))},
-		"added container with a profile":                {allocated: podWith(confined("main")), pod: podWith(confined("main"), confined("w"))},
-		"only resources are allocated":                  {pod: podWith(confined("main"), confined("w")), want: true},
+		"resize without added containers":   {allocated: podWith(confined("main")), pod: podWith(confined("main")), want: true},
+		"removed container":                 {allocated: podWith(confined("main"), confined("w")), pod: podWith(confined("main")), want: true},
+		"added container without a profile": {allocated: podWith(confined("main")), pod: podWith(confined("main"), v1.Container{Name: "w"}), want: true},
+		"replaced container with a profile": {allocated: podWith(v1.Container{Name: "main"}), pod: podWith(confined("main"))},
+		"added container with a profile":    {allocated: podWith(confined("main")), pod: podWith(confined("main"), confined("w"))},
+		"only resources are allocated":      {pod: podWith(confined("main"), confined("w")), want: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			attrs := &PodAdmitAttributes{Pod: tc.pod, AllocatedPod: tc.allocated, Operation: ResizeOperation}
-			result := NewAppArmorAdmitHandler(confinedContainers{}).Admit(context.Background(), attrs)
+			result := NewAppArmorAdmitHandler(noAppArmorValidator{}).Admit(context.Background(), attrs)
 			assert.Equal(t, tc.want, result.Admit, result.Message)
 		})
 	}
 }
 
-// The node has 4 CPUs, of which another pod has half a one.
-func TestCapacityForChangesOfContainers(t *testing.T) {
-	stillStops := func(pod *v1.Pod) *v1.Pod {
+// The node has 4 CPUs, and another pod requests 500m.
+func TestCapacityAdmissionForContainerUpdates(t *testing.T) {
+	withTerminating := func(pod *v1.Pod) *v1.Pod {
 		pod.Status.ContainerStatuses = []v1.ContainerStatus{{
 			Name: "gone", State: v1.ContainerState{Running: &v1.ContainerStateRunning{}},
 			AllocatedResources: v1.ResourceList{v1.ResourceCPU: resource.MustParse("3")},
 		}}
 		return pod
 	}
-	// The node has no labels any more.
-	selecting := func(pod *v1.Pod) *v1.Pod {
+	// The node no longer has the selected label.
+	withNodeSelector := func(pod *v1.Pod) *v1.Pod {
 		pod.Spec.NodeSelector = map[string]string{"pool": "a"}
 		return pod
 	}
@@ -93,20 +93,20 @@ func TestCapacityForChangesOfContainers(t *testing.T) {
 		allocated, pod *v1.Pod
 		want           string
 	}{
-		"fits":                                                 {allocated: allocated, pod: podWith(requesting("main", "1"), requesting("w", "2"), requesting("new", "500m"))},
-		"does not fit beside the other pod":                    {allocated: allocated, pod: podWith(requesting("main", "1"), requesting("w", "2"), requesting("new", "1")), want: OutOfCPU},
-		"does not fit on the node":                             {allocated: allocated, pod: podWith(requesting("main", "1"), requesting("w", "2"), requesting("new", "2")), want: ExceedsNodeAllocatable},
-		"fits in place of what it replaces":                    {allocated: allocated, pod: podWith(requesting("main", "1"), requesting("new", "2500m"))},
-		"larger than what it replaces and is free":             {allocated: allocated, pod: podWith(requesting("main", "1"), requesting("new", "2600m")), want: OutOfCPU},
-		"too large even in place of what it replaces":          {allocated: allocated, pod: podWith(requesting("main", "1"), requesting("new", "3100m")), want: ExceedsNodeAllocatable},
-		"a retained one grows into the place of another":       {allocated: allocated, pod: podWith(requesting("main", "3500m"))},
-		"fits in place of what is still being stopped":         {allocated: podWith(requesting("main", "1")), pod: stillStops(podWith(requesting("main", "1"), requesting("new", "2")))},
-		"too large when that has stopped":                      {allocated: podWith(requesting("main", "1")), pod: stillStops(podWith(requesting("main", "1"), requesting("new", "3100m"))), want: ExceedsNodeAllocatable},
-		"a replacement on a node that has become too small":    {allocated: podWith(requesting("main", "1"), requesting("w", "4")), pod: podWith(requesting("main", "1"), requesting("new", "4"))},
-		"only resources are allocated":                         {pod: stillStops(podWith(requesting("main", "1"), requesting("new", "1")))},
-		"fits on a node that the pod does not select any more": {allocated: selecting(podWith(requesting("main", "1"))), pod: selecting(podWith(requesting("main", "1"), requesting("new", "1")))},
-		"a new pod that does not select the node":              {pod: selecting(podWith(requesting("main", "1"))), want: nodeaffinity.Name},
-		"only resources are allocated, too large":              {pod: podWith(requesting("main", "5")), want: OutOfCPU},
+		"fits":                                        {allocated: allocated, pod: podWith(requesting("main", "1"), requesting("w", "2"), requesting("new", "500m"))},
+		"does not fit because of the other pod":       {allocated: allocated, pod: podWith(requesting("main", "1"), requesting("w", "2"), requesting("new", "1")), want: OutOfCPU},
+		"does not fit on the node":                    {allocated: allocated, pod: podWith(requesting("main", "1"), requesting("w", "2"), requesting("new", "2")), want: ExceedsNodeAllocatable},
+		"replacement that fits":                       {allocated: allocated, pod: podWith(requesting("main", "1"), requesting("new", "2500m"))},
+		"replacement that exceeds available capacity": {allocated: allocated, pod: podWith(requesting("main", "1"), requesting("new", "2600m")), want: OutOfCPU},
+		"replacement that exceeds node allocatable":   {allocated: allocated, pod: podWith(requesting("main", "1"), requesting("new", "3100m")), want: ExceedsNodeAllocatable},
+		"existing container grows into the resources of a removed container": {allocated: allocated, pod: podWith(requesting("main", "3500m"))},
+		"fits after a terminating container exits":                           {allocated: podWith(requesting("main", "1")), pod: withTerminating(podWith(requesting("main", "1"), requesting("new", "2")))},
+		"too large even after a terminating container exits":                 {allocated: podWith(requesting("main", "1")), pod: withTerminating(podWith(requesting("main", "1"), requesting("new", "3100m"))), want: ExceedsNodeAllocatable},
+		"same-size replacement on a node that has become too small":          {allocated: podWith(requesting("main", "1"), requesting("w", "4")), pod: podWith(requesting("main", "1"), requesting("new", "4"))},
+		"only resources are allocated":                                       {pod: withTerminating(podWith(requesting("main", "1"), requesting("new", "1")))},
+		"node no longer matches the node selector":                           {allocated: withNodeSelector(podWith(requesting("main", "1"))), pod: withNodeSelector(podWith(requesting("main", "1"), requesting("new", "1")))},
+		"new pod whose node selector does not match":                         {pod: withNodeSelector(podWith(requesting("main", "1"))), want: nodeaffinity.Name},
+		"only resources are allocated, too large":                            {pod: podWith(requesting("main", "5")), want: OutOfCPU},
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, tCtx := ktesting.NewTestContext(t)
@@ -121,14 +121,15 @@ func TestCapacityForChangesOfContainers(t *testing.T) {
 			before := tc.pod.DeepCopy()
 			result := handler.Admit(tCtx, &PodAdmitAttributes{Pod: tc.pod, AllocatedPod: tc.allocated, OtherPods: []*v1.Pod{other}, Operation: ResizeOperation})
 			assert.Equal(t, tc.want, result.Reason, result.Message)
-			assert.Equal(t, before, tc.pod, "the pod is not changed")
+			assert.Equal(t, before, tc.pod, "the pod should not be modified")
 		})
 	}
 }
 
 const gpu v1.ResourceName = "example.com/gpu"
 
-// admissionRecorder refuses whoever asks for a GPU if it has no healthy one, as the device manager does.
+// admissionRecorder records the last admission request. Like the device manager, it rejects GPU
+// requests if no GPU is healthy.
 type admissionRecorder struct {
 	hasNoGPU  bool
 	operation Operation
@@ -137,8 +138,8 @@ type admissionRecorder struct {
 
 func (r *admissionRecorder) Admit(_ context.Context, attrs *PodAdmitAttributes) PodAdmitResult {
 	r.operation, r.pod = attrs.Operation, attrs.Pod
-	_, asks := attrs.Pod.Spec.Containers[0].Resources.Limits[gpu]
-	return PodAdmitResult{Admit: !asks || !r.hasNoGPU}
+	_, requestsGPU := attrs.Pod.Spec.Containers[0].Resources.Limits[gpu]
+	return PodAdmitResult{Admit: !requestsGPU || !r.hasNoGPU}
 }
 
 func TestExclusiveResourcesAreGivenToAddedContainers(t *testing.T) {
@@ -149,7 +150,7 @@ func TestExclusiveResourcesAreGivenToAddedContainers(t *testing.T) {
 		}
 		return pod
 	}
-	withCPUs := func(pod *v1.Pod) *v1.Pod {
+	asGuaranteed := func(pod *v1.Pod) *v1.Pod {
 		pod.Status.QOSClass = v1.PodQOSGuaranteed
 		return pod
 	}
@@ -159,9 +160,9 @@ func TestExclusiveResourcesAreGivenToAddedContainers(t *testing.T) {
 	}{
 		"new pod":           {PodAdmitAttributes{Pod: pod("a"), Operation: AddOperation}, AddOperation},
 		"resize":            {PodAdmitAttributes{Pod: pod("a"), Operation: ResizeOperation}, ResizeOperation},
-		"added container":   {PodAdmitAttributes{Pod: withCPUs(pod("a", "b")), AllocatedPod: pod("a"), Operation: ResizeOperation}, AddOperation},
+		"added container":   {PodAdmitAttributes{Pod: asGuaranteed(pod("a", "b")), AllocatedPod: pod("a"), Operation: ResizeOperation}, AddOperation},
 		"removed container": {PodAdmitAttributes{Pod: pod("a"), AllocatedPod: pod("a", "b"), Operation: ResizeOperation}, ResizeOperation},
-		"added container of a pod that has no CPUs to itself": {PodAdmitAttributes{Pod: pod("a", "b"), AllocatedPod: pod("a"), Operation: ResizeOperation}, ""},
+		"added container in a pod that is not Guaranteed": {PodAdmitAttributes{Pod: pod("a", "b"), AllocatedPod: pod("a"), Operation: ResizeOperation}, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			recorder := &admissionRecorder{}
@@ -171,30 +172,32 @@ func TestExclusiveResourcesAreGivenToAddedContainers(t *testing.T) {
 				t.Errorf("got operation %q, want %q", recorder.operation, tc.want)
 			}
 			if tc.attrs.Operation != before {
-				t.Errorf("the attributes of the other handlers were changed")
+				t.Errorf("the shared admission attributes were modified")
 			}
 		})
 	}
 }
 
-// The CPU manager and the memory manager remember each container that was started until they are asked for something.
-func TestContainersThatAreGoneAreForgotten(t *testing.T) {
-	asked := 0
+// The CPU manager and the memory manager track every started container until they handle an
+// admission request.
+func TestStaleStateIsRemovedPeriodically(t *testing.T) {
+	calls := 0
 	handler := WithAddedContainers(podAdmitHandlerFunc(func() PodAdmitResult {
-		asked++
+		calls++
 		return PodAdmitResult{Admit: true}
 	}))
 	allocated, pod := podWith(v1.Container{Name: "main"}), podWith(v1.Container{Name: "main"}, v1.Container{Name: "w"})
-	for range 2 * unaskedAtMost {
+	for range 2 * staleStateCleanupInterval {
 		if result := handler.Admit(t.Context(), &PodAdmitAttributes{Pod: pod, AllocatedPod: allocated, Operation: ResizeOperation}); !result.Admit {
 			t.Fatalf("unexpected result %v", result)
 		}
 	}
-	assert.Equal(t, 2, asked)
+	assert.Equal(t, 2, calls)
 }
 
-// The device manager refuses whatever asks for a device while none is healthy, also what has one.
-func TestAddedContainersDoNotNeedTheDevicesOfOthers(t *testing.T) {
+// While no device is healthy, the device manager rejects every container that requests one, even if
+// the container already has it.
+func TestUnhealthyDevicesDoNotBlockAdditions(t *testing.T) {
 	withGPU := func(c v1.Container) v1.Container {
 		c.Resources.Requests[gpu] = resource.MustParse("1")
 		c.Resources.Limits = v1.ResourceList{gpu: resource.MustParse("1")}
@@ -210,7 +213,7 @@ func TestAddedContainersDoNotNeedTheDevicesOfOthers(t *testing.T) {
 	recorder := &admissionRecorder{}
 	attrs := &PodAdmitAttributes{Pod: pod, AllocatedPod: allocated, Operation: ResizeOperation}
 	assert.True(t, WithAddedContainers(recorder).Admit(t.Context(), attrs).Admit)
-	assert.Equal(t, before, recorder.pod, "what is added is to be near the devices")
+	assert.Equal(t, before, recorder.pod, "the first attempt should include the devices, for topology alignment")
 
 	recorder.hasNoGPU = true
 	assert.True(t, WithAddedContainers(recorder).Admit(t.Context(), attrs).Admit)
@@ -226,13 +229,13 @@ func TestAddedContainersDoNotNeedTheDevicesOfOthers(t *testing.T) {
 		"main": {Requests: cpu("1"), Limits: v1.ResourceList{}},
 		"new":  {Requests: cpu("3")},
 	}, got)
-	assert.Equal(t, before, pod, "the pod of the other handlers was changed")
+	assert.Equal(t, before, pod, "the original pod should not be modified")
 }
 
-func TestExclusiveResourcesThatOnlyARemovalFrees(t *testing.T) {
-	refuse := podAdmitHandlerFunc(func() PodAdmitResult { return PodAdmitResult{Message: "not enough cpus available"} })
+func TestExclusiveResourceRejectionMessage(t *testing.T) {
+	rejectAll := podAdmitHandlerFunc(func() PodAdmitResult { return PodAdmitResult{Message: "not enough cpus available"} })
 	main, old, added := requesting("main", "1"), requesting("old", "1"), requesting("new", "1")
-	withCPUs := func(containers ...v1.Container) *v1.Pod {
+	asGuaranteed := func(containers ...v1.Container) *v1.Pod {
 		pod := podWith(containers...)
 		pod.Status.QOSClass = v1.PodQOSGuaranteed
 		return pod
@@ -241,11 +244,11 @@ func TestExclusiveResourcesThatOnlyARemovalFrees(t *testing.T) {
 		allocated, pod *v1.Pod
 		want           string
 	}{
-		"swap":     {podWith(main, old), withCPUs(main, added), "not enough cpus available; what removed containers have to themselves is free once they have stopped: remove them first, and add others then"},
-		"addition": {podWith(main), withCPUs(main, added), "not enough cpus available"},
+		"replacement": {podWith(main, old), asGuaranteed(main, added), "not enough cpus available; exclusively allocated resources are released only after the removed containers terminate: remove them first, then add containers in a separate update"},
+		"addition":    {podWith(main), asGuaranteed(main, added), "not enough cpus available"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			result := WithAddedContainers(refuse).Admit(t.Context(), &PodAdmitAttributes{AllocatedPod: tc.allocated, Pod: tc.pod})
+			result := WithAddedContainers(rejectAll).Admit(t.Context(), &PodAdmitAttributes{AllocatedPod: tc.allocated, Pod: tc.pod})
 			assert.Equal(t, tc.want, result.Message)
 		})
 	}

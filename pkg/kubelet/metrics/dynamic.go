@@ -22,75 +22,75 @@ import (
 )
 
 var (
-	// SyncResultErrors counts the results of the actions of a pod sync that carry an error, by action.
-	// The action is SyncPod for errors that do not belong to a single action.
+	// SyncResultErrors counts failed pod sync actions, by action. Errors that do not belong to a
+	// single action use the label value SyncPod.
 	SyncResultErrors = metrics.NewCounterVec(
 		&metrics.CounterOpts{
 			Subsystem:      KubeletSubsystem,
 			Name:           "sync_result_errors_total",
-			Help:           "Cumulative number of results with an error of the actions of pod syncs. Broken down by action.",
+			Help:           "Cumulative number of failed pod sync actions. Broken down by action.",
 			StabilityLevel: metrics.ALPHA,
 		},
 		[]string{"action"},
 	)
 
-	// PodWorkerErrors counts the iterations of pod workers that ended with an error, other than that
-	// they were canceled, by the type of operation that PodWorkerDuration records.
+	// PodWorkerErrors counts failed pod worker syncs, excluding canceled syncs. It uses the same
+	// operation types as PodWorkerDuration.
 	PodWorkerErrors = metrics.NewCounterVec(
 		&metrics.CounterOpts{
 			Subsystem:      KubeletSubsystem,
 			Name:           "pod_worker_errors_total",
-			Help:           "Cumulative number of errors when syncing a single pod, not counting canceled syncs. Broken down by operation type: create, update, or sync",
+			Help:           "Cumulative number of errors when syncing a single pod, excluding canceled syncs. Broken down by operation type: create, update, or sync.",
 			StabilityLevel: metrics.ALPHA,
 		},
 		[]string{"operation_type"},
 	)
 
-	// PodUpdateAllocationDuration is the time in seconds from when the kubelet saw an update of a pod
-	// until it allocated it.
+	// PodUpdateAllocationDuration tracks the time in seconds from when the kubelet receives a pod
+	// update until it allocates the update.
 	PodUpdateAllocationDuration = metrics.NewHistogram(
 		&metrics.HistogramOpts{
 			Subsystem:      KubeletSubsystem,
 			Name:           "pod_update_allocation_duration_seconds",
-			Help:           "Duration in seconds from when an update of a running pod was seen until it was allocated, including the time that it was deferred.",
+			Help:           "Duration in seconds from receiving an update to a running pod to allocating it, including the time that the update was deferred.",
 			Buckets:        metrics.ExponentialBuckets(0.001, 4, 11),
 			StabilityLevel: metrics.ALPHA,
 		},
 	)
 
-	// AddedContainerStartDuration is the time in seconds from when a container that was added to a
-	// running pod was allocated, and need not wait for removed ones to stop, until it runs, including the
-	// pull of its image.
+	// AddedContainerStartDuration tracks the time in seconds from the allocation of an added container
+	// to its start. It includes the image pull and excludes any wait for removed containers to
+	// terminate.
 	AddedContainerStartDuration = metrics.NewHistogram(
 		&metrics.HistogramOpts{
 			Subsystem:      KubeletSubsystem,
 			Name:           "added_container_start_duration_seconds",
-			Help:           "Duration in seconds from when a container that was added to a running pod was allocated until it runs, including the pull of its image, but not the time that it waited for removed containers to stop.",
+			Help:           "Duration in seconds from allocating a container that was added to a running pod to starting it. Includes the image pull and excludes any wait for removed containers to terminate.",
 			Buckets:        []float64{0.025, 0.05, 0.1, 0.15, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 300},
 			StabilityLevel: metrics.ALPHA,
 		},
 	)
 
-	// AllocationCheckpointDuration is the time in seconds that it takes to save what is allocated to a
-	// pod, by result (success or error).
+	// AllocationCheckpointDuration tracks the time in seconds to checkpoint the allocation of a pod,
+	// by result (success or error).
 	AllocationCheckpointDuration = metrics.NewHistogramVec(
 		&metrics.HistogramOpts{
 			Subsystem:      KubeletSubsystem,
 			Name:           "allocation_checkpoint_duration_seconds",
-			Help:           "Duration in seconds to save what is allocated to a pod. Broken down by result: success or error.",
+			Help:           "Duration in seconds to checkpoint the allocation of a pod. Broken down by result: success or error.",
 			Buckets:        metrics.ExponentialBuckets(0.00025, 2, 13),
 			StabilityLevel: metrics.ALPHA,
 		},
 		[]string{"result"},
 	)
 
-	// OverdueContainerRemovals counts the removed containers that the runtime could not stop by the end of their
-	// grace periods.
+	// OverdueContainerRemovals counts the removed containers that the runtime failed to stop within
+	// their grace period.
 	OverdueContainerRemovals = metrics.NewCounter(
 		&metrics.CounterOpts{
 			Subsystem:      KubeletSubsystem,
 			Name:           "overdue_container_removals_total",
-			Help:           "Cumulative number of containers that were removed from running pods and could not be stopped by the end of their grace periods.",
+			Help:           "Cumulative number of removed containers that the container runtime failed to stop within their grace period.",
 			StabilityLevel: metrics.ALPHA,
 		},
 	)

@@ -22,8 +22,9 @@ import (
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
 )
 
-// isServed returns true if the pod was relisted after the request. Many containers of a pod that are
-// removed at once make as many requests, and an addition would have to wait for a relist for each.
+// isServed returns true if the pod was relisted after the request was made. Removing many
+// containers at once queues one request per container. Without this check, an addition would wait
+// for all of those relists.
 func (g *GenericPLEG) isServed(req relistRequest) bool {
 	if !utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) {
 		return false

@@ -31,41 +31,41 @@ import (
 	"k8s.io/utils/clock"
 )
 
-// relistedRuntime has one pod, and counts how often it is asked for it.
-type relistedRuntime struct {
+// countingRuntime has one pod and counts the calls to GetPod.
+type countingRuntime struct {
 	kubecontainer.Runtime
-	pods int
-	err  error
+	getPodCalls int
+	err         error
 }
 
-func (r *relistedRuntime) GetPod(_ context.Context, uid types.UID) (*kubecontainer.Pod, error) {
-	r.pods++
+func (r *countingRuntime) GetPod(_ context.Context, uid types.UID) (*kubecontainer.Pod, error) {
+	r.getPodCalls++
 	pod := &kubecontainer.Pod{ID: uid, Timestamp: time.Now()}
-	// It takes a while, in which containers change.
+	// Simulate a slow call, during which containers can change.
 	time.Sleep(time.Second)
 	return pod, nil
 }
 
-func (r *relistedRuntime) GetPodStatus(_ context.Context, pod *kubecontainer.Pod) (*kubecontainer.PodStatus, error) {
+func (r *countingRuntime) GetPodStatus(_ context.Context, pod *kubecontainer.Pod) (*kubecontainer.PodStatus, error) {
 	return &kubecontainer.PodStatus{ID: pod.ID}, r.err
 }
 
-func TestRelistServesAllRequestsBeforeIt(t *testing.T) {
+func TestRelistServesAllEarlierRequests(t *testing.T) {
 	for name, tc := range map[string]struct {
 		dynamic    bool
 		reinspects bool
 		err        error
 		want       int
 	}{
-		"requests before it":                   {dynamic: true, want: 1},
-		"the pod could not be inspected":       {dynamic: true, reinspects: true, err: errors.New("failed"), want: 3},
-		"without DynamicContainers, as before": {want: 3},
+		"earlier requests":     {dynamic: true, want: 1},
+		"pod inspection fails": {dynamic: true, reinspects: true, err: errors.New("failed"), want: 3},
+		"gate disabled":        {want: 3},
 	} {
 		t.Run(name, func(t *testing.T) {
 			featurestesting.SetDynamicContainersDuringTest(t, tc.dynamic)
 			synctest.Test(t, func(t *testing.T) {
 				tCtx := ktesting.Init(t)
-				runtime := &relistedRuntime{err: tc.err}
+				runtime := &countingRuntime{err: tc.err}
 				pleg := NewGenericPLEG(runtime, make(chan *PodLifecycleEvent, 10), &RelistDuration{RelistPeriod: time.Hour}, kubecontainer.NewCache(), clock.RealClock{}).(*GenericPLEG)
 				pleg.globalRelistTimer = pleg.clock.NewTimer(time.Hour)
 				if tc.reinspects {
@@ -78,11 +78,11 @@ func TestRelistServesAllRequestsBeforeIt(t *testing.T) {
 				for range 3 {
 					pleg.workerLoopIteration(tCtx)
 				}
-				assert.Equal(t, tc.want, runtime.pods, "relists for three requests")
+				assert.Equal(t, tc.want, runtime.getPodCalls, "relists for three requests")
 
 				pleg.RequestRelist(tCtx.Logger(), "uid")
 				pleg.workerLoopIteration(tCtx)
-				assert.Equal(t, tc.want+1, runtime.pods, "relists after another one")
+				assert.Equal(t, tc.want+1, runtime.getPodCalls, "relists after a later request")
 			})
 		})
 	}

@@ -22,10 +22,10 @@ import (
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
 )
 
-// ranBeforeKubelet returns true if the container certainly ran before the kubelet was started, so
-// that what the API has of its probes holds until it is probed again. Where containers come and go
-// many are too young for their age to tell: what tells is that the API knew of this one when the
-// kubelet got the pod.
+// ranBeforeKubelet returns true if the container was running before the kubelet started. In that
+// case, the probe results in the API status remain valid until the next probe. An added container
+// often starts too shortly before a kubelet restart to pass the start time check, so it also
+// qualifies if the pod's API status already reports it as running.
 func (m *manager) ranBeforeKubelet(pod *v1.Pod, status *v1.ContainerStatus) bool {
 	if status.State.Running == nil {
 		return false

@@ -28,32 +28,32 @@ import (
 	"k8s.io/kubernetes/test/utils/ktesting"
 )
 
-// A kubelet that was restarted must not report a container that is ready as not ready until it has
-// probed it, however young the container is.
-func TestYoungContainersKeepTheirReadinessOverARestartOfTheKubelet(t *testing.T) {
+// After a restart, the kubelet must not report a ready container as not ready before probing it,
+// even if the container started very recently.
+func TestRecentContainersStayReadyAcrossKubeletRestart(t *testing.T) {
 	running := v1.ContainerState{Running: &v1.ContainerStateRunning{StartedAt: metav1.NewTime(time.Now().Add(-time.Second))}}
 	inAPI := v1.ContainerStatus{Name: "w", ContainerID: "test://w", State: running, Ready: true, Started: new(true)}
 	for name, tc := range map[string]struct {
-		gateOff  bool
-		reported []v1.ContainerStatus
-		podReady v1.ConditionStatus
-		want     bool
+		gateDisabled bool
+		reported     []v1.ContainerStatus
+		podReady     v1.ConditionStatus
+		want         bool
 	}{
-		"the API has it as ready": {reported: []v1.ContainerStatus{inAPI}, podReady: v1.ConditionTrue, want: true},
-		"the API has it as running, and the pod as not ready": {
+		"reported as ready": {reported: []v1.ContainerStatus{inAPI}, podReady: v1.ConditionTrue, want: true},
+		"reported as running in a pod that is not ready": {
 			reported: []v1.ContainerStatus{inAPI}, podReady: v1.ConditionFalse, want: false,
 		},
-		"the API has another container of that name": {
+		"reported with a different container ID": {
 			reported: []v1.ContainerStatus{{Name: "w", ContainerID: "test://older", State: running, Ready: true}}, podReady: v1.ConditionTrue, want: false,
 		},
-		"the API has it as not started": {
+		"reported as waiting": {
 			reported: []v1.ContainerStatus{{Name: "w", State: v1.ContainerState{Waiting: &v1.ContainerStateWaiting{}}}}, podReady: v1.ConditionTrue, want: false,
 		},
-		"the API does not know it":                        {podReady: v1.ConditionTrue, want: false},
-		"the API has it as ready, and the feature is off": {gateOff: true, reported: []v1.ContainerStatus{inAPI}, podReady: v1.ConditionTrue, want: false},
+		"not reported":                     {podReady: v1.ConditionTrue, want: false},
+		"reported as ready, gate disabled": {gateDisabled: true, reported: []v1.ContainerStatus{inAPI}, podReady: v1.ConditionTrue, want: false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if !tc.gateOff {
+			if !tc.gateDisabled {
 				featurestesting.SetDynamicContainersDuringTest(t, true)
 			}
 			tCtx := ktesting.Init(t)

@@ -26,10 +26,10 @@ import (
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
 )
 
-// stopRemovedContainers stops the probes of containers that were removed from the pod, as those of
-// a pod that terminates: liveness and startup probes at once, readiness probes when the container
-// has stopped. A container of the same name that was added since has probes of its own. The caller
-// holds m.workerLock.
+// stopRemovedContainers stops the probes of removed containers in the same order as for a
+// terminating pod: liveness and startup probes immediately, and readiness probes after the
+// container exits. A new container with the same name gets new workers. The caller must hold
+// m.workerLock.
 func (m *manager) stopRemovedContainers(pod *v1.Pod) {
 	if !kubecontainer.AllocatesPodSpec(pod) {
 		return
@@ -46,20 +46,22 @@ func (m *manager) stopRemovedContainers(pod *v1.Pod) {
 			continue
 		}
 		worker.stop()
-		// The worker exits on its own time: it must not be in the way of one for a container that is
-		// added under the same name meanwhile.
+		// The worker exits asynchronously. Delete its entry now, so that it does not block the worker of
+		// a new container with the same name.
 		delete(m.workers, key)
 	}
 }
 
-// startMissing starts the probes that a container lacks which has others: AddPod looks at none behind the first that it finds. They are
-// missing when the container runs again after the end of its probes, or while another one of its name stopped. The caller holds m.workerLock.
-func (m *manager) startMissing(ctx context.Context, pod *v1.Pod) {
+// startMissingWorkers starts the probe workers that AddPod skipped, because AddPod returns at the
+// first worker that already exists. Workers can be missing if a container runs again after its
+// workers exited, or if it reuses the name of a terminating container. The caller must hold
+// m.workerLock.
+func (m *manager) startMissingWorkers(ctx context.Context, pod *v1.Pod) {
 	if !kubecontainer.AllocatesPodSpec(pod) {
 		return
 	}
 	for _, c := range append(pod.Spec.Containers, getRestartableInitContainers(pod)...) {
-		if m.hasEnded(pod, &c) {
+		if m.isCompleted(pod, &c) {
 			continue
 		}
 		for probeType, probe := range map[probeType]*v1.Probe{startup: c.StartupProbe, readiness: c.ReadinessProbe, liveness: c.LivenessProbe} {
@@ -72,14 +74,16 @@ func (m *manager) startMissing(ctx context.Context, pod *v1.Pod) {
 	}
 }
 
-// hasEnded returns true if the container has exited and will not be started again. A probe of it would end at once, but say first
-// that it has failed: the pod would be synced, which starts the probe again.
-func (m *manager) hasEnded(pod *v1.Pod, container *v1.Container) bool {
+// isCompleted returns true if the container has exited and will not restart. Such a container needs
+// no worker. A worker would report a failure and exit, and the failure would trigger a pod sync
+// that starts the worker again, in an endless loop.
+func (m *manager) isCompleted(pod *v1.Pod, container *v1.Container) bool {
 	if !kubecontainer.AllocatesPodSpec(pod) {
 		return false
 	}
 	for _, probe := range []*v1.Probe{container.StartupProbe, container.ReadinessProbe, container.LivenessProbe} {
-		// So early, the probe waits before it begins, and may find that the container runs again after a reboot.
+		// Shortly after the kubelet starts, a worker delays its first probe. After a node reboot, the
+		// container may be running again by then.
 		if probe != nil && time.Since(m.start) < time.Duration(probe.PeriodSeconds)*time.Second {
 			return false
 		}
@@ -89,7 +93,7 @@ func (m *manager) hasEnded(pod *v1.Pod, container *v1.Container) bool {
 	return ok && status.State.Terminated != nil && !podutil.ContainerShouldRestart(*container, pod.Spec, status.State.Terminated.ExitCode)
 }
 
-// isRunning returns true if the status of the pod says that the main container runs.
+// isRunning returns true if the pod status reports the regular container as running.
 func (m *manager) isRunning(podUID types.UID, containerName string) bool {
 	podStatus, ok := m.statusManager.GetPodStatus(podUID)
 	if !ok {
@@ -99,8 +103,8 @@ func (m *manager) isRunning(podUID types.UID, containerName string) bool {
 	return ok && status.State.Running != nil
 }
 
-// stopWorkers stops all workers of the pod, also those of containers that were removed from it,
-// that are selected.
+// stopWorkers stops the pod's workers for which selected returns true, including the workers of
+// removed containers.
 func (m *manager) stopWorkers(podUID types.UID, selected func(probeKey) bool) {
 	for key, worker := range m.workers {
 		if key.podUID == podUID && selected(key) {
@@ -109,7 +113,7 @@ func (m *manager) stopWorkers(podUID types.UID, selected func(probeKey) bool) {
 	}
 }
 
-// removeExitedWorker removes the worker, unless another one has taken its place.
+// removeExitedWorker removes the worker, unless a new worker has replaced it.
 func (m *manager) removeExitedWorker(w *worker) {
 	m.workerLock.Lock()
 	defer m.workerLock.Unlock()

@@ -32,7 +32,7 @@ func testProbe(command string) *v1.Probe {
 	}
 }
 
-// probedPod is a pod with a container w that has all probes.
+// probedPod returns a pod whose container "w" has all three probe types.
 func probedPod() *v1.Pod {
 	probe := testProbe("true")
 	pod := getTestPod()
@@ -73,27 +73,27 @@ func TestProbesOfRemovedContainersStop(t *testing.T) {
 	}
 	m.AddPod(tCtx, probedPod())
 	if err := expectProbes(m, append(rest, probeKey{testPodUID, "w", readiness}, probeKey{testPodUID, "w", liveness}, probeKey{testPodUID, "w", startup})); err != nil {
-		t.Errorf("after it was added again: %v", err)
+		t.Errorf("after the container was added again: %v", err)
 	}
 
 	m.statusManager.SetPodStatus(tCtx.Logger(), pod, statusOf(v1.ContainerState{Terminated: &v1.ContainerStateTerminated{}}))
 	m.AddPod(tCtx, pod)
 	if err := expectProbes(m, rest); err != nil {
-		t.Errorf("after the removed container has stopped: %v", err)
+		t.Errorf("after the removed container terminated: %v", err)
 	}
 }
 
-func TestContainerThatHasEndedIsNotProbed(t *testing.T) {
+func TestCompletedContainerIsNotProbed(t *testing.T) {
 	for name, tc := range map[string]struct {
 		restartPolicy v1.RestartPolicy
 		state         v1.ContainerState
 		hasRebooted   bool
 		isProbed      bool
 	}{
-		"it has ended for good":           {restartPolicy: v1.RestartPolicyNever, state: v1.ContainerState{Terminated: &v1.ContainerStateTerminated{}}},
-		"it may run again after a reboot": {restartPolicy: v1.RestartPolicyNever, state: v1.ContainerState{Terminated: &v1.ContainerStateTerminated{}}, hasRebooted: true, isProbed: true},
-		"it will be restarted":            {restartPolicy: v1.RestartPolicyAlways, state: v1.ContainerState{Terminated: &v1.ContainerStateTerminated{}}, isProbed: true},
-		"it runs":                         {restartPolicy: v1.RestartPolicyNever, state: v1.ContainerState{Running: &v1.ContainerStateRunning{}}, isProbed: true},
+		"completed":                    {restartPolicy: v1.RestartPolicyNever, state: v1.ContainerState{Terminated: &v1.ContainerStateTerminated{}}},
+		"may run again after a reboot": {restartPolicy: v1.RestartPolicyNever, state: v1.ContainerState{Terminated: &v1.ContainerStateTerminated{}}, hasRebooted: true, isProbed: true},
+		"will be restarted":            {restartPolicy: v1.RestartPolicyAlways, state: v1.ContainerState{Terminated: &v1.ContainerStateTerminated{}}, isProbed: true},
+		"running":                      {restartPolicy: v1.RestartPolicyNever, state: v1.ContainerState{Running: &v1.ContainerStateRunning{}}, isProbed: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			featurestesting.SetDynamicContainersDuringTest(t, true)
@@ -119,13 +119,13 @@ func TestContainerThatHasEndedIsNotProbed(t *testing.T) {
 	}
 }
 
-func TestContainerOfAReusedNameHasProbesOfItsOwn(t *testing.T) {
+func TestReusedNameGetsNewProbeWorkers(t *testing.T) {
 	for name, tc := range map[string]struct {
 		enabled bool
 		want    string
 	}{
-		"feature on":                       {enabled: true, want: "other"},
-		"feature off: nothing is replaced": {want: "true"},
+		"gate enabled": {enabled: true, want: "other"},
+		"gate disabled: workers are not replaced": {want: "true"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if tc.enabled {
@@ -153,7 +153,7 @@ func TestContainerOfAReusedNameHasProbesOfItsOwn(t *testing.T) {
 			if !tc.enabled {
 				return
 			}
-			// The old worker exits on its own time, and must not take the new one with it.
+			// The old worker exits asynchronously and must not remove the new worker.
 			m.removeExitedWorker(before)
 			if after, _ := m.getWorker(testPodUID, "w", liveness); after != w {
 				t.Error("the old worker removed the new one")
@@ -162,7 +162,7 @@ func TestContainerOfAReusedNameHasProbesOfItsOwn(t *testing.T) {
 	}
 }
 
-func TestWorkersOfRemovedContainersEndWithThePod(t *testing.T) {
+func TestWorkersOfRemovedContainersStopWithPod(t *testing.T) {
 	featurestesting.SetDynamicContainersDuringTest(t, true)
 	tCtx := ktesting.Init(t)
 	m := newTestManager()
@@ -185,7 +185,7 @@ func TestWorkersOfRemovedContainersEndWithThePod(t *testing.T) {
 	}
 }
 
-func TestProbesWithFeatureOff(t *testing.T) {
+func TestProbesWithGateDisabled(t *testing.T) {
 	featurestesting.SetDynamicContainersDuringTest(t, false)
 	tCtx := ktesting.Init(t)
 	m := newTestManager()
@@ -200,7 +200,7 @@ func TestProbesWithFeatureOff(t *testing.T) {
 		{testPodUID, "sidecar", readiness}, {testPodUID, "sidecar", liveness}, {testPodUID, "main", readiness}, {testPodUID, "w", readiness},
 	}
 	if err := expectProbes(m, append(left, probeKey{testPodUID, "w", liveness}, probeKey{testPodUID, "w", startup})); err != nil {
-		t.Errorf("probes of containers that are not in the spec go on: %v", err)
+		t.Errorf("probes of containers that are not in the spec should keep running: %v", err)
 	}
 
 	m.StopLivenessAndStartup(pod)
@@ -208,7 +208,7 @@ func TestProbesWithFeatureOff(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := expectProbes(m, left); err != nil {
-		t.Errorf("main containers alone lose their liveness and startup probes: %v", err)
+		t.Errorf("only regular containers should lose their liveness and startup probes: %v", err)
 	}
 	m.RemovePod(pod)
 	if err := waitForWorkerExit(t, m, left); err != nil {

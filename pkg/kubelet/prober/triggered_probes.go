@@ -25,9 +25,10 @@ import (
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
 )
 
-// awaitStatus waits until the status of the pod has the container, of which the sync that triggers a probe knows before it
-// writes the status. Without it there is nothing to probe, and a pod that serves would not be ready before the next
-// period, because of a container that was added to it.
+// awaitStatus waits up to one second for the container's ID to appear in the pod status. A sync
+// triggers the probe before it stores the status, and the worker cannot probe without the ID.
+// Missing this probe would leave a serving pod not ready for a full probe period after a container
+// is added.
 func (w *worker) awaitStatus(ctx context.Context) {
 	if !kubecontainer.AllocatesPodSpec(w.pod) {
 		return

@@ -37,7 +37,7 @@ func TestAddedContainerIsProbedAsSoonAsItsStatusIsKnown(t *testing.T) {
 		creating := v1.ContainerStatus{Name: testContainerName, State: v1.ContainerState{Waiting: &v1.ContainerStateWaiting{}}}
 		m.statusManager.SetPodStatus(logger, w.pod, v1.PodStatus{Phase: v1.PodRunning, ContainerStatuses: []v1.ContainerStatus{creating}})
 		go w.run(t.Context())
-		synctest.Wait() // It has looked for the container.
+		synctest.Wait() // The first probe attempt has found no container ID.
 
 		w.manualTriggerCh <- struct{}{}
 		time.Sleep(50 * time.Millisecond)

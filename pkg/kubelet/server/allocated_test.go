@@ -39,7 +39,7 @@ func (*fakeKubelet) TranslatePodUID(podUID types.UID) types.UID {
 	return podUID
 }
 
-// Clients of the API know a static pod by the UID of its mirror pod only.
+// API clients know only the UID of a static pod's mirror pod.
 func TestAllocatedPodByMirrorUID(t *testing.T) {
 	featuregatetesting.SetFeatureGateDuringTest(t, utilfeature.DefaultFeatureGate, features.KubeletAllocatedPodsEndpoint, true)
 	fw := newServerTest(ktesting.Init(t))
@@ -57,8 +57,8 @@ func TestAllocatedPodByMirrorUID(t *testing.T) {
 	}
 }
 
-// The API server tells a kubelet that has allocated nothing for a pod from a kubelet without the
-// endpoint by the text of the 404, see pkg/registry/core/pod/rest/allocated.go.
+// The API server uses the body of the 404 response to distinguish a pod without an allocation from
+// a kubelet without the endpoint. See pkg/registry/core/pod/rest/allocated.go.
 func TestAllocatedPodNotFoundText(t *testing.T) {
 	const podNotFound = "pod not found"
 	for name, enabled := range map[string]bool{"endpoint enabled": true, "endpoint disabled": false} {
@@ -76,7 +76,7 @@ func TestAllocatedPodNotFoundText(t *testing.T) {
 				require.NoError(t, resp.Body.Close())
 				require.Equal(t, http.StatusNotFound, resp.StatusCode)
 				if got := strings.TrimSpace(string(body)) == podNotFound; got != enabled {
-					t.Errorf("GET %s: got text %q, want %q: %v", path, body, podNotFound, enabled)
+					t.Errorf("GET %s: got body %q, should equal %q: %v", path, body, podNotFound, enabled)
 				}
 			}
 		})

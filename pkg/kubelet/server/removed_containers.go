@@ -24,9 +24,8 @@ import (
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
 )
 
-// hasContainer returns true if there may be a container of that name, or its logs: if
-// it is in the spec of the pod, or if it was removed from there and the status of
-// the pod still lists it.
+// hasContainer returns true if the named container is in the pod spec, or if it was removed and the
+// pod status still lists it.
 func hasContainer(pod *v1.Pod, name string) bool {
 	if kubecontainer.GetContainerSpec(pod, name) != nil {
 		return true

@@ -28,16 +28,17 @@ import (
 	"k8s.io/kubernetes/test/utils/ktesting"
 )
 
-// Logs of a removed container are there for as long as its status is. Whether it still runs, and can be
-// checkpointed, only the runtime knows.
+// The logs of a removed container are available as long as its status is retained. The server also
+// forwards checkpoint requests, because only the runtime knows whether the container is still
+// running.
 func TestLogsAndCheckpointsOfRemovedContainers(t *testing.T) {
 	tests := map[string]struct {
-		container       string
-		want, wantIfOff int
+		container              string
+		want, wantGateDisabled int
 	}{
-		"a container of the spec":                      {"main", http.StatusOK, http.StatusOK},
-		"a removed container":                          {"removed", http.StatusOK, http.StatusNotFound},
-		"a container that neither spec nor status has": {"gone", http.StatusNotFound, http.StatusNotFound},
+		"a container in the spec":                {"main", http.StatusOK, http.StatusOK},
+		"a removed container":                    {"removed", http.StatusOK, http.StatusNotFound},
+		"a container in neither spec nor status": {"gone", http.StatusNotFound, http.StatusNotFound},
 	}
 	for name, tc := range tests {
 		for _, enabled := range []bool{true, false} {
@@ -65,7 +66,7 @@ func TestLogsAndCheckpointsOfRemovedContainers(t *testing.T) {
 				}
 				want := tc.want
 				if !enabled {
-					want = tc.wantIfOff
+					want = tc.wantGateDisabled
 				}
 				if resp.StatusCode != want || (want == http.StatusOK) != (string(body) == "output") {
 					t.Errorf("want code %d, got %d with %q", want, resp.StatusCode, body)

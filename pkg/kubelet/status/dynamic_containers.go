@@ -25,14 +25,15 @@ import (
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
 )
 
-// isUnallocated returns true if the container was added to the pod and is not allocated yet.
+// isUnallocated returns true if the feature gate is enabled and the status reports an added
+// container that is not allocated yet.
 func isUnallocated(status *v1.ContainerStatus) bool {
 	return utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) && podcontainers.IsUnallocated(status)
 }
 
-// wasRemoved returns true if the main container that has terminated was removed from the pod since, even
-// if another one was added under its name. That one has not been restarted and, if it has started at all,
-// has an ID of its own.
+// wasRemoved returns true if the terminated regular container has since been removed from the pod,
+// even if a new container reuses its name. A new container has a restart count of 0 and a different
+// or empty ID. wasRemoved returns false if the feature gate is disabled.
 func wasRemoved(podSpec *v1.PodSpec, terminated *v1.ContainerStatus, newStatuses *v1.PodStatus) bool {
 	if !utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) {
 		return false
@@ -44,8 +45,8 @@ func wasRemoved(podSpec *v1.PodSpec, terminated *v1.ContainerStatus, newStatuses
 	return ok && status.RestartCount == 0 && status.ContainerID != terminated.ContainerID
 }
 
-// countDynamicStatuses returns the number of container statuses in a pod that may have more of them
-// than containers, because those of removed containers are kept.
+// countDynamicStatuses returns the number of container statuses, or 0 if the feature gate is
+// disabled. With retained statuses, this number can exceed the number of containers.
 func countDynamicStatuses(status *v1.PodStatus) int {
 	if !utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) {
 		return 0
@@ -53,14 +54,15 @@ func countDynamicStatuses(status *v1.PodStatus) int {
 	return len(status.ContainerStatuses) + len(status.InitContainerStatuses) + len(status.EphemeralContainerStatuses)
 }
 
-// isRemoved returns true if the container was removed from the pod: it is never ready, although its
-// readiness is probed until it has stopped.
+// isRemoved returns true if the feature gate is enabled and the container is not in the pod spec. A
+// removed container is never ready, although its readiness probe runs until it exits.
 func isRemoved(pod *v1.Pod, containerName string) bool {
 	return utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) && kubecontainer.GetContainerSpec(pod, containerName) == nil
 }
 
-// isPendingForAnotherReason returns true if a change that was deferred has become infeasible, or the other way round: pending
-// changes are counted by their reason.
-func isPendingForAnotherReason(previous *v1.PodCondition, reason string) bool {
+// pendingReasonChanged returns true if the feature gate is enabled and a pending update changed
+// between Deferred and Infeasible. The pending resize metric is labeled by reason, so it must be
+// updated.
+func pendingReasonChanged(previous *v1.PodCondition, reason string) bool {
 	return utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) && previous.Reason != reason
 }

@@ -43,12 +43,12 @@ func TestUnallocatedContainersDoNotCountForReadiness(t *testing.T) {
 	pod := &v1.Pod{Spec: v1.PodSpec{Containers: []v1.Container{{Name: "main"}, {Name: "w"}}}}
 	ready := v1.ContainerStatus{Name: "main", Ready: true, State: v1.ContainerState{Running: &v1.ContainerStateRunning{}}}
 	for name, tc := range map[string]struct {
-		featureOff bool
-		w          v1.ContainerStatus
-		want       v1.ConditionStatus
+		gateDisabled bool
+		w            v1.ContainerStatus
+		want         v1.ConditionStatus
 	}{
-		"unallocated":              {w: unallocatedStatus("w"), want: v1.ConditionTrue},
-		"unallocated, feature off": {featureOff: true, w: unallocatedStatus("w"), want: v1.ConditionFalse},
+		"unallocated":                {w: unallocatedStatus("w"), want: v1.ConditionTrue},
+		"unallocated, gate disabled": {gateDisabled: true, w: unallocatedStatus("w"), want: v1.ConditionFalse},
 		"waiting for another reason": {
 			w:    v1.ContainerStatus{Name: "w", State: v1.ContainerState{Waiting: &v1.ContainerStateWaiting{Reason: "ImagePullBackOff"}}},
 			want: v1.ConditionFalse,
@@ -59,7 +59,7 @@ func TestUnallocatedContainersDoNotCountForReadiness(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			featurestesting.SetDynamicContainersDuringTest(t, !tc.featureOff)
+			featurestesting.SetDynamicContainersDuringTest(t, !tc.gateDisabled)
 			cond := GenerateContainersReadyCondition(pod, &v1.PodStatus{}, []v1.ContainerStatus{ready, tc.w}, v1.PodRunning)
 			assert.Equal(t, tc.want, cond.Status, cond.Message)
 		})
@@ -81,22 +81,23 @@ func TestTerminatePodLeavesUnallocatedContainers(t *testing.T) {
 
 	got, ok := m.GetPodStatus(pod.UID)
 	assert.True(t, ok)
-	assert.NotNil(t, got.ContainerStatuses[0].State.Terminated, "a container that ran is reported as terminated")
-	assert.Equal(t, unallocatedStatus("w"), got.ContainerStatuses[1], "a container that never ran")
+	assert.NotNil(t, got.ContainerStatuses[0].State.Terminated, "a container that ran should be reported as terminated")
+	assert.Equal(t, unallocatedStatus("w"), got.ContainerStatuses[1], "a container that never ran should stay unallocated")
 }
 
-func TestNameOfRemovedContainerMayStartAgain(t *testing.T) {
+func TestRemovedContainerStatusMayLeaveTerminatedState(t *testing.T) {
 	featurestesting.SetDynamicContainersDuringTest(t, true)
 	terminated := &v1.PodStatus{ContainerStatuses: []v1.ContainerStatus{{Name: "w", State: v1.ContainerState{Terminated: &v1.ContainerStateTerminated{}}}}}
 	waiting := &v1.PodStatus{ContainerStatuses: []v1.ContainerStatus{unallocatedStatus("w")}}
 	spec := &v1.PodSpec{RestartPolicy: v1.RestartPolicyNever, Containers: []v1.Container{{Name: "w"}}}
-	assert.Error(t, checkContainerStateTransition(terminated, waiting, spec), "container of the spec")
+	assert.Error(t, checkContainerStateTransition(terminated, waiting, spec), "container in the spec")
 	spec.Containers[0].Name = "main"
 	assert.NoError(t, checkContainerStateTransition(terminated, waiting, spec), "removed container")
 }
 
-// The cached status of a kubelet may be newer than that in the API, where the name is free.
-func TestContainerOfAReusedNameMayStart(t *testing.T) {
+// The name may already be free in the API while the kubelet's cached status still lists the removed
+// container.
+func TestContainerWithReusedNameMayStart(t *testing.T) {
 	spec := &v1.PodSpec{RestartPolicy: v1.RestartPolicyNever, Containers: []v1.Container{{Name: "w"}}}
 	statusOf := func(id string, restarts int32, state v1.ContainerState) *v1.PodStatus {
 		return &v1.PodStatus{ContainerStatuses: []v1.ContainerStatus{{Name: "w", ContainerID: id, RestartCount: restarts, State: state}}}
@@ -108,13 +109,13 @@ func TestContainerOfAReusedNameMayStart(t *testing.T) {
 		status   *v1.PodStatus
 		want     bool
 	}{
-		"another one waits":                    {status: statusOf("", 0, waiting), want: true},
-		"another one runs":                     {status: statusOf("test://new", 0, running), want: true},
-		"the same one runs":                    {status: statusOf("test://old", 0, running)},
-		"the same one waits":                   {status: statusOf("test://old", 0, waiting)},
-		"the same one was restarted":           {status: statusOf("test://new", 1, running)},
-		"another one runs, with the gate off":  {disabled: true, status: statusOf("test://new", 0, running)},
-		"another one waits, with the gate off": {disabled: true, status: statusOf("", 0, waiting)},
+		"new container is waiting":                {status: statusOf("", 0, waiting), want: true},
+		"new container is running":                {status: statusOf("test://new", 0, running), want: true},
+		"same container is running":               {status: statusOf("test://old", 0, running)},
+		"same container is waiting":               {status: statusOf("test://old", 0, waiting)},
+		"same container was restarted":            {status: statusOf("test://new", 1, running)},
+		"new container is running, gate disabled": {disabled: true, status: statusOf("test://new", 0, running)},
+		"new container is waiting, gate disabled": {disabled: true, status: statusOf("", 0, waiting)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if !tc.disabled {
@@ -126,8 +127,8 @@ func TestContainerOfAReusedNameMayStart(t *testing.T) {
 	}
 }
 
-// The statuses of removed containers are kept: there may be many more of them than containers.
-func TestTerminationMessagesShareTheLimitOfThePod(t *testing.T) {
+// With retained statuses, a pod can have many more statuses than containers.
+func TestRetainedStatusesShareTerminationMessageLimit(t *testing.T) {
 	featurestesting.SetDynamicContainersDuringTest(t, true)
 	pod := &v1.Pod{Spec: v1.PodSpec{Containers: []v1.Container{{Name: "main"}}}}
 	status := &v1.PodStatus{}
@@ -145,7 +146,7 @@ func TestTerminationMessagesShareTheLimitOfThePod(t *testing.T) {
 	assert.LessOrEqual(t, total, kubecontainer.MaxPodTerminationMessageLogLength)
 	again := status.DeepCopy()
 	pod.Spec.Containers = append(pod.Spec.Containers, v1.Container{Name: "added"})
-	assert.Equal(t, status, normalizeStatus(pod, again), "the same status of the pod in the API is the same")
+	assert.Equal(t, status, normalizeStatus(pod, again), "normalizing again with the desired spec should not change the status")
 }
 
 func TestRemovedContainerNeverBecomesReady(t *testing.T) {
@@ -168,17 +169,17 @@ func TestRemovedContainerNeverBecomesReady(t *testing.T) {
 	assert.False(t, got.ContainerStatuses[1].Ready, "removed container")
 }
 
-func TestPendingChangeIsCountedByItsLatestReason(t *testing.T) {
+func TestPendingUpdateIsCountedByLatestReason(t *testing.T) {
 	metrics.Register()
 	for name, tc := range map[string]struct {
-		featureOff bool
-		want       map[string]float64
+		gateDisabled bool
+		want         map[string]float64
 	}{
-		"feature on":               {want: map[string]float64{"deferred": 0, "infeasible": 1}},
-		"feature off, as upstream": {featureOff: true, want: map[string]float64{"deferred": 1, "infeasible": 0}},
+		"gate enabled":  {want: map[string]float64{"deferred": 0, "infeasible": 1}},
+		"gate disabled": {gateDisabled: true, want: map[string]float64{"deferred": 1, "infeasible": 0}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			featurestesting.SetDynamicContainersDuringTest(t, !tc.featureOff)
+			featurestesting.SetDynamicContainersDuringTest(t, !tc.gateDisabled)
 			t.Cleanup(metrics.PodPendingResizes.Reset)
 			pod, podManager := getTestPod(), kubepod.NewBasicPodManager()
 			podManager.AddPod(pod)

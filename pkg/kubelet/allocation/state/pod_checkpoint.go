@@ -26,29 +26,29 @@ import (
 	"k8s.io/kubernetes/pkg/kubelet/checkpointmanager/checksum"
 )
 
-// podCheckpointVersion is the version of the checkpoint that holds the whole spec of one pod. The
-// checkpoint that holds the resources of all pods (Checkpoint) counts as version 1.
+// podCheckpointVersion is the format version of the per-pod checkpoint, which holds the full pod
+// spec. Version 1 is the shared checkpoint (Checkpoint), which holds the resources of all pods.
 const podCheckpointVersion = 2
 
 var _ checkpointmanager.Checkpoint = &podCheckpoint{}
 
-// podAllocation is what is allocated to one pod.
+// podAllocation is the serialized allocation of one pod.
 type podAllocation struct {
 	PodUID types.UID `json:"podUID"`
-	// Resources are what version 1 knows of the pod.
+	// Resources is the pod's entry in the version 1 format.
 	Resources PodResourceInfo `json:"resources"`
 	// Spec is nil if only the resources of the pod are allocated, as for static pods.
 	Spec *v1.PodSpec `json:"spec,omitempty"`
-	// ContainerGenerations tell the containers apart that had the same name one after the other.
+	// ContainerGenerations distinguishes containers that reuse a name.
 	ContainerGenerations map[string]int64 `json:"containerGenerations,omitempty"`
 }
 
-// podCheckpoint is the file of one pod. None of its fields is one of Checkpoint, so that neither
-// can be taken for the other.
+// podCheckpoint is the checkpoint file of one pod. It shares no JSON keys with Checkpoint, so
+// neither format can be mistaken for the other.
 type podCheckpoint struct {
 	Version int `json:"podAllocationVersion"`
-	// Allocation is a podAllocation as it is in the file: the checksum is that of these bytes, and
-	// does not depend on how the values are formatted when they are read and written again.
+	// Allocation is the serialized podAllocation. The checksum covers these raw bytes, so it does not
+	// depend on how values are formatted after a round trip.
 	Allocation json.RawMessage   `json:"podAllocation"`
 	Checksum   checksum.Checksum `json:"podAllocationChecksum"`
 }
@@ -58,7 +58,7 @@ func newPodCheckpoint(podUID types.UID, info PodResourceInfo) (*podCheckpoint, e
 		PodUID: podUID, Resources: info, Spec: info.AllocatedSpec, ContainerGenerations: info.ContainerGenerations,
 	})
 	if err != nil {
-		return nil, fmt.Errorf("failed to serialize the allocation of the pod: %w", err)
+		return nil, fmt.Errorf("failed to serialize pod allocation: %w", err)
 	}
 	return &podCheckpoint{
 		Version:    podCheckpointVersion,
@@ -82,34 +82,34 @@ func (cp *podCheckpoint) VerifyChecksum() error {
 	return cp.Checksum.Verify(string(cp.Allocation))
 }
 
-// info returns what is allocated to the pod, or an error if the checkpoint was written by a newer
-// kubelet, or for another pod.
+// info decodes the allocation. It returns an error if the checkpoint has an unsupported version,
+// belongs to another pod or is malformed.
 func (cp *podCheckpoint) info(podUID types.UID) (PodResourceInfo, error) {
 	if cp.Version != podCheckpointVersion {
-		return PodResourceInfo{}, fmt.Errorf("version %d of the allocation is not supported, only %d is", cp.Version, podCheckpointVersion)
+		return PodResourceInfo{}, fmt.Errorf("unsupported pod allocation checkpoint version %d, expected %d", cp.Version, podCheckpointVersion)
 	}
 	var allocation podAllocation
 	if err := json.Unmarshal(cp.Allocation, &allocation); err != nil {
-		return PodResourceInfo{}, fmt.Errorf("failed to read the allocation of the pod: %w", err)
+		return PodResourceInfo{}, fmt.Errorf("failed to decode pod allocation: %w", err)
 	}
 	if allocation.PodUID != podUID {
-		return PodResourceInfo{}, fmt.Errorf("the allocation is that of pod %q", allocation.PodUID)
+		return PodResourceInfo{}, fmt.Errorf("checkpoint belongs to a different pod with UID %q", allocation.PodUID)
 	}
 	if allocation.Spec != nil && len(allocation.Spec.Containers) == 0 {
-		return PodResourceInfo{}, fmt.Errorf("the allocated pod has no containers")
+		return PodResourceInfo{}, fmt.Errorf("checkpointed pod spec has no containers")
 	}
 	info := allocation.Resources
 	info.AllocatedSpec, info.ContainerGenerations = allocation.Spec, allocation.ContainerGenerations
 	return info, nil
 }
 
-// sharedCheckpointInfo is the content of the checkpoint that holds the resources of all pods, when
-// it accompanies the checkpoints of the pods. A kubelet that knows only this checkpoint reads it,
-// and drops the mark when it writes it.
+// sharedCheckpointInfo is the content of the shared checkpoint when per-pod checkpoints exist
+// alongside it. A kubelet without this feature can read it, and drops AccompaniesVersion when it
+// rewrites the file.
 type sharedCheckpointInfo struct {
 	PodResourceCheckpointInfo
-	// AccompaniesVersion is the version of the checkpoints of the pods. If it is not set, a kubelet
-	// that does not know them has had the last word about all pods.
+	// AccompaniesVersion is the version of the per-pod checkpoints. If it is unset, a kubelet without
+	// this feature wrote the shared checkpoint last, and the per-pod checkpoints are stale.
 	AccompaniesVersion int `json:"accompaniesPodAllocationVersion,omitempty"`
 }
 
@@ -119,7 +119,7 @@ func newSharedCheckpoint(pods PodResourceInfoMap) (*Checkpoint, error) {
 		AccompaniesVersion:        podCheckpointVersion,
 	})
 	if err != nil {
-		return nil, fmt.Errorf("failed to serialize the resources of all pods: %w", err)
+		return nil, fmt.Errorf("failed to serialize shared allocation checkpoint: %w", err)
 	}
 	return &Checkpoint{Data: string(data), Checksum: checksum.New(string(data))}, nil
 }

@@ -35,39 +35,41 @@ import (
 	checkpointerrors "k8s.io/kubernetes/pkg/kubelet/checkpointmanager/errors"
 )
 
-// podCheckpointsDirSuffix makes the name of the directory with the checkpoints of the pods from
-// that of the checkpoint that holds the resources of all pods.
+// podCheckpointsDirSuffix is appended to the name of the shared checkpoint to form the name of the
+// directory for per-pod checkpoints.
 const podCheckpointsDirSuffix = "_by_pod"
 
-// PodCheckpointState is a State with one checkpoint per pod, so that what is allocated to one pod
-// is written at a cost that does not depend on how many others there are. What is on disk is
-// changed first, and in memory only if that succeeded.
+// PodCheckpointState is a State with one checkpoint file per pod, so the cost of a write does not
+// depend on the number of pods. A change is written to disk before it is applied in memory.
 //
-// A write survives the end of the kubelet at any time; the rename that completes it may be lost if
-// the machine itself goes down, which ends all containers: the change is then decided again.
+// A write survives a kubelet crash at any point. If the machine loses power, the final rename may
+// be lost. In that case all containers have terminated too, and the kubelet admits the update
+// again.
 //
-// The checkpoint of version 1, which holds the resources of all pods, is kept up to date by Flush,
-// for a kubelet that knows no other, and to fall back to when the checkpoint of a pod is damaged.
-// No checkpoint that cannot be read is an error: it costs the pod its pending change.
+// Flush also maintains the shared version 1 checkpoint, which holds the resources of all pods. A
+// kubelet without this feature reads that checkpoint, and it is the fallback for a corrupt per-pod
+// checkpoint. An unreadable checkpoint is never fatal: the pod only loses the distinction between
+// its allocated spec and a pending update.
 type PodCheckpointState struct {
-	// stateMemory is locked for as long as it is changed, and never while the disk is written.
+	// The lock of stateMemory is held only for in-memory changes, never during disk writes.
 	*stateMemory
 
 	stateDir         string
 	sharedCheckpoint string
 
-	// mux serializes all changes of the state.
+	// mux serializes all state changes.
 	mux sync.Mutex
-	// podCheckpoints is nil until prepare succeeded.
+	// podCheckpoints is nil until prepare succeeds.
 	podCheckpoints checkpointmanager.CheckpointManager
 	// shared is nil if the state directory cannot be used.
 	shared checkpointmanager.CheckpointManager
-	// obsolete is true as long as the directory may hold checkpoints of pods that are older than
-	// the shared checkpoint.
+	// obsolete is true while the directory may contain per-pod checkpoints that are older than the
+	// shared checkpoint.
 	obsolete bool
-	// written are the pods with a checkpoint on disk, and whether it holds what is in memory.
+	// written has an entry for each pod with a checkpoint on disk. The value is true if the checkpoint
+	// matches the in-memory state.
 	written map[types.UID]bool
-	// unwritten are the pods in memory of which no checkpoint could be written.
+	// unwritten holds the pods whose allocation is only in memory because the write failed.
 	unwritten sets.Set[types.UID]
 	// sharedIsStale is true if the state changed since the shared checkpoint was written.
 	sharedIsStale bool
@@ -76,7 +78,8 @@ type PodCheckpointState struct {
 var _ State = &PodCheckpointState{}
 
 // NewPodCheckpointState restores the state from the checkpoints in stateDir. sharedCheckpoint is
-// the name of the checkpoint that holds the resources of all pods.
+// the file name of the checkpoint that holds the resources of all pods. Errors are logged and do
+// not prevent the kubelet from starting.
 func NewPodCheckpointState(logger klog.Logger, stateDir, sharedCheckpoint string) *PodCheckpointState {
 	s := &PodCheckpointState{
 		stateDir:         stateDir,
@@ -87,7 +90,7 @@ func NewPodCheckpointState(logger klog.Logger, stateDir, sharedCheckpoint string
 	}
 	s.stateMemory = NewStateMemory(logger, s.restore(logger)).(*stateMemory)
 	if err := s.prepare(); err != nil {
-		logger.Error(err, "Allocations cannot be saved until this is resolved", "directory", s.podDir())
+		logger.Error(err, "Failed to prepare the allocation checkpoint directory, allocations cannot be checkpointed", "directory", s.podDir())
 	}
 	return s
 }
@@ -96,15 +99,15 @@ func (s *PodCheckpointState) podDir() string {
 	return filepath.Join(s.stateDir, s.sharedCheckpoint+podCheckpointsDirSuffix)
 }
 
-// restore reads all checkpoints. A pod whose own checkpoint cannot be read has what the shared
-// checkpoint says of it.
+// restore reads all checkpoints. If a per-pod checkpoint is unreadable, the pod falls back to its
+// entry in the shared checkpoint.
 func (s *PodCheckpointState) restore(logger klog.Logger) PodResourceInfoMap {
 	pods, accompanied, err := s.restoreShared()
 	if err != nil {
-		logger.Error(err, "Ignoring the checkpoint of the resources allocated to all pods", "checkpointPath", filepath.Join(s.stateDir, s.sharedCheckpoint))
+		logger.Error(err, "Failed to read the shared allocation checkpoint, ignoring it", "checkpointPath", filepath.Join(s.stateDir, s.sharedCheckpoint))
 	}
 	if pods != nil && !accompanied {
-		// The last kubelet on this node did not know the checkpoints of the pods.
+		// The previous kubelet did not maintain per-pod checkpoints, so any that exist are stale.
 		s.obsolete = true
 		return pods
 	}
@@ -115,13 +118,13 @@ func (s *PodCheckpointState) restore(logger klog.Logger) PodResourceInfoMap {
 	entries, err := os.ReadDir(s.podDir())
 	if err != nil {
 		if !os.IsNotExist(err) {
-			logger.Error(err, "Ignoring the checkpoints of what is allocated to the pods", "directory", s.podDir())
+			logger.Error(err, "Failed to read the pod allocation checkpoints, ignoring them", "directory", s.podDir())
 		}
 		return pods
 	}
 	checkpoints, err := checkpointmanager.NewCheckpointManager(s.podDir())
 	if err != nil {
-		logger.Error(err, "Ignoring the checkpoints of what is allocated to the pods", "directory", s.podDir())
+		logger.Error(err, "Failed to read the pod allocation checkpoints, ignoring them", "directory", s.podDir())
 		return pods
 	}
 	for _, entry := range entries {
@@ -141,14 +144,14 @@ func (s *PodCheckpointState) restore(logger klog.Logger) PodResourceInfoMap {
 			}
 		}
 		_, fallback := pods[uid]
-		logger.Error(err, "Ignoring the checkpoint of what is allocated to a pod; its pending changes are lost",
-			"podUID", uid, "checkpointPath", filepath.Join(s.podDir(), entry.Name()), "resourcesKnown", fallback)
+		logger.Error(err, "Failed to read the pod allocation checkpoint, ignoring it",
+			"podUID", uid, "checkpointPath", filepath.Join(s.podDir(), entry.Name()), "usingSharedCheckpoint", fallback)
 	}
 	return pods
 }
 
-// restoreShared returns the resources of all pods, or nil if there is no shared checkpoint, and
-// whether the checkpoints of the pods accompany it.
+// restoreShared returns the resources of all pods, or nil if there is no shared checkpoint.
+// accompanied is true if the writer of the checkpoint also maintained per-pod checkpoints.
 func (s *PodCheckpointState) restoreShared() (pods PodResourceInfoMap, accompanied bool, err error) {
 	manager, err := checkpointmanager.NewCheckpointManager(s.stateDir)
 	if err != nil {
@@ -175,23 +178,23 @@ func isTemporary(fileName string) bool {
 	return strings.HasPrefix(fileName, ".")
 }
 
-// prepare makes the directory fit for writing: no checkpoint in it is older than the shared one,
-// and the shared one says so. The caller holds the lock.
+// prepare creates the per-pod directory, deletes stale files from it, and writes the shared
+// checkpoint with AccompaniesVersion set. The caller must hold s.mux.
 func (s *PodCheckpointState) prepare() error {
 	if s.podCheckpoints != nil {
 		return nil
 	}
 	checkpoints, err := checkpointmanager.NewCheckpointManager(s.podDir())
 	if err != nil {
-		return fmt.Errorf("failed to create the directory: %w", err)
+		return fmt.Errorf("failed to create pod allocation checkpoint directory: %w", err)
 	}
 	entries, err := os.ReadDir(s.podDir())
 	if err != nil {
-		return fmt.Errorf("failed to list the checkpoints: %w", err)
+		return fmt.Errorf("failed to list pod allocation checkpoints: %w", err)
 	}
 	for _, entry := range entries {
-		// A kubelet that was killed leaves the file that it was writing, and nothing but a file can
-		// be replaced by one.
+		// Also delete temporary files left by a crash, and entries that are not regular files, because a
+		// rename may fail to replace them.
 		if s.obsolete || isTemporary(entry.Name()) || !entry.Type().IsRegular() {
 			if err := os.RemoveAll(filepath.Join(s.podDir(), entry.Name())); err != nil {
 				return fmt.Errorf("failed to remove an obsolete checkpoint: %w", err)
@@ -200,7 +203,7 @@ func (s *PodCheckpointState) prepare() error {
 	}
 	if s.shared == nil {
 		if s.shared, err = checkpointmanager.NewCheckpointManager(s.stateDir); err != nil {
-			return fmt.Errorf("failed to create the directory: %w", err)
+			return fmt.Errorf("failed to create state directory: %w", err)
 		}
 	}
 	checkpoint, err := s.snapshot()
@@ -208,7 +211,7 @@ func (s *PodCheckpointState) prepare() error {
 		return err
 	}
 	if err := s.shared.CreateCheckpoint(s.sharedCheckpoint, checkpoint); err != nil {
-		return fmt.Errorf("failed to write the resources allocated to all pods: %w", err)
+		return fmt.Errorf("failed to write shared allocation checkpoint: %w", err)
 	}
 	s.sharedIsStale = false
 	s.obsolete = false
@@ -216,14 +219,14 @@ func (s *PodCheckpointState) prepare() error {
 	return nil
 }
 
-// snapshot returns the shared checkpoint of what is in memory. The caller holds the lock.
+// snapshot serializes the in-memory state as a shared checkpoint. The caller must hold s.mux.
 func (s *PodCheckpointState) snapshot() (*Checkpoint, error) {
 	s.RLock()
 	defer s.RUnlock()
 	return newSharedCheckpoint(s.podResources)
 }
 
-// write writes the checkpoint of a pod, unless that is what is on disk. The caller holds the lock.
+// write writes the pod's checkpoint unless it is already up to date. The caller must hold s.mux.
 func (s *PodCheckpointState) write(podUID types.UID, info PodResourceInfo) error {
 	if s.written[podUID] {
 		if current, ok := s.GetPodResourceInfo(podUID); ok && apiequality.Semantic.DeepEqual(current, info) {
@@ -238,7 +241,7 @@ func (s *PodCheckpointState) write(podUID types.UID, info PodResourceInfo) error
 		return err
 	}
 	if err := s.podCheckpoints.CreateCheckpoint(string(podUID), checkpoint); err != nil {
-		return fmt.Errorf("failed to write what is allocated to the pod: %w", err)
+		return fmt.Errorf("failed to write pod allocation checkpoint: %w", err)
 	}
 	s.written[podUID] = true
 	s.unwritten.Delete(podUID)
@@ -246,10 +249,10 @@ func (s *PodCheckpointState) write(podUID types.UID, info PodResourceInfo) error
 	return nil
 }
 
-// SetPodResourceInfo saves what is allocated to the pod. If that fails, what was allocated to the
-// pod before still is. If nothing was, which is to say that the pod is new, or if only its spec was
-// not known, it is allocated all the same, for as long as the kubelet runs and until Flush can write
-// it.
+// SetPodResourceInfo checkpoints the pod's allocation. If the write fails, it returns the error and
+// the previous allocation stays in effect. However, if the pod has no allocation yet, or if info
+// only adds the spec to an allocation that has none, info takes effect in memory despite the error,
+// and Flush retries the write.
 func (s *PodCheckpointState) SetPodResourceInfo(logger klog.Logger, podUID types.UID, info PodResourceInfo) error {
 	s.mux.Lock()
 	defer s.mux.Unlock()
@@ -268,11 +271,11 @@ func (s *PodCheckpointState) SetPodResourceInfo(logger klog.Logger, podUID types
 	s.stateMemory.Lock()
 	s.podResources[podUID] = info
 	s.stateMemory.Unlock()
-	logger.V(3).Info("Updated what is allocated to the pod", "podUID", podUID)
+	logger.V(3).Info("Updated pod allocation", "podUID", podUID)
 	return err
 }
 
-// update changes a part of what is allocated to the pod.
+// update applies change to a copy of the pod's allocation and checkpoints the result.
 func (s *PodCheckpointState) update(logger klog.Logger, podUID types.UID, change func(*PodResourceInfo)) error {
 	info := PodResourceInfo{ContainerResources: map[string]v1.ResourceRequirements{}}
 	if current, ok := s.GetPodResourceInfo(podUID); ok {
@@ -302,8 +305,8 @@ func (s *PodCheckpointState) SetEmptyDirVolumeLimit(podUID types.UID, volumeName
 	})
 }
 
-// RemovePod forgets the pod. The error is that of the removal of its checkpoint, which
-// RemoveOrphanedPods will try again.
+// RemovePod deletes the pod's allocation. It returns an error if the checkpoint file cannot be
+// deleted, in which case RemoveOrphanedPods retries later.
 func (s *PodCheckpointState) RemovePod(logger klog.Logger, podUID types.UID) error {
 	s.mux.Lock()
 	defer s.mux.Unlock()
@@ -321,16 +324,16 @@ func (s *PodCheckpointState) removePod(logger klog.Logger, podUID types.UID) err
 	if _, ok := s.written[podUID]; !ok {
 		return nil
 	}
-	// Whatever has the name of the pod goes, even if it is not a file.
+	// Use RemoveAll in case the entry is not a regular file.
 	if err := os.RemoveAll(filepath.Join(s.podDir(), string(podUID))); err != nil {
-		return fmt.Errorf("failed to remove what was allocated to the pod: %w", err)
+		return fmt.Errorf("failed to remove pod allocation checkpoint: %w", err)
 	}
 	delete(s.written, podUID)
 	return nil
 }
 
-// RemoveOrphanedPods forgets all pods that are not among the remaining ones, and removes their
-// checkpoints.
+// RemoveOrphanedPods deletes the allocations and checkpoints of all pods that are not in
+// remainingPods.
 func (s *PodCheckpointState) RemoveOrphanedPods(remainingPods sets.Set[types.UID]) {
 	logger := klog.TODO()
 	s.mux.Lock()
@@ -341,30 +344,31 @@ func (s *PodCheckpointState) RemoveOrphanedPods(remainingPods sets.Set[types.UID
 	s.RUnlock()
 	for podUID := range orphans {
 		if err := s.removePod(logger, podUID); err != nil {
-			logger.V(3).Info("Failed to remove the allocation of an orphaned pod; will retry", "podUID", podUID, "err", err)
+			logger.V(3).Info("Failed to remove the allocation of an orphaned pod, will retry", "podUID", podUID, "err", err)
 		}
 	}
 }
 
-// Flush writes what could not be written before, and the shared checkpoint if it is stale. It is
-// to be called from time to time, by one caller.
+// Flush retries failed per-pod writes and rewrites the shared checkpoint if it is stale. Call it
+// periodically from a single goroutine.
 func (s *PodCheckpointState) Flush() error {
 	checkpoint, err := s.flushPods()
 	if checkpoint == nil {
 		return err
 	}
-	// Allocations go on while the shared checkpoint, which grows with the number of pods, is written.
+	// The shared checkpoint grows with the number of pods. Write it without holding s.mux, so that it
+	// does not block allocations.
 	if writeErr := s.shared.CreateCheckpoint(s.sharedCheckpoint, checkpoint); writeErr != nil {
 		s.mux.Lock()
 		defer s.mux.Unlock()
 		s.sharedIsStale = true
-		return errors.Join(err, fmt.Errorf("failed to write the resources allocated to all pods: %w", writeErr))
+		return errors.Join(err, fmt.Errorf("failed to write shared allocation checkpoint: %w", writeErr))
 	}
 	return err
 }
 
-// flushPods writes the checkpoints of pods that could not be written before. It returns the shared
-// checkpoint if that is to be written.
+// flushPods retries failed per-pod writes. It returns the shared checkpoint to write, or nil if the
+// shared checkpoint is up to date.
 func (s *PodCheckpointState) flushPods() (*Checkpoint, error) {
 	s.mux.Lock()
 	defer s.mux.Unlock()

@@ -47,7 +47,8 @@ func quantities(cpu string) v1.ResourceRequirements {
 	return v1.ResourceRequirements{Requests: v1.ResourceList{v1.ResourceCPU: resource.MustParse(cpu)}}
 }
 
-// podInfo is what is allocated to a pod whose main container has the given image and request.
+// podInfo returns the allocation of a pod with one container that has the given image and CPU
+// request.
 func podInfo(image, cpu string) PodResourceInfo {
 	return PodResourceInfo{
 		ContainerResources: map[string]v1.ResourceRequirements{"main": quantities(cpu)},
@@ -61,18 +62,18 @@ func podInfo(image, cpu string) PodResourceInfo {
 	}
 }
 
-// resourcesOnly is what the shared checkpoint knows of info.
+// resourcesOnly returns the part of info that the shared checkpoint stores.
 func resourcesOnly(info PodResourceInfo) PodResourceInfo {
 	info.AllocatedSpec = nil
 	return info
 }
 
-// quiet is for tests in which failures are expected: logs at the level of errors fail them.
-func quiet() klog.Logger { return klog.Logger{} }
+// discardLogger returns a logger that discards output, for tests that expect errors to be logged.
+func discardLogger() klog.Logger { return klog.Logger{} }
 
-func openPods(t testing.TB, dir string) *PodCheckpointState {
+func openPodState(t testing.TB, dir string) *PodCheckpointState {
 	t.Helper()
-	return NewPodCheckpointState(quiet(), dir, sharedName)
+	return NewPodCheckpointState(discardLogger(), dir, sharedName)
 }
 
 func podFile(dir string, uid types.UID) string {
@@ -86,116 +87,117 @@ func requirePods(t *testing.T, s State, want PodResourceInfoMap) {
 	}
 }
 
-// withoutFeature restores the state as a kubelet does that knows only the shared checkpoint.
+// withoutFeature restores the state as a kubelet without the feature does, from the shared
+// checkpoint only.
 func withoutFeature(t *testing.T, dir string) State {
 	t.Helper()
-	s, err := NewStateCheckpoint(quiet(), dir, sharedName)
+	s, err := NewStateCheckpoint(discardLogger(), dir, sharedName)
 	require.NoError(t, err)
 	return s
 }
 
 func TestPodCheckpointsSurviveRestart(t *testing.T) {
 	for name, info := range map[string]PodResourceInfo{
-		"whole spec":        podInfo("main:1", "0.1"),
-		"resources only":    resourcesOnly(podInfo("", "100m")),
-		"pod-level":         {ContainerResources: map[string]v1.ResourceRequirements{}, PodLevelResources: ptr.To(quantities("2"))},
-		"volumes":           {ContainerResources: map[string]v1.ResourceRequirements{}, EmptyDirVolumeLimits: map[string]*resource.Quantity{"v": ptr.To(resource.MustParse("1Gi"))}},
-		"quantity as a sum": {ContainerResources: map[string]v1.ResourceRequirements{"main": quantities("1024m")}},
+		"whole spec":             podInfo("main:1", "0.1"),
+		"resources only":         resourcesOnly(podInfo("", "100m")),
+		"pod-level":              {ContainerResources: map[string]v1.ResourceRequirements{}, PodLevelResources: ptr.To(quantities("2"))},
+		"volumes":                {ContainerResources: map[string]v1.ResourceRequirements{}, EmptyDirVolumeLimits: map[string]*resource.Quantity{"v": ptr.To(resource.MustParse("1Gi"))}},
+		"quantity in millicores": {ContainerResources: map[string]v1.ResourceRequirements{"main": quantities("1024m")}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
-			s := openPods(t, dir)
-			require.NoError(t, s.SetPodResourceInfo(quiet(), "uid", info))
-			requirePods(t, openPods(t, dir), PodResourceInfoMap{"uid": PodResourceInfoMap{"uid": info}.Clone()["uid"]})
+			s := openPodState(t, dir)
+			require.NoError(t, s.SetPodResourceInfo(discardLogger(), "uid", info))
+			requirePods(t, openPodState(t, dir), PodResourceInfoMap{"uid": PodResourceInfoMap{"uid": info}.Clone()["uid"]})
 		})
 	}
 }
 
 func TestPodCheckpointIsWrittenOnlyWhenItChanges(t *testing.T) {
 	dir := t.TempDir()
-	require.NoError(t, openPods(t, dir).SetPodResourceInfo(quiet(), "uid", podInfo("main:1", "0.1")))
+	require.NoError(t, openPodState(t, dir).SetPodResourceInfo(discardLogger(), "uid", podInfo("main:1", "0.1")))
 	before, err := os.Stat(podFile(dir, "uid"))
 	require.NoError(t, err)
 
-	s := openPods(t, dir)
-	require.NoError(t, s.SetPodResourceInfo(quiet(), "uid", podInfo("main:1", "100m")))
+	s := openPodState(t, dir)
+	require.NoError(t, s.SetPodResourceInfo(discardLogger(), "uid", podInfo("main:1", "100m")))
 	after, err := os.Stat(podFile(dir, "uid"))
 	require.NoError(t, err)
-	assert.True(t, os.SameFile(before, after), "the same allocation is not written again")
-	assert.Equal(t, os.FileMode(0o600), after.Mode(), "the spec is nobody else's business")
+	assert.True(t, os.SameFile(before, after), "an unchanged allocation should not be rewritten")
+	assert.Equal(t, os.FileMode(0o600), after.Mode(), "only the owner should be able to read the pod spec")
 
-	require.NoError(t, s.SetPodResourceInfo(quiet(), "uid", podInfo("main:2", "100m")))
+	require.NoError(t, s.SetPodResourceInfo(discardLogger(), "uid", podInfo("main:2", "100m")))
 	after, err = os.Stat(podFile(dir, "uid"))
 	require.NoError(t, err)
-	assert.False(t, os.SameFile(before, after), "another one replaces the file")
+	assert.False(t, os.SameFile(before, after), "a changed allocation should replace the file")
 }
 
 func TestMigrationRollbackAndUpgradeAgain(t *testing.T) {
 	dir := t.TempDir()
 	old := withoutFeature(t, dir)
-	require.NoError(t, old.SetPodResourceInfo(quiet(), "a", resourcesOnly(podInfo("", "1"))))
-	require.NoError(t, old.SetPodResourceInfo(quiet(), "b", resourcesOnly(podInfo("", "2"))))
+	require.NoError(t, old.SetPodResourceInfo(discardLogger(), "a", resourcesOnly(podInfo("", "1"))))
+	require.NoError(t, old.SetPodResourceInfo(discardLogger(), "b", resourcesOnly(podInfo("", "2"))))
 
-	// Upgrade: the resources are known, the specs are not.
-	s := openPods(t, dir)
+	// Upgrade: the resources are restored, but no specs are available.
+	s := openPodState(t, dir)
 	requirePods(t, s, PodResourceInfoMap{"a": resourcesOnly(podInfo("", "1")), "b": resourcesOnly(podInfo("", "2"))})
-	require.NoError(t, s.SetPodResourceInfo(quiet(), "a", podInfo("main:1", "3")))
-	require.NoError(t, s.RemovePod(quiet(), "b"))
-	require.NoError(t, s.SetPodResourceInfo(quiet(), "c", podInfo("main:1", "4")))
-	requirePods(t, openPods(t, dir), PodResourceInfoMap{
+	require.NoError(t, s.SetPodResourceInfo(discardLogger(), "a", podInfo("main:1", "3")))
+	require.NoError(t, s.RemovePod(discardLogger(), "b"))
+	require.NoError(t, s.SetPodResourceInfo(discardLogger(), "c", podInfo("main:1", "4")))
+	requirePods(t, openPodState(t, dir), PodResourceInfoMap{
 		"a": podInfo("main:1", "3"), "c": podInfo("main:1", "4"),
 		"b": resourcesOnly(podInfo("", "2")), // until the shared checkpoint is written, or the orphans are removed
 	})
 	require.NoError(t, s.Flush())
-	requirePods(t, openPods(t, dir), PodResourceInfoMap{"a": podInfo("main:1", "3"), "c": podInfo("main:1", "4")})
+	requirePods(t, openPodState(t, dir), PodResourceInfoMap{"a": podInfo("main:1", "3"), "c": podInfo("main:1", "4")})
 
-	// Rollback: the resources are known.
+	// Rollback: the resources are restored.
 	old = withoutFeature(t, dir)
 	requirePods(t, old, PodResourceInfoMap{"a": resourcesOnly(podInfo("", "3")), "c": resourcesOnly(podInfo("", "4"))})
 
-	// Upgrade again before anything was written: nothing is lost.
-	requirePods(t, openPods(t, dir), PodResourceInfoMap{"a": podInfo("main:1", "3"), "c": podInfo("main:1", "4")})
+	// Upgrade again before the old kubelet writes anything: nothing is lost.
+	requirePods(t, openPodState(t, dir), PodResourceInfoMap{"a": podInfo("main:1", "3"), "c": podInfo("main:1", "4")})
 
-	// Rollback, and upgrade after something was: that kubelet has actuated what is in the API, and
-	// its resources, whatever was allocated before.
-	require.NoError(t, withoutFeature(t, dir).SetPodResourceInfo(quiet(), "a", resourcesOnly(podInfo("", "5"))))
+	// Upgrade again after the old kubelet has written a checkpoint. That kubelet actuated the desired
+	// spec, so its resources take precedence over the per-pod checkpoints.
+	require.NoError(t, withoutFeature(t, dir).SetPodResourceInfo(discardLogger(), "a", resourcesOnly(podInfo("", "5"))))
 	want := PodResourceInfoMap{"a": resourcesOnly(podInfo("", "5")), "c": resourcesOnly(podInfo("", "4"))}
-	requirePods(t, openPods(t, dir), want)
-	requirePods(t, openPods(t, dir), want)
+	requirePods(t, openPodState(t, dir), want)
+	requirePods(t, openPodState(t, dir), want)
 }
 
-func TestObsoletePodCheckpointsAreRemovedBeforeAnyIsWritten(t *testing.T) {
+func TestStalePodCheckpointsAreRemovedAtStartup(t *testing.T) {
 	dir := t.TempDir()
-	require.NoError(t, openPods(t, dir).SetPodResourceInfo(quiet(), "a", podInfo("main:1", "1")))
+	require.NoError(t, openPodState(t, dir).SetPodResourceInfo(discardLogger(), "a", podInfo("main:1", "1")))
 	require.NoError(t, os.Remove(filepath.Join(dir, sharedName)))
 	old := withoutFeature(t, dir)
-	require.NoError(t, old.SetPodResourceInfo(quiet(), "a", resourcesOnly(podInfo("", "2"))))
+	require.NoError(t, old.SetPodResourceInfo(discardLogger(), "a", resourcesOnly(podInfo("", "2"))))
 
 	// The upgraded kubelet is killed before it writes anything for the pod.
-	openPods(t, dir)
-	requirePods(t, openPods(t, dir), PodResourceInfoMap{"a": resourcesOnly(podInfo("", "2"))})
+	openPodState(t, dir)
+	requirePods(t, openPodState(t, dir), PodResourceInfoMap{"a": resourcesOnly(podInfo("", "2"))})
 }
 
-func TestDamagedPodCheckpoint(t *testing.T) {
+func TestCorruptPodCheckpoint(t *testing.T) {
 	fallback := resourcesOnly(podInfo("", "1"))
 	other := podInfo("other:1", "2")
 
-	for name, damage := range map[string]func(t *testing.T, file string){
-		"empty":         func(t *testing.T, file string) { require.NoError(t, os.WriteFile(file, nil, 0o600)) },
-		"no JSON":       func(t *testing.T, file string) { require.NoError(t, os.WriteFile(file, []byte("\x00\xff"), 0o600)) },
-		"null":          func(t *testing.T, file string) { require.NoError(t, os.WriteFile(file, []byte("null"), 0o600)) },
-		"empty object":  func(t *testing.T, file string) { require.NoError(t, os.WriteFile(file, []byte("{}"), 0o600)) },
-		"newer version": replaceInFile(`"podAllocationVersion":2`, `"podAllocationVersion":3`),
-		"flipped":       replaceInFile(`"image":"main:`, `"image":"mbin:`),
-		"file of old": func(t *testing.T, file string) {
+	for name, corrupt := range map[string]func(t *testing.T, file string){
+		"empty":             func(t *testing.T, file string) { require.NoError(t, os.WriteFile(file, nil, 0o600)) },
+		"not JSON":          func(t *testing.T, file string) { require.NoError(t, os.WriteFile(file, []byte("\x00\xff"), 0o600)) },
+		"null":              func(t *testing.T, file string) { require.NoError(t, os.WriteFile(file, []byte("null"), 0o600)) },
+		"empty object":      func(t *testing.T, file string) { require.NoError(t, os.WriteFile(file, []byte("{}"), 0o600)) },
+		"newer version":     replaceInFile(`"podAllocationVersion":2`, `"podAllocationVersion":3`),
+		"checksum mismatch": replaceInFile(`"image":"main:`, `"image":"mbin:`),
+		"version 1 format": func(t *testing.T, file string) {
 			copyFile(t, filepath.Join(filepath.Dir(file), "..", sharedName), file)
 		},
-		"another pod's": func(t *testing.T, file string) { copyFile(t, filepath.Join(filepath.Dir(file), "other"), file) },
+		"checkpoint of another pod": func(t *testing.T, file string) { copyFile(t, filepath.Join(filepath.Dir(file), "other"), file) },
 		"directory": func(t *testing.T, file string) {
 			require.NoError(t, os.Remove(file))
 			require.NoError(t, os.Mkdir(file, 0o700))
 		},
-		"full directory": func(t *testing.T, file string) {
+		"non-empty directory": func(t *testing.T, file string) {
 			require.NoError(t, os.Remove(file))
 			require.NoError(t, os.MkdirAll(filepath.Join(file, "x"), 0o700))
 		},
@@ -203,32 +205,32 @@ func TestDamagedPodCheckpoint(t *testing.T) {
 			require.NoError(t, os.Remove(file))
 			require.NoError(t, os.Symlink("nowhere", file))
 		},
-		"gone": func(t *testing.T, file string) { require.NoError(t, os.Remove(file)) },
+		"missing": func(t *testing.T, file string) { require.NoError(t, os.Remove(file)) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
-			s := openPods(t, dir)
-			require.NoError(t, s.SetPodResourceInfo(quiet(), "uid", podInfo("main:1", "1")))
-			require.NoError(t, s.SetPodResourceInfo(quiet(), "other", other))
+			s := openPodState(t, dir)
+			require.NoError(t, s.SetPodResourceInfo(discardLogger(), "uid", podInfo("main:1", "1")))
+			require.NoError(t, s.SetPodResourceInfo(discardLogger(), "other", other))
 			require.NoError(t, s.Flush())
-			damage(t, podFile(dir, "uid"))
+			corrupt(t, podFile(dir, "uid"))
 
-			// What the shared checkpoint knows is left, and nothing else is touched.
-			s = openPods(t, dir)
+			// The pod falls back to the shared checkpoint, and other pods are unaffected.
+			s = openPodState(t, dir)
 			requirePods(t, s, PodResourceInfoMap{"uid": fallback, "other": other})
 
-			// The next allocation repairs it.
-			require.NoError(t, s.SetPodResourceInfo(quiet(), "uid", podInfo("main:3", "1")))
-			requirePods(t, openPods(t, dir), PodResourceInfoMap{"uid": podInfo("main:3", "1"), "other": other})
+			// The next allocation repairs the checkpoint.
+			require.NoError(t, s.SetPodResourceInfo(discardLogger(), "uid", podInfo("main:3", "1")))
+			requirePods(t, openPodState(t, dir), PodResourceInfoMap{"uid": podInfo("main:3", "1"), "other": other})
 
-			// It is removed with the pod.
-			damage(t, podFile(dir, "uid"))
-			s = openPods(t, dir)
+			// The corrupt checkpoint is deleted with the pod.
+			corrupt(t, podFile(dir, "uid"))
+			s = openPodState(t, dir)
 			s.RemoveOrphanedPods(sets.New[types.UID]("other"))
 			_, err := os.Lstat(podFile(dir, "uid"))
-			assert.True(t, os.IsNotExist(err), "checkpoint of a pod that is gone: %v", err)
+			assert.True(t, os.IsNotExist(err), "the checkpoint of a deleted pod should not exist: %v", err)
 			require.NoError(t, s.Flush())
-			requirePods(t, openPods(t, dir), PodResourceInfoMap{"other": other})
+			requirePods(t, openPodState(t, dir), PodResourceInfoMap{"other": other})
 		})
 	}
 }
@@ -252,29 +254,29 @@ func copyFile(t *testing.T, from, to string) {
 
 func TestTruncatedCheckpoints(t *testing.T) {
 	dir := t.TempDir()
-	s := openPods(t, dir)
+	s := openPodState(t, dir)
 	info := podInfo("main:1", "1")
-	require.NoError(t, s.SetPodResourceInfo(quiet(), "uid", info))
+	require.NoError(t, s.SetPodResourceInfo(discardLogger(), "uid", info))
 	require.NoError(t, s.Flush())
-	own, err := os.ReadFile(podFile(dir, "uid"))
+	perPod, err := os.ReadFile(podFile(dir, "uid"))
 	require.NoError(t, err)
 	shared, err := os.ReadFile(filepath.Join(dir, sharedName))
 	require.NoError(t, err)
 
 	restore := func() PodResourceInfoMap {
-		return (&PodCheckpointState{stateDir: dir, sharedCheckpoint: sharedName, written: map[types.UID]bool{}}).restore(quiet())
+		return (&PodCheckpointState{stateDir: dir, sharedCheckpoint: sharedName, written: map[types.UID]bool{}}).restore(discardLogger())
 	}
-	for i := range own {
-		require.NoError(t, os.WriteFile(podFile(dir, "uid"), own[:i], 0o600))
+	for i := range perPod {
+		require.NoError(t, os.WriteFile(podFile(dir, "uid"), perPod[:i], 0o600))
 		if diff := cmp.Diff(PodResourceInfoMap{"uid": resourcesOnly(info)}, restore()); diff != "" {
-			t.Fatalf("own checkpoint cut off at byte %d (-want +got):\n%s", i, diff)
+			t.Fatalf("per-pod checkpoint truncated at byte %d (-want +got):\n%s", i, diff)
 		}
 	}
-	require.NoError(t, os.WriteFile(podFile(dir, "uid"), own, 0o600))
+	require.NoError(t, os.WriteFile(podFile(dir, "uid"), perPod, 0o600))
 	for i := range shared {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, sharedName), shared[:i], 0o600))
 		if diff := cmp.Diff(PodResourceInfoMap{"uid": info}, restore()); diff != "" {
-			t.Fatalf("shared checkpoint cut off at byte %d (-want +got):\n%s", i, diff)
+			t.Fatalf("shared checkpoint truncated at byte %d (-want +got):\n%s", i, diff)
 		}
 	}
 }
@@ -283,19 +285,19 @@ func TestUnusableDirectoryDoesNotStopTheKubelet(t *testing.T) {
 	dir := t.TempDir()
 	byPod := filepath.Dir(podFile(dir, "uid"))
 	require.NoError(t, os.WriteFile(byPod, nil, 0o600))
-	require.NoError(t, withoutFeature(t, dir).SetPodResourceInfo(quiet(), "old", resourcesOnly(podInfo("", "1"))))
+	require.NoError(t, withoutFeature(t, dir).SetPodResourceInfo(discardLogger(), "old", resourcesOnly(podInfo("", "1"))))
 
-	s := openPods(t, dir)
-	assert.Error(t, s.SetPodResourceInfo(quiet(), "old", podInfo("main:1", "2")), "the pod cannot be changed")
+	s := openPodState(t, dir)
+	assert.Error(t, s.SetPodResourceInfo(discardLogger(), "old", podInfo("main:1", "2")), "updating the allocation should fail")
 	requirePods(t, s, PodResourceInfoMap{"old": resourcesOnly(podInfo("", "1"))})
 	assert.Error(t, s.Flush())
 
 	require.NoError(t, os.Remove(byPod))
-	require.NoError(t, s.SetPodResourceInfo(quiet(), "old", podInfo("main:1", "1")))
-	requirePods(t, openPods(t, dir), PodResourceInfoMap{"old": podInfo("main:1", "1")})
+	require.NoError(t, s.SetPodResourceInfo(discardLogger(), "old", podInfo("main:1", "1")))
+	requirePods(t, openPodState(t, dir), PodResourceInfoMap{"old": podInfo("main:1", "1")})
 }
 
-// fullDisk fails to write, as long as it is full.
+// fullDisk fails every write while full is true.
 type fullDisk struct {
 	checkpointmanager.CheckpointManager
 	full bool
@@ -310,77 +312,77 @@ func (d *fullDisk) CreateCheckpoint(key string, checkpoint checkpointmanager.Che
 
 func TestDiskFull(t *testing.T) {
 	dir := t.TempDir()
-	s := openPods(t, dir)
-	own, shared := &fullDisk{CheckpointManager: s.podCheckpoints}, &fullDisk{CheckpointManager: s.shared}
-	s.podCheckpoints, s.shared = own, shared
-	require.NoError(t, s.SetPodResourceInfo(quiet(), "running", podInfo("main:1", "1")))
+	s := openPodState(t, dir)
+	perPod, shared := &fullDisk{CheckpointManager: s.podCheckpoints}, &fullDisk{CheckpointManager: s.shared}
+	s.podCheckpoints, s.shared = perPod, shared
+	require.NoError(t, s.SetPodResourceInfo(discardLogger(), "running", podInfo("main:1", "1")))
 	require.NoError(t, s.Flush())
 	before := PodResourceInfoMap{"running": podInfo("main:1", "1")}
 
-	own.full, shared.full = true, true
-	err := s.SetPodResourceInfo(quiet(), "running", podInfo("main:2", "2"))
+	perPod.full, shared.full = true, true
+	err := s.SetPodResourceInfo(discardLogger(), "running", podInfo("main:2", "2"))
 	require.ErrorIs(t, err, syscall.ENOSPC)
 	requirePods(t, s, before)
-	requirePods(t, openPods(t, dir), before)
+	requirePods(t, openPodState(t, dir), before)
 
-	// A new pod is admitted and allocated. It is changed no more than any other one.
-	require.ErrorIs(t, s.SetPodResourceInfo(quiet(), "new", podInfo("new:1", "1")), syscall.ENOSPC)
+	// A new pod is allocated in memory, but updates to it fail as they do for any other pod.
+	require.ErrorIs(t, s.SetPodResourceInfo(discardLogger(), "new", podInfo("new:1", "1")), syscall.ENOSPC)
 	requirePods(t, s, PodResourceInfoMap{"running": podInfo("main:1", "1"), "new": podInfo("new:1", "1")})
-	require.ErrorIs(t, s.SetPodResourceInfo(quiet(), "new", podInfo("new:2", "1")), syscall.ENOSPC)
+	require.ErrorIs(t, s.SetPodResourceInfo(discardLogger(), "new", podInfo("new:2", "1")), syscall.ENOSPC)
 	requirePods(t, s, PodResourceInfoMap{"running": podInfo("main:1", "1"), "new": podInfo("new:1", "1")})
 	require.ErrorIs(t, s.Flush(), syscall.ENOSPC)
 
-	// Once there is space, the new pod is written without being asked for, and the change is as soon
-	// as it is tried again.
-	own.full, shared.full = false, false
+	// Once space is available, Flush writes the new pod, and a retry of the update succeeds.
+	perPod.full, shared.full = false, false
 	require.NoError(t, s.Flush())
-	requirePods(t, openPods(t, dir), PodResourceInfoMap{"running": podInfo("main:1", "1"), "new": podInfo("new:1", "1")})
-	require.NoError(t, s.SetPodResourceInfo(quiet(), "running", podInfo("main:2", "2")))
-	requirePods(t, openPods(t, dir), PodResourceInfoMap{"running": podInfo("main:2", "2"), "new": podInfo("new:1", "1")})
+	requirePods(t, openPodState(t, dir), PodResourceInfoMap{"running": podInfo("main:1", "1"), "new": podInfo("new:1", "1")})
+	require.NoError(t, s.SetPodResourceInfo(discardLogger(), "running", podInfo("main:2", "2")))
+	requirePods(t, openPodState(t, dir), PodResourceInfoMap{"running": podInfo("main:2", "2"), "new": podInfo("new:1", "1")})
 	require.NoError(t, s.Flush())
 	requirePods(t, withoutFeature(t, dir), PodResourceInfoMap{"running": resourcesOnly(podInfo("", "2")), "new": resourcesOnly(podInfo("", "1"))})
 }
 
 func TestMigrationWhileTheDiskIsFull(t *testing.T) {
 	dir := t.TempDir()
-	require.NoError(t, withoutFeature(t, dir).SetPodResourceInfo(quiet(), "uid", resourcesOnly(podInfo("", "1"))))
-	s := openPods(t, dir)
-	own := &fullDisk{CheckpointManager: s.podCheckpoints, full: true}
-	s.podCheckpoints = own
+	require.NoError(t, withoutFeature(t, dir).SetPodResourceInfo(discardLogger(), "uid", resourcesOnly(podInfo("", "1"))))
+	s := openPodState(t, dir)
+	perPod := &fullDisk{CheckpointManager: s.podCheckpoints, full: true}
+	s.podCheckpoints = perPod
 
-	// The spec of the pod is known from now on, and is written as soon as it can be; a change is not.
-	require.Error(t, s.SetPodResourceInfo(quiet(), "uid", podInfo("main:1", "1")))
-	require.Error(t, s.SetPodResourceInfo(quiet(), "uid", podInfo("main:2", "2")))
+	// The migrated spec takes effect in memory and is written later. An update does not take effect.
+	require.Error(t, s.SetPodResourceInfo(discardLogger(), "uid", podInfo("main:1", "1")))
+	require.Error(t, s.SetPodResourceInfo(discardLogger(), "uid", podInfo("main:2", "2")))
 	requirePods(t, s, PodResourceInfoMap{"uid": podInfo("main:1", "1")})
-	own.full = false
+	perPod.full = false
 	require.NoError(t, s.Flush())
-	requirePods(t, openPods(t, dir), PodResourceInfoMap{"uid": podInfo("main:1", "1")})
+	requirePods(t, openPodState(t, dir), PodResourceInfoMap{"uid": podInfo("main:1", "1")})
 }
 
-// TestSharedCheckpointOfOtherKubelets has the file that an unpatched v1.37 kubelet writes.
-func TestSharedCheckpointOfOtherKubelets(t *testing.T) {
+// TestSharedCheckpointMatchesUpstream validates the shared checkpoint against the file that an
+// unpatched v1.37 kubelet writes.
+func TestSharedCheckpointMatchesUpstream(t *testing.T) {
 	const want = `{"data":"{\"entries\":{\"uid\":{\"ContainerResources\":{\"main\":{\"requests\":{\"cpu\":\"100m\"}}},\"PodLevelResources\":null,\"EmptyDirVolumeLimits\":null}}}","checksum":%d}`
 	dir := t.TempDir()
-	require.NoError(t, withoutFeature(t, dir).SetPodResourceInfo(quiet(), "uid", podInfo("main:1", "100m")))
+	require.NoError(t, withoutFeature(t, dir).SetPodResourceInfo(discardLogger(), "uid", podInfo("main:1", "100m")))
 	got, err := os.ReadFile(filepath.Join(dir, sharedName))
 	require.NoError(t, err)
 	checkpoint := &Checkpoint{}
 	require.NoError(t, checkpoint.UnmarshalCheckpoint(got))
 	require.NoError(t, checkpoint.VerifyChecksum())
 	assert.Equal(t, fmt.Sprintf(want, checkpoint.Checksum), string(got))
-	requirePods(t, openPods(t, dir), PodResourceInfoMap{"uid": resourcesOnly(podInfo("", "100m"))})
+	requirePods(t, openPodState(t, dir), PodResourceInfoMap{"uid": resourcesOnly(podInfo("", "100m"))})
 }
 
 func TestCheckpointsOfRemovedPodsAreRemoved(t *testing.T) {
 	logger, _ := ktesting.NewTestContext(t)
 	dir := t.TempDir()
-	s := openPods(t, dir)
+	s := openPodState(t, dir)
 	for _, uid := range []types.UID{"a", "b", "c", "d"} {
 		require.NoError(t, s.SetPodResourceInfo(logger, uid, podInfo("main:1", "1")))
 	}
 	require.NoError(t, s.RemovePod(logger, "a"))
-	require.NoError(t, os.WriteFile(podFile(dir, ".123"), nil, 0o600)) // what a killed kubelet was writing
-	s = openPods(t, dir)
+	require.NoError(t, os.WriteFile(podFile(dir, ".123"), nil, 0o600)) // temporary file left by a crash
+	s = openPodState(t, dir)
 	s.RemoveOrphanedPods(sets.New[types.UID]("c", "unknown"))
 
 	entries, err := os.ReadDir(filepath.Dir(podFile(dir, "a")))
@@ -395,9 +397,9 @@ func TestCheckpointsOfRemovedPodsAreRemoved(t *testing.T) {
 
 func TestPartialChanges(t *testing.T) {
 	dir := t.TempDir()
-	s := openPods(t, dir)
-	require.NoError(t, s.SetContainerResources(quiet(), "uid", "main", quantities("1")))
-	require.NoError(t, s.SetPodLevelResources(quiet(), "uid", ptr.To(quantities("2"))))
+	s := openPodState(t, dir)
+	require.NoError(t, s.SetContainerResources(discardLogger(), "uid", "main", quantities("1")))
+	require.NoError(t, s.SetPodLevelResources(discardLogger(), "uid", ptr.To(quantities("2"))))
 	require.NoError(t, s.SetEmptyDirVolumeLimit("uid", "v", ptr.To(resource.MustParse("1Gi"))))
 	want := PodResourceInfoMap{"uid": {
 		ContainerResources:   map[string]v1.ResourceRequirements{"main": quantities("1")},
@@ -405,20 +407,20 @@ func TestPartialChanges(t *testing.T) {
 		EmptyDirVolumeLimits: map[string]*resource.Quantity{"v": ptr.To(resource.MustParse("1Gi"))},
 	}}
 	requirePods(t, s, want)
-	requirePods(t, openPods(t, dir), want)
+	requirePods(t, openPodState(t, dir), want)
 }
 
-// TestKilledWhileWriting kills a process that does nothing but write. What is on disk is then the
-// last state that it saved, or the one that it was saving.
+// TestKilledWhileWriting kills a process that writes checkpoints in a loop. The restored state must
+// be either the last completed write or the write that was in progress.
 func TestKilledWhileWriting(t *testing.T) {
 	const dirVariable = "POD_CHECKPOINTS_DIR"
 	if dir := os.Getenv(dirVariable); dir != "" {
-		s := openPods(t, dir)
+		s := openPodState(t, dir)
 		for i := 1; ; i++ {
-			if err := s.SetPodResourceInfo(quiet(), "uid", podInfo("main:"+strconv.Itoa(i), "1")); err != nil {
+			if err := s.SetPodResourceInfo(discardLogger(), "uid", podInfo("main:"+strconv.Itoa(i), "1")); err != nil {
 				t.Fatal(err)
 			}
-			fmt.Printf("saved %d\n", i)
+			fmt.Printf("checkpointed %d\n", i)
 		}
 	}
 
@@ -430,25 +432,25 @@ func TestKilledWhileWriting(t *testing.T) {
 		require.NoError(t, err)
 		require.NoError(t, cmd.Start())
 		timer := time.AfterFunc(time.Minute, func() { _ = cmd.Process.Kill() })
-		saved := 0
+		lastWritten := 0
 		lines := bufio.NewScanner(stdout)
 		for lines.Scan() {
-			if n, ok := strings.CutPrefix(lines.Text(), "saved "); ok {
-				saved, err = strconv.Atoi(n)
+			if n, ok := strings.CutPrefix(lines.Text(), "checkpointed "); ok {
+				lastWritten, err = strconv.Atoi(n)
 				require.NoError(t, err)
 			}
-			if saved == 5+round {
+			if lastWritten == 5+round {
 				require.NoError(t, cmd.Process.Kill())
 			}
 		}
 		timer.Stop()
 		_ = cmd.Wait()
-		require.GreaterOrEqual(t, saved, 5+round, "states saved before the process was killed")
+		require.GreaterOrEqual(t, lastWritten, 5+round, "checkpoints written before the process was killed")
 
-		info, ok := openPods(t, dir).GetPodResourceInfo("uid")
+		info, ok := openPodState(t, dir).GetPodResourceInfo("uid")
 		require.True(t, ok)
 		require.NotNil(t, info.AllocatedSpec)
-		assert.Contains(t, []string{"main:" + strconv.Itoa(saved), "main:" + strconv.Itoa(saved+1)}, info.AllocatedSpec.Containers[0].Image)
+		assert.Contains(t, []string{"main:" + strconv.Itoa(lastWritten), "main:" + strconv.Itoa(lastWritten+1)}, info.AllocatedSpec.Containers[0].Image)
 	}
 }
 
@@ -471,14 +473,14 @@ func FuzzPodCheckpoint(f *testing.F) {
 				return
 			}
 		} else {
-			// Past the checksum, which the fuzzer does not guess.
+			// Bypass the checksum, which the fuzzer cannot guess.
 			checkpoint.Version, checkpoint.Allocation = podCheckpointVersion, blob
 		}
 		info, err := checkpoint.info("uid")
 		if err != nil {
 			return
 		}
-		// What can be read can be written, and is then the same.
+		// Any allocation that can be decoded must survive a round trip.
 		again, err := newPodCheckpoint("uid", info)
 		require.NoError(t, err)
 		written, err := again.MarshalCheckpoint()
@@ -506,14 +508,14 @@ func BenchmarkPodCheckpointWrite(b *testing.B) {
 	}
 	for _, pods := range []int{1, 100, 500} {
 		b.Run(fmt.Sprintf("pods=%d", pods), func(b *testing.B) {
-			s := openPods(b, b.TempDir())
+			s := openPodState(b, b.TempDir())
 			for i := range pods {
-				require.NoError(b, s.SetPodResourceInfo(quiet(), types.UID(fmt.Sprintf("pod-%d", i)), PodResourceInfo{AllocatedSpec: spec.DeepCopy()}))
+				require.NoError(b, s.SetPodResourceInfo(discardLogger(), types.UID(fmt.Sprintf("pod-%d", i)), PodResourceInfo{AllocatedSpec: spec.DeepCopy()}))
 			}
 			for i := 0; b.Loop(); i++ {
 				changed := spec.DeepCopy()
 				changed.Containers[0].Image = fmt.Sprintf("registry.example.com/some/image:v%d", i+2)
-				if err := s.SetPodResourceInfo(quiet(), "pod-0", PodResourceInfo{AllocatedSpec: changed}); err != nil {
+				if err := s.SetPodResourceInfo(discardLogger(), "pod-0", PodResourceInfo{AllocatedSpec: changed}); err != nil {
 					b.Fatal(err)
 				}
 			}

@@ -24,9 +24,9 @@ import (
 	"k8s.io/utils/cpuset"
 )
 
-// withoutCPUsInUse returns the CPUs that the container has, but for those that an init container has left to
-// others by now. An added container would be given them otherwise: the others may come behind it in the pod, or
-// were removed and still run.
+// withoutCPUsInUse returns the container's CPUs, except the CPUs of an init container that regular
+// containers have since reused. Otherwise, an added container could receive those CPUs, because
+// their current owner may come later in the spec or may be a terminating container.
 func withoutCPUsInUse(s state.Reader, pod *v1.Pod, container *v1.Container, cpus cpuset.CPUSet) cpuset.CPUSet {
 	isInit := func(name string) bool { return podcontainers.Find(pod.Spec.InitContainers, name) != nil }
 	if !kubecontainer.AllocatesPodSpec(pod) || !isInit(container.Name) {

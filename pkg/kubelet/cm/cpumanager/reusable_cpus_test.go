@@ -31,7 +31,7 @@ import (
 	"k8s.io/utils/cpuset"
 )
 
-// The init container of the pod has two CPUs, of which main has one, and w the other.
+// The init container has two CPUs. The containers main and w each reuse one of them.
 func TestAddedContainersGetNoCPUsInUse(t *testing.T) {
 	cpus := func(n string) struct{ request, limit string } { return struct{ request, limit string }{n, n} }
 	named := func(name string) v1.Container {
@@ -42,13 +42,13 @@ func TestAddedContainersGetNoCPUsInUse(t *testing.T) {
 	main, w, added := named("main"), named("w"), named("added")
 	for name, tc := range map[string]struct {
 		before, after []v1.Container
-		// wantReused is set if the added container has one of the CPUs of the init container.
+		// wantReused is true if the added container reuses a CPU of the init container.
 		wantReused bool
 	}{
-		"behind the others":               {before: []v1.Container{main, w}, after: []v1.Container{main, w, added}},
-		"in front of the others":          {before: []v1.Container{main, w}, after: []v1.Container{added, main, w}},
-		"beside a removed one that stops": {before: []v1.Container{main, w}, after: []v1.Container{main, added}},
-		"one of the two is free":          {before: []v1.Container{main}, after: []v1.Container{added, main}, wantReused: true},
+		"added last":  {before: []v1.Container{main, w}, after: []v1.Container{main, w, added}},
+		"added first": {before: []v1.Container{main, w}, after: []v1.Container{added, main, w}},
+		"added while a removed container terminates": {before: []v1.Container{main, w}, after: []v1.Container{main, added}},
+		"one init container CPU is unused":           {before: []v1.Container{main}, after: []v1.Container{added, main}, wantReused: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			featurestesting.SetDynamicContainersDuringTest(t, true)

@@ -21,8 +21,9 @@ import (
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
 )
 
-// hasCompleted returns true for an init container of a pod that runs, to which others may be added: its memory went back to the
-// node when the next container started. So it needs none, and there is none of it that others of the pod could use.
-func hasCompleted(pod *v1.Pod, container *v1.Container) bool {
+// isCompletedInitContainer returns true if the container is a non-sidecar init container of a
+// running pod that supports added containers. The memory manager released its memory when the next
+// container started, so it needs no allocation and has no memory for other containers to reuse.
+func isCompletedInitContainer(pod *v1.Pod, container *v1.Container) bool {
 	return kubecontainer.AllocatesPodSpec(pod) && pod.Status.Phase == v1.PodRunning && isRegularInitContainer(pod, container)
 }

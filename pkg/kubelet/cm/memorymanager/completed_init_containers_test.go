@@ -33,9 +33,9 @@ import (
 	"k8s.io/kubernetes/test/utils/ktesting"
 )
 
-// The state used to count the memory of the init container a second time, or that of the added one not at all. A kubelet does not
-// start with such a state.
-func TestContainerIsAddedToAPodWithACompletedInitContainer(t *testing.T) {
+// Adding a container must not count the init container's memory twice or omit the added container's
+// memory. The kubelet fails to start with such an inconsistent state.
+func TestAddContainerAfterInitContainerCompleted(t *testing.T) {
 	for name, initMemory := range map[string]string{"small init container": "64Mi", "large init container": "512Mi"} {
 		t.Run(name, func(t *testing.T) {
 			featurestesting.SetDynamicContainersDuringTest(t, true)
@@ -59,7 +59,7 @@ func TestContainerIsAddedToAPodWithACompletedInitContainer(t *testing.T) {
 						require.NoError(t, policy.Allocate(tCtx, s, pod, &containers[i], lifecycle.AddOperation))
 					}
 				}
-				// As when a main container starts.
+				// The memory manager does this when a regular container starts.
 				policy.RemoveContainer(logger, s, "uid", "init")
 			}
 			allocate()
@@ -68,7 +68,7 @@ func TestContainerIsAddedToAPodWithACompletedInitContainer(t *testing.T) {
 			allocate()
 
 			assert.EqualValues(t, 160*mb, s.GetMachineState()[0].MemoryMap[v1.ResourceMemory].Reserved, "reserved memory")
-			assert.NoError(t, policy.(*staticPolicy).validateState(logger, s), "as when the kubelet starts")
+			assert.NoError(t, policy.(*staticPolicy).validateState(logger, s), "the state should pass the validation at kubelet startup")
 		})
 	}
 }

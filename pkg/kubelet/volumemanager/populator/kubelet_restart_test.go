@@ -44,10 +44,10 @@ import (
 	"k8s.io/mount-utils"
 )
 
-// A container is the last user of an emptyDir when it is removed, and may still write to it while
-// the kubelet is restarted.
-func TestVolumesOfRemovedContainersOutliveARestartOfTheKubelet(t *testing.T) {
-	for name, enabled := range map[string]bool{"feature on": true, "feature off": false} {
+// A removed container that is the last user of an emptyDir volume may still be writing to it when
+// the kubelet restarts.
+func TestVolumesOfRemovedContainersSurviveKubeletRestart(t *testing.T) {
+	for name, enabled := range map[string]bool{"gate enabled": true, "gate disabled": false} {
 		t.Run(name, func(t *testing.T) {
 			featurestesting.SetDynamicContainersDuringTest(t, enabled)
 			tCtx := ktesting.Init(t)
@@ -73,36 +73,36 @@ func TestVolumesOfRemovedContainersOutliveARestartOfTheKubelet(t *testing.T) {
 			defer stop()
 
 			if !enabled {
-				waitFor(tCtx, t, "the volume to be unmounted, as ever", func() bool { return !kubelet.HasPossiblyMountedVolumesForPod(podName) && !exists(file) })
+				waitFor(tCtx, t, "the volume to be unmounted, as in upstream", func() bool { return !kubelet.HasPossiblyMountedVolumesForPod(podName) && !exists(file) })
 				return
 			}
 			waitFor(tCtx, t, "the volume to be mounted", func() bool { return len(kubelet.GetMountedVolumesForPod(podName)) > 0 })
-			assert.True(t, exists(file), "the content of the volume is kept")
+			assert.True(t, exists(file), "the volume content should be preserved")
 
-			// The pod has ended while the kubelet was down once more.
+			// The pod terminates while the kubelet is down a second time.
 			stop()
 			kubelet, stop = startVolumeManager(tCtx, t, rootDir, podStates{pod.UID: true}, pod)
 			defer stop()
-			waitFor(tCtx, t, "the volume to be unmounted after the end of the pod", func() bool { return !exists(file) })
+			waitFor(tCtx, t, "the volume to be unmounted after the pod terminated", func() bool { return !exists(file) })
 		})
 	}
 }
 
-// podStates are the pods of which nothing is to be kept.
+// podStates is the set of terminated pods.
 type podStates map[kubetypes.UID]bool
 
 func (s podStates) ShouldPodContainersBeTerminating(uid kubetypes.UID) bool { return s[uid] }
 func (s podStates) ShouldPodRuntimeBeRemoved(uid kubetypes.UID) bool        { return s[uid] }
 
 // startVolumeManager starts a volume manager with the real plugin for emptyDir volumes.
-func startVolumeManager(ctx context.Context, t *testing.T, rootDir string, ended podStates, pod *v1.Pod) (volumemanager.VolumeManager, func()) {
+func startVolumeManager(ctx context.Context, t *testing.T, rootDir string, terminated podStates, pod *v1.Pod) (volumemanager.VolumeManager, func()) {
 	t.Helper()
 	pluginMgr := &volume.VolumePluginMgr{}
 	host := volumetest.NewFakeKubeletVolumeHost(t, rootDir, nil, nil)
 	require.NoError(t, pluginMgr.InitPlugins(emptydir.ProbeVolumePlugins(), nil, host))
 	podManager := kubepod.NewBasicPodManager()
 	podManager.SetPods([]*v1.Pod{pod})
-	manager := volumemanager.NewVolumeManager(true, "node", podManager, ended, nil, pluginMgr,
+	manager := volumemanager.NewVolumeManager(true, "node", podManager, terminated, nil, pluginMgr,
 		mount.NewFakeMounter(nil), hostutil.NewFakeHostUtil(nil), filepath.Join(rootDir, "pods"), &record.FakeRecorder{},
 		volumetest.NewBlockVolumePathHandler(), nil, 0)
 	ctx, cancel := context.WithCancel(ctx)

@@ -29,8 +29,9 @@ import (
 	"k8s.io/kubernetes/pkg/volume/util"
 )
 
-// dropUnmountedVolumes takes from the desired state of world what no container of the pod uses any more and was never
-// mounted: nobody needs it, and it may never be there to mount.
+// dropUnmountedVolumes removes volumes from the desired state of world if they were never mounted
+// and no container uses them anymore. Otherwise, the kubelet would retry a mount that may never
+// succeed.
 func (dswp *desiredStateOfWorldPopulator) dropUnmountedVolumes(pod *v1.Pod, used sets.Set[string]) {
 	if !utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) {
 		return
@@ -46,7 +47,8 @@ func (dswp *desiredStateOfWorldPopulator) dropUnmountedVolumes(pod *v1.Pod, used
 	}
 	onDisk := dswp.volumesOnDisk(pod)
 	for _, volume := range dswp.desiredStateOfWorld.GetVolumesToMount() {
-		// One that is attached may be about to be mounted. A container that is added now must not take it for mounted while it is unmounted again.
+		// An attached volume may be about to be mounted. Keep it, so that a newly added container does
+		// not see it as mounted while it is being unmounted.
 		isAttached := (volume.PluginIsAttachable || volume.PluginIsDeviceMountable) && dswp.actualStateOfWorld.VolumeExists(volume.VolumeName)
 		if volume.PodName == podName && !needed.Has(volume.VolumeName) && !onDisk.Has(volume.VolumeSpec.Name()) && !isAttached &&
 			dswp.actualStateOfWorld.PodRemovedFromVolume(podName, volume.VolumeName) {
@@ -55,22 +57,24 @@ func (dswp *desiredStateOfWorldPopulator) dropUnmountedVolumes(pod *v1.Pod, used
 	}
 }
 
-// addVolumesLeftOnDisk adds to the desired state of world the volumes that are in the directory of
-// the pod and that its spec does not bring into it: no container uses them any more, or one was added
-// that cannot use them as the others do. Without a restart of the kubelet they are in it already, since
-// nothing but the end of the pod takes a volume from it. After a restart they would be unmounted under
-// containers that run, and what a container to be added later is to find in them would be deleted.
-func (dswp *desiredStateOfWorldPopulator) addVolumesLeftOnDisk(ctx context.Context, pod *v1.Pod) {
+// addVolumesFoundOnDisk adds volumes to the desired state of world if they exist in the pod
+// directory but the pod spec did not add them. This happens if no container uses a volume anymore,
+// or if an added container uses it in a way that conflicts with the other containers.
+//
+// This matters only after a kubelet restart, because a mounted volume otherwise stays in the
+// desired state until the pod terminates. Without this step, the kubelet would unmount volumes that
+// terminating containers still use, and delete data that a later container expects.
+func (dswp *desiredStateOfWorldPopulator) addVolumesFoundOnDisk(ctx context.Context, pod *v1.Pod) {
 	if !utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) {
 		return
 	}
 	podName := util.GetUniquePodName(pod)
-	// Looking up a volume may take calls of the API, so first see whether there is one to look up.
-	left := dswp.volumesOnDisk(pod)
-	maps.DeleteFunc(left, func(name string, _ sets.Empty) bool {
+	// Looking up a volume can require API calls, so first check whether any volume is missing.
+	missing := dswp.volumesOnDisk(pod)
+	maps.DeleteFunc(missing, func(name string, _ sets.Empty) bool {
 		return dswp.desiredStateOfWorld.VolumeExistsWithSpecName(podName, name)
 	})
-	if left.Len() == 0 {
+	if missing.Len() == 0 {
 		return
 	}
 	logger := klog.FromContext(ctx)
@@ -80,28 +84,31 @@ func (dswp *desiredStateOfWorldPopulator) addVolumesLeftOnDisk(ctx context.Conte
 		if _, ok := desired[podVolume.Name]; ok {
 			continue
 		}
-		// It was mounted for the first container that uses it. One that was removed is not known any more;
-		// most have the options of their pod.
+		// The volume was mounted with the SELinux options of the first container that used it. The
+		// options of a removed container are unknown, so fall back to the pod's options, which most
+		// containers use.
 		var seLinuxContexts []*v1.SELinuxOptions
 		if contexts := seLinuxContainerContexts[podVolume.Name]; len(contexts) > 0 {
 			seLinuxContexts = contexts[:1]
 		} else if pod.Spec.SecurityContext != nil && pod.Spec.SecurityContext.SELinuxOptions != nil {
 			seLinuxContexts = []*v1.SELinuxOptions{pod.Spec.SecurityContext.SELinuxOptions}
 		}
-		// How containers use it does not matter to what is mounted already.
+		// The volume is already mounted, so skip the volume mode checks by passing no mounts or devices.
 		_, volumeSpec, volumeGIDValue, err := dswp.createVolumeSpec(ctx, podVolume, pod, nil, nil)
-		if err == nil && left.Has(volumeSpec.Name()) {
+		if err == nil && missing.Has(volumeSpec.Name()) {
 			_, err = dswp.desiredStateOfWorld.AddPodToVolume(
 				logger, podName, pod, volumeSpec, podVolume.Name, volumeGIDValue, seLinuxContexts)
 		}
 		if err != nil {
-			// If containers in the spec need it, they have their own error; others must not wait for it.
-			logger.Error(err, "Failed to look up a volume that may be left of containers of the pod", "pod", klog.KObj(pod), "volumeName", podVolume.Name)
+			// Only log the error. A container that needs the volume reports its own error, and the other
+			// containers must not be blocked.
+			logger.Error(err, "Failed to look up a volume that may still be mounted for the pod", "pod", klog.KObj(pod), "volumeName", podVolume.Name)
 		}
 	}
 }
 
-// volumesOnDisk returns the names of the volume specs that have a directory in that of the pod.
+// volumesOnDisk returns the names of the volume specs that have a directory under the pod
+// directory.
 func (dswp *desiredStateOfWorldPopulator) volumesOnDisk(pod *v1.Pod) sets.Set[string] {
 	host := dswp.volumePluginMgr.Host
 	names := sets.New[string]()
@@ -109,7 +116,7 @@ func (dswp *desiredStateOfWorldPopulator) volumesOnDisk(pod *v1.Pod) sets.Set[st
 		host.GetPodVolumeDir(pod.UID, "*", "*"),
 		filepath.Join(host.GetPodVolumeDeviceDir(pod.UID, "*"), "*"),
 	} {
-		// The pattern is well-formed, and a directory that cannot be read has no volumes.
+		// Glob fails only for a malformed pattern. It skips unreadable directories.
 		paths, _ := filepath.Glob(pattern)
 		for _, path := range paths {
 			names.Insert(filepath.Base(path))

@@ -40,8 +40,8 @@ import (
 	"k8s.io/utils/ptr"
 )
 
-// A kubelet that was restarted knows the pod without the containers that were removed from it, and
-// finds their volumes on disk.
+// After a restart, the kubelet sees the pod without its removed containers and finds their volumes
+// only on disk.
 func TestVolumesOfRemovedContainersAreDesiredAfterARestart(t *testing.T) {
 	filesystemDir := func(host volume.VolumeHost, pod *v1.Pod) string {
 		return host.GetPodVolumeDir(pod.UID, "fake-plugin", "pv")
@@ -52,13 +52,13 @@ func TestVolumesOfRemovedContainersAreDesiredAfterARestart(t *testing.T) {
 	options := &v1.SELinuxOptions{User: "system_u", Role: "object_r", Type: "container_t", Level: "s0:c1,c2"}
 
 	for name, tc := range map[string]struct {
-		featureOff bool
-		mode       v1.PersistentVolumeMode
-		// leftDir returns the directory that is left of the volume, if there is one.
-		leftDir        func(volume.VolumeHost, *v1.Pod) string
+		gateDisabled bool
+		mode         v1.PersistentVolumeMode
+		// existingDir returns the volume's existing directory on disk. It is nil if there is none.
+		existingDir    func(volume.VolumeHost, *v1.Pod) string
 		notBound       bool
 		seLinuxOptions *v1.SELinuxOptions
-		// containers are those that use the volume beside the one that does not.
+		// containers are additional containers that use the volume.
 		containers   []v1.Container
 		wantVolumes  []string
 		wantContext  string
@@ -66,26 +66,26 @@ func TestVolumesOfRemovedContainersAreDesiredAfterARestart(t *testing.T) {
 		wantError    string
 	}{
 		"a volume that was mounted for a removed container": {
-			leftDir:      filesystemDir,
+			existingDir:  filesystemDir,
 			wantVolumes:  []string{"left", "used"},
 			wantLookedUp: true,
 		},
 		"a block volume that was mapped for a removed container": {
 			mode:         v1.PersistentVolumeBlock,
-			leftDir:      blockDir,
+			existingDir:  blockDir,
 			wantVolumes:  []string{"left", "used"},
 			wantLookedUp: true,
 		},
 		"a volume that was mounted with the SELinux context of the pod": {
-			leftDir:        filesystemDir,
+			existingDir:    filesystemDir,
 			seLinuxOptions: options,
 			wantVolumes:    []string{"left", "used"},
 			wantContext:    "system_u:object_r:container_file_t:s0:c1,c2",
 			wantLookedUp:   true,
 		},
-		"a block volume that an added container wants to mount": {
-			mode:    v1.PersistentVolumeBlock,
-			leftDir: blockDir,
+		"a block volume that an added container lists in volumeMounts": {
+			mode:        v1.PersistentVolumeBlock,
+			existingDir: blockDir,
 			containers: []v1.Container{
 				{Name: "running", VolumeDevices: []v1.VolumeDevice{{Name: "left"}}},
 				{Name: "added", VolumeMounts: []v1.VolumeMount{{Name: "left"}}},
@@ -95,7 +95,7 @@ func TestVolumesOfRemovedContainersAreDesiredAfterARestart(t *testing.T) {
 			wantError:    "volume left has volumeMode Block, but is specified in volumeMounts",
 		},
 		"a volume that an added container uses with another SELinux context": {
-			leftDir: filesystemDir,
+			existingDir: filesystemDir,
 			containers: []v1.Container{
 				{Name: "running", VolumeMounts: []v1.VolumeMount{{Name: "left"}}, SecurityContext: &v1.SecurityContext{SELinuxOptions: options}},
 				{Name: "added", VolumeMounts: []v1.VolumeMount{{Name: "left"}}, SecurityContext: &v1.SecurityContext{
@@ -107,19 +107,19 @@ func TestVolumesOfRemovedContainersAreDesiredAfterARestart(t *testing.T) {
 			wantLookedUp: true,
 			wantError:    "multiple SELinux labels found",
 		},
-		"a volume that nothing has mounted is not even looked up": {
+		"a volume that was never mounted is not looked up": {
 			wantVolumes: []string{"used"},
 		},
 		"a volume that cannot be looked up does not fail the pod": {
-			leftDir:      filesystemDir,
+			existingDir:  filesystemDir,
 			notBound:     true,
 			wantVolumes:  []string{"used"},
 			wantLookedUp: true,
 		},
-		"the feature is off": {
-			featureOff:  true,
-			leftDir:     filesystemDir,
-			wantVolumes: []string{"used"},
+		"gate disabled": {
+			gateDisabled: true,
+			existingDir:  filesystemDir,
+			wantVolumes:  []string{"used"},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -127,7 +127,7 @@ func TestVolumesOfRemovedContainersAreDesiredAfterARestart(t *testing.T) {
 				features.InPlacePodVerticalScaling:    true,
 				features.NodeDeclaredFeatures:         true,
 				features.KubeletAllocatedPodsEndpoint: true,
-				features.DynamicContainers:            !tc.featureOff,
+				features.DynamicContainers:            !tc.gateDisabled,
 				features.SELinuxMountReadWriteOncePod: true,
 			})
 			if tc.mode == "" {
@@ -170,8 +170,8 @@ func TestVolumesOfRemovedContainersAreDesiredAfterARestart(t *testing.T) {
 			client := fake.NewClientset(pv, pvc)
 			dswp.kubeClient = client
 			podManager.AddPod(pod)
-			if tc.leftDir != nil {
-				if err := os.MkdirAll(tc.leftDir(pluginMgr.Host, pod), 0o755); err != nil {
+			if tc.existingDir != nil {
+				if err := os.MkdirAll(tc.existingDir(pluginMgr.Host, pod), 0o755); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -188,28 +188,29 @@ func TestVolumesOfRemovedContainersAreDesiredAfterARestart(t *testing.T) {
 				t.Errorf("the volume is not desired with the SELinux context %q, and would be unmounted", tc.wantContext)
 			}
 			if lookedUp := len(client.Actions()) > 0; lookedUp != tc.wantLookedUp {
-				t.Errorf("calls of the API: %v, want some: %v", client.Actions(), tc.wantLookedUp)
+				t.Errorf("got API calls %v, want any calls: %v", client.Actions(), tc.wantLookedUp)
 			}
 			if errs := strings.Join(dsw.PopPodErrors(podName), "; "); !strings.Contains(errs, tc.wantError) || tc.wantError == "" && errs != "" {
 				t.Errorf("errors of the pod: %q, want %q", errs, tc.wantError)
 			}
 			if processed := dswp.podPreviouslyProcessed(podName); processed != (tc.wantError == "") {
-				t.Errorf("the pod is processed: %v", processed)
+				t.Errorf("pod marked as processed: got %v, want the opposite", processed)
 			}
 
-			// A volume that is written again and again, such as one with a token, is kept up to date.
+			// Volumes that need periodic remounts, such as token volumes, must still be updated.
 			reconcileASW(dswp.actualStateOfWorld, dsw, t)
 			dswp.ReprocessPod(podName)
 			dswp.findAndAddNewPods(tCtx)
 			_, _, err := dswp.actualStateOfWorld.PodExistsInVolume(tCtx.Logger(), podName, volumes["used"], resource.Quantity{}, "")
 			if !cache.IsRemountRequiredError(err) {
-				t.Errorf("the volume is not set up again with the next sync: %v", err)
+				t.Errorf("the next sync should remount the volume, got: %v", err)
 			}
 		})
 	}
 }
 
-// A volume that cannot be mounted, such as one of a secret that is missing, would be tried for as long as the pod lives.
+// The kubelet must not retry an unmountable volume, such as one for a missing secret, after the
+// last container that uses the volume is removed.
 func TestVolumeThatWasNeverMountedIsDroppedWithItsLastContainer(t *testing.T) {
 	featurestesting.SetDynamicContainersDuringTest(t, true)
 	tCtx := ktesting.Init(t)

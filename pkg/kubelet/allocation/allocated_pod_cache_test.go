@@ -29,7 +29,7 @@ import (
 	"k8s.io/kubernetes/test/utils/ktesting"
 )
 
-func TestComparedPods(t *testing.T) {
+func TestAllocatedPodCache(t *testing.T) {
 	featurestesting.SetDynamicContainersDuringTest(t, true)
 	logger, _ := ktesting.NewTestContext(t)
 	m := makeAllocationManager(t, &containertest.FakeRuntime{}, nil, nil).(*manager)
@@ -41,9 +41,9 @@ func TestComparedPods(t *testing.T) {
 	pod.ResourceVersion = "1"
 	require.NoError(t, m.SetAllocatedResources(logger, pod))
 	assert.Equal(t, "main:1", image(pod))
-	assert.Len(t, m.compared.pods, 1, "pods that need not be compared")
+	assert.Len(t, m.podCache.pods, 1, "cache entries")
 
-	// Another pod of the API.
+	// A new version of the pod arrives from the API server.
 	updated := pod.DeepCopy()
 	updated.ResourceVersion = "2"
 	updated.Spec.Containers[0].Image = "main:2"
@@ -51,14 +51,14 @@ func TestComparedPods(t *testing.T) {
 	stale, _ := m.UpdatePodFromAllocation(updated)
 	again, isUpdated := m.UpdatePodFromAllocation(updated)
 	assert.True(t, isUpdated)
-	assert.Same(t, stale, again, "what was compared and copied before")
+	assert.Same(t, stale, again, "the second call should return the cached copy")
 
-	// Another allocation.
+	// The allocation changes.
 	require.NoError(t, m.SetAllocatedResources(logger, updated))
 	assert.Equal(t, "main:2", image(updated))
 	assert.Equal(t, "main:2", image(pod))
-	assert.Equal(t, "main:2", image(stale), "what was allocated before, although it has the same version")
+	assert.Equal(t, "main:2", image(stale), "a stale copy with the same resource version should get the new allocation")
 
 	m.RemoveOrphanedPods(sets.New[types.UID]())
-	assert.Empty(t, m.compared.pods)
+	assert.Empty(t, m.podCache.pods)
 }

@@ -28,17 +28,19 @@ import (
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
 )
 
-// pull pulls an image and waits for it. A runtime may join pulls of the same image, as CRI-O does in a pod, and tell all who
-// wait for it that it was cancelled, because the container that was first to need it was removed: then it begins again.
+// pull pulls an image and waits for the result. A runtime may merge concurrent pulls of one image,
+// as CRI-O does within a pod. If the container that triggered the merged pull is removed, every
+// waiter gets a cancellation error, so pull retries once in that case.
 //
-// It does not wait when the start that needs the image is abandoned: the pull may still be in the queue, behind one that takes minutes.
-// Then isAbandoned is true, and the record of the intent to pull the image is ended when the pull has ended.
-func (m *imageManager) pull(ctx context.Context, image string, spec kubecontainer.ImageSpec, credentials []credentialprovider.TrackedAuthConfig, sandbox *runtimeapi.PodSandboxConfig) (result pullResult, isAbandoned bool) {
+// If the container start is canceled, pull returns immediately with canceled set, because the pull
+// may still be queued behind another pull that takes minutes. A goroutine then resolves the pull
+// intent record when the pull finishes.
+func (m *imageManager) pull(ctx context.Context, image string, spec kubecontainer.ImageSpec, credentials []credentialprovider.TrackedAuthConfig, sandbox *runtimeapi.PodSandboxConfig) (result pullResult, canceled bool) {
 	enabled := utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers)
-	var present string
+	var previousRef string
 	var err error
 	if enabled {
-		present, err = m.imageService.GetImageRef(context.WithoutCancel(ctx), spec)
+		previousRef, err = m.imageService.GetImageRef(context.WithoutCancel(ctx), spec)
 	}
 	pullOnce := func() (pullResult, bool) {
 		results := make(chan pullResult, 1)
@@ -56,25 +58,27 @@ func (m *imageManager) pull(ctx context.Context, image string, spec kubecontaine
 		}
 		go func() {
 			if result := <-results; err == nil {
-				m.recordAbandonedPull(context.WithoutCancel(ctx), image, spec, present, result)
+				m.recordCanceledPull(context.WithoutCancel(ctx), image, spec, previousRef, result)
 			}
 		}()
 		return pullResult{err: context.Cause(ctx)}, true
 	}
-	result, isAbandoned = pullOnce()
+	result, canceled = pullOnce()
 	if enabled && ctx.Err() == nil && result.err != nil && strings.Contains(result.err.Error(), context.Canceled.Error()) {
 		return pullOnce()
 	}
-	return result, isAbandoned
+	return result, canceled
 }
 
-// lateImageDelay is longer than it takes until a runtime that was told to cancel a pull shows an image that has come all the same.
+// lateImageDelay is how long to wait after a canceled pull before checking for the image. The
+// runtime can still complete a pull shortly after its cancellation.
 const lateImageDelay = 5 * time.Second
 
-// recordAbandonedPull ends the record of the intent to pull the image after a pull that nobody waits for any more. If that has brought
-// the image, which was not present before, only those may use it who have credentials. If it is not known whether it has, the
-// intent stays, which says the same, and the next kubelet finds out.
-func (m *imageManager) recordAbandonedPull(ctx context.Context, image string, spec kubecontainer.ImageSpec, present string, result pullResult) {
+// recordCanceledPull resolves the pull intent record after a canceled pull finishes. previousRef is
+// the image reference from before the pull. If the pull fetched a new image, the image is recorded
+// as pulled, so that pods need credentials to use it. If the outcome is unknown, the intent record
+// stays until the kubelet restarts, and pods also need credentials.
+func (m *imageManager) recordCanceledPull(ctx context.Context, image string, spec kubecontainer.ImageSpec, previousRef string, result pullResult) {
 	if result.err == nil {
 		m.imagePullManager.RecordImagePulled(ctx, image, result.imageRef, trackedToImagePullCreds(result.credentialsUsed))
 		return
@@ -82,7 +86,7 @@ func (m *imageManager) recordAbandonedPull(ctx context.Context, image string, sp
 	time.Sleep(lateImageDelay)
 	switch imageRef, err := m.imageService.GetImageRef(ctx, spec); {
 	case err != nil:
-	case imageRef == present:
+	case imageRef == previousRef:
 		m.imagePullManager.RecordImagePullFailed(ctx, image)
 	default:
 		m.imagePullManager.RecordImagePulled(ctx, image, imageRef, nil)

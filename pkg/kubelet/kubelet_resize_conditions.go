@@ -26,8 +26,9 @@ import (
 	"k8s.io/kubernetes/pkg/kubelet/metrics"
 )
 
-// backfillPodResizeConditions takes over the conditions that the pods had before the kubelet was restarted. Nothing is pending
-// any more in pods that are as allocated: that was taken back, or allocated and not reported, before this kubelet could see it.
+// backfillPodResizeConditions restores the resize conditions from before a kubelet restart. It
+// clears PodResizePending for pods without a pending update, because that update was either
+// reverted while the kubelet was down or allocated but not yet reported.
 func (kl *Kubelet) backfillPodResizeConditions(pods []*v1.Pod, pending []types.UID) {
 	kl.statusManager.BackfillPodResizeConditions(pods)
 	for _, pod := range pods {
@@ -37,12 +38,13 @@ func (kl *Kubelet) backfillPodResizeConditions(pods []*v1.Pod, pending []types.U
 	}
 }
 
-// endPodResize clears the condition that a resize of the pod is in progress, now that none of its containers
-// is being resized. It returns true, with the generation of the resize, if its end is to be announced.
+// completePodResize clears the PodResizeInProgress condition. SyncPod calls it when no container is
+// being resized. It returns the generation of the resize, and true if the caller must emit a
+// ResizeCompleted event.
 //
-// A change of containers has the condition, too, for as long as some are being added or removed. Its end is
-// not announced: it was when it was allocated.
-func (kl *Kubelet) endPodResize(pod *v1.Pod, podStatus *kubecontainer.PodStatus) (int64, bool) {
+// The condition stays set while containers are being added or removed. Such an update emits an
+// event when it is allocated and none when it completes.
+func (kl *Kubelet) completePodResize(pod *v1.Pod, podStatus *kubecontainer.PodStatus) (int64, bool) {
 	if !kubecontainer.AllocatesPodSpec(pod) {
 		return kl.statusManager.ClearPodResizeInProgressCondition(pod.UID)
 	}
@@ -52,13 +54,13 @@ func (kl *Kubelet) endPodResize(pod *v1.Pod, podStatus *kubecontainer.PodStatus)
 			inProgress = c
 		}
 	}
-	areChanging := kl.dynamicRuntime.AreContainersChanging(pod, podStatus)
-	if areChanging && inProgress != nil && inProgress.Reason != "" {
-		// An error stays, too: it may be one of this change.
+	containersChanging := kl.dynamicRuntime.AreContainersChanging(pod, podStatus)
+	if containersChanging && inProgress != nil && inProgress.Reason != "" {
+		// Keep an error condition too, because the current update may have caused it.
 		return 0, false
 	}
 	generation, cleared := kl.statusManager.ClearPodResizeInProgressCondition(pod.UID)
-	if areChanging {
+	if containersChanging {
 		kl.statusManager.SetPodResizeInProgressCondition(pod.UID, events.ContainersChanged, "", pod.Generation)
 	}
 	return generation, cleared && inProgress != nil && inProgress.Reason != events.ContainersChanged

@@ -33,26 +33,26 @@ import (
 	kubetypes "k8s.io/kubernetes/pkg/kubelet/types"
 )
 
-func TestOnlyTheEndOfAResizeIsAnnounced(t *testing.T) {
+func TestResizeCompletedEventOnlyForResizes(t *testing.T) {
 	const completed = `Normal ResizeCompleted Pod resize completed: {"containers":[{"name":"main","resources":{}}],"generation":1}`
 	inProgress := func(reason string) *v1.PodCondition {
 		return &v1.PodCondition{Type: v1.PodResizeInProgress, Reason: reason}
 	}
 	for name, tc := range map[string]struct {
-		// before and want are the condition that a resize is in progress.
+		// before and want are the PodResizeInProgress condition before and after the sync.
 		before, want *v1.PodCondition
-		// isStopping says that a removed container runs.
-		isStopping bool
-		wantEvents []string
+		// isTerminating is true if a removed container is still running.
+		isTerminating bool
+		wantEvents    []string
 	}{
-		"nothing is in progress":                        {},
-		"resize has ended":                              {before: inProgress(""), wantEvents: []string{completed}},
-		"resize has ended after an error":               {before: inProgress(v1.PodReasonError), wantEvents: []string{completed}},
-		"resize has ended while a container is removed": {before: inProgress(""), isStopping: true, want: inProgress(events.ContainersChanged), wantEvents: []string{completed}},
-		"container is being removed":                    {before: inProgress(events.ContainersChanged), isStopping: true, want: inProgress(events.ContainersChanged)},
-		"container is removed, after a restart":         {isStopping: true, want: inProgress(events.ContainersChanged)},
-		"container is being removed after an error":     {before: inProgress(v1.PodReasonError), isStopping: true, want: inProgress(v1.PodReasonError)},
-		"container has been removed":                    {before: inProgress(events.ContainersChanged)},
+		"nothing is in progress":                              {},
+		"resize completed":                                    {before: inProgress(""), wantEvents: []string{completed}},
+		"resize completed after an error":                     {before: inProgress(v1.PodReasonError), wantEvents: []string{completed}},
+		"resize completed while a container is being removed": {before: inProgress(""), isTerminating: true, want: inProgress(events.ContainersChanged), wantEvents: []string{completed}},
+		"container is being removed":                          {before: inProgress(events.ContainersChanged), isTerminating: true, want: inProgress(events.ContainersChanged)},
+		"container is being removed after a kubelet restart":  {isTerminating: true, want: inProgress(events.ContainersChanged)},
+		"container is being removed after an error":           {before: inProgress(v1.PodReasonError), isTerminating: true, want: inProgress(v1.PodReasonError)},
+		"container has been removed":                          {before: inProgress(events.ContainersChanged)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			tCtx, testKubelet := newDynamicKubelet(t, true)
@@ -66,7 +66,7 @@ func TestOnlyTheEndOfAResizeIsAnnounced(t *testing.T) {
 				kl.statusManager.SetPodResizeInProgressCondition(pod.UID, tc.before.Reason, "", 1)
 			}
 			podStatus := statusOfMain()
-			if tc.isStopping {
+			if tc.isTerminating {
 				podStatus.ContainerStatuses = append(podStatus.ContainerStatuses, &kubecontainer.Status{Name: "w", State: kubecontainer.ContainerStateRunning})
 			}
 
@@ -93,13 +93,13 @@ func TestOnlyTheEndOfAResizeIsAnnounced(t *testing.T) {
 	}
 }
 
-func TestNothingIsPendingInAPodThatIsAsAllocated(t *testing.T) {
+func TestBackfillClearsStalePendingCondition(t *testing.T) {
 	for name, tc := range map[string]struct {
 		containers []string
 		want       bool
 	}{
-		"taken back while the kubelet was down": {containers: []string{"main"}},
-		"still pending":                         {containers: []string{"main", "new"}, want: true},
+		"reverted while the kubelet was down": {containers: []string{"main"}},
+		"still pending":                       {containers: []string{"main", "new"}, want: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			tCtx, testKubelet := newDynamicKubelet(t, true)

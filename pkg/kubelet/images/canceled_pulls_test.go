@@ -43,15 +43,15 @@ func (f pullerFunc) pullImage(ctx context.Context, _ kubecontainer.ImageSpec, _ 
 	f(ctx, results)
 }
 
-func TestPullAfterOneThatWasCancelled(t *testing.T) {
+func TestPullAfterCanceledPull(t *testing.T) {
 	cases := map[string]struct {
 		cause    error
 		isQueued bool
 		wantErr  error
 	}{
-		"removal of the container during the pull":              {cause: kubecontainer.ErrStartAbandoned},
-		"removal of the container whose pull is in the queue":   {cause: kubecontainer.ErrStartAbandoned, isQueued: true},
-		"another cancellation is a failure that has a back-off": {cause: context.Canceled, wantErr: ErrImagePullBackOff},
+		"container removed during the pull":          {cause: kubecontainer.ErrStartAbandoned},
+		"container removed while the pull is queued": {cause: kubecontainer.ErrStartAbandoned, isQueued: true},
+		"any other cancellation triggers a backoff":  {cause: context.Canceled, wantErr: ErrImagePullBackOff},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -79,8 +79,9 @@ func TestPullAfterOneThatWasCancelled(t *testing.T) {
 	}
 }
 
-// CRI-O tells all that wait for an image in a pod that the pull was cancelled, if that of the first one was.
-func TestPullThatWasCancelledForAnotherContainerBeginsAgain(t *testing.T) {
+// CRI-O merges concurrent pulls of an image within a pod. If the first pull is canceled, all of
+// them fail.
+func TestPullCanceledByAnotherContainerIsRetried(t *testing.T) {
 	featurestesting.SetDynamicContainersDuringTest(t, true)
 	tCtx := ktesting.Init(t)
 	manager, _, _, container, _, _ := pullerTestEnv(tCtx, pullerTestCase{containerImage: "missing_image", policy: v1.PullIfNotPresent}, false, nil)
@@ -98,7 +99,7 @@ func TestPullThatWasCancelledForAnotherContainerBeginsAgain(t *testing.T) {
 	assert.Equal(t, "image", ref)
 }
 
-// pullRecords are the calls that end the record of an intent to pull an image.
+// pullRecords captures the calls that resolve a pull intent record.
 type pullRecords struct {
 	pullmanager.ImagePullManager
 	calls chan string
@@ -110,22 +111,23 @@ func (r *pullRecords) RecordImagePulled(_ context.Context, _, imageRef string, c
 	r.calls <- fmt.Sprintf("pulled %s, credentials known: %t", imageRef, credentials != nil)
 }
 
-// An image that an abandoned pull has left is only for those with credentials, and one that the node had is for all.
-func TestAbandonedPullIsRecorded(t *testing.T) {
+// An image that a canceled pull fetched requires credentials. An image that was already on the node
+// does not.
+func TestCanceledPullIsRecorded(t *testing.T) {
 	for name, tc := range map[string]struct {
 		image string
-		// comes is set if the runtime completes the pull although it says that it was cancelled.
-		comes  bool
-		result pullResult
-		want   string
+		// completesLate is true if the runtime completes the pull after it reports the cancellation.
+		completesLate bool
+		result        pullResult
+		want          string
 	}{
-		"cancelled":                        {image: "missing_image", result: pullResult{err: context.Canceled}, want: "failed"},
-		"cancelled, and completed":         {image: "missing_image", comes: true, result: pullResult{err: context.Canceled}, want: "pulled missing_image:latest, credentials known: false"},
-		"completed":                        {image: "missing_image", result: pullResult{imageRef: "missing_image:latest", credentialsUsed: &credentialprovider.TrackedAuthConfig{}}, want: "pulled missing_image:latest, credentials known: true"},
-		"cancelled, and present before it": {image: "present_image", result: pullResult{err: context.Canceled}, want: "failed"},
+		"canceled":                        {image: "missing_image", result: pullResult{err: context.Canceled}, want: "failed"},
+		"canceled but completed":          {image: "missing_image", completesLate: true, result: pullResult{err: context.Canceled}, want: "pulled missing_image:latest, credentials known: false"},
+		"completed":                       {image: "missing_image", result: pullResult{imageRef: "missing_image:latest", credentialsUsed: &credentialprovider.TrackedAuthConfig{}}, want: "pulled missing_image:latest, credentials known: true"},
+		"canceled, image already present": {image: "present_image", result: pullResult{err: context.Canceled}, want: "failed"},
 	} {
 		for _, isQueued := range []bool{false, true} {
-			t.Run(fmt.Sprintf("%s, in the queue: %t", name, isQueued), func(t *testing.T) {
+			t.Run(fmt.Sprintf("%s, queued: %t", name, isQueued), func(t *testing.T) {
 				featurestesting.SetDynamicContainersDuringTest(t, true)
 				synctest.Test(t, func(t *testing.T) {
 					manager, _, runtime, container, _, _ := pullerTestEnv(t, pullerTestCase{containerImage: tc.image, policy: v1.PullAlways}, false, nil)
@@ -138,7 +140,7 @@ func TestAbandonedPullIsRecorded(t *testing.T) {
 							time.Sleep(time.Minute)
 						}
 						results <- tc.result
-						if tc.comes {
+						if tc.completesLate {
 							time.Sleep(time.Second)
 							runtime.Lock()
 							defer runtime.Unlock()
@@ -148,10 +150,10 @@ func TestAbandonedPullIsRecorded(t *testing.T) {
 					start := time.Now()
 					sandbox := &runtimeapi.PodSandboxConfig{Metadata: &runtimeapi.PodSandboxMetadata{}}
 					_, _, _ = manager.EnsureImageExists(ctx, &v1.ObjectReference{}, &v1.Pod{}, container.Image, nil, sandbox, "", container.ImagePullPolicy)
-					assert.Zero(t, time.Since(start), "nobody waits for it")
+					assert.Zero(t, time.Since(start), "the caller should not wait for the pull")
 					assert.Equal(t, tc.want, <-records.calls)
 					synctest.Wait()
-					assert.Empty(t, records.calls, "it is recorded once")
+					assert.Empty(t, records.calls, "the pull should be recorded only once")
 				})
 			})
 		}

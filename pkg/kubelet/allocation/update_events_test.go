@@ -33,7 +33,7 @@ import (
 	"k8s.io/utils/ptr"
 )
 
-func TestAnnouncedChanges(t *testing.T) {
+func TestUpdateEvents(t *testing.T) {
 	if goruntime.GOOS == "windows" {
 		t.Skip("resize is not supported on Windows")
 	}
@@ -55,51 +55,52 @@ func TestAnnouncedChanges(t *testing.T) {
 	}
 
 	for name, tc := range map[string]struct {
-		// updates are made one after another.
+		// updates are applied in order.
 		updates []func(*v1.Pod)
 		want    []string
-		// wantOff is what a kubelet without the feature announces, as upstream's. It has no change of containers to announce.
-		wantOff []string
+		// wantGateDisabled lists the upstream events that are expected with the feature gate disabled. It
+		// is nil for container changes.
+		wantGateDisabled []string
 	}{
 		"added container":               {updates: []func(*v1.Pod){added("")}, want: []string{`Normal ContainersChanged Added container "new"`}},
 		"added container with requests": {updates: []func(*v1.Pod){added("500m")}, want: []string{`Normal ContainersChanged Added container "new": cpu 500m`}},
 		"removed container":             {updates: []func(*v1.Pod){removed}, want: []string{`Normal ContainersChanged Removed container "w": frees cpu 1`}},
-		"swapped, and another one resized": {
+		"swap combined with a resize": {
 			updates: []func(*v1.Pod){func(pod *v1.Pod) { removed(pod); added("1")(pod); resized("500m")(pod) }},
 			want:    []string{`Normal ContainersChanged Added container "new": cpu 1; container "main": cpu 500m, allocated cpu 1; removed container "w": frees cpu 1`},
 		},
-		"added container that has to wait": {
+		"deferred addition": {
 			updates: []func(*v1.Pod){added("1800m")},
-			want: []string{"Warning ResizeDeferred Change of containers is deferred: Node didn't have enough resource: cpu, requested: 3800m, used: 500m, capacity: 4 " +
+			want: []string{"Warning ResizeDeferred Container update is deferred: Node didn't have enough resource: cpu, requested: 3800m, used: 500m, capacity: 4 " +
 				`(added container "new": cpu 1800m)`},
 		},
-		"added container that has to wait, and is removed": {
+		"deferred addition that is reverted": {
 			updates: []func(*v1.Pod){added("1800m"), func(pod *v1.Pod) { pod.Spec.Containers = pod.Spec.Containers[:2] }},
-			want: []string{"Warning ResizeDeferred Change of containers is deferred: Node didn't have enough resource: cpu, requested: 3800m, used: 500m, capacity: 4 " +
+			want: []string{"Warning ResizeDeferred Container update is deferred: Node didn't have enough resource: cpu, requested: 3800m, used: 500m, capacity: 4 " +
 				`(added container "new": cpu 1800m)`},
 		},
-		"added container that never fits, and a change of something else": {
+		"infeasible addition followed by an unrelated update": {
 			updates: []func(*v1.Pod){added("2500m"), func(pod *v1.Pod) { pod.Spec.ActiveDeadlineSeconds = ptr.To[int64](1000) }},
-			want: []string{"Warning ResizeInfeasible Change of containers is infeasible: Node didn't have enough resource: cpu, requested: 4500m, used: 500m, capacity: 4 " +
+			want: []string{"Warning ResizeInfeasible Container update is infeasible: Node didn't have enough resource: cpu, requested: 4500m, used: 500m, capacity: 4 " +
 				`(added container "new": cpu 2500m)`},
 		},
 		"resized container": {
-			updates: []func(*v1.Pod){resized("1100m")},
-			want:    []string{"Normal ResizeStarted Pod resize started: " + resizedTo("1100m", "")},
-			wantOff: []string{"Normal ResizeStarted Pod resize started: " + resizedTo("1100m", "")},
+			updates:          []func(*v1.Pod){resized("1100m")},
+			want:             []string{"Normal ResizeStarted Pod resize started: " + resizedTo("1100m", "")},
+			wantGateDisabled: []string{"Normal ResizeStarted Pod resize started: " + resizedTo("1100m", "")},
 		},
-		"resized container that has to wait": {
-			updates: []func(*v1.Pod){resized("2800m")},
-			want:    []string{"Warning ResizeDeferred Pod resize OutOfcpu: " + resizedTo("2800m", `,"error":"Node didn't have enough resource: cpu, requested: 3800m, used: 500m, capacity: 4"`)},
-			wantOff: []string{"Warning ResizeDeferred Pod resize OutOfcpu: " + resizedTo("2800m", `,"error":"Node didn't have enough resource: cpu, requested: 3800, used: 500, capacity: 4000"`)},
+		"deferred resize": {
+			updates:          []func(*v1.Pod){resized("2800m")},
+			want:             []string{"Warning ResizeDeferred Pod resize OutOfcpu: " + resizedTo("2800m", `,"error":"Node didn't have enough resource: cpu, requested: 3800m, used: 500m, capacity: 4"`)},
+			wantGateDisabled: []string{"Warning ResizeDeferred Pod resize OutOfcpu: " + resizedTo("2800m", `,"error":"Node didn't have enough resource: cpu, requested: 3800, used: 500, capacity: 4000"`)},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			for isOn, want := range map[bool][]string{true: tc.want, false: tc.wantOff} {
+			for gateEnabled, want := range map[bool][]string{true: tc.want, false: tc.wantGateDisabled} {
 				if want == nil {
 					continue
 				}
-				featurestesting.SetDynamicContainersDuringTest(t, isOn)
+				featurestesting.SetDynamicContainersDuringTest(t, gateEnabled)
 				logger, tCtx := ktesting.NewTestContext(t)
 				initial := runningPod(container("main", "main:1", "1"), container("w", "w:1", "1"))
 				pod := initial.DeepCopy()
@@ -114,7 +115,7 @@ func TestAnnouncedChanges(t *testing.T) {
 					update(pod)
 					pod.Generation++
 					m.PushPendingResize(logger, pod.UID)
-					// What is pending is tried again and again.
+					// Retries of a pending update must not repeat the event.
 					m.RetryPendingResizes(tCtx, TriggerReasonPodUpdated)
 					m.RetryPendingResizes(tCtx, TriggerReasonPodUpdated)
 				}
@@ -125,14 +126,14 @@ func TestAnnouncedChanges(t *testing.T) {
 					got = append(got, <-recorded)
 				}
 				if diff := cmp.Diff(want, got); diff != "" {
-					t.Errorf("events, feature on: %t (-want +got):\n%s", isOn, diff)
+					t.Errorf("events with gate enabled=%t (-want +got):\n%s", gateEnabled, diff)
 				}
 			}
 		})
 	}
 }
 
-func TestAllocatedChangeClearsWhatKeptTheLastOneFromBeingMade(t *testing.T) {
+func TestAllocationClearsPreviousResizeError(t *testing.T) {
 	if goruntime.GOOS == "windows" {
 		t.Skip("resize is not supported on Windows")
 	}

@@ -27,28 +27,29 @@ import (
 	"k8s.io/kubernetes/pkg/kubelet/events"
 )
 
-// A change of containers is announced once, in words: when it is allocated, deferred, or found infeasible.
-// What follows is said by the events of the containers, which users know. A plain resize is announced as
-// upstream does it, when it starts and when it is completed.
+// An update that adds or removes containers emits one event when it is allocated, deferred or found
+// infeasible. The usual container events report the progress after that. A resize without container
+// changes emits the upstream events, one when it starts and one when it completes.
 
-// changesContainers returns true if the change from allocatedPod to pod adds or removes containers.
-func changesContainers(allocatedPod, pod *v1.Pod) bool {
+// addsOrRemovesContainers returns true if the update from allocatedPod to pod adds or removes
+// containers.
+func addsOrRemovesContainers(allocatedPod, pod *v1.Pod) bool {
 	diff := kubecontainer.DiffContainers(allocatedPod, pod)
 	return len(diff.Added) > 0 || len(diff.Removed) > 0
 }
 
-// announceAllocated reports that the resize, or the change of containers, from allocatedPod to pod is
-// allocated and in progress.
-func (m *manager) announceAllocated(logger klog.Logger, allocatedPod, pod *v1.Pod) {
+// reportAllocated sets the PodResizeInProgress condition and emits an event for the update from
+// allocatedPod to pod.
+func (m *manager) reportAllocated(logger klog.Logger, allocatedPod, pod *v1.Pod) {
 	reason, eventType, msg := "", events.ResizeStarted, ""
-	if changesContainers(allocatedPod, pod) {
+	if addsOrRemovesContainers(allocatedPod, pod) {
 		reason, eventType = events.ContainersChanged, events.ContainersChanged
-		msg = describeChange(allocatedPod, pod)
+		msg = describeUpdate(allocatedPod, pod)
 		msg = strings.ToUpper(msg[:1]) + msg[1:]
 	} else {
 		msg = events.PodResizeStartedMsg(logger, pod, pod.Generation)
 	}
-	if m.isResizing(pod) {
+	if m.hasResizeInProgress(pod) {
 		reason = ""
 	}
 	// Clear any errors that may have been surfaced from a previous resize and update the
@@ -58,8 +59,9 @@ func (m *manager) announceAllocated(logger klog.Logger, allocatedPod, pod *v1.Po
 	m.recorder.WithLogger(logger).Eventf(pod, v1.EventTypeNormal, eventType, "%s", msg)
 }
 
-// isResizing returns true if a resize is in progress that was announced as such, and whose end will be.
-func (m *manager) isResizing(pod *v1.Pod) bool {
+// hasResizeInProgress returns true if a resource resize is in progress. Such a resize must still
+// emit a ResizeCompleted event, even if containers change in the meantime.
+func (m *manager) hasResizeInProgress(pod *v1.Pod) bool {
 	for _, c := range m.statusManager.GetPodResizeConditions(pod.UID) {
 		if c.Type == v1.PodResizeInProgress && c.Reason != events.ContainersChanged {
 			return true
@@ -68,23 +70,24 @@ func (m *manager) isResizing(pod *v1.Pod) bool {
 	return false
 }
 
-// setPending reports why the pod is not allocated.
-func (m *manager) setPending(logger klog.Logger, allocatedPod, pod *v1.Pod, reason, message string) {
-	description := fmt.Sprintf("%s (%s)", message, describeChange(allocatedPod, pod))
-	logger.Info("Change of the pod cannot be allocated", "pod", klog.KObj(pod), "podUID", pod.UID, "reason", reason, "message", description)
+// reportPending sets the PodResizePending condition and emits an event that explains why the update
+// cannot be allocated.
+func (m *manager) reportPending(logger klog.Logger, allocatedPod, pod *v1.Pod, reason, message string) {
+	description := fmt.Sprintf("%s (%s)", message, describeUpdate(allocatedPod, pod))
+	logger.Info("Pod update cannot be allocated", "pod", klog.KObj(pod), "podUID", pod.UID, "reason", reason, "message", description)
 	logBlockedImages(logger, allocatedPod, pod, reason, description)
-	// A change of something else does not make it another one.
-	wasAnnounced := changesContainers(allocatedPod, pod) && slices.ContainsFunc(m.statusManager.GetPodResizeConditions(pod.UID),
+	// Do not repeat the event if a new generation has the same pending container changes.
+	alreadyReported := addsOrRemovesContainers(allocatedPod, pod) && slices.ContainsFunc(m.statusManager.GetPodResizeConditions(pod.UID),
 		func(c *v1.PodCondition) bool { return c.Type == v1.PodResizePending && c.Message == description })
-	if !m.statusManager.SetPodResizePendingCondition(pod.UID, reason, description, pod.Generation) || wasAnnounced {
+	if !m.statusManager.SetPodResizePendingCondition(pod.UID, reason, description, pod.Generation) || alreadyReported {
 		return
 	}
 	eventType, verdict := events.ResizeDeferred, "deferred"
 	if reason == v1.PodReasonInfeasible {
 		eventType, verdict = events.ResizeInfeasible, "infeasible"
 	}
-	msg := fmt.Sprintf("Change of containers is %s: %s", verdict, description)
-	if !changesContainers(allocatedPod, pod) {
+	msg := fmt.Sprintf("Container update is %s: %s", verdict, description)
+	if !addsOrRemovesContainers(allocatedPod, pod) {
 		msg = events.PodResizePendingMsg(logger, pod, reason, message, pod.Generation)
 	}
 	m.recorder.WithLogger(logger).Eventf(pod, v1.EventTypeWarning, eventType, "%s", msg)
