@@ -14,7 +14,7 @@ See the License for the specific language governing permissions and
 limitations under the License.
 */
 
-// kubectl-dynamic is a plugin of kubectl that adds containers to running pods and removes them.
+// kubectl-dynamic is a kubectl plugin that adds and removes containers in running pods.
 package main
 
 import (
