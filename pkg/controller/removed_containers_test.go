@@ -22,7 +22,7 @@ import (
 	v1 "k8s.io/api/core/v1"
 )
 
-func TestRestartsOfRemovedContainersDoNotRankAPod(t *testing.T) {
+func TestMaxContainerRestartsIgnoresRemovedContainers(t *testing.T) {
 	pod := &v1.Pod{
 		Spec:   v1.PodSpec{Containers: []v1.Container{{Name: "main"}}},
 		Status: v1.PodStatus{ContainerStatuses: []v1.ContainerStatus{{Name: "main", RestartCount: 1}, {Name: "removed", RestartCount: 5}}},

@@ -62,11 +62,13 @@ import (
 	"k8s.io/utils/ptr"
 )
 
-// upstreamWrites has a line for each write of upstream's controllers. To make it again: hack/update-upstream-writes.sh
+// upstreamWrites is a golden file with one line per API write of the unpatched controllers. To
+// regenerate it, run hack/update-upstream-writes.sh.
 const upstreamWrites = "testdata/upstream_writes.txt"
 
-// The controllers that know of Dynamic Containers write what upstream's write, as long as containers do not change.
-func TestControllersWriteWhatUpstreamWrites(t *testing.T) {
+// If no containers are added or removed, the patched controllers must make the same API writes as
+// the upstream controllers.
+func TestControllerWritesMatchUpstream(t *testing.T) {
 	var got []write
 	for seed := range uint64(12) {
 		synctest.Test(t, func(t *testing.T) { got = append(got, recordWrites(t, seed)...) })
@@ -92,37 +94,38 @@ func TestControllersWriteWhatUpstreamWrites(t *testing.T) {
 		}
 	}
 	if len(got) != len(want) {
-		t.Errorf("%d writes, upstream has %d", len(got), len(want))
+		t.Errorf("got %d writes, want %d as recorded from upstream", len(got), len(want))
 	}
 }
 
-// write is one of a controller.
+// write is an API write made by a controller.
 type write struct {
-	// step is what has led to it.
+	// step describes the simulation step that caused the write.
 	step string
-	// what is the verb and the kind of object.
-	what   string
-	object string
+	// operation is the verb and the resource, for example "update jobs/status".
+	operation string
+	object    string
 }
 
 func (w *write) line() string {
-	return fmt.Sprintf("%s: %s %.4x", w.step, w.what, sha256.Sum256([]byte(w.object)))
+	return fmt.Sprintf("%s: %s %.4x", w.step, w.operation, sha256.Sum256([]byte(w.object)))
 }
 
 const namespace = "default"
 
-// cluster plays the API server and the nodes. Pods live and end at random.
+// cluster simulates the API server and the nodes. Pods change state at random.
 type cluster struct {
 	*fake.Clientset
 	random *rand.Rand
-	// generated has the number of names that were made for each prefix.
+	// generated holds the counters for generated names, IP addresses and resource versions.
 	generated map[string]int
-	// writes are those since the last step. Of an object that is updated again, it has the last one.
+	// writes holds the writes of the current step. For repeated updates of an object, it holds only
+	// the last update.
 	writes map[string]write
-	mutex  sync.Mutex // of writes
+	mutex  sync.Mutex // guards writes
 }
 
-// recordWrites returns what the controllers write in a cluster in which things happen that depend on the seed.
+// recordWrites runs a random simulation with the given seed and returns the controllers' writes.
 func recordWrites(t *testing.T, seed uint64) []write {
 	c := &cluster{Clientset: fake.NewSimpleClientset(), random: rand.New(rand.NewPCG(seed, 0)), generated: map[string]int{}, writes: map[string]write{}}
 	c.PrependReactor("*", "*", c.react)
@@ -133,18 +136,20 @@ func recordWrites(t *testing.T, seed uint64) []write {
 	time.Sleep(5 * time.Second)
 	var writes []write
 	for step := range 40 {
-		what := "start"
+		description := "start"
 		if step == 0 {
 			c.createObjects(ctx, t)
 		} else {
-			what = c.change(ctx, t)
+			description = c.change(ctx, t)
 		}
-		// Never at the moment at which the autoscaler looks, which is every 15 s.
+		// The initial 5s offset keeps steps from coinciding with the autoscaler's 15s sync.
 		time.Sleep(time.Duration(1+c.random.IntN(4)) * 15 * time.Second)
 		synctest.Wait()
-		done := slices.SortedFunc(maps.Values(c.writes), func(a, b write) int { return cmp.Or(cmp.Compare(a.what, b.what), cmp.Compare(a.object, b.object)) })
+		done := slices.SortedFunc(maps.Values(c.writes), func(a, b write) int {
+			return cmp.Or(cmp.Compare(a.operation, b.operation), cmp.Compare(a.object, b.object))
+		})
 		for i := range done {
-			done[i].step = fmt.Sprintf("%d.%d %s", seed, step, what)
+			done[i].step = fmt.Sprintf("%d.%d %s", seed, step, description)
 		}
 		writes = append(writes, done...)
 		clear(c.writes)
@@ -152,7 +157,7 @@ func recordWrites(t *testing.T, seed uint64) []write {
 	return writes
 }
 
-// react does what the API server does with what is written, and records it.
+// react handles a write as the API server would, and records it.
 func (c *cluster) react(action clienttesting.Action) (bool, runtime.Object, error) {
 	resource, tracker := action.GetResource(), c.Tracker()
 	switch action := action.(type) {
@@ -162,7 +167,7 @@ func (c *cluster) react(action clienttesting.Action) (bool, runtime.Object, erro
 			return true, nil, err
 		}
 		c.record(action, action.GetName(), string(action.GetPatch()))
-		return true, patched, tracker.Update(resource, c.changed(patched), namespace)
+		return true, patched, tracker.Update(resource, c.bumpResourceVersion(patched), namespace)
 	case clienttesting.DeleteAction:
 		deleted, err := tracker.Get(resource, namespace, action.GetName())
 		if err != nil {
@@ -171,8 +176,8 @@ func (c *cluster) react(action clienttesting.Action) (bool, runtime.Object, erro
 		c.record(action, action.GetName(), "")
 		deleted = deleted.DeepCopyObject()
 		deleted.(object).SetDeletionTimestamp(ptr.To(metav1.Now()))
-		return true, deleted, tracker.Update(resource, c.changed(deleted), namespace)
-	case clienttesting.CreateAction: // Updates are, too.
+		return true, deleted, tracker.Update(resource, c.bumpResourceVersion(deleted), namespace)
+	case clienttesting.CreateAction: // Update actions also implement CreateAction.
 		written := action.GetObject().(object)
 		if action.GetVerb() == "create" {
 			c.record(action, "", written)
@@ -182,7 +187,7 @@ func (c *cluster) react(action clienttesting.Action) (bool, runtime.Object, erro
 			}
 			written.SetUID(types.UID(written.GetName()))
 			written.SetCreationTimestamp(metav1.Now())
-			return true, written, tracker.Create(resource, c.changed(written), action.GetNamespace())
+			return true, written, tracker.Create(resource, c.bumpResourceVersion(written), action.GetNamespace())
 		}
 		current, err := tracker.Get(resource, namespace, written.GetName())
 		if err != nil {
@@ -193,18 +198,18 @@ func (c *cluster) react(action clienttesting.Action) (bool, runtime.Object, erro
 		}
 		c.record(action, written.GetName(), written)
 		written.SetUID(types.UID(written.GetName()))
-		return true, written, tracker.Update(resource, c.changed(written), namespace)
+		return true, written, tracker.Update(resource, c.bumpResourceVersion(written), namespace)
 	}
 	return false, nil, nil
 }
 
-// record keeps what is written, without what upstream's controllers leave to chance.
+// record stores a write after normalizing its nondeterministic fields.
 func (c *cluster) record(action clienttesting.Action, name string, written any) {
 	if action.GetResource().Resource == "events" {
 		return
 	}
-	what := action.GetVerb() + " " + strings.TrimSuffix(action.GetResource().Resource+"/"+action.GetSubresource(), "/")
-	key := what + " " + name
+	operation := action.GetVerb() + " " + strings.TrimSuffix(action.GetResource().Resource+"/"+action.GetSubresource(), "/")
+	key := operation + " " + name
 	if o, ok := written.(object); ok {
 		o = o.DeepCopyObject().(object)
 		o.SetResourceVersion("")
@@ -222,25 +227,25 @@ func (c *cluster) record(action clienttesting.Action, name string, written any) 
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
 	if action.GetVerb() != "update" {
-		key = fmt.Sprintf("%s %d", what, len(c.writes))
+		key = fmt.Sprintf("%s %d", operation, len(c.writes))
 	}
-	c.writes[key] = write{what: what, object: string(data)}
+	c.writes[key] = write{operation: operation, object: string(data)}
 }
 
-// object is what has metadata.
+// object is an API object with metadata.
 type object interface {
 	runtime.Object
 	metav1.Object
 }
 
-// changed returns the object with a new resource version.
-func (c *cluster) changed(o runtime.Object) object {
+// bumpResourceVersion assigns a new resource version to the object and returns the object.
+func (c *cluster) bumpResourceVersion(o runtime.Object) object {
 	c.generated["resource version"]++
 	o.(object).SetResourceVersion(strconv.Itoa(c.generated["resource version"]))
 	return o.(object)
 }
 
-// startControllers runs those whose code Dynamic Containers changes. The function that it returns waits for their end.
+// startControllers starts the patched controllers. The returned function waits for them to exit.
 func (c *cluster) startControllers(ctx context.Context, t *testing.T) func() {
 	factory := informers.NewSharedInformerFactory(c, 0)
 	core := factory.Core().V1()
@@ -268,7 +273,8 @@ func (c *cluster) startControllers(ctx context.Context, t *testing.T) func() {
 	}
 }
 
-// scales returns a client for the scale of the web pods, which follow it slowly.
+// scales returns a fake scale client for the web pods. Scale updates are recorded but do not change
+// the number of pods.
 func (c *cluster) scales(ctx context.Context) *scalefake.FakeScaleClient {
 	client := &scalefake.FakeScaleClient{}
 	client.AddReactor("get", "replicasets", func(action clienttesting.Action) (bool, runtime.Object, error) {
@@ -287,7 +293,7 @@ func (c *cluster) scales(ctx context.Context) *scalefake.FakeScaleClient {
 	return client
 }
 
-// metrics returns a client for the usage of the containers, which grows with the number of pods.
+// metrics returns a fake metrics client. Container usage grows with the number of pods.
 func (c *cluster) metrics(ctx context.Context) *metricsfake.Clientset {
 	client := &metricsfake.Clientset{}
 	client.AddReactor("list", "pods", func(action clienttesting.Action) (bool, runtime.Object, error) {
@@ -321,7 +327,7 @@ func containerWithPort(name, port string, number int32) v1.Container {
 	}
 }
 
-// createObjects creates what the controllers work for.
+// createObjects creates the initial objects for the controllers to reconcile.
 func (c *cluster) createObjects(ctx context.Context, t *testing.T) {
 	_, err := c.CoreV1().Nodes().Create(ctx, &v1.Node{ObjectMeta: metav1.ObjectMeta{Name: "node"}}, metav1.CreateOptions{})
 	must(t, err)
@@ -398,7 +404,8 @@ func (c *cluster) createJob(ctx context.Context, t *testing.T, restartPolicy v1.
 	must(t, err)
 }
 
-// change lets something happen that can happen to pods whose containers do not change, and says what.
+// change applies a random change that does not add or remove containers, and returns a description
+// of the change.
 func (c *cluster) change(ctx context.Context, t *testing.T) string {
 	list, err := c.CoreV1().Pods(namespace).List(ctx, metav1.ListOptions{})
 	must(t, err)
@@ -411,26 +418,26 @@ func (c *cluster) change(ctx context.Context, t *testing.T) string {
 	}
 	slices.SortFunc(list.Items, func(a, b v1.Pod) int { return cmp.Compare(a.Name, b.Name) })
 	pod := &list.Items[c.random.IntN(len(list.Items))]
-	what := c.changePod(pod)
+	description := c.changePod(pod)
 	if pod.DeletionTimestamp != nil && len(pod.Finalizers) == 0 {
 		must(t, c.Tracker().Delete(podResource, namespace, pod.Name))
 	} else {
-		must(t, c.Tracker().Update(podResource, c.changed(pod), namespace))
+		must(t, c.Tracker().Update(podResource, c.bumpResourceVersion(pod), namespace))
 	}
-	return pod.Name + " " + what
+	return pod.Name + " " + description
 }
 
 var podResource = schema.GroupVersionResource{Version: "v1", Resource: "pods"}
 
 func (c *cluster) changePod(pod *v1.Pod) string {
-	// As after a resize, or a new image.
+	// Simulate a resize or an image update.
 	pod.Generation++
 	statuses := pod.Status.ContainerStatuses
 	switch n := c.random.IntN(10); {
 	case pod.DeletionTimestamp != nil && pod.Status.Phase == v1.PodRunning:
-		return c.end(pod)
+		return c.terminate(pod)
 	case pod.DeletionTimestamp != nil:
-		return "is gone"
+		return "finalized"
 	case len(statuses) == 0:
 		c.generated["IP"]++
 		pod.Spec.NodeName = "node"
@@ -455,11 +462,11 @@ func (c *cluster) changePod(pod *v1.Pod) string {
 		pod.DeletionTimestamp = ptr.To(metav1.Now())
 		return "deleted"
 	}
-	return c.end(pod)
+	return c.terminate(pod)
 }
 
-// end stops all containers of the pod.
-func (c *cluster) end(pod *v1.Pod) string {
+// terminate marks all containers of the pod as terminated, with random exit codes.
+func (c *cluster) terminate(pod *v1.Pod) string {
 	pod.Status.Phase = v1.PodSucceeded
 	for i := range pod.Status.ContainerStatuses {
 		exitCode := []int32{0, 0, 0, 0, 1, 42, 137}[c.random.IntN(7)]
@@ -469,7 +476,7 @@ func (c *cluster) end(pod *v1.Pod) string {
 		pod.Status.ContainerStatuses[i].State = v1.ContainerState{Terminated: &v1.ContainerStateTerminated{ExitCode: exitCode, FinishedAt: metav1.Now()}}
 	}
 	setReady(pod, false)
-	return "ends"
+	return "terminates"
 }
 
 func setReady(pod *v1.Pod, ready bool) {

@@ -17,9 +17,10 @@ limitations under the License.
 package core
 
 const (
-	// PodSubresourceDynamic is the subresource of pods through which main containers are added to and
-	// removed from a running pod.
+	// PodSubresourceDynamic is the pod subresource for adding regular containers to and removing them
+	// from a running pod. See KEP-5972, "Dynamic Subresource".
 	PodSubresourceDynamic = "dynamic"
-	// PodSubresourceAllocated is the subresource of pods that serves a pod as its node has allocated it.
+	// PodSubresourceAllocated is the read-only pod subresource that serves the allocated spec. See
+	// KEP-5972, "Allocated Subresource".
 	PodSubresourceAllocated = "allocated"
 )

@@ -26,9 +26,9 @@ import (
 	"k8s.io/utils/ptr"
 )
 
-// The statuses that are kept of containers that were removed from a pod count for nothing. A container that
-// is removed is killed: it exits with 137 or 143, after the others, and may have been restarted often.
-func TestRemovedContainersDoNotCountForAJob(t *testing.T) {
+// Retained statuses must not affect a Job. A removed container typically exits with code 137 or
+// 143, and it may have the latest finish time and a high restart count.
+func TestJobIgnoresRemovedContainers(t *testing.T) {
 	now := time.Date(2026, 12, 17, 0, 0, 0, 0, time.UTC)
 	status := func(name string, exitCode, restarts int32, finished time.Duration) v1.ContainerStatus {
 		return v1.ContainerStatus{Name: name, RestartCount: restarts, State: v1.ContainerState{
@@ -44,12 +44,12 @@ func TestRemovedContainersDoNotCountForAJob(t *testing.T) {
 
 	for name, tc := range map[string]struct {
 		containers   []string
-		wantCounts   bool
+		wantJobFails bool
 		wantFinished time.Duration
 	}{
-		"w was removed":     {[]string{"main"}, false, time.Second},
-		"w is in the spec":  {[]string{"main", "w"}, true, time.Minute},
-		"another was added": {[]string{"main", "new"}, false, time.Second},
+		"container removed":     {[]string{"main"}, false, time.Second},
+		"container in the spec": {[]string{"main", "w"}, true, time.Minute},
+		"container replaced":    {[]string{"main", "new"}, false, time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
 			pod := &v1.Pod{Status: v1.PodStatus{
@@ -59,14 +59,14 @@ func TestRemovedContainersDoNotCountForAJob(t *testing.T) {
 			for _, name := range tc.containers {
 				pod.Spec.Containers = append(pod.Spec.Containers, v1.Container{Name: name})
 			}
-			if message, _, _ := matchPodFailurePolicy(failJobOn137, pod); (message != nil) != tc.wantCounts {
-				t.Errorf("pod failure policy fails the job: got %v, want %v", message != nil, tc.wantCounts)
+			if message, _, _ := matchPodFailurePolicy(failJobOn137, pod); (message != nil) != tc.wantJobFails {
+				t.Errorf("pod failure policy fails the job: got %v, want %v", message != nil, tc.wantJobFails)
 			}
-			if got := pastBackoffLimitOnFailure(job, []*v1.Pod{pod}); got != tc.wantCounts {
-				t.Errorf("past the backoff limit: got %v, want %v", got, tc.wantCounts)
+			if got := pastBackoffLimitOnFailure(job, []*v1.Pod{pod}); got != tc.wantJobFails {
+				t.Errorf("past the backoff limit: got %v, want %v", got, tc.wantJobFails)
 			}
 			if got := getFinishedTime(pod).Sub(now); got != tc.wantFinished {
-				t.Errorf("finished: got %v, want %v", got, tc.wantFinished)
+				t.Errorf("finish time: got %v, want %v", got, tc.wantFinished)
 			}
 		})
 	}

@@ -26,14 +26,17 @@ import (
 	metricsclient "k8s.io/kubernetes/pkg/controller/podautoscaler/metrics"
 )
 
-// matchContainers makes the usage and the requests of each pod be of the same containers. Metrics are older
-// than pods, which can gain and lose containers while they run. So the usage of containers that a pod has no
-// more is taken out of the metrics; a pod that has none of those that were measured has no metrics. And pods
-// in the list are replaced by copies without the containers that are known to be newer than that.
+// matchContainers ensures that the usage and the requests of each pod cover the same containers.
+// Metrics lag behind the pod spec, so containers may have been added or removed since the sample
+// was taken. The function modifies its arguments:
+//   - It subtracts the usage of removed containers from metrics. If all measured containers of a
+//     pod were removed, it deletes the pod's entry.
+//   - It replaces each updated pod in pods with a copy that omits the containers that are too new
+//     to have been measured.
 func matchContainers(pods []*v1.Pod, metrics metricsclient.PodMetricsInfo, resource v1.ResourceName) {
 	for i, pod := range pods {
 		metric := metrics[pod.Name]
-		// A pod whose spec was never changed has the containers that it was created with.
+		// The containers cannot have changed if the spec was never updated.
 		if len(metric.Measured) == 0 || pod.Generation <= 1 {
 			continue
 		}
@@ -57,15 +60,16 @@ func matchContainers(pods []*v1.Pod, metrics metricsclient.PodMetricsInfo, resou
 
 		matched := *pod
 		matched.Spec.Containers = slices.DeleteFunc(slices.Clone(pod.Spec.Containers), func(c v1.Container) bool {
-			return !measured.Has(c.Name) && isNewer(pod, c.Name, metric.Timestamp.Add(-metric.Window))
+			return !measured.Has(c.Name) && isNewerThan(pod, c.Name, metric.Timestamp.Add(-metric.Window))
 		})
 		pods[i] = &matched
 	}
 }
 
-// isNewer returns true if the container is still to be started for the first time, or was after that time. Others count as in any
-// pod, even if they use nothing because they crash, or cannot be started.
-func isNewer(pod *v1.Pod, container string, start time.Time) bool {
+// isNewerThan returns true if the container is waiting for its first start, or first started after
+// the given time. It returns false for a container that is crashing or failing to start, so that
+// its requests still count toward utilization.
+func isNewerThan(pod *v1.Pod, container string, start time.Time) bool {
 	status, found := podutil.GetContainerStatus(pod.Status.ContainerStatuses, container)
 	switch {
 	case !found:

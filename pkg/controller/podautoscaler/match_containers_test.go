@@ -35,9 +35,9 @@ import (
 	metricsfake "k8s.io/metrics/pkg/client/clientset/versioned/fake"
 )
 
-// Containers come to and go from a pod while its metrics are of before that. The container main requests
-// 100m of CPU and uses 96m, each other one requests 1000m and uses as much.
-func TestReplicasWhileContainersComeAndGo(t *testing.T) {
+// The metrics predate the addition or removal of a container. Container main requests 100m of CPU
+// and uses 96m. Every other container requests and uses 1000m.
+func TestReplicasWithAddedAndRemovedContainers(t *testing.T) {
 	const noMetrics = "did not receive metrics for targeted pods (pods might be unready)"
 	running := v1.ContainerStatus{Name: "w", State: v1.ContainerState{Running: &v1.ContainerStateRunning{StartedAt: metav1.Now()}}}
 	creating := v1.ContainerStatus{Name: "w", State: v1.ContainerState{Waiting: &v1.ContainerStateWaiting{Reason: "ContainerCreating"}}}
@@ -60,19 +60,19 @@ func TestReplicasWhileContainersComeAndGo(t *testing.T) {
 		containers []string
 		statuses   []v1.ContainerStatus
 		measured   []string
-		// container is the one that a ContainerResource metric names.
+		// container is the target of a ContainerResource metric.
 		container string
 		want      result
 	}{
-		"never changed": {
+		"spec never updated": {
 			generation: 1, containers: []string{"main", "w"}, measured: []string{"main", "w"},
 			want: result{Replicas: 1, Utilization: 99, Usage: 1096},
 		},
-		"never changed: all that was measured counts": {
+		"spec never updated, all usage counts": {
 			generation: 1, containers: []string{"main"}, measured: []string{"main", "w"},
 			want: result{Replicas: 11, Utilization: 1096, Usage: 1096},
 		},
-		"never changed: all requests count": {
+		"spec never updated, all requests count": {
 			generation: 1, containers: []string{"main", "w"}, statuses: []v1.ContainerStatus{running}, measured: []string{"main"},
 			want: result{Replicas: 1, Utilization: 8, Usage: 96},
 		},
@@ -80,7 +80,7 @@ func TestReplicasWhileContainersComeAndGo(t *testing.T) {
 			generation: 3, containers: []string{"main"}, measured: []string{"main", "w"},
 			want: result{Replicas: 1, Utilization: 96, Usage: 96},
 		},
-		"all that was measured is removed": {
+		"all measured containers removed": {
 			generation: 3, containers: []string{"main"}, measured: []string{"v", "w"},
 			want: result{Err: noMetrics},
 		},
@@ -88,15 +88,15 @@ func TestReplicasWhileContainersComeAndGo(t *testing.T) {
 			generation: 2, containers: []string{"main", "w"}, statuses: []v1.ContainerStatus{running}, measured: []string{"main"},
 			want: result{Replicas: 1, Utilization: 96, Usage: 96},
 		},
-		"added and without a status": {
+		"added and no status yet": {
 			generation: 2, containers: []string{"main", "w"}, measured: []string{"main"},
 			want: result{Replicas: 1, Utilization: 96, Usage: 96},
 		},
-		"added and not allocated": {
+		"added and unallocated": {
 			generation: 2, containers: []string{"main", "w"}, statuses: []v1.ContainerStatus{unallocated}, measured: []string{"main"},
 			want: result{Replicas: 1, Utilization: 96, Usage: 96},
 		},
-		"added and crashing: its request counts, as that of any container": {
+		"added and crashing, request counts": {
 			generation: 2, containers: []string{"main", "w"}, statuses: []v1.ContainerStatus{crashing}, measured: []string{"main"},
 			want: result{Replicas: 1, Utilization: 8, Usage: 96},
 		},
@@ -104,19 +104,19 @@ func TestReplicasWhileContainersComeAndGo(t *testing.T) {
 			generation: 2, containers: []string{"main", "w"}, statuses: []v1.ContainerStatus{creating}, measured: []string{"main"},
 			want: result{Replicas: 1, Utilization: 96, Usage: 96},
 		},
-		"resized, with a container that never started: its request counts, as without the feature": {
+		"resized pod with a container that never started, request counts": {
 			generation: 2, containers: []string{"main", "w"}, statuses: []v1.ContainerStatus{failing}, measured: []string{"main"},
 			want: result{Replicas: 1, Utilization: 8, Usage: 96},
 		},
-		"swapped": {
+		"replaced": {
 			generation: 2, containers: []string{"main", "w"}, statuses: []v1.ContainerStatus{running}, measured: []string{"main", "v"},
 			want: result{Replicas: 1, Utilization: 96, Usage: 96},
 		},
-		"removed beside the container of the metric": {
+		"container metric, another container removed": {
 			generation: 3, containers: []string{"main"}, measured: []string{"main", "w"}, container: "main",
 			want: result{Replicas: 1, Utilization: 96, Usage: 96},
 		},
-		"the container of the metric is removed": {
+		"container metric, target container removed": {
 			generation: 3, containers: []string{"main"}, measured: []string{"main", "w"}, container: "w",
 			want: result{Err: noMetrics},
 		},
@@ -167,14 +167,14 @@ func TestReplicasWhileContainersComeAndGo(t *testing.T) {
 				got.Err = err.Error()
 			}
 			if diff := cmp.Diff(tc.want, got); diff != "" {
-				t.Errorf("unexpected result for a target of 100 %% (-want +got):\n%s", diff)
+				t.Errorf("unexpected result for a target of 100%% (-want +got):\n%s", diff)
 			}
 			_, usage, _, err := calculator.GetRawResourceReplicas(ctx, 1, 100, v1.ResourceCPU, tolerances, testNamespace, labels.Everything(), tc.container)
 			if usage != tc.want.Usage || (err != nil) != (tc.want.Err != "") {
 				t.Errorf("usage for a target of 100m: got %dm and error %v, want %dm and error %q", usage, err, tc.want.Usage, tc.want.Err)
 			}
 			if diff := cmp.Diff(before, pod); diff != "" {
-				t.Errorf("the pod in the informer's cache was changed (-before +after):\n%s", diff)
+				t.Errorf("pod in the informer cache was mutated (-before +after):\n%s", diff)
 			}
 		})
 	}

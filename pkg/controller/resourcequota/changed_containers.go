@@ -23,13 +23,14 @@ import (
 	"k8s.io/component-helpers/podcontainers"
 )
 
-// recheckDelay is longer than an update of a pod takes from when it is charged to when another one turns out to have been
-// faster.
+// recheckDelay is the delay before the second quota recalculation. It must exceed the time from
+// when quota admission charges a pod update until that update fails with a conflict.
 const recheckDelay = 2 * time.Second
 
-// recheckChangedContainers has the quotas of a pod calculated once more a little later if containers were added to it or
-// removed from it. Several writers may have tried to do so at once, and each attempt was charged. What those who were too late
-// paid may not be in the cache yet when the change of the first one is seen, and nothing else tells of it.
+// recheckChangedContainers schedules a second quota recalculation if the event adds or removes
+// containers. Admission charges every concurrent update, including updates that then fail with a
+// conflict. Those charges may not be in the informer cache yet when the successful update is
+// observed, and no later event triggers their release.
 func (qm *QuotaMonitor) recheckChangedContainers(e *event) {
 	oldPod, ok := e.oldObj.(*v1.Pod)
 	if !ok {

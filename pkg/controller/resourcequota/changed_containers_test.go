@@ -36,10 +36,10 @@ func TestQuotaIsRecheckedAfterContainersChanged(t *testing.T) {
 		old, new any
 		want     int
 	}{
-		"container added":       {pod("a"), pod("a", "b"), 1},
-		"container removed":     {pod("a", "b"), pod("a"), 1},
-		"containers stay":       {pod("a", "b"), pod("b", "a"), 0},
-		"object of another API": {&v1.Service{}, &v1.Service{}, 0},
+		"container added":      {pod("a"), pod("a", "b"), 1},
+		"container removed":    {pod("a", "b"), pod("a"), 1},
+		"containers reordered": {pod("a", "b"), pod("b", "a"), 0},
+		"not a pod":            {&v1.Service{}, &v1.Service{}, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -49,12 +49,12 @@ func TestQuotaIsRecheckedAfterContainersChanged(t *testing.T) {
 				time.Sleep(recheckDelay - time.Second)
 				synctest.Wait()
 				if got := qm.resourceChanges.Len(); got != 0 {
-					t.Errorf("too early: %d events are in the queue", got)
+					t.Errorf("got %d queued events before the delay elapsed, want 0", got)
 				}
 				time.Sleep(time.Second)
 				synctest.Wait()
 				if got := qm.resourceChanges.Len(); got != tc.want {
-					t.Errorf("%d events are in the queue, want %d", got, tc.want)
+					t.Errorf("got %d queued events, want %d", got, tc.want)
 				}
 			})
 		})

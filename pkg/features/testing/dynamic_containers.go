@@ -14,7 +14,7 @@ See the License for the specific language governing permissions and
 limitations under the License.
 */
 
-// Package testing sets feature gates that tests of several packages need together.
+// Package testing provides helpers that set groups of related feature gates in tests.
 package testing
 
 import (
@@ -23,9 +23,9 @@ import (
 	"k8s.io/kubernetes/pkg/features"
 )
 
-// SetDynamicContainersDuringTest turns DynamicContainers on or off for the duration of the test.
-// The gates that it depends on are on either way, so that the difference between the two is its own.
-// A gate that cannot be set fails the test.
+// SetDynamicContainersDuringTest enables or disables DynamicContainers for the duration of the
+// test. It always enables the gate's dependencies, so the two cases differ only in this gate. The
+// test fails if a gate cannot be set.
 func SetDynamicContainersDuringTest(tb featuregatetesting.TB, enabled bool) {
 	tb.Helper()
 	featuregatetesting.SetFeatureGatesDuringTest(tb, utilfeature.DefaultFeatureGate, featuregatetesting.FeatureOverrides{

@@ -26,11 +26,12 @@ import (
 	"k8s.io/kubernetes/pkg/features"
 )
 
-// newEquivalentExpansions returns an initializer that tells admission plugins which pod requests amount to others.
+// newEquivalentExpansions returns an initializer that gives admission plugins the equivalent
+// expansions of pods/dynamic. The table is empty if the feature gate is disabled.
 //
-// An update of pods/dynamic may bring in a container, as only the creation of a pod could before, and may change what
-// an update of the pod and one of pods/resize may change. A webhook or policy that guards any of them must be configured
-// to see it.
+// An update to pods/dynamic can introduce a container, like a pod creation, and can make the same
+// changes as a pod update or a resize. A webhook or policy that intercepts any of these requests
+// must also intercept pods/dynamic. See KEP-5972, "Fail-closed Admission Policy".
 func newEquivalentExpansions() admission.PluginInitializer {
 	var expansions expansion.Table
 	if utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) {

@@ -32,7 +32,7 @@ import (
 	featurestesting "k8s.io/kubernetes/pkg/features/testing"
 )
 
-// Everything that dispatches by rules is told of the expansions.
+// Every plugin that dispatches by rules must receive the expansions.
 var (
 	_ initializer.WantsEquivalentExpansions = &mutatingpolicy.Plugin{}
 	_ initializer.WantsEquivalentExpansions = &validatingpolicy.Plugin{}

@@ -23,65 +23,65 @@ import (
 	"k8s.io/apiserver/pkg/admission"
 )
 
-// decisionsOnDynamic says for every admission plugin what it does about updates through pods/dynamic, which can add
-// containers, and change what pods/resize and an update of the pod can change. A plugin that acts on any of that must act
-// on pods/dynamic, too, or it can be walked around.
-var decisionsOnDynamic = map[string]string{
-	"AlwaysPullImages":             "acts: added containers are made to pull, changed images must be pulled",
-	"DefaultTolerationSeconds":     "acts: tolerations that a client dropped come back, as on update",
-	"ImagePolicyWebhook":           "acts: has the images reviewed, as on update",
-	"LimitRanger":                  "acts: defaults for added containers, limits for added and resized ones and for the pod",
-	"MutatingAdmissionPolicy":      "acts: by its rules; refuses if they match creates or updates of pods, but not this",
-	"MutatingAdmissionWebhook":     "acts: by its rules; refuses if they match creates or updates of pods, but not this",
-	"NodeDeclaredFeatureValidator": "acts: refuses what the node does not declare to support",
-	"NodeRestriction":              "acts: refuses nodes, as for every subresource that they need not use",
-	"PodResizeValidator":           "acts: refuses additions and growth that the node can never hold",
-	"PodSecurity":                  "acts: evaluates the pod if a container is added or changes significantly",
-	"PodTolerationRestriction":     "acts: tolerations must be on the whitelist, as on update",
-	"Priority":                     "acts: a priority that a client dropped comes back, as on update",
-	"ResourceQuota":                "acts: charges what is added",
-	"ServiceAccount":               "acts: mountable secrets and the token mount of added containers",
-	"ValidatingAdmissionPolicy":    "acts: by its rules; refuses if they match creates or updates of pods, but not this",
-	"ValidatingAdmissionWebhook":   "acts: by its rules; refuses if they match creates or updates of pods, but not this",
+// dynamicHandling documents how each admission plugin handles updates to pods/dynamic. Such an
+// update can add containers and make any change that a pod update or a resize can. A plugin that
+// checks any of these changes must also handle pods/dynamic, or users can bypass it.
+var dynamicHandling = map[string]string{
+	"AlwaysPullImages":             "handled: requires added containers and changed images to always pull",
+	"DefaultTolerationSeconds":     "handled: restores dropped default tolerations, as on a pod update",
+	"ImagePolicyWebhook":           "handled: reviews the images, as on a pod update",
+	"LimitRanger":                  "handled: defaults added containers; constrains the pod and added or resized containers",
+	"MutatingAdmissionPolicy":      "handled: by its rules, with fail-closed admission",
+	"MutatingAdmissionWebhook":     "handled: by its rules, with fail-closed admission",
+	"NodeDeclaredFeatureValidator": "handled: denies updates that need a feature that the node does not declare",
+	"NodeRestriction":              "handled: denies nodes, as for every subresource that they do not need",
+	"PodResizeValidator":           "handled: denies additions and increases that can never fit on the node",
+	"PodSecurity":                  "handled: evaluates the pod if a container is added or changes significantly",
+	"PodTolerationRestriction":     "handled: enforces the allowed tolerations, as on a pod update",
+	"Priority":                     "handled: restores a dropped priority, as on a pod update",
+	"ResourceQuota":                "handled: charges additions",
+	"ServiceAccount":               "handled: mounts the token and enforces mountable secrets for added containers",
+	"ValidatingAdmissionPolicy":    "handled: by its rules, with fail-closed admission",
+	"ValidatingAdmissionWebhook":   "handled: by its rules, with fail-closed admission",
 
-	"AlwaysAdmit":                          "acts on everything, and allows it",
-	"AlwaysDeny":                           "acts on everything, and denies it",
-	"EventRateLimit":                       "nothing to do: events",
-	"ExtendedResourceToleration":           "nothing to do: extended resources cannot be added to a running pod",
-	"LimitPodHardAntiAffinityTopology":     "nothing to do: affinity is set at creation",
-	"NamespaceAutoProvision":               "nothing to do: the namespace of an existing pod exists",
-	"NamespaceExists":                      "acts: on every request",
-	"NamespaceLifecycle":                   "acts: on every request",
-	"OwnerReferencesPermissionEnforcement": "nothing to do: the strategy resets owner references to the stored ones",
-	"PodNodeSelector":                      "nothing to do: the node is chosen",
-	"PodTopologyLabels":                    "nothing to do: labels are set when the pod is bound",
-	"RuntimeClass":                         "nothing to do: the runtime class is set at creation",
-	"TaintNodesByCondition":                "nothing to do: nodes",
+	"AlwaysAdmit":                          "handled: allows every request",
+	"AlwaysDeny":                           "handled: denies every request",
+	"EventRateLimit":                       "not applicable: events",
+	"ExtendedResourceToleration":           "not applicable: extended resources cannot be added to a running pod",
+	"LimitPodHardAntiAffinityTopology":     "not applicable: affinity is set at creation",
+	"NamespaceAutoProvision":               "not applicable: the pod's namespace already exists",
+	"NamespaceExists":                      "handled: checks every request",
+	"NamespaceLifecycle":                   "handled: checks every request",
+	"OwnerReferencesPermissionEnforcement": "not applicable: the strategy resets owner references",
+	"PodNodeSelector":                      "not applicable: the pod is already scheduled",
+	"PodTopologyLabels":                    "not applicable: labels are set when the pod is bound",
+	"RuntimeClass":                         "not applicable: the runtime class is set at creation",
+	"TaintNodesByCondition":                "not applicable: nodes",
 
-	"CertificateApproval":           "nothing to do: certificate signing requests",
-	"CertificateSigning":            "nothing to do: certificate signing requests",
-	"CertificateSubjectRestriction": "nothing to do: certificate signing requests",
-	"ClusterTrustBundleAttest":      "nothing to do: trust bundles",
-	"DefaultIngressClass":           "nothing to do: ingresses",
-	"DefaultStorageClass":           "nothing to do: volume claims",
-	"DenyServiceExternalIPs":        "nothing to do: services",
-	"PersistentVolumeClaimResize":   "nothing to do: volume claims",
-	"PodGroupProtection":            "nothing to do: pod groups",
-	"StorageObjectInUseProtection":  "nothing to do: volumes and volume claims",
+	"CertificateApproval":           "not applicable: certificate signing requests",
+	"CertificateSigning":            "not applicable: certificate signing requests",
+	"CertificateSubjectRestriction": "not applicable: certificate signing requests",
+	"ClusterTrustBundleAttest":      "not applicable: trust bundles",
+	"DefaultIngressClass":           "not applicable: ingresses",
+	"DefaultStorageClass":           "not applicable: volume claims",
+	"DenyServiceExternalIPs":        "not applicable: services",
+	"PersistentVolumeClaimResize":   "not applicable: volume claims",
+	"PodGroupProtection":            "not applicable: pod groups",
+	"StorageObjectInUseProtection":  "not applicable: volumes and volume claims",
 }
 
-func TestEveryPluginHasADecisionOnDynamic(t *testing.T) {
+func TestEveryPluginDocumentsDynamicHandling(t *testing.T) {
 	plugins := admission.NewPlugins()
 	RegisterAllAdmissionPlugins(plugins)
 	registered := sets.New(plugins.Registered()...).Insert(AllOrderedPlugins...)
 	for _, name := range sets.List(registered) {
-		if decisionsOnDynamic[name] == "" {
-			t.Errorf("no decision is recorded on what admission plugin %s does about pods/dynamic: find out whether it acts on what a pod contains when pods are created, updated or resized; if so, make it act on pods/dynamic", name)
+		if dynamicHandling[name] == "" {
+			t.Errorf("admission plugin %s is missing from dynamicHandling: add an entry, and make the plugin handle pods/dynamic if it inspects pods on create, update or resize", name)
 		}
 	}
-	for name := range decisionsOnDynamic {
+	for name := range dynamicHandling {
 		if !registered.Has(name) {
-			t.Errorf("there is no admission plugin %s any more", name)
+			t.Errorf("admission plugin %s no longer exists: remove it from dynamicHandling", name)
 		}
 	}
 }

@@ -23,13 +23,13 @@ import (
 	"k8s.io/kubernetes/pkg/printers"
 )
 
-// AddAllocatedPodHandlers adds the print handler for pods as their node has allocated them. They have no status:
-// the columns say what is in the spec.
+// AddAllocatedPodHandlers adds the print handler for the pods/allocated subresource. An allocated
+// pod has no status, so the columns come from its spec. See KEP-5972, "Allocated Subresource".
 func AddAllocatedPodHandlers(h printers.PrintHandler) {
 	columnDefinitions := []metav1.TableColumnDefinition{
 		{Name: "Name", Type: "string", Format: "name", Description: metav1.ObjectMeta{}.SwaggerDoc()["name"]},
-		{Name: "Containers", Type: "string", Description: "Names of each container that the node has allocated."},
-		{Name: "Images", Type: "string", Description: "Images that the node has allocated for each container."},
+		{Name: "Containers", Type: "string", Description: "Names of the containers in the allocated spec."},
+		{Name: "Images", Type: "string", Description: "Images of the containers in the allocated spec."},
 		{Name: "Age", Type: "string", Description: metav1.ObjectMeta{}.SwaggerDoc()["creationTimestamp"]},
 	}
 	// Errors are suppressed as TableHandler already logs internally

@@ -24,9 +24,10 @@ import (
 	"k8s.io/kubernetes/pkg/features"
 )
 
-// countedContainerStatuses returns the statuses of the main containers that are in the spec of the pod: what is
-// kept of removed ones counts neither for READY nor for STATUS nor for RESTARTS. STATUS is what the first of them
-// has to say, so unallocated ones come last: they take nothing from a pod, and must not hide that another crashes.
+// countedContainerStatuses returns the statuses that determine the READY, STATUS and RESTARTS
+// columns. If the feature gate is enabled, removed containers are excluded. Unallocated containers
+// are sorted last because STATUS shows the first reason in the list, and Unallocated must not hide
+// a crashing container.
 func countedContainerStatuses(pod *api.Pod) []api.ContainerStatus {
 	if !utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) {
 		return pod.Status.ContainerStatuses

@@ -29,7 +29,7 @@ import (
 	"k8s.io/kubernetes/pkg/printers"
 )
 
-// The columns show how the containers of the spec do, whatever was there before.
+// The columns reflect only the containers in the spec.
 func TestPrintPodWithRemovedContainers(t *testing.T) {
 	running := func(name string, restarts int32) api.ContainerStatus {
 		return api.ContainerStatus{Name: name, Ready: true, RestartCount: restarts, State: api.ContainerState{Running: &api.ContainerStateRunning{}}}
@@ -43,50 +43,50 @@ func TestPrintPodWithRemovedContainers(t *testing.T) {
 	// columns are READY, STATUS and RESTARTS.
 	type columns struct{ Ready, Status, Restarts any }
 	tests := map[string]struct {
-		containers    []string
-		statuses      []api.ContainerStatus
-		want, wantOff columns
+		containers         []string
+		statuses           []api.ContainerStatus
+		want, wantDisabled columns
 	}{
-		"nothing was removed": {
-			containers: []string{"a", "b"},
-			statuses:   []api.ContainerStatus{running("a", 1), running("b", 2)},
-			want:       columns{"2/2", "Running", "3"},
-			wantOff:    columns{"2/2", "Running", "3"},
+		"no removed containers": {
+			containers:   []string{"a", "b"},
+			statuses:     []api.ContainerStatus{running("a", 1), running("b", 2)},
+			want:         columns{"2/2", "Running", "3"},
+			wantDisabled: columns{"2/2", "Running", "3"},
 		},
-		"a removed container still runs": {
-			containers: []string{"a"},
-			statuses:   []api.ContainerStatus{running("a", 1), running("x", 2)},
-			want:       columns{"1/1", "Running", "1"},
-			wantOff:    columns{"2/1", "Running", "3"},
+		"a removed container is still running": {
+			containers:   []string{"a"},
+			statuses:     []api.ContainerStatus{running("a", 1), running("x", 2)},
+			want:         columns{"1/1", "Running", "1"},
+			wantDisabled: columns{"2/1", "Running", "3"},
 		},
 		"a removed container has failed": {
-			containers: []string{"a"},
-			statuses:   []api.ContainerStatus{stopped("x", "Error", 137, 5), running("a", 0)},
-			want:       columns{"1/1", "Running", "0"},
-			wantOff:    columns{"1/1", "Error", "5"},
+			containers:   []string{"a"},
+			statuses:     []api.ContainerStatus{stopped("x", "Error", 137, 5), running("a", 0)},
+			want:         columns{"1/1", "Running", "0"},
+			wantDisabled: columns{"1/1", "Error", "5"},
 		},
-		"a removed container has completed, one of the spec crashes": {
-			containers: []string{"a"},
-			statuses:   []api.ContainerStatus{stopped("x", "Completed", 0, 0), waiting("a", "CrashLoopBackOff")},
-			want:       columns{"0/1", "CrashLoopBackOff", "0"},
-			wantOff:    columns{"0/1", "Completed", "0"},
+		"a removed container has completed and an existing container is crashing": {
+			containers:   []string{"a"},
+			statuses:     []api.ContainerStatus{stopped("x", "Completed", 0, 0), waiting("a", "CrashLoopBackOff")},
+			want:         columns{"0/1", "CrashLoopBackOff", "0"},
+			wantDisabled: columns{"0/1", "Completed", "0"},
 		},
-		"a container is not allocated yet": {
-			containers: []string{"a", "new"},
-			statuses:   []api.ContainerStatus{running("a", 0), waiting("new", "Unallocated")},
-			want:       columns{"1/2", "Unallocated", "0"},
-			wantOff:    columns{"1/2", "Unallocated", "0"},
+		"a container is unallocated": {
+			containers:   []string{"a", "new"},
+			statuses:     []api.ContainerStatus{running("a", 0), waiting("new", "Unallocated")},
+			want:         columns{"1/2", "Unallocated", "0"},
+			wantDisabled: columns{"1/2", "Unallocated", "0"},
 		},
-		"a container is not allocated yet, another one crashes": {
-			containers: []string{"other", "new"},
-			statuses:   []api.ContainerStatus{waiting("new", "Unallocated"), waiting("other", "CrashLoopBackOff")},
-			want:       columns{"0/2", "CrashLoopBackOff", "0"},
-			wantOff:    columns{"0/2", "Unallocated", "0"},
+		"a container is unallocated and another is crashing": {
+			containers:   []string{"other", "new"},
+			statuses:     []api.ContainerStatus{waiting("new", "Unallocated"), waiting("other", "CrashLoopBackOff")},
+			want:         columns{"0/2", "CrashLoopBackOff", "0"},
+			wantDisabled: columns{"0/2", "Unallocated", "0"},
 		},
 	}
 	for name, tc := range tests {
 		for _, enabled := range []bool{true, false} {
-			t.Run(name+map[bool]string{true: "/feature on", false: "/feature off"}[enabled], func(t *testing.T) {
+			t.Run(name+map[bool]string{true: "/gate enabled", false: "/gate disabled"}[enabled], func(t *testing.T) {
 				featuregatetesting.SetFeatureGatesDuringTest(t, utilfeature.DefaultFeatureGate, featuregatetesting.FeatureOverrides{
 					features.KubeletAllocatedPodsEndpoint: enabled,
 					features.DynamicContainers:            enabled,
@@ -101,7 +101,7 @@ func TestPrintPodWithRemovedContainers(t *testing.T) {
 				}
 				want := tc.want
 				if !enabled {
-					want = tc.wantOff
+					want = tc.wantDisabled
 				}
 				if diff := cmp.Diff(want, columns{rows[0].Cells[1], rows[0].Cells[2], rows[0].Cells[3]}); diff != "" {
 					t.Errorf("unexpected columns (-want +got):\n%s", diff)

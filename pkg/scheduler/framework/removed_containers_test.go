@@ -25,8 +25,9 @@ import (
 	fwk "k8s.io/kube-scheduler/framework"
 )
 
-// Pods that wait for room are looked at again when a removed container has stopped, and not before.
-func TestRoomOfARemovedContainerIsFreeWhenItHasStopped(t *testing.T) {
+// The scheduler retries unschedulable pods when a removed container terminates, not when it is
+// removed from the spec.
+func TestScaleDownEventWhenRemovedContainerTerminates(t *testing.T) {
 	cpu := v1.ResourceList{v1.ResourceCPU: resource.MustParse("4")}
 	pod := func(state v1.ContainerState, containers ...v1.Container) *v1.Pod {
 		return &v1.Pod{
@@ -41,8 +42,8 @@ func TestRoomOfARemovedContainerIsFreeWhenItHasStopped(t *testing.T) {
 		oldPod, newPod *v1.Pod
 		want           fwk.ActionType
 	}{
-		"removed": {pod(running, main, w), removed, fwk.Update},
-		"stopped": {removed, pod(v1.ContainerState{Terminated: &v1.ContainerStateTerminated{}}, main), fwk.UpdatePodScaleDown},
+		"removed":    {pod(running, main, w), removed, fwk.Update},
+		"terminated": {removed, pod(v1.ContainerState{Terminated: &v1.ContainerStateTerminated{}}, main), fwk.UpdatePodScaleDown},
 	} {
 		t.Run(name, func(t *testing.T) {
 			want := []fwk.ClusterEvent{{Resource: fwk.AssignedPod, ActionType: tc.want}}

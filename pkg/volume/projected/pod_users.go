@@ -23,8 +23,9 @@ import (
 	volumeutil "k8s.io/kubernetes/pkg/volume/util"
 )
 
-// IsSetUpFor returns false if the mounter has set up a projected volume when all containers of the pod ran as one user,
-// and the given container of the pod does not: until it is set up again, only that user can read all of it.
+// IsSetUpFor returns false if the volume must be set up again before the container can read all of
+// its files. This is the case if a projected volume was set up while all containers ran as a single
+// user, and the given container does not run as that user. It returns true for other volume types.
 func IsSetUpFor(mounter volume.Mounter, pod *v1.Pod, container *v1.Container) bool {
 	m, ok := mounter.(*projectedVolumeMounter)
 	if !ok {

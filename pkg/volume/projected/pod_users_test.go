@@ -23,7 +23,7 @@ import (
 	"k8s.io/kubernetes/pkg/volume"
 )
 
-func TestVolumeIsSetUpForTheUserOfAContainer(t *testing.T) {
+func TestIsSetUpFor(t *testing.T) {
 	podOf := func(users ...int64) *v1.Pod {
 		pod := &v1.Pod{}
 		for _, user := range users {
@@ -33,17 +33,17 @@ func TestVolumeIsSetUpForTheUserOfAContainer(t *testing.T) {
 	}
 	for name, tc := range map[string]struct {
 		mounter volume.Mounter
-		// pod has the container as its last one.
+		// The container under test is the last container of pod.
 		pod  *v1.Pod
 		want bool
 	}{
-		"another user was added":             {&projectedVolumeMounter{pod: podOf(1000)}, podOf(1000, 2000), false},
-		"a container of any user was added":  {&projectedVolumeMounter{pod: podOf(1000)}, &v1.Pod{Spec: v1.PodSpec{Containers: []v1.Container{{}}}}, false},
-		"another user replaced the only one": {&projectedVolumeMounter{pod: podOf(1000)}, podOf(2000), false},
-		"the same user was added":            {&projectedVolumeMounter{pod: podOf(1000)}, podOf(1000, 1000), true},
-		"all users could read it":            {&projectedVolumeMounter{pod: podOf(1000, 2000)}, podOf(1000, 2000, 3000), true},
-		"the others were removed meanwhile":  {&projectedVolumeMounter{pod: podOf(2000)}, podOf(1000, 2000), true},
-		"it is no projected volume":          {nil, podOf(1000), true},
+		"added container has a different user":             {&projectedVolumeMounter{pod: podOf(1000)}, podOf(1000, 2000), false},
+		"added container has no runAsUser":                 {&projectedVolumeMounter{pod: podOf(1000)}, &v1.Pod{Spec: v1.PodSpec{Containers: []v1.Container{{}}}}, false},
+		"only container replaced, different user":          {&projectedVolumeMounter{pod: podOf(1000)}, podOf(2000), false},
+		"added container has the same user":                {&projectedVolumeMounter{pod: podOf(1000)}, podOf(1000, 1000), true},
+		"volume was set up for multiple users":             {&projectedVolumeMounter{pod: podOf(1000, 2000)}, podOf(1000, 2000, 3000), true},
+		"volume was set up after other users were removed": {&projectedVolumeMounter{pod: podOf(2000)}, podOf(1000, 2000), true},
+		"not a projected volume":                           {nil, podOf(1000), true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if got := IsSetUpFor(tc.mounter, tc.pod, &tc.pod.Spec.Containers[len(tc.pod.Spec.Containers)-1]); got != tc.want {

@@ -28,10 +28,14 @@ import (
 	"k8s.io/kubernetes/pkg/features"
 )
 
-// admitReaders lets everybody read the files who may by the payload. They are not written again while their content is
-// up to date, but a container that runs as another user may have been added to the pod since. Files that everybody
-// can read stay so until their content changes: the container that was removed from the pod may still run.
-func (w *AtomicWriter) admitReaders(payload map[string]FileProjection) error {
+// ensureReadable widens the permissions of existing files so that the users in the payload can read
+// them. Write skips files whose content is unchanged, but a container that runs as a different user
+// may have been added since they were written. ensureReadable does nothing if the feature gate is
+// disabled.
+//
+// Permissions are not narrowed until the content changes, because a removed container may still be
+// running.
+func (w *AtomicWriter) ensureReadable(payload map[string]FileProjection) error {
 	if !utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) {
 		return nil
 	}
@@ -43,7 +47,7 @@ func (w *AtomicWriter) admitReaders(payload map[string]FileProjection) error {
 		}
 		mode := info.Mode() | os.FileMode(file.Mode).Perm()
 		if mode&0004 == 0 && file.FsUser != nil && owner(info) != *file.FsUser {
-			// Containers of both users may run, for as long as the one that was removed stops.
+			// Both the old and the new user need access until the removed container terminates.
 			mode |= 0444
 		}
 		if mode != info.Mode() {
@@ -52,8 +56,8 @@ func (w *AtomicWriter) admitReaders(payload map[string]FileProjection) error {
 			}
 		}
 
-		// In a sticky directory, others than its owner may only follow links of their own and of the owner of the
-		// directory (fs.protected_symlinks).
+		// With fs.protected_symlinks, a user can follow a symlink in a sticky directory only if the link
+		// belongs to that user or to the directory's owner.
 		dir, _, _ := strings.Cut(name, string(os.PathSeparator))
 		link := filepath.Join(w.targetDir, dir)
 		if info, err = os.Lstat(link); err != nil {

@@ -30,9 +30,9 @@ import (
 
 func TestFilesAreReadableForUsersOfAddedContainers(t *testing.T) {
 	if os.Getuid() != 0 {
-		t.Skip("only root can change the owners of files")
+		t.Skip("changing file ownership requires root")
 	}
-	// access is who owns a file and the link to it, and what the mode of the file is.
+	// access holds the owner of a file, the owner of its symlink, and the file's mode.
 	type access struct {
 		User, LinkUser int64
 		Mode           os.FileMode
@@ -41,27 +41,27 @@ func TestFilesAreReadableForUsersOfAddedContainers(t *testing.T) {
 		return FileProjection{Data: []byte("token"), Mode: mode, FsUser: user}
 	}
 	for name, tc := range map[string]struct {
-		featureOff     bool
+		gateDisabled   bool
 		before, after  FileProjection
 		modeForFsGroup os.FileMode
 		want           access
 	}{
-		"a container of another user is added": {
+		"container with a different user is added": {
 			before: token(0600, ptr.To[int64](1000)),
 			after:  token(0644, nil),
 			want:   access{User: 1000, Mode: 0644},
 		},
-		"a container of another user is added, and the token is renewed": {
+		"container with a different user is added and the token is renewed": {
 			before: FileProjection{Data: []byte("old"), Mode: 0600, FsUser: ptr.To[int64](1000)},
 			after:  token(0644, nil),
 			want:   access{Mode: 0644},
 		},
-		"a container of another user replaces the only one": {
+		"container with a different user replaces the only container": {
 			before: token(0600, ptr.To[int64](1000)),
 			after:  token(0600, ptr.To[int64](2000)),
 			want:   access{User: 1000, Mode: 0644},
 		},
-		"the container of another user is removed, and may still run": {
+		"container with a different user is removed": {
 			before: token(0644, nil),
 			after:  token(0600, ptr.To[int64](1000)),
 			want:   access{Mode: 0644},
@@ -71,21 +71,21 @@ func TestFilesAreReadableForUsersOfAddedContainers(t *testing.T) {
 			after:  token(0600, ptr.To[int64](1000)),
 			want:   access{User: 1000, LinkUser: 1000, Mode: 0600},
 		},
-		"the group of the pod can read it": {
+		"file is readable through fsGroup": {
 			before:         token(0600, ptr.To[int64](1000)),
 			after:          token(0600, nil),
 			modeForFsGroup: 0640,
 			want:           access{User: 1000, Mode: 0640},
 		},
-		"feature off": {
-			featureOff: true,
-			before:     token(0600, ptr.To[int64](1000)),
-			after:      token(0644, nil),
-			want:       access{User: 1000, LinkUser: 1000, Mode: 0600},
+		"gate disabled": {
+			gateDisabled: true,
+			before:       token(0600, ptr.To[int64](1000)),
+			after:        token(0644, nil),
+			want:         access{User: 1000, LinkUser: 1000, Mode: 0600},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			featurestesting.SetDynamicContainersDuringTest(t, !tc.featureOff)
+			featurestesting.SetDynamicContainersDuringTest(t, !tc.gateDisabled)
 			dir := t.TempDir()
 			writer, err := NewAtomicWriter(dir, "test")
 			if err != nil {

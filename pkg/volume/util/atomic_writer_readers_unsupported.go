@@ -18,5 +18,5 @@ limitations under the License.
 
 package util
 
-// admitReaders does nothing: containers can be added to pods on Linux only.
-func (w *AtomicWriter) admitReaders(map[string]FileProjection) error { return nil }
+// ensureReadable is a no-op because dynamic containers are supported only on Linux.
+func (w *AtomicWriter) ensureReadable(map[string]FileProjection) error { return nil }

@@ -26,8 +26,8 @@ import (
 	api "k8s.io/kubernetes/pkg/apis/core"
 )
 
-// disableablePodSubresources are the subresources of pods that a cluster works without.
-var disableablePodSubresources = sets.New(
+// optionalPodSubresources are the pod subresources that can be disabled.
+var optionalPodSubresources = sets.New(
 	api.PodSubresourceAllocated,
 	"attach",
 	api.PodSubresourceDynamic,
@@ -39,34 +39,34 @@ var disableablePodSubresources = sets.New(
 	"resize",
 )
 
-// requiredPodSubresources maps the subresources of pods that cannot be disabled to what needs them.
+// requiredPodSubresources maps each pod subresource that cannot be disabled to the reason.
 var requiredPodSubresources = map[string]string{
-	"binding":  "the scheduler assigns pods to nodes with it",
-	"eviction": "drains, and controllers that respect disruption budgets, need it",
-	"status":   "kubelets report the state of pods with it",
+	"binding":  "the scheduler uses it to assign pods to nodes",
+	"eviction": "node drains and controllers that respect disruption budgets use it",
+	"status":   "kubelets use it to report pod status",
 }
 
 func addDisablePodSubresourcesFlag(fs *pflag.FlagSet, disabled *[]string) {
 	fs.StringSliceVar(disabled, "disable-pod-subresources", *disabled, ""+
-		"A comma-separated list of subresources of pods that this server does not serve, whatever the permissions of "+
-		"the client: requests get 404, and discovery and OpenAPI do not list them. What one subresource allows, another "+
-		"may allow too: resources of containers can also be changed through dynamic. Possible values: "+
-		strings.Join(sets.List(disableablePodSubresources), ", ")+".")
+		"A comma-separated list of pod subresources to disable for all clients, regardless of their permissions. "+
+		"Requests to a disabled subresource return 404, and discovery and OpenAPI omit it. Some subresources overlap: "+
+		"for example, dynamic can change container resources even if resize is disabled. Possible values: "+
+		strings.Join(sets.List(optionalPodSubresources), ", ")+".")
 }
 
 // validateDisabledPodSubresources returns an error for each name that cannot be disabled.
 func validateDisabledPodSubresources(disabled []string) []error {
 	var errs []error
 	for _, name := range disabled {
-		if disableablePodSubresources.Has(name) {
+		if optionalPodSubresources.Has(name) {
 			continue
 		}
 		if reason, required := requiredPodSubresources[name]; required {
 			errs = append(errs, fmt.Errorf("--disable-pod-subresources: %q cannot be disabled: %s", name, reason))
 			continue
 		}
-		errs = append(errs, fmt.Errorf("--disable-pod-subresources: %q is not the name of a subresource of pods, use any of: %s",
-			name, strings.Join(sets.List(disableablePodSubresources), ", ")))
+		errs = append(errs, fmt.Errorf("--disable-pod-subresources: %q is not a pod subresource; valid values: %s",
+			name, strings.Join(sets.List(optionalPodSubresources), ", ")))
 	}
 	return errs
 }

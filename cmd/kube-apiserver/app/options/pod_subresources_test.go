@@ -28,7 +28,7 @@ func TestDisablePodSubresourcesFlag(t *testing.T) {
 	tests := map[string]struct {
 		args []string
 		want []string
-		// wantErrs has a part of each validation error.
+		// wantErrs has a substring of each expected validation error.
 		wantErrs []string
 	}{
 		"nothing is disabled by default": {},
@@ -36,33 +36,33 @@ func TestDisablePodSubresourcesFlag(t *testing.T) {
 			args: []string{"--disable-pod-subresources="},
 			want: []string{},
 		},
-		"one is disabled": {
+		"one subresource": {
 			args: []string{"--disable-pod-subresources=dynamic"},
 			want: []string{"dynamic"},
 		},
-		"all that a cluster works without are disabled, in several flags": {
+		"all optional subresources in repeated flags": {
 			args: []string{
 				"--disable-pod-subresources=dynamic,allocated,resize,ephemeralcontainers",
 				"--disable-pod-subresources=exec,attach,portforward,proxy,log",
 			},
 			want: []string{"dynamic", "allocated", "resize", "ephemeralcontainers", "exec", "attach", "portforward", "proxy", "log"},
 		},
-		"those without which a cluster does not work": {
+		"required subresources": {
 			args: []string{"--disable-pod-subresources=status,dynamic,binding,eviction"},
 			want: []string{"status", "dynamic", "binding", "eviction"},
 			wantErrs: []string{
-				`"status" cannot be disabled: kubelets report`,
-				`"binding" cannot be disabled: the scheduler assigns`,
-				`"eviction" cannot be disabled: drains`,
+				`"status" cannot be disabled: kubelets use it to report`,
+				`"binding" cannot be disabled: the scheduler uses it to assign`,
+				`"eviction" cannot be disabled: node drains`,
 			},
 		},
-		"a full name, a typing error, an empty name": {
+		"qualified, misspelled and empty names": {
 			args: []string{"--disable-pod-subresources=pods/exec,Dynamic,"},
 			want: []string{"pods/exec", "Dynamic", ""},
 			wantErrs: []string{
-				`"pods/exec" is not the name of a subresource of pods, use any of: allocated, attach, dynamic, ephemeralcontainers, exec, log, portforward, proxy, resize`,
-				`"Dynamic" is not the name of a subresource of pods`,
-				`"" is not the name of a subresource of pods`,
+				`"pods/exec" is not a pod subresource; valid values: allocated, attach, dynamic, ephemeralcontainers, exec, log, portforward, proxy, resize`,
+				`"Dynamic" is not a pod subresource`,
+				`"" is not a pod subresource`,
 			},
 		},
 	}
@@ -85,14 +85,14 @@ func TestDisablePodSubresourcesFlag(t *testing.T) {
 			}
 			for i, want := range tc.wantErrs {
 				if !strings.Contains(errs[i].Error(), want) {
-					t.Errorf("want an error with %q, got %q", want, errs[i])
+					t.Errorf("want an error containing %q, got %q", want, errs[i])
 				}
 			}
 		})
 	}
 }
 
-// The whole of the validation has to know the flag.
+// The flag's validation must be wired into CompletedOptions.Validate.
 func TestValidateDisablePodSubresources(t *testing.T) {
 	for subresource, want := range map[string]bool{"dynamic": false, "status": true} {
 		s := NewServerRunOptions()

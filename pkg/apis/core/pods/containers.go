@@ -22,8 +22,8 @@ import (
 	api "k8s.io/kubernetes/pkg/apis/core"
 )
 
-// StateOf is podcontainers.StateOf for the internal type: it returns the state of a main container of
-// the pod from its status, which is one of pod.Status.ContainerStatuses.
+// StateOf returns the state of a regular container. status must be an element of
+// pod.Status.ContainerStatuses. It is the equivalent of podcontainers.StateOf for internal types.
 func StateOf(pod *api.Pod, status *api.ContainerStatus) podcontainers.State {
 	return podcontainers.Classify(
 		HasContainer(pod.Spec.Containers, status.Name),
@@ -32,7 +32,7 @@ func StateOf(pod *api.Pod, status *api.ContainerStatus) podcontainers.State {
 	)
 }
 
-// HasContainer returns true if a container of that name is in the list.
+// HasContainer returns true if the list has a container with the given name.
 func HasContainer(containers []api.Container, name string) bool {
 	for i := range containers {
 		if containers[i].Name == name {
@@ -42,8 +42,8 @@ func HasContainer(containers []api.Container, name string) bool {
 	return false
 }
 
-// DiffContainers is podcontainers.Diff for the internal type: it returns what changed from the old list
-// of containers to the new one.
+// DiffContainers returns the changes from oldContainers to newContainers. It is the equivalent of
+// podcontainers.Diff for internal types.
 func DiffContainers(newContainers, oldContainers []api.Container) podcontainers.Changes[api.Container] {
 	return podcontainers.DiffFunc(newContainers, oldContainers, func(c *api.Container) string { return c.Name })
 }

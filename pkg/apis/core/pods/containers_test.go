@@ -25,14 +25,14 @@ import (
 	corev1 "k8s.io/kubernetes/pkg/apis/core/v1"
 )
 
-// The internal type has the same states as the one of the API.
-func TestStateOfIsThatOfTheAPI(t *testing.T) {
+// StateOf must return the same state for the internal type as for the v1 type.
+func TestStateOfMatchesV1(t *testing.T) {
 	for name, state := range map[string]api.ContainerState{
-		"unallocated":   {Waiting: &api.ContainerStateWaiting{Reason: v1.ContainerReasonUnallocated}},
-		"waiting":       {Waiting: &api.ContainerStateWaiting{Reason: "CrashLoopBackOff"}},
-		"running":       {Running: &api.ContainerStateRunning{}},
-		"terminated":    {Terminated: &api.ContainerStateTerminated{}},
-		"nothing known": {},
+		"unallocated": {Waiting: &api.ContainerStateWaiting{Reason: v1.ContainerReasonUnallocated}},
+		"waiting":     {Waiting: &api.ContainerStateWaiting{Reason: "CrashLoopBackOff"}},
+		"running":     {Running: &api.ContainerStateRunning{}},
+		"terminated":  {Terminated: &api.ContainerStateTerminated{}},
+		"empty state": {},
 	} {
 		for spec, containers := range map[string][]api.Container{"in the spec": {{Name: "main"}, {Name: "w"}}, "not in the spec": {{Name: "main"}}} {
 			t.Run(name+", "+spec, func(t *testing.T) {
@@ -56,7 +56,7 @@ func TestStateOfIsThatOfTheAPI(t *testing.T) {
 func TestDiffContainers(t *testing.T) {
 	changes := DiffContainers([]api.Container{{Name: "w"}, {Name: "a"}}, []api.Container{{Name: "a"}, {Name: "b"}})
 	if len(changes.Added) != 1 || changes.Added[0] != 0 {
-		t.Errorf("added %v, want the first one", changes.Added)
+		t.Errorf("added %v, want [0]", changes.Added)
 	}
 	if len(changes.Removed) != 1 || changes.Removed[0].Name != "b" {
 		t.Errorf("removed %v, want b", changes.Removed)

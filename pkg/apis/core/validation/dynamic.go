@@ -36,68 +36,68 @@ import (
 	"k8s.io/kubernetes/pkg/features"
 )
 
-// ContainerChanges is the difference between the main containers of two
-// versions of a pod. Containers are matched by name; order does not matter.
+// ContainerChanges is the difference between the regular containers of two versions of a pod.
+// Containers are matched by name, so their order does not matter.
 type ContainerChanges = podcontainers.Changes[core.Container]
 
-// DiffContainers returns what changed in the list of main containers.
+// DiffContainers returns the changes to the regular containers from oldSpec to newSpec.
 func DiffContainers(newSpec, oldSpec *core.PodSpec) ContainerChanges {
 	return podshelper.DiffContainers(newSpec.Containers, oldSpec.Containers)
 }
 
-// validateNoContainerChanges tests that an update which did not come through
-// pods/dynamic adds and removes no main containers, to say where that can be
-// done. With the feature off it finds nothing, and leaves such updates to the
-// checks that were always there.
+// validateNoContainerChanges validates that an update to the main resource does not add or remove
+// regular containers. The error directs the user to pods/dynamic. If the feature gate is disabled,
+// the function returns nil and ValidateContainerUpdates rejects the update instead.
 func validateNoContainerChanges(newPod, oldPod *core.Pod, path *field.Path) field.ErrorList {
 	if !utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) || !DiffContainers(&newPod.Spec, &oldPod.Spec).Any() {
 		return nil
 	}
-	return field.ErrorList{field.Forbidden(path, "pod updates may not add or remove containers, unless they are made through the "+
-		"pods/dynamic subresource: with kubectl, use edit, patch or replace with --subresource=dynamic")}
+	return field.ErrorList{field.Forbidden(path, "pod updates may not add or remove containers; use the "+
+		"pods/dynamic subresource (kubectl edit, patch or replace with --subresource=dynamic)")}
 }
 
-// ValidatePodDynamicUpdate tests that an update through the pods/dynamic
-// subresource is valid. Such an update may add and remove main containers, and
-// change what the main resource and pods/resize may change; everything else is
-// an error on the field that changed.
+// ValidatePodDynamicUpdate validates an update to the pods/dynamic subresource. The update may add
+// and remove regular containers, and may change any field that the main resource or pods/resize may
+// change. Any other change returns an error for the changed field.
 //
-// opts are the options for an update of oldPod. addedOpts are the options for a
-// new pod: added containers are judged as if the pod were created with them, so
-// that they cannot use what is only tolerated because the old pod has it.
+// opts are the validation options for an update of oldPod, and addedOpts are the options for pod
+// creation. Added containers are validated with addedOpts, so they cannot use values that are
+// tolerated only because oldPod already has them.
+//
+// See KEP-5972, "Dynamic Subresource" and "Limitations".
 func ValidatePodDynamicUpdate(newPod, oldPod *core.Pod, opts, addedOpts PodValidationOptions) field.ErrorList {
 	metaPath, specPath := field.NewPath("metadata"), field.NewPath("spec")
 	containersPath := specPath.Child("containers")
 
 	if _, isMirror := oldPod.Annotations[core.MirrorPodAnnotationKey]; isMirror {
 		return field.ErrorList{field.Forbidden(metaPath.Child("annotations").Key(core.MirrorPodAnnotationKey),
-			"static pods cannot be changed through pods/dynamic: the node runs them from a manifest; change the manifest instead")}
+			"static pods cannot be changed through pods/dynamic; edit the manifest on the node instead")}
 	}
 	if oldPod.Spec.OS != nil && oldPod.Spec.OS.Name == core.Windows {
 		return field.ErrorList{field.Forbidden(specPath.Child("os", "name"),
-			"windows pods cannot be changed through pods/dynamic: they can be neither resized nor given other containers; create a new pod instead")}
+			"windows pods cannot be changed through pods/dynamic; create a new pod instead")}
 	}
 	if len(newPod.Spec.Containers) == 0 {
 		return field.ErrorList{field.Required(containersPath,
-			"a pod must keep at least one main container; delete the pod to stop all of them")}
+			"a pod must have at least one regular container; to stop all containers, delete the pod")}
 	}
 
 	changes := DiffContainers(&newPod.Spec, &oldPod.Spec)
-	if errs := validateNamesOfMainContainers(&newPod.Spec, changes.Added, containersPath); len(errs) > 0 {
-		// Whatever else could be said would compare containers with others of their name.
+	if errs := validateRegularContainerNames(&newPod.Spec, changes.Added, containersPath); len(errs) > 0 {
+		// The remaining checks match containers by name, so they require unique names.
 		return errs
 	}
 
-	// The result as a whole, by the rules that every pod update must meet.
+	// Validate the resulting pod against the rules for every pod update.
 	allErrs := ValidateObjectMetaUpdate(&newPod.ObjectMeta, &oldPod.ObjectMeta, metaPath)
 	allErrs = append(allErrs, validateAnnotationsAfterRemoval(newPod, oldPod, changes.Removed, metaPath.Child("annotations"), opts)...)
-	allErrs = append(allErrs, dropErrorsOfMissingTargets(validatePodMetadataAndSpec(newPod, opts), newPod, missingTargets(&oldPod.Spec, &newPod.Spec))...)
+	allErrs = append(allErrs, dropMissingTargetErrors(validatePodMetadataAndSpec(newPod, opts), newPod, missingTargets(&oldPod.Spec, &newPod.Spec))...)
 	allErrs = append(allErrs, validateDynamicPodFields(newPod, oldPod, specPath, opts)...)
 	if len(changes.Removed) > 0 && len(changes.Added) == 0 {
-		allErrs = dropErrorsOfOldPod(allErrs, newPod, oldPod, opts)
+		allErrs = dropPreexistingErrors(allErrs, newPod, oldPod, opts)
 	}
 
-	// What the update does, container by container.
+	// Validate the individual changes.
 	if changes.Any() {
 		allErrs = append(allErrs, validatePodAcceptsContainerChanges(oldPod)...)
 	}
@@ -111,8 +111,8 @@ func ValidatePodDynamicUpdate(newPod, oldPod *core.Pod, opts, addedOpts PodValid
 			allErrs = append(allErrs, validateRemovedContainer(removed, references[removed.Name], oldPod, containersPath.Key(removed.Name))...)
 		}
 	}
-	for _, i := range changes.Retained {
-		allErrs = append(allErrs, validateRetainedContainer(&newPod.Spec.Containers[i], changes.Old[i], containersPath.Index(i))...)
+	for _, i := range changes.Existing {
+		allErrs = append(allErrs, validateExistingContainer(&newPod.Spec.Containers[i], changes.Old[i], containersPath.Index(i))...)
 	}
 	allErrs = append(allErrs, validateDynamicInitContainers(newPod.Spec.InitContainers, oldPod.Spec.InitContainers, specPath.Child("initContainers"))...)
 	if !apiequality.Semantic.DeepEqual(newPod.Spec.EphemeralContainers, oldPod.Spec.EphemeralContainers) {
@@ -125,13 +125,13 @@ func ValidatePodDynamicUpdate(newPod, oldPod *core.Pod, opts, addedOpts PodValid
 	return explainAddedReferences(dedupeErrors(allErrs), changes.Added)
 }
 
-// validateNamesOfMainContainers tests that no two main containers have the same
-// name, and that no added one has that of an init or ephemeral container.
-func validateNamesOfMainContainers(spec *core.PodSpec, added []int, path *field.Path) field.ErrorList {
+// validateRegularContainerNames validates that the names of regular containers are unique, and that
+// no added container has the name of an init or ephemeral container.
+func validateRegularContainerNames(spec *core.PodSpec, added []int, path *field.Path) field.ErrorList {
 	var allErrs field.ErrorList
 	names := sets.New[string]()
 	for i := range spec.Containers {
-		// That a name is missing is said elsewhere.
+		// validatePodMetadataAndSpec reports empty names.
 		if name := spec.Containers[i].Name; name != "" && names.Has(name) {
 			allErrs = append(allErrs, field.Duplicate(path.Index(i).Child("name"), name))
 		} else {
@@ -150,8 +150,8 @@ func validateNamesOfMainContainers(spec *core.PodSpec, added []int, path *field.
 	return allErrs
 }
 
-// validatePodAcceptsContainerChanges tests that containers can be added to and
-// removed from the pod in its present state.
+// validatePodAcceptsContainerChanges validates that the pod's current state allows adding and
+// removing containers.
 func validatePodAcceptsContainerChanges(pod *core.Pod) field.ErrorList {
 	var allErrs field.ErrorList
 	if pod.DeletionTimestamp != nil {
@@ -166,14 +166,14 @@ func validatePodAcceptsContainerChanges(pod *core.Pod) field.ErrorList {
 	case core.PodRunning:
 		if !podIsInitialized(pod) {
 			allErrs = append(allErrs, field.Forbidden(field.NewPath("status", "conditions"),
-				"containers cannot be added or removed before all init containers have completed; wait until the condition Initialized is True"))
+				"containers cannot be added or removed before all init containers have completed; wait until the Initialized condition is True"))
 		}
 	case core.PodSucceeded, core.PodFailed:
 		allErrs = append(allErrs, field.Forbidden(field.NewPath("status", "phase"),
-			fmt.Sprintf("containers can only be added to and removed from a Running pod, and this pod has ended (%s); create a new pod instead", pod.Status.Phase)))
+			fmt.Sprintf("containers can only be added to or removed from a Running pod, but this pod is in terminal phase %s; create a new pod instead", pod.Status.Phase)))
 	default:
 		allErrs = append(allErrs, field.Forbidden(field.NewPath("status", "phase"),
-			fmt.Sprintf("containers can only be added to and removed from a Running pod, and this pod is %s; wait until it is Running", pod.Status.Phase)))
+			fmt.Sprintf("containers can only be added to or removed from a Running pod, but this pod is %s; wait until it is Running", pod.Status.Phase)))
 	}
 	return allErrs
 }
@@ -187,55 +187,54 @@ func podIsInitialized(pod *core.Pod) bool {
 	return false
 }
 
-// validateAddedContainer tests the limits that apply to an added container on
-// top of what is required of every container.
+// validateAddedContainer validates the additional restrictions that apply only to added containers.
 func validateAddedContainer(index int, newPod, oldPod *core.Pod, path *field.Path) field.ErrorList {
 	var allErrs field.ErrorList
 	ctr := &newPod.Spec.Containers[index]
 
-	if where := statusWithName(&oldPod.Status, ctr.Name); where != "" {
-		allErrs = append(allErrs, nameHasStatus(path.Child("name"), ctr.Name, where, oldPod))
+	if statusField := statusFieldWithContainer(&oldPod.Status, ctr.Name); statusField != "" {
+		allErrs = append(allErrs, nameInUseError(path.Child("name"), ctr.Name, statusField, oldPod))
 	}
 
 	for _, ephemeral := range newPod.Spec.EphemeralContainers {
 		if ephemeral.TargetContainerName == ctr.Name && !hasStarted(oldPod.Status.EphemeralContainerStatuses, ephemeral.Name) {
 			allErrs = append(allErrs, field.Invalid(path.Child("name"), ctr.Name,
-				fmt.Sprintf("the ephemeral container %q still waits for a removed container of this name, and would join this one; use another name", ephemeral.Name)))
+				fmt.Sprintf("ephemeral container %q has not started and targets a removed container with this name; use another name", ephemeral.Name)))
 		}
 	}
 
 	if ctr.SecurityContext != nil && ctr.SecurityContext.Privileged != nil && *ctr.SecurityContext.Privileged {
 		allErrs = append(allErrs, field.Forbidden(path.Child("securityContext", "privileged"),
-			"privileged containers cannot be added to a running pod; they can only be part of a new pod"))
+			"privileged containers cannot be added to a running pod; create a new pod instead"))
 	}
 
 	for j := range ctr.Ports {
 		if ctr.Ports[j].HostPort == 0 {
 			continue
 		}
-		msg := "host ports cannot be used by containers that are added to a running pod: the scheduler did not reserve them; remove hostPort"
+		msg := "containers added to a running pod cannot use host ports, because the scheduler did not reserve them; remove hostPort"
 		if newPod.Spec.HostNetwork {
-			msg = "host ports cannot be used by containers that are added to a running pod: the scheduler did not reserve them; " +
-				"this pod uses the host network, where hostPort is set to containerPort by default, so list no ports for this container"
+			msg = "containers added to a running pod cannot use host ports, because the scheduler did not reserve them; " +
+				"remove all ports from this container (with hostNetwork, hostPort defaults to containerPort)"
 		}
 		allErrs = append(allErrs, field.Forbidden(path.Child("ports").Index(j).Child("hostPort"), msg))
 	}
 
 	allErrs = append(allErrs, validateOnlyResizableResources(&ctr.Resources, path.Child("resources"),
-		"containers that are added to a running pod can only ask for cpu and memory, as in-place resize; create a new pod instead")...)
+		"containers added to a running pod can only request cpu and memory; create a new pod instead")...)
 	return allErrs
 }
 
-// hasStarted returns true if the container runs or has run.
+// hasStarted returns true if the named container is running or has terminated.
 func hasStarted(statuses []core.ContainerStatus, name string) bool {
 	return slices.ContainsFunc(statuses, func(s core.ContainerStatus) bool {
 		return s.Name == name && (s.State.Running != nil || s.State.Terminated != nil)
 	})
 }
 
-// statusWithName returns the name of the list in the pod status that has an
-// entry for a container of the given name, or "" if there is none.
-func statusWithName(status *core.PodStatus, name string) string {
+// statusFieldWithContainer returns the name of the pod status field that has an entry for the named
+// container, or "" if no field has one.
+func statusFieldWithContainer(status *core.PodStatus, name string) string {
 	hasName := func(s core.ContainerStatus) bool { return s.Name == name }
 	switch {
 	case slices.ContainsFunc(status.ContainerStatuses, hasName):
@@ -248,9 +247,9 @@ func statusWithName(status *core.PodStatus, name string) string {
 	return ""
 }
 
-// validateOnlyResizableResources tests that there is nothing but cpu and memory
-// among the requests and limits. Claims are not looked at: they are part of the
-// pod, and naming them asks the node for nothing new.
+// validateOnlyResizableResources validates that the requests and limits contain only cpu and
+// memory. msg is the detail of each error. Claims are ignored because they belong to the pod, so
+// referencing a claim requires nothing new from the node.
 func validateOnlyResizableResources(resources *core.ResourceRequirements, path *field.Path, msg string) field.ErrorList {
 	var allErrs field.ErrorList
 	for _, list := range []struct {
@@ -274,8 +273,8 @@ func sortedResourceNames(lists ...core.ResourceList) []core.ResourceName {
 	return sets.List(names)
 }
 
-// validateAddedContainersAsOnCreate applies the rules for the creation of a pod
-// to the added containers alone, and returns what is wrong with them.
+// validateAddedContainersAsOnCreate validates the added containers against the rules for pod
+// creation. It returns only the errors in those containers.
 func validateAddedContainersAsOnCreate(newPod *core.Pod, added []int, specPath *field.Path, opts PodValidationOptions) field.ErrorList {
 	if len(added) == 0 {
 		return nil
@@ -294,7 +293,7 @@ func validateAddedContainersAsOnCreate(newPod *core.Pod, added []int, specPath *
 
 	var allErrs field.ErrorList
 	for _, err := range errs {
-		// What is wrong with the rest of the pod is not for this function to judge.
+		// The caller validates the rest of the pod.
 		index, rest, ok := splitContainerPath(err.Field)
 		if !ok || index >= len(added) {
 			continue
@@ -305,8 +304,8 @@ func validateAddedContainersAsOnCreate(newPod *core.Pod, added []int, specPath *
 	return allErrs
 }
 
-// splitContainerPath splits the path of a field in a main container into the
-// index of the container and the path from there.
+// splitContainerPath splits a field path such as "spec.containers[1].image" into the container
+// index and the remaining path. ok is false if the field is not in a regular container.
 func splitContainerPath(path string) (index int, rest string, ok bool) {
 	path, ok = strings.CutPrefix(path, "spec.containers[")
 	if !ok {
@@ -320,28 +319,28 @@ func splitContainerPath(path string) (index int, rest string, ok bool) {
 	return index, rest, err == nil
 }
 
-// validateRemovedContainer tests that nothing in the pod needs a container
-// which the update removes. refs are the paths of what reads its resources.
+// validateRemovedContainer validates that a container can be removed. refs are the paths of the
+// downward API fields that reference the container's resources.
 func validateRemovedContainer(removed *core.Container, refs []string, oldPod *core.Pod, path *field.Path) field.ErrorList {
 	var allErrs field.ErrorList
 
 	if len(refs) > 0 {
 		allErrs = append(allErrs, field.Forbidden(path, fmt.Sprintf(
-			"the container cannot be removed while the downward API reads its resources in %s; remove the containers that read them in the same update (volumes cannot be changed)", strings.Join(refs, ", "))))
+			"the container cannot be removed while the downward API references its resources in %s; remove the referencing containers in the same update (volumes cannot be changed)", strings.Join(refs, ", "))))
 	}
 
 	if !oldPod.Spec.HostNetwork {
 		for j := range removed.Ports {
 			if removed.Ports[j].HostPort != 0 {
 				allErrs = append(allErrs, field.Forbidden(path.Child("ports").Index(j).Child("hostPort"),
-					"a container with a host port cannot be removed from a running pod: the node keeps the port for the pod, and the scheduler would give it to another one; delete the pod instead"))
+					"a container with a host port cannot be removed from a running pod, because the port stays mapped to the pod sandbox; delete the pod instead"))
 			}
 		}
 	}
 
-	msg := "a container can only be removed from a running pod if it asks for nothing but cpu and memory, as in-place resize; delete the pod instead"
+	msg := "a container that requests resources other than cpu and memory cannot be removed from a running pod; delete the pod instead"
 	if defaults := oldPod.Annotations["kubernetes.io/limit-ranger"]; strings.Contains(defaults, "container "+removed.Name) {
-		// The user may not have asked for it.
+		// The resource may come from a LimitRange default that the user is unaware of.
 		msg += fmt.Sprintf(" (%s)", defaults)
 	}
 	allErrs = append(allErrs, validateOnlyResizableResources(&removed.Resources, path.Child("resources"), msg)...)
@@ -356,9 +355,8 @@ func validateRemovedContainer(removed *core.Container, refs []string, oldPod *co
 	return allErrs
 }
 
-// resourceFieldReferences returns the paths of everything in the pod that reads
-// the resources of a container through the downward API, by the name of that
-// container.
+// resourceFieldReferences returns the paths of all downward API fields in the pod that reference a
+// container's resources, keyed by the name of the referenced container.
 func resourceFieldReferences(pod *core.Pod, status *core.PodStatus) map[string][]string {
 	refs := map[string][]string{}
 	specPath := field.NewPath("spec")
@@ -384,8 +382,7 @@ func resourceFieldReferences(pod *core.Pod, status *core.PodStatus) map[string][
 			}
 		}
 	}
-	// An ephemeral container is started once: after that, what its environment
-	// was made from does not matter.
+	// An ephemeral container never restarts, so its references do not matter after it has started.
 	started := sets.New[string]()
 	for i := range status.EphemeralContainerStatuses {
 		if s := &status.EphemeralContainerStatuses[i]; s.State.Running != nil || s.State.Terminated != nil {
@@ -406,8 +403,8 @@ func resourceFieldReferences(pod *core.Pod, status *core.PodStatus) map[string][
 	return refs
 }
 
-// validateAnnotationsAfterRemoval is ValidatePodSpecificAnnotationUpdates, but
-// the AppArmor annotation of a container that is removed goes with it.
+// validateAnnotationsAfterRemoval wraps ValidatePodSpecificAnnotationUpdates to allow deleting the
+// AppArmor annotations of removed containers.
 func validateAnnotationsAfterRemoval(newPod, oldPod *core.Pod, removed []*core.Container, path *field.Path, opts PodValidationOptions) field.ErrorList {
 	old := &core.Pod{ObjectMeta: metav1.ObjectMeta{Annotations: make(map[string]string, len(oldPod.Annotations))}}
 	for k, v := range oldPod.Annotations {
@@ -419,8 +416,8 @@ func validateAnnotationsAfterRemoval(newPod, oldPod *core.Pod, removed []*core.C
 	return ValidatePodSpecificAnnotationUpdates(newPod, old, path, opts)
 }
 
-// validateContainerUnchanged tests that only the image changes in a container
-// that stays. Whether its resources may change is for the caller to judge.
+// validateContainerUnchanged validates that only the image and the resources of an existing
+// container change. The caller validates the change to the resources.
 func validateContainerUnchanged(newCtr, oldCtr *core.Container, path *field.Path) field.ErrorList {
 	var allErrs field.ErrorList
 	for _, name := range changedFields(newCtr, oldCtr) {
@@ -428,20 +425,20 @@ func validateContainerUnchanged(newCtr, oldCtr *core.Container, path *field.Path
 		case "Image", "Resources":
 		default:
 			allErrs = append(allErrs, field.Forbidden(path.Child(jsonName(v1.Container{}, name)), fmt.Sprintf(
-				"only the image and the cpu and memory resources of the existing container %q can be changed; to change more, remove it and add a container of another name", newCtr.Name)))
+				"only the image and the cpu and memory resources of existing container %q can be changed; to change other fields, remove the container and add one with another name", newCtr.Name)))
 		}
 	}
 	return allErrs
 }
 
-// validateRetainedContainer tests an update to a main container that stays, by
-// the rules of the main resource and of pods/resize.
-func validateRetainedContainer(newCtr, oldCtr *core.Container, path *field.Path) field.ErrorList {
+// validateExistingContainer validates the changes to an existing regular container against the
+// rules of the main resource and pods/resize.
+func validateExistingContainer(newCtr, oldCtr *core.Container, path *field.Path) field.ErrorList {
 	return append(validateContainerUnchanged(newCtr, oldCtr, path),
-		validateRetainedResources(newCtr, oldCtr, path.Child("resources"))...)
+		validateExistingResources(newCtr, oldCtr, path.Child("resources"))...)
 }
 
-func validateRetainedResources(newCtr, oldCtr *core.Container, path *field.Path) field.ErrorList {
+func validateExistingResources(newCtr, oldCtr *core.Container, path *field.Path) field.ErrorList {
 	if apiequality.Semantic.DeepEqual(newCtr.Resources, oldCtr.Resources) {
 		return nil
 	}
@@ -450,8 +447,7 @@ func validateRetainedResources(newCtr, oldCtr *core.Container, path *field.Path)
 	return allErrs
 }
 
-// validateOnlyResizableChanges tests that no resources other than cpu and
-// memory change.
+// validateOnlyResizableChanges validates that no resources other than cpu and memory change.
 func validateOnlyResizableChanges(newResources, oldResources *core.ResourceRequirements, path *field.Path) field.ErrorList {
 	var allErrs field.ErrorList
 	for _, list := range []struct {
@@ -475,13 +471,12 @@ func validateOnlyResizableChanges(newResources, oldResources *core.ResourceRequi
 	return allErrs
 }
 
-// validateDynamicInitContainers tests that init containers change only where
-// the main resource and pods/resize allow it. Their order is the order in which
-// they run, so it must not change.
+// validateDynamicInitContainers validates that init containers change only as the main resource and
+// pods/resize allow. Init containers run in order, so they cannot be reordered.
 func validateDynamicInitContainers(newCtrs, oldCtrs []core.Container, path *field.Path) field.ErrorList {
 	if !slices.EqualFunc(newCtrs, oldCtrs, func(a, b core.Container) bool { return a.Name == b.Name }) {
 		return field.ErrorList{field.Forbidden(path,
-			"init containers cannot be added, removed, renamed or reordered: only main containers can be added and removed; create a new pod instead")}
+			"init containers cannot be added, removed, renamed or reordered: only regular containers can be added and removed; create a new pod instead")}
 	}
 	var allErrs field.ErrorList
 	for i := range newCtrs {
@@ -490,7 +485,7 @@ func validateDynamicInitContainers(newCtrs, oldCtrs []core.Container, path *fiel
 		if apiequality.Semantic.DeepEqual(newCtr.Resources, oldCtr.Resources) {
 			continue
 		}
-		allErrs = append(allErrs, validateRetainedResources(newCtr, oldCtr, ctrPath.Child("resources"))...)
+		allErrs = append(allErrs, validateExistingResources(newCtr, oldCtr, ctrPath.Child("resources"))...)
 		if !isRestartableInitContainer(newCtr) && slices.ContainsFunc(newCtr.ResizePolicy, func(p core.ContainerResizePolicy) bool { return p.RestartPolicy == core.RestartContainer }) {
 			allErrs = append(allErrs, field.Forbidden(ctrPath.Child("resources"), "non-sidecar init containers with a resize policy of RestartContainer cannot be resized"))
 		}
@@ -498,18 +493,18 @@ func validateDynamicInitContainers(newCtrs, oldCtrs []core.Container, path *fiel
 	return allErrs
 }
 
-// validateDynamicPodFields tests that, outside of containers, volumes and
-// resources, only such fields of the spec change as ValidatePodUpdate allows.
+// validateDynamicPodFields validates that the spec fields other than containers, volumes and
+// resources change only as ValidatePodUpdate allows.
 func validateDynamicPodFields(newPod, oldPod *core.Pod, specPath *field.Path, opts PodValidationOptions) field.ErrorList {
 	var allErrs field.ErrorList
 	newSpec, oldSpec := newPod.Spec, oldPod.Spec
 	for _, name := range changedFields(&newSpec, &oldSpec) {
 		switch name {
 		case "Containers", "InitContainers", "EphemeralContainers", "Volumes", "Resources":
-			// Judged on their own.
+			// These fields are validated separately.
 			continue
 		case "ActiveDeadlineSeconds", "Tolerations", "SchedulingGates":
-			// ValidatePodUpdate has the rules, and says which field breaks them.
+			// ValidatePodUpdate reports field-specific errors for these fields.
 			continue
 		case "NodeSelector", "Affinity":
 			if len(oldSpec.SchedulingGates) > 0 {
@@ -522,47 +517,47 @@ func validateDynamicPodFields(newPod, oldPod *core.Pod, specPath *field.Path, op
 			}
 		}
 		allErrs = append(allErrs, field.Forbidden(specPath.Child(jsonName(v1.PodSpec{}, name)),
-			"cannot be changed on an existing pod, also not through pods/dynamic; create a new pod instead"))
-		// Report it once.
+			"cannot be changed on an existing pod; create a new pod instead"))
+		// Revert the field in the copy so that ValidatePodUpdate does not report it again.
 		reflect.ValueOf(&newSpec).Elem().FieldByName(name).Set(reflect.ValueOf(&oldSpec).Elem().FieldByName(name))
 	}
 
-	// The same stand-ins on both sides hide what is judged elsewhere.
+	// Use identical placeholders so that ValidatePodUpdate ignores the separately validated fields.
 	for _, spec := range []*core.PodSpec{&newSpec, &oldSpec} {
-		standIns(spec)
+		setPlaceholders(spec)
 	}
-	return append(allErrs, ValidatePodUpdate(standInPod(newPod, newSpec), standInPod(oldPod, oldSpec), opts)...)
+	return append(allErrs, ValidatePodUpdate(placeholderPod(newPod, newSpec), placeholderPod(oldPod, oldSpec), opts)...)
 }
 
-// standIns replaces everything that validateDynamicPodFields leaves to others.
-func standIns(spec *core.PodSpec) {
+// setPlaceholders replaces the containers, volumes and resources of the spec with fixed values.
+func setPlaceholders(spec *core.PodSpec) {
 	spec.Containers = []core.Container{{
-		Name:                     "stand-in",
-		Image:                    "stand-in",
+		Name:                     "placeholder",
+		Image:                    "placeholder",
 		ImagePullPolicy:          core.PullIfNotPresent,
 		TerminationMessagePolicy: core.TerminationMessageReadFile,
 	}}
 	spec.InitContainers, spec.EphemeralContainers, spec.Volumes, spec.Resources = nil, nil, nil, nil
 }
 
-func standInPod(pod *core.Pod, spec core.PodSpec) *core.Pod {
+func placeholderPod(pod *core.Pod, spec core.PodSpec) *core.Pod {
 	return &core.Pod{
 		ObjectMeta: metav1.ObjectMeta{Name: pod.Name, Namespace: pod.Namespace, ResourceVersion: "1"},
 		Spec:       spec,
 	}
 }
 
-// validateDynamicVolumes tests that volumes change only as pods/resize allows.
+// validateDynamicVolumes validates that volumes change only as pods/resize allows.
 func validateDynamicVolumes(newPod, oldPod *core.Pod, path *field.Path, opts PodValidationOptions) field.ErrorList {
 	if apiequality.Semantic.DeepEqual(newPod.Spec.Volumes, oldPod.Spec.Volumes) {
 		return nil
 	}
 	if opts.InPlacePodVerticalScalingMemoryBackedVolumesEnabled {
 		newSpec, oldSpec := oldPod.Spec, oldPod.Spec
-		standIns(&newSpec)
-		standIns(&oldSpec)
+		setPlaceholders(&newSpec)
+		setPlaceholders(&oldSpec)
 		newSpec.Volumes, oldSpec.Volumes = newPod.Spec.Volumes, oldPod.Spec.Volumes
-		return ValidatePodResize(standInPod(newPod, newSpec), standInPod(oldPod, oldSpec), opts)
+		return ValidatePodResize(placeholderPod(newPod, newSpec), placeholderPod(oldPod, oldSpec), opts)
 	}
 
 	const hint = "volumes cannot be added, removed, changed or reordered: containers can only mount volumes that the pod was created with"
@@ -582,9 +577,10 @@ func validateDynamicVolumes(newPod, oldPod *core.Pod, path *field.Path, opts Pod
 	return allErrs
 }
 
-// withoutRemovedStatuses returns a pod with the statuses of containers in the
-// spec alone. Only those tell whether the node can resize the pod: the status of
-// a container that was removed may never get to know its resources.
+// withoutRemovedStatuses returns a pod that has only the statuses of the containers in the spec,
+// for use with isPodResizeRequestSupported. The status of a removed container might not report
+// resources, which would wrongly suggest that the node does not support resize. If the feature gate
+// is disabled, the pod is returned unchanged.
 func withoutRemovedStatuses(pod *core.Pod) core.Pod {
 	if !utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) {
 		return *pod
@@ -598,8 +594,8 @@ func withoutRemovedStatuses(pod *core.Pod) core.Pod {
 	return result
 }
 
-// validateDynamicResources tests what an update does to the resources of the
-// pod as a whole, by the rules of pods/resize.
+// validateDynamicResources validates the effect of an update on the pod's overall resources against
+// the rules of pods/resize.
 func validateDynamicResources(newPod, oldPod *core.Pod, changes ContainerChanges, specPath *field.Path, opts PodValidationOptions) field.ErrorList {
 	var allErrs field.ErrorList
 	resized := resourcesChanged(newPod, oldPod, changes)
@@ -620,12 +616,12 @@ func validateDynamicResources(newPod, oldPod *core.Pod, changes ContainerChanges
 	}
 	path := specPath.Child("resources")
 	if !isSet(newPod.Spec.Resources) && !isSet(oldPod.Spec.Resources) && !apiequality.Semantic.DeepEqual(newPod.Spec.Resources, oldPod.Spec.Resources) {
-		return append(allErrs, field.Forbidden(path, "resources without requests and limits can be neither added to a pod nor taken from it"))
+		return append(allErrs, field.Forbidden(path, "an empty resources field (no requests or limits) cannot be added to or removed from a pod"))
 	}
 	if isSet(newPod.Spec.Resources) || isSet(oldPod.Spec.Resources) {
 		if !opts.InPlacePodLevelResourcesVerticalScalingEnabled {
 			return append(allErrs, field.Forbidden(path,
-				"a pod with pod-level resources can be neither resized nor given other containers: the feature gate InPlacePodLevelResourcesVerticalScaling is off"))
+				"a pod with pod-level resources cannot be resized or have containers added or removed: the InPlacePodLevelResourcesVerticalScaling feature gate is disabled"))
 		}
 		if newPod.Spec.Resources != nil {
 			oldResources := oldPod.Spec.Resources
@@ -641,13 +637,13 @@ func validateDynamicResources(newPod, oldPod *core.Pod, changes ContainerChanges
 	return allErrs
 }
 
-// resourcesChanged returns true if the resources of the pod or of a container
-// that stays are changed.
+// resourcesChanged returns true if the update changes the pod-level resources or the resources of
+// an existing regular or init container.
 func resourcesChanged(newPod, oldPod *core.Pod, changes ContainerChanges) bool {
 	if !apiequality.Semantic.DeepEqual(newPod.Spec.Resources, oldPod.Spec.Resources) {
 		return true
 	}
-	for _, i := range changes.Retained {
+	for _, i := range changes.Existing {
 		if !apiequality.Semantic.DeepEqual(changes.New[i].Resources, changes.Old[i].Resources) {
 			return true
 		}
@@ -657,30 +653,30 @@ func resourcesChanged(newPod, oldPod *core.Pod, changes ContainerChanges) bool {
 	})
 }
 
-// validateQOSUnchanged tests that the QoS class stays, and points at the added
-// containers that would change it where that can be told.
+// validateQOSUnchanged validates that the QoS class does not change. If possible, the errors point
+// to the added containers that cause the change.
 func validateQOSUnchanged(newPod, oldPod *core.Pod, added []int, specPath *field.Path) field.ErrorList {
 	oldClass, newClass := qos.GetPodQOS(oldPod), qos.ComputePodQOS(newPod)
 	if oldClass == newClass {
 		return nil
 	}
-	var todo string
+	var hint string
 	switch oldClass {
 	case core.PodQOSBestEffort:
-		todo = "neither a BestEffort pod nor any of its containers can have cpu or memory requests or limits; " +
-			"if they are the defaults of a LimitRange, set limits of 0 to have none"
+		hint = "a BestEffort pod and its containers cannot have cpu or memory requests or limits; " +
+			"to override the defaults of a LimitRange, set the limits to 0"
 	case core.PodQOSGuaranteed:
-		todo = "all containers of a Guaranteed pod must have cpu and memory limits, and requests equal to them"
+		hint = "all containers of a Guaranteed pod must have cpu and memory limits, and requests equal to them"
 	default:
-		todo = "a Burstable pod must keep a container with cpu or memory requests or limits, and one without or with requests below its limits"
+		hint = "a Burstable pod must have at least one cpu or memory request or limit, and at least one container that does not meet the Guaranteed criteria"
 	}
-	msg := fmt.Sprintf("the QoS class of the pod cannot change from %s to %s: %s", oldClass, newClass, todo)
+	msg := fmt.Sprintf("the QoS class of the pod cannot change from %s to %s: %s", oldClass, newClass, hint)
 
 	var allErrs field.ErrorList
 	if oldClass != core.PodQOSBurstable {
 		for _, i := range added {
-			alone := &core.Pod{Spec: core.PodSpec{Containers: newPod.Spec.Containers[i : i+1]}}
-			if qos.ComputePodQOS(alone) != oldClass {
+			singleContainerPod := &core.Pod{Spec: core.PodSpec{Containers: newPod.Spec.Containers[i : i+1]}}
+			if qos.ComputePodQOS(singleContainerPod) != oldClass {
 				allErrs = append(allErrs, field.Forbidden(specPath.Child("containers").Index(i).Child("resources"), msg))
 			}
 		}
@@ -695,8 +691,8 @@ func validateQOSUnchanged(newPod, oldPod *core.Pod, added []int, specPath *field
 	return field.ErrorList{field.Forbidden(path, msg)}
 }
 
-// changedFields returns the names of the fields that differ between two structs
-// of the same type, given as pointers.
+// changedFields returns the names of the fields that differ between a and b, which must be pointers
+// to structs of the same type.
 func changedFields(a, b any) []string {
 	var names []string
 	aValue, bValue := reflect.ValueOf(a).Elem(), reflect.ValueOf(b).Elem()
@@ -708,7 +704,7 @@ func changedFields(a, b any) []string {
 	return names
 }
 
-// jsonName returns the name in the v1 API of a field of an internal type.
+// jsonName returns the JSON name that the v1 type uses for the named Go field.
 func jsonName(v1Type any, name string) string {
 	if f, found := reflect.TypeOf(v1Type).FieldByName(name); found {
 		if tag, _, _ := strings.Cut(f.Tag.Get("json"), ","); tag != "" {
@@ -718,8 +714,7 @@ func jsonName(v1Type any, name string) string {
 	return strings.ToLower(name[:1]) + name[1:]
 }
 
-// dedupeErrors drops errors that say the same about the same field: several
-// sets of rules are applied, and some of them overlap.
+// dedupeErrors drops duplicate errors, which occur because the validation rules overlap.
 func dedupeErrors(errs field.ErrorList) field.ErrorList {
 	var result field.ErrorList
 	seen := sets.New[string]()
@@ -732,13 +727,13 @@ func dedupeErrors(errs field.ErrorList) field.ErrorList {
 	return result
 }
 
-// dropErrorsOfOldPod drops what is wrong with the old pod already, so that a
-// pod which today's rules do not accept can still lose a container.
-func dropErrorsOfOldPod(errs field.ErrorList, newPod, oldPod *core.Pod, opts PodValidationOptions) field.ErrorList {
+// dropPreexistingErrors drops the errors that the old pod already has, so that containers can still
+// be removed from a pod that is invalid under the current rules.
+func dropPreexistingErrors(errs field.ErrorList, newPod, oldPod *core.Pod, opts PodValidationOptions) field.ErrorList {
 	if len(errs) == 0 {
 		return errs
 	}
-	// The index of a container may change, its name does not.
+	// Compare errors by container name, because a removal can shift the indices.
 	key := func(err *field.Error, spec *core.PodSpec) string {
 		named := *err
 		if index, rest, ok := splitContainerPath(err.Field); ok && index < len(spec.Containers) {
@@ -753,8 +748,8 @@ func dropErrorsOfOldPod(errs field.ErrorList, newPod, oldPod *core.Pod, opts Pod
 	return slices.DeleteFunc(errs, func(err *field.Error) bool { return old.Has(key(err, &newPod.Spec)) })
 }
 
-// explainAddedReferences says what can be referred to, where an added container
-// refers to something that the pod does not have.
+// explainAddedReferences adds a hint to the errors for added containers that reference a volume or
+// a resource claim that the pod does not have.
 func explainAddedReferences(errs field.ErrorList, added []int) field.ErrorList {
 	for _, err := range errs {
 		index, rest, ok := splitContainerPath(err.Field)
@@ -763,7 +758,7 @@ func explainAddedReferences(errs field.ErrorList, added []int) field.ErrorList {
 		}
 		switch {
 		case strings.HasPrefix(rest, ".resources.claims"):
-			err.Detail = "an added container can only name resource claims in spec.resourceClaims, which cannot be changed on an existing pod"
+			err.Detail = "an added container can only reference resource claims in spec.resourceClaims, which cannot be changed on an existing pod"
 		case err.Detail == "":
 			err.Detail = "an added container can only use volumes in spec.volumes, which cannot be changed on an existing pod"
 		}
@@ -771,8 +766,8 @@ func explainAddedReferences(errs field.ErrorList, added []int) field.ErrorList {
 	return errs
 }
 
-// missingTargets returns the ephemeral containers of the old spec, and their
-// targetContainerName, for which spec has no container of that name.
+// missingTargets returns the ephemeral containers in oldSpec whose target does not exist in spec,
+// as a map from container name to targetContainerName.
 func missingTargets(oldSpec, spec *core.PodSpec) map[string]string {
 	if len(oldSpec.EphemeralContainers) == 0 {
 		return nil
@@ -793,9 +788,9 @@ func missingTargets(oldSpec, spec *core.PodSpec) map[string]string {
 	return missing
 }
 
-// dropErrorsOfMissingTargets drops the errors that the targets of the given
-// ephemeral containers do not exist.
-func dropErrorsOfMissingTargets(errs field.ErrorList, pod *core.Pod, missing map[string]string) field.ErrorList {
+// dropMissingTargetErrors drops the NotFound errors for targetContainerName that are expected
+// because the target was removed. missing is the result of missingTargets.
+func dropMissingTargetErrors(errs field.ErrorList, pod *core.Pod, missing map[string]string) field.ErrorList {
 	if len(missing) == 0 {
 		return errs
 	}
@@ -811,36 +806,37 @@ func dropErrorsOfMissingTargets(errs field.ErrorList, pod *core.Pod, missing map
 	})
 }
 
-// validateExistingPodMetadataAndSpec is validatePodMetadataAndSpec for the
-// update of a pod. Ephemeral containers cannot be removed, so one that targets
-// a container which was removed since must not make every later update invalid.
+// validateExistingPodMetadataAndSpec wraps validatePodMetadataAndSpec for pod updates. It tolerates
+// an ephemeral container whose target was removed. Ephemeral containers cannot be removed, so the
+// missing target would otherwise invalidate every later update.
 func validateExistingPodMetadataAndSpec(newPod, oldPod *core.Pod, opts PodValidationOptions) field.ErrorList {
-	return dropErrorsOfMissingTargets(validatePodMetadataAndSpec(newPod, opts), newPod, missingTargets(&oldPod.Spec, &oldPod.Spec))
+	return dropMissingTargetErrors(validatePodMetadataAndSpec(newPod, opts), newPod, missingTargets(&oldPod.Spec, &oldPod.Spec))
 }
 
-// statusesForTransition returns the statuses whose transitions can be judged by
-// the spec. A container that was removed from the spec can still run, and can
-// still be restarted by its own restart policy until the node has allocated the
-// removal: nothing in the spec says what it may do. And a container that was
-// added since with the name of a removed one does not continue that one.
+// statusesForTransition returns a copy of oldStatuses with the state cleared for each container
+// whose state transition cannot be validated against the spec:
+//   - A removed container can restart under its own restart policy until the kubelet allocates the
+//     removal, and the spec no longer has that policy.
+//   - An added container that reuses the name of a removed container starts with a new state.
 func statusesForTransition(newStatuses, oldStatuses []core.ContainerStatus, containers []core.Container) []core.ContainerStatus {
-	// Without the feature, there may still be containers that were removed before. Their node could report nothing of the pod any more.
+	// Removed containers are exempt even if the feature gate is disabled. They may have been removed
+	// while it was enabled, and validating them could reject every status update for the pod.
 	enabled := utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers)
 	result := slices.Clone(oldStatuses)
 	for i := range result {
 		if !podshelper.HasContainer(containers, result[i].Name) || enabled && slices.ContainsFunc(newStatuses, func(s core.ContainerStatus) bool {
 			return s.Name == result[i].Name && s.RestartCount == 0 && s.ContainerID != result[i].ContainerID
 		}) {
-			// Keep the index, it is part of the error messages.
+			// Clear the entry instead of deleting it, because error messages include the index.
 			result[i].State = core.ContainerState{}
 		}
 	}
 	return result
 }
 
-// validateAddedEphemeralContainers tests that an added ephemeral container does
-// not take the name of a container that was removed from the spec and still has a
-// status: it may still run, and would be taken for the ephemeral container.
+// validateAddedEphemeralContainers validates that a new ephemeral container does not reuse the name
+// of a removed container that still has a status. The removed container may still be running and
+// would be mistaken for the ephemeral container.
 func validateAddedEphemeralContainers(newPod, oldPod *core.Pod, path *field.Path) field.ErrorList {
 	if !utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) {
 		return nil
@@ -855,28 +851,27 @@ func validateAddedEphemeralContainers(newPod, oldPod *core.Pod, path *field.Path
 		if old.Has(name) {
 			continue
 		}
-		if where := statusWithName(&oldPod.Status, name); where != "" {
-			allErrs = append(allErrs, nameHasStatus(path.Index(i).Child("name"), name, where, oldPod))
+		if statusField := statusFieldWithContainer(&oldPod.Status, name); statusField != "" {
+			allErrs = append(allErrs, nameInUseError(path.Index(i).Child("name"), name, statusField, oldPod))
 		}
 	}
 	return allErrs
 }
 
-// nameHasStatus is the error for an added container whose name is in the status of the pod.
-func nameHasStatus(path *field.Path, name, where string, pod *core.Pod) *field.Error {
+// nameInUseError returns the error for an added container whose name is in the pod's status.
+func nameInUseError(path *field.Path, name, statusField string, pod *core.Pod) *field.Error {
 	if slices.ContainsFunc(pod.Status.ContainerStatuses, func(s core.ContainerStatus) bool {
 		return s.Name == name && podshelper.StateOf(pod, &s) == podcontainers.Removing
 	}) {
-		return field.Invalid(path, name, "a container of this name was removed from the pod and has not stopped yet; "+
-			"a removal cannot be taken back, not even one that the node has yet to allocate; "+
-			"use another name")
+		return field.Invalid(path, name, "a removed container with this name is still terminating; use another name "+
+			"(a removal cannot be reverted, even before the kubelet allocates it)")
 	}
-	return field.Invalid(path, name, fmt.Sprintf("a container of this name still has an entry in status.%s; use another name: the node keeps those of the containers that were removed last", where))
+	return field.Invalid(path, name, fmt.Sprintf("a container with this name still has an entry in status.%s; use another name (the kubelet retains the statuses of recently removed containers)", statusField))
 }
 
-// restartAllMayBeInProgress returns true if all containers of the pod may be
-// restarting because of a rule that the spec does not show any more: it may
-// have been a rule of a container that was removed since.
+// restartAllMayBeInProgress returns true if a removed container's RestartAllContainers rule may be
+// restarting all containers of the pod. The rule itself is no longer in the spec. The function
+// returns false if the feature gate is disabled.
 func restartAllMayBeInProgress(newPod, oldPod *core.Pod, opts PodValidationOptions) bool {
 	if !utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) || !opts.AllowContainerRestartPolicyRules || !opts.AllowRestartAllContainers {
 		return false
@@ -893,9 +888,9 @@ func restartAllMayBeInProgress(newPod, oldPod *core.Pod, opts PodValidationOptio
 	})
 }
 
-// validateContainerStateTransitions tests that main and init containers only
-// leave the terminated state where a restart is allowed. Upstream's comment where it is called is outdated:
-// the kubelet does report containers that are not in the spec, namely removed ones.
+// validateContainerStateTransitions validates that regular and init containers leave the terminated
+// state only if they are allowed to restart. Contrary to the upstream comment at the call site, the
+// kubelet can report containers that are not in the spec: removed containers.
 func validateContainerStateTransitions(newPod, oldPod *core.Pod, statusPath *field.Path, opts PodValidationOptions) field.ErrorList {
 	if restartAllMayBeInProgress(newPod, oldPod, opts) {
 		return nil

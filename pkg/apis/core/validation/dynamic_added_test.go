@@ -36,12 +36,12 @@ func TestValidatePodDynamicUpdateAddedContainers(t *testing.T) {
 		"an added container has a container port":         {update: add("new", port(80, 0))},
 		"an added container has a host port": {
 			update:   add("new", port(80, 0), port(81, 81)),
-			wantErrs: []string{`spec.containers[2].ports[1].hostPort: Forbidden: host ports cannot be used by containers that are added to a running pod: the scheduler did not reserve them; remove hostPort`},
+			wantErrs: []string{`spec.containers[2].ports[1].hostPort: Forbidden: containers added to a running pod cannot use host ports, because the scheduler did not reserve them; remove hostPort`},
 		},
 		"an added container has a port in a pod on the host network": {
 			old:      podtest.SetHostNetwork(true),
 			update:   add("new", port(81, 81)),
-			wantErrs: []string{`spec.containers[2].ports[0].hostPort: Forbidden: host ports cannot be used by containers that are added to a running pod: the scheduler did not reserve them; this pod uses the host network, where hostPort is set to containerPort by default, so list no ports for this container`},
+			wantErrs: []string{`spec.containers[2].ports[0].hostPort: Forbidden: containers added to a running pod cannot use host ports, because the scheduler did not reserve them; remove all ports from this container (with hostNetwork, hostPort defaults to containerPort)`},
 		},
 		"an added container mounts a volume of the pod": {
 			old:    podtest.SetVolumes(podtest.MakeEmptyVolume("data")),
@@ -51,7 +51,7 @@ func TestValidatePodDynamicUpdateAddedContainers(t *testing.T) {
 			update:   add("new", mount("data")),
 			wantErrs: []string{`spec.containers[2].volumeMounts[0].name: Not found: "data": an added container can only use volumes in spec.volumes`},
 		},
-		"an added container comes with its volume": {
+		"a container and its volume are added together": {
 			update:   tweaks(add("new", mount("data")), podtest.SetVolumes(podtest.MakeEmptyVolume("data"))),
 			wantErrs: []string{`spec.volumes[0]: Forbidden: volumes cannot be added, removed, changed or reordered`},
 		},
@@ -59,32 +59,32 @@ func TestValidatePodDynamicUpdateAddedContainers(t *testing.T) {
 			update:   add("new", device("disk")),
 			wantErrs: []string{`spec.containers[2].volumeDevices[0].name: Not found: "disk": an added container can only use volumes in spec.volumes`},
 		},
-		"an added container names a resource claim of the pod": {old: podClaim("gpu"), update: add("new", claim("gpu"))},
-		"an added container names a resource claim that the pod does not have": {
+		"an added container references a resource claim of the pod": {old: podClaim("gpu"), update: add("new", claim("gpu"))},
+		"an added container references a resource claim that the pod does not have": {
 			update:   add("new", claim("gpu")),
-			wantErrs: []string{`spec.containers[2].resources.claims[0]: Not found: "gpu": an added container can only name resource claims in spec.resourceClaims`},
+			wantErrs: []string{`spec.containers[2].resources.claims[0]: Not found: "gpu": an added container can only reference resource claims in spec.resourceClaims`},
 		},
-		"an added container comes with its resource claim": {
+		"a container and its resource claim are added together": {
 			update:   tweaks(add("new", claim("gpu")), podClaim("gpu")),
 			wantErrs: []string{`spec.resourceClaims: Forbidden: cannot be changed on an existing pod`},
 		},
-		"an added container is invalid by the rules for every container": {
+		"an added container fails standard container validation": {
 			update:   add("new", image("")),
 			wantErrs: []string{`spec.containers[2].image: Required value`},
 		},
-		"an added container uses what is only tolerated because the old pod has it": {
+		"an added container uses a value that is tolerated only in existing containers": {
 			opts:     func(opts *PodValidationOptions) { opts.AllowSysAdminWhenPrivilegeEscalationFalse = true },
 			old:      change("main", sysAdminWithoutEscalation),
 			update:   add("new", sysAdminWithoutEscalation),
 			wantErrs: []string{`spec.containers[2].securityContext: Invalid value`},
 		},
-		"the seccomp profile of an added container contradicts an old annotation": {
+		"the seccomp profile of an added container contradicts an existing annotation": {
 			old: podtest.SetAnnotations(map[string]string{v1.SeccompContainerAnnotationKeyPrefix + "new": v1.SeccompProfileNameUnconfined}),
 			update: addInFront("new", podtest.SetContainerSecurityContext(core.SecurityContext{
 				SeccompProfile: &core.SeccompProfile{Type: core.SeccompProfileTypeRuntimeDefault}})),
 			wantErrs: []string{`spec.containers[0].securityContext.seccompProfile.type: Forbidden: seccomp type in annotation and field must match`},
 		},
-		"an added container comes with a legacy AppArmor annotation": {
+		"a container and its legacy AppArmor annotation are added together": {
 			update:   tweaks(add("new"), podtest.SetAnnotations(map[string]string{appArmor("new"): "runtime/default"})),
 			wantErrs: []string{`metadata.annotations[container.apparmor.security.beta.kubernetes.io/new]: Forbidden: may not add AppArmor annotations`},
 		},

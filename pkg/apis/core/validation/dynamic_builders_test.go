@@ -27,10 +27,9 @@ import (
 	"k8s.io/utils/ptr"
 )
 
-// What the tests of updates through pods/dynamic build pods of, besides upstream's podtest.
+// This file has pod builders for the pods/dynamic tests. They complement upstream's podtest.
 
-// runningPod returns a pod to which containers can be added, with the main
-// containers "main" and "side".
+// runningPod returns a running, initialized pod with the regular containers "main" and "side".
 func runningPod(tweaks ...podtest.Tweak) *core.Pod {
 	status := func(name string) core.ContainerStatus {
 		return core.ContainerStatus{Name: name, Resources: &core.ResourceRequirements{}, State: core.ContainerState{Running: &core.ContainerStateRunning{}}}
@@ -48,7 +47,7 @@ func runningPod(tweaks ...podtest.Tweak) *core.Pod {
 	return podtest.MakePod("pod", append(all, tweaks...)...)
 }
 
-// Tweaks of the list of containers.
+// Container list tweaks.
 
 func add(name string, with ...podtest.TweakContainer) podtest.Tweak {
 	return func(pod *core.Pod) {
@@ -82,7 +81,7 @@ func change(name string, with ...podtest.TweakContainer) podtest.Tweak {
 
 func reverse(pod *core.Pod) { slices.Reverse(pod.Spec.Containers) }
 
-// initContainer adds an init container, in place of one that has the same name.
+// initContainer adds an init container, or replaces the one with the same name.
 func initContainer(name string, with ...podtest.TweakContainer) podtest.Tweak {
 	return func(pod *core.Pod) {
 		ctr := podtest.MakeContainer(name, with...)
@@ -94,7 +93,7 @@ func initContainer(name string, with ...podtest.TweakContainer) podtest.Tweak {
 	}
 }
 
-// debugger returns an ephemeral container of that name. It targets no container if target is empty.
+// debugger returns an ephemeral container named "debugger". target may be empty.
 func debugger(target string, with ...podtest.TweakContainer) core.EphemeralContainer {
 	ctr := core.Container{Name: "debugger", Image: "image", ImagePullPolicy: "IfNotPresent", TerminationMessagePolicy: "File"}
 	for _, tweak := range with {
@@ -103,7 +102,7 @@ func debugger(target string, with ...podtest.TweakContainer) core.EphemeralConta
 	return core.EphemeralContainer{EphemeralContainerCommon: core.EphemeralContainerCommon(ctr), TargetContainerName: target}
 }
 
-// Tweaks of the pod.
+// Pod tweaks.
 
 func tweaks(all ...podtest.Tweak) podtest.Tweak {
 	return func(pod *core.Pod) {
@@ -117,17 +116,18 @@ func phase(phase core.PodPhase) podtest.Tweak {
 	return func(pod *core.Pod) { pod.Status.Phase = phase }
 }
 
-// pending takes away all else that is in the status, too.
+// pending sets the phase to Pending and clears the rest of the status.
 func pending(pod *core.Pod) { pod.Status = core.PodStatus{Phase: core.PodPending} }
 
 func unscheduled(pod *core.Pod) { pod.Spec.NodeName = "" }
 
-func tolerated(pod *core.Pod) {
+func withToleration(pod *core.Pod) {
 	pod.Spec.Tolerations = []core.Toleration{{Key: "k", Operator: "Exists", Effect: "NoSchedule"}}
 }
 
-// goneStillRuns makes the status say that a container runs which is not in the spec.
-func goneStillRuns(pod *core.Pod) {
+// withTerminatingContainer adds a running status for the container "gone", which is not in the
+// spec.
+func withTerminatingContainer(pod *core.Pod) {
 	pod.Status.ContainerStatuses = slices.Insert(pod.Status.ContainerStatuses, 0,
 		core.ContainerStatus{Name: "gone", State: core.ContainerState{Running: &core.ContainerStateRunning{}}})
 }
@@ -136,7 +136,8 @@ func podClaim(name string) podtest.Tweak {
 	return podtest.SetResourceClaims(core.PodResourceClaim{Name: name, ResourceClaimName: ptr.To(name)})
 }
 
-// podResources sets the resources of the pod as a whole: "cpu=1,memory=1Gi", or none.
+// podResources sets the pod-level resources. Each argument is empty or has the form
+// "cpu=1,memory=1Gi".
 func podResources(requests, limits string) podtest.Tweak {
 	list := func(amounts string) core.ResourceList {
 		var result core.ResourceList
@@ -153,14 +154,14 @@ func podResources(requests, limits string) podtest.Tweak {
 
 func appArmor(ctr string) string { return v1.DeprecatedAppArmorBetaContainerAnnotationKeyPrefix + ctr }
 
-// Tweaks of a container.
+// Container tweaks.
 
-// requests takes "cpu=100m,memory=100Mi", in place of all resources that the container has.
+// requests replaces the container's resources with requests of the form "cpu=100m,memory=100Mi".
 func requests(amounts string) podtest.TweakContainer {
 	return podtest.SetContainerResources(podtest.MakeResourceRequirements(parseAmounts(amounts), nil))
 }
 
-// limits is requests, with limits of the same amounts.
+// limits replaces the container's resources with equal requests and limits.
 func limits(amounts string) podtest.TweakContainer {
 	return podtest.SetContainerResources(podtest.MakeResourceRequirements(parseAmounts(amounts), parseAmounts(amounts)))
 }
@@ -189,7 +190,7 @@ func privileged(privileged bool) podtest.TweakContainer {
 	return podtest.SetContainerSecurityContext(core.SecurityContext{Privileged: &privileged})
 }
 
-// port adds a port. A host port of 0 is none.
+// port adds a container port. A hostPort of 0 means no host port.
 func port(port, hostPort int32) podtest.TweakContainer {
 	return func(c *core.Container) {
 		c.Ports = append(c.Ports, core.ContainerPort{ContainerPort: port, HostPort: hostPort, Protocol: core.ProtocolTCP})
@@ -216,8 +217,8 @@ func resizeCPU(policy core.ResourceResizeRestartPolicy) podtest.TweakContainer {
 
 func restartAlways(c *core.Container) { c.RestartPolicy = ptr.To(core.ContainerRestartPolicyAlways) }
 
-// oddPolicy makes a container invalid, as one is that was made when the rules were others.
-func oddPolicy(c *core.Container) { c.TerminationMessagePolicy = "Odd" }
+// invalidPolicy makes a container invalid, as if it had been created under older validation rules.
+func invalidPolicy(c *core.Container) { c.TerminationMessagePolicy = "Odd" }
 
 func env(name string, source *core.EnvVarSource) podtest.TweakContainer {
 	return func(c *core.Container) { c.Env = append(c.Env, core.EnvVar{Name: name, ValueFrom: source}) }

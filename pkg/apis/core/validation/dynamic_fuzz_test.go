@@ -23,52 +23,52 @@ import (
 	"k8s.io/kubernetes/pkg/apis/core"
 )
 
-// FuzzValidatePodDynamicUpdate looks for panics, and for accepted updates that
-// break a limit: the pairs are made from the bits of the input.
+// FuzzValidatePodDynamicUpdate looks for panics and for accepted updates that violate a
+// restriction. The input bits select the contents of the old and the new pod.
 func FuzzValidatePodDynamicUpdate(f *testing.F) {
 	for _, seed := range []uint64{0, 1, 0xff, 0xffff, 1 << 40, ^uint64(0)} {
 		f.Add(seed, uint8(seed))
 	}
 	f.Fuzz(func(t *testing.T, bits uint64, order uint8) {
-		take := func() bool { bit := bits&1 == 1; bits >>= 1; return bit }
+		nextBit := func() bool { bit := bits&1 == 1; bits >>= 1; return bit }
 		oldPod := runningPod()
-		if take() {
+		if nextBit() {
 			change("main", requests("cpu=100m"))(oldPod)
 		}
-		if take() {
+		if nextBit() {
 			podtest.SetEphemeralContainers(debugger("side"))(oldPod)
 		}
-		if take() {
+		if nextBit() {
 			initContainer("init")(oldPod)
 		}
-		if take() {
+		if nextBit() {
 			change("main", env("CPU", cpuOf("side")))(oldPod)
 		}
-		if take() {
+		if nextBit() {
 			oldPod.Status.Phase = core.PodPending
 		}
 		newPod := oldPod.DeepCopy()
-		if take() {
+		if nextBit() {
 			remove("side")(newPod)
 		}
-		if take() {
+		if nextBit() {
 			remove("main")(newPod)
 		}
 		for _, name := range []string{"new", "main", "init", "debugger"} {
-			if !take() {
+			if !nextBit() {
 				continue
 			}
 			var with []podtest.TweakContainer
-			if take() {
+			if nextBit() {
 				with = append(with, port(1, 1))
 			}
-			if take() {
+			if nextBit() {
 				with = append(with, privileged(true))
 			}
-			if take() {
+			if nextBit() {
 				with = append(with, limits("example.com/gpu=1"))
 			}
-			if take() {
+			if nextBit() {
 				with = append(with, env("CPU", cpuOf("side")))
 			}
 			add(name, with...)(newPod)
@@ -77,10 +77,10 @@ func FuzzValidatePodDynamicUpdate(f *testing.F) {
 			i := int(order) % n
 			newPod.Spec.Containers = append(newPod.Spec.Containers[i:], newPod.Spec.Containers[:i]...)
 		}
-		if take() {
+		if nextBit() {
 			newPod.Spec.InitContainers = nil
 		}
-		if take() {
+		if nextBit() {
 			newPod.Spec.EphemeralContainers = nil
 		}
 
@@ -97,12 +97,12 @@ func FuzzValidatePodDynamicUpdate(f *testing.F) {
 		for _, i := range changes.Added {
 			ctr := newPod.Spec.Containers[i]
 			if len(ctr.Ports) > 0 || ctr.SecurityContext != nil || len(ctr.Resources.Requests) > 0 {
-				t.Errorf("accepted an added container that breaks a limit: %v", ctr)
+				t.Errorf("accepted an added container that violates a restriction: %v", ctr)
 			}
 		}
 		for _, removed := range changes.Removed {
 			if refs := resourceFieldReferences(newPod, &oldPod.Status)[removed.Name]; len(refs) > 0 {
-				t.Errorf("accepted the removal of %s, which %v refer to", removed.Name, refs)
+				t.Errorf("accepted the removal of %s, which is referenced by %v", removed.Name, refs)
 			}
 		}
 	})

@@ -27,7 +27,7 @@ func TestValidatePodDynamicUpdateNames(t *testing.T) {
 	runDynamicUpdates(t, map[string]dynamicUpdate{
 		"the last container cannot be removed": {
 			update:   remove("main", "side"),
-			wantErrs: []string{`spec.containers: Required value: a pod must keep at least one main container`},
+			wantErrs: []string{`spec.containers: Required value: a pod must have at least one regular container`},
 		},
 		"all containers can be replaced": {update: tweaks(remove("main", "side"), add("new"))},
 		"two added containers have the same name": {
@@ -38,7 +38,7 @@ func TestValidatePodDynamicUpdateNames(t *testing.T) {
 			update:   add("main"),
 			wantErrs: []string{`spec.containers[2].name: Duplicate value: "main"`},
 		},
-		"an added container that is like no other has the name of an existing one": {
+		"a duplicate name is the only error, even if other fields differ": {
 			update:   add("main", image("other"), command("sleep"), requests("cpu=1"), mount("none"), privileged(true)),
 			wantErrs: []string{`spec.containers[2].name: Duplicate value: "main"`},
 		},
@@ -52,39 +52,39 @@ func TestValidatePodDynamicUpdateNames(t *testing.T) {
 			update:   add("debugger"),
 			wantErrs: []string{`spec.containers[2].name: Invalid value: "debugger": is the name of an ephemeral container`},
 		},
-		"an added container has the name of a removed one that a debugger waits for": {
+		"an added container reuses the target name of an ephemeral container that has not started": {
 			old:      podtest.SetEphemeralContainers(debugger("gone")),
 			update:   add("gone"),
-			wantErrs: []string{`spec.containers[2].name: Invalid value: "gone": the ephemeral container "debugger" still waits for a removed container of this name`},
+			wantErrs: []string{`spec.containers[2].name: Invalid value: "gone": ephemeral container "debugger" has not started and targets a removed container with this name`},
 		},
-		"an added container has the name of a removed one that a debugger has joined": {
+		"an added container reuses the target name of an ephemeral container that has started": {
 			old: tweaks(podtest.SetEphemeralContainers(debugger("gone")), func(pod *core.Pod) {
 				pod.Status.EphemeralContainerStatuses = []core.ContainerStatus{{Name: "debugger", State: core.ContainerState{Terminated: &core.ContainerStateTerminated{}}}}
 			}),
 			update: add("gone"),
 		},
-		"an added container has the name of one that was removed and whose status is kept": {
+		"an added container reuses a name that has a retained status": {
 			old: func(pod *core.Pod) {
 				pod.Status.ContainerStatuses = append(pod.Status.ContainerStatuses, core.ContainerStatus{
 					Name: "gone", State: core.ContainerState{Terminated: &core.ContainerStateTerminated{}}})
 			},
 			update:   add("gone"),
-			wantErrs: []string{`spec.containers[2].name: Invalid value: "gone": a container of this name still has an entry in status.containerStatuses; use another name`},
+			wantErrs: []string{`spec.containers[2].name: Invalid value: "gone": a container with this name still has an entry in status.containerStatuses; use another name`},
 		},
-		"a removal is taken back before the container has stopped": {
-			old:      goneStillRuns,
+		"an added container reuses the name of a terminating container": {
+			old:      withTerminatingContainer,
 			update:   add("gone"),
-			wantErrs: []string{`spec.containers[2].name: Invalid value: "gone": a container of this name was removed from the pod and has not stopped yet; a removal cannot be taken back`},
+			wantErrs: []string{`spec.containers[2].name: Invalid value: "gone": a removed container with this name is still terminating; use another name (a removal cannot be reverted`},
 		},
 		"an added container has a name that is in the init container statuses": {
 			old:      func(pod *core.Pod) { pod.Status.InitContainerStatuses = []core.ContainerStatus{{Name: "new"}} },
 			update:   add("new"),
-			wantErrs: []string{`spec.containers[2].name: Invalid value: "new": a container of this name still has an entry in status.initContainerStatuses`},
+			wantErrs: []string{`spec.containers[2].name: Invalid value: "new": a container with this name still has an entry in status.initContainerStatuses`},
 		},
 		"an added container has a name that is in the ephemeral container statuses": {
 			old:      func(pod *core.Pod) { pod.Status.EphemeralContainerStatuses = []core.ContainerStatus{{Name: "new"}} },
 			update:   add("new"),
-			wantErrs: []string{`spec.containers[2].name: Invalid value: "new": a container of this name still has an entry in status.ephemeralContainerStatuses`},
+			wantErrs: []string{`spec.containers[2].name: Invalid value: "new": a container with this name still has an entry in status.ephemeralContainerStatuses`},
 		},
 	})
 }

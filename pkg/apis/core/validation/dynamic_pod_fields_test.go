@@ -25,20 +25,20 @@ import (
 	"k8s.io/utils/ptr"
 )
 
-// All of the pod that is not a container.
+// These cases cover the pod's fields other than containers.
 func TestValidatePodDynamicUpdatePodFields(t *testing.T) {
 	runDynamicUpdates(t, map[string]dynamicUpdate{
-		"the limit of a memory-backed volume changes where resize allows it": {
+		"the limit of a memory-backed volume changes with volume resize enabled": {
 			opts:   func(opts *PodValidationOptions) { opts.InPlacePodVerticalScalingMemoryBackedVolumesEnabled = true },
 			old:    podtest.SetVolumes(memoryVolume("1Gi")),
 			update: tweaks(podtest.SetVolumes(memoryVolume("2Gi")), add("new")),
 		},
-		"the limit of a memory-backed volume changes where resize does not allow it": {
+		"the limit of a memory-backed volume changes with volume resize disabled": {
 			old:      podtest.SetVolumes(memoryVolume("1Gi")),
 			update:   podtest.SetVolumes(memoryVolume("2Gi")),
 			wantErrs: []string{`spec.volumes[0]: Forbidden: volumes cannot be added, removed, changed or reordered`},
 		},
-		"a volume is removed where resize allows limits to change": {
+		"a volume is removed with volume resize enabled": {
 			opts:     func(opts *PodValidationOptions) { opts.InPlacePodVerticalScalingMemoryBackedVolumesEnabled = true },
 			old:      podtest.SetVolumes(memoryVolume("1Gi")),
 			update:   podtest.SetVolumes(),
@@ -47,14 +47,14 @@ func TestValidatePodDynamicUpdatePodFields(t *testing.T) {
 		"labels, annotations, a toleration and the deadline change together with containers": {
 			old: podtest.SetActiveDeadlineSeconds(100),
 			update: tweaks(podtest.SetLabels(map[string]string{"a": "b"}), podtest.SetAnnotations(map[string]string{"a": "b"}),
-				podtest.SetActiveDeadlineSeconds(50), tolerated, remove("main"), add("new")),
+				podtest.SetActiveDeadlineSeconds(50), withToleration, remove("main"), add("new")),
 		},
 		"a toleration is removed": {
-			old:      tolerated,
+			old:      withToleration,
 			update:   podtest.SetTolerations(),
 			wantErrs: []string{`spec.tolerations: Forbidden: existing toleration can not be modified except its tolerationSeconds`},
 		},
-		"the deadline grows": {
+		"the deadline increases": {
 			old:      podtest.SetActiveDeadlineSeconds(100),
 			update:   podtest.SetActiveDeadlineSeconds(200),
 			wantErrs: []string{`spec.activeDeadlineSeconds: Invalid value: 200: must be less than or equal to previous value`},

@@ -28,32 +28,32 @@ import (
 
 func TestValidatePodDynamicUpdatePodState(t *testing.T) {
 	runDynamicUpdates(t, map[string]dynamicUpdate{
-		"a static pod is refused": {
+		"a static pod is rejected": {
 			old:      podtest.SetAnnotations(map[string]string{core.MirrorPodAnnotationKey: "hash"}),
 			update:   add("new"),
 			wantErrs: []string{`metadata.annotations[kubernetes.io/config.mirror]: Forbidden: static pods cannot be changed through pods/dynamic`},
 		},
-		"a windows pod is refused": {
+		"a windows pod is rejected": {
 			old:      podtest.SetOS(core.Windows),
 			update:   remove("side"),
 			wantErrs: []string{`spec.os.name: Forbidden: windows pods cannot be changed through pods/dynamic`},
 		},
-		"a pending pod is refused": {
+		"a pending pod is rejected": {
 			old:      phase(core.PodPending),
 			update:   add("new"),
-			wantErrs: []string{`status.phase: Forbidden: containers can only be added to and removed from a Running pod, and this pod is Pending; wait until it is Running`},
+			wantErrs: []string{`status.phase: Forbidden: containers can only be added to or removed from a Running pod, but this pod is Pending; wait until it is Running`},
 		},
-		"a pod that succeeded is refused": {
+		"a pod that succeeded is rejected": {
 			old:      phase(core.PodSucceeded),
 			update:   remove("side"),
-			wantErrs: []string{`status.phase: Forbidden: containers can only be added to and removed from a Running pod, and this pod has ended (Succeeded); create a new pod instead`},
+			wantErrs: []string{`status.phase: Forbidden: containers can only be added to or removed from a Running pod, but this pod is in terminal phase Succeeded; create a new pod instead`},
 		},
-		"a pod that failed is refused": {
+		"a pod that failed is rejected": {
 			old:      phase(core.PodFailed),
 			update:   remove("side"),
-			wantErrs: []string{`status.phase: Forbidden: containers can only be added to and removed from a Running pod, and this pod has ended (Failed); create a new pod instead`},
+			wantErrs: []string{`status.phase: Forbidden: containers can only be added to or removed from a Running pod, but this pod is in terminal phase Failed; create a new pod instead`},
 		},
-		"a pod that is not scheduled is refused": {
+		"a pod that is not scheduled is rejected": {
 			old:    tweaks(unscheduled, pending),
 			update: add("new"),
 			wantErrs: []string{
@@ -61,17 +61,17 @@ func TestValidatePodDynamicUpdatePodState(t *testing.T) {
 				`status.phase: Forbidden: `,
 			},
 		},
-		"a pod that is not initialized is refused": {
+		"a pod that is not initialized is rejected": {
 			old:      func(pod *core.Pod) { pod.Status.Conditions[0].Status = core.ConditionFalse },
 			update:   add("new"),
 			wantErrs: []string{`status.conditions: Forbidden: containers cannot be added or removed before all init containers have completed`},
 		},
-		"a pod without the condition Initialized is refused": {
+		"a pod without the Initialized condition is rejected": {
 			old:      func(pod *core.Pod) { pod.Status.Conditions = nil },
 			update:   remove("side"),
 			wantErrs: []string{`status.conditions: Forbidden: containers cannot be added or removed before all init containers have completed`},
 		},
-		"a pod that is being deleted is refused": {
+		"a pod that is being deleted is rejected": {
 			old: func(pod *core.Pod) {
 				pod.DeletionTimestamp, pod.DeletionGracePeriodSeconds = &metav1.Time{Time: time.Unix(1, 0)}, ptr.To[int64](30)
 			},

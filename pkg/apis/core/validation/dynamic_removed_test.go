@@ -25,56 +25,56 @@ import (
 
 func TestValidatePodDynamicUpdateRemovedContainers(t *testing.T) {
 	runDynamicUpdates(t, map[string]dynamicUpdate{
-		"a removed container is read by a downward API volume": {
+		"a removed container is referenced by a downward API volume": {
 			old: podtest.SetVolumes(core.Volume{Name: "v", VolumeSource: core.VolumeSource{
 				DownwardAPI: &core.DownwardAPIVolumeSource{Items: cpuFileOf("side")}}}),
 			update:   remove("side"),
-			wantErrs: []string{`spec.containers[side]: Forbidden: the container cannot be removed while the downward API reads its resources in spec.volumes[0].downwardAPI.items[0].resourceFieldRef`},
+			wantErrs: []string{`spec.containers[side]: Forbidden: the container cannot be removed while the downward API references its resources in spec.volumes[0].downwardAPI.items[0].resourceFieldRef`},
 		},
-		"a removed container is read by a projected volume": {
+		"a removed container is referenced by a projected volume": {
 			old: podtest.SetVolumes(core.Volume{Name: "v", VolumeSource: core.VolumeSource{
 				Projected: &core.ProjectedVolumeSource{Sources: []core.VolumeProjection{{
 					DownwardAPI: &core.DownwardAPIProjection{Items: cpuFileOf("side")}}}}}}),
 			update:   remove("side"),
-			wantErrs: []string{`spec.containers[side]: Forbidden: the container cannot be removed while the downward API reads its resources in spec.volumes[0].projected.sources[0].downwardAPI.items[0].resourceFieldRef`},
+			wantErrs: []string{`spec.containers[side]: Forbidden: the container cannot be removed while the downward API references its resources in spec.volumes[0].projected.sources[0].downwardAPI.items[0].resourceFieldRef`},
 		},
-		"a removed container has storage that a LimitRange gave to it": {
+		"a removed container has ephemeral storage from a LimitRange default": {
 			old: tweaks(change("side", requests("ephemeral-storage=1Gi")), podtest.SetAnnotations(map[string]string{
 				"kubernetes.io/limit-ranger": "LimitRanger plugin set: ephemeral-storage request for container side"})),
 			update: remove("side"),
-			wantErrs: []string{`spec.containers[side].resources.requests[ephemeral-storage]: Forbidden: a container can only be removed from a running pod if it asks for nothing but cpu and memory, ` +
-				`as in-place resize; delete the pod instead (LimitRanger plugin set: ephemeral-storage request for container side)`},
+			wantErrs: []string{`spec.containers[side].resources.requests[ephemeral-storage]: Forbidden: a container that requests resources other than cpu and memory ` +
+				`cannot be removed from a running pod; delete the pod instead (LimitRanger plugin set: ephemeral-storage request for container side)`},
 		},
-		"a removed container is read by the environment of one that stays": {
+		"a removed container is referenced by the environment of an existing container": {
 			old:      change("main", env("CPU", cpuOf("side"))),
 			update:   remove("side"),
-			wantErrs: []string{`spec.containers[side]: Forbidden: the container cannot be removed while the downward API reads its resources in spec.containers[0].env[0].valueFrom.resourceFieldRef; remove the containers that read them in the same update`},
+			wantErrs: []string{`spec.containers[side]: Forbidden: the container cannot be removed while the downward API references its resources in spec.containers[0].env[0].valueFrom.resourceFieldRef; remove the referencing containers in the same update`},
 		},
-		"a removed container is read by the environment of one that is added": {
+		"a removed container is referenced by the environment of an added container": {
 			update:   tweaks(remove("side"), add("new", env("CPU", cpuOf("side")))),
-			wantErrs: []string{`spec.containers[side]: Forbidden: the container cannot be removed while the downward API reads its resources in spec.containers[1].env[0]`},
+			wantErrs: []string{`spec.containers[side]: Forbidden: the container cannot be removed while the downward API references its resources in spec.containers[1].env[0]`},
 		},
-		"a removed container is read by the environment of one that is removed too": {
+		"a removed container is referenced by the environment of another removed container": {
 			old:    change("side", env("CPU", cpuOf("main"))),
 			update: tweaks(remove("main", "side"), add("new")),
 		},
-		"a removed container is read by an ephemeral container that has started": {
+		"a removed container is referenced by an ephemeral container that has started": {
 			old: tweaks(podtest.SetEphemeralContainers(debugger("", env("CPU", cpuOf("side")))), func(pod *core.Pod) {
 				pod.Status.EphemeralContainerStatuses = []core.ContainerStatus{{Name: "debugger", State: core.ContainerState{Running: &core.ContainerStateRunning{}}}}
 			}),
 			update: remove("side"),
 		},
-		"a removed container is read by an ephemeral container that has not started": {
+		"a removed container is referenced by an ephemeral container that has not started": {
 			old:      podtest.SetEphemeralContainers(debugger("", env("CPU", cpuOf("side")))),
 			update:   remove("side"),
-			wantErrs: []string{`spec.containers[side]: Forbidden: the container cannot be removed while the downward API reads its resources in spec.ephemeralContainers[0].env[0]`},
+			wantErrs: []string{`spec.containers[side]: Forbidden: the container cannot be removed while the downward API references its resources in spec.ephemeralContainers[0].env[0]`},
 		},
-		"a removed container has a host port, which its pod keeps": {
+		"a removed container has a host port": {
 			old:      change("side", port(80, 8080)),
 			update:   remove("side"),
 			wantErrs: []string{`spec.containers[side].ports[0].hostPort: Forbidden: a container with a host port cannot be removed from a running pod`},
 		},
-		"a removed container has a port of the host network": {
+		"a removed container has a port in a pod on the host network": {
 			old:    tweaks(podtest.SetHostNetwork(true), change("side", port(80, 80))),
 			update: remove("side"),
 		},
@@ -82,7 +82,7 @@ func TestValidatePodDynamicUpdateRemovedContainers(t *testing.T) {
 			old:    change("side", limits("example.com/gpu=1")),
 			update: remove("side"),
 			wantErrs: []string{
-				`spec.containers[side].resources.limits[example.com/gpu]: Forbidden: a container can only be removed from a running pod if it asks for nothing but cpu and memory`,
+				`spec.containers[side].resources.limits[example.com/gpu]: Forbidden: a container that requests resources other than cpu and memory cannot be removed from a running pod`,
 				`spec.containers[side].resources.requests[example.com/gpu]: Forbidden`,
 			},
 		},
@@ -94,7 +94,7 @@ func TestValidatePodDynamicUpdateRemovedContainers(t *testing.T) {
 			update:   remove("side"),
 			wantErrs: []string{`spec.containers[side]: Forbidden: the container cannot be removed while status.extendedResourceClaimStatus maps its extended resource example.com/gpu to a resource claim`},
 		},
-		"a removed container names a resource claim": {
+		"a removed container references a resource claim": {
 			old:    tweaks(podClaim("gpu"), change("side", claim("gpu"))),
 			update: remove("side"),
 		},
@@ -102,7 +102,7 @@ func TestValidatePodDynamicUpdateRemovedContainers(t *testing.T) {
 			old:    podtest.SetEphemeralContainers(debugger("side")),
 			update: remove("side"),
 		},
-		"an ephemeral container is pointed at a container that does not exist": {
+		"an ephemeral container is changed to target a container that does not exist": {
 			old:    podtest.SetEphemeralContainers(debugger("side")),
 			update: tweaks(remove("side"), podtest.SetEphemeralContainers(debugger("other"))),
 			wantErrs: []string{
@@ -110,11 +110,11 @@ func TestValidatePodDynamicUpdateRemovedContainers(t *testing.T) {
 				`spec.ephemeralContainers[0].targetContainerName: Not found: "other"`,
 			},
 		},
-		"the legacy AppArmor annotation of a removed container goes with it": {
+		"the legacy AppArmor annotation of a removed container is dropped": {
 			old:    podtest.SetAnnotations(map[string]string{appArmor("side"): "runtime/default", appArmor("main"): "runtime/default"}),
 			update: tweaks(remove("side"), podtest.SetAnnotations(map[string]string{appArmor("main"): "runtime/default"})),
 		},
-		"the legacy AppArmor annotation of a container that stays is dropped": {
+		"the legacy AppArmor annotation of an existing container is dropped": {
 			old:      podtest.SetAnnotations(map[string]string{appArmor("side"): "runtime/default", appArmor("main"): "runtime/default"}),
 			update:   tweaks(remove("side"), podtest.SetAnnotations(nil)),
 			wantErrs: []string{`metadata.annotations[container.apparmor.security.beta.kubernetes.io/main]: Forbidden: may not remove or update AppArmor annotations`},
@@ -122,8 +122,7 @@ func TestValidatePodDynamicUpdateRemovedContainers(t *testing.T) {
 	})
 }
 
-// After a container was removed that an ephemeral container targets, the spec
-// does not have the target any more. That must not block any later update.
+// Removing the target of an ephemeral container must not block later updates to the pod.
 func TestValidatePodUpdatesAfterTargetWasRemoved(t *testing.T) {
 	pod := runningPod(podtest.SetEphemeralContainers(debugger("removed")))
 	opts := PodValidationOptions{}
@@ -154,25 +153,25 @@ func TestValidatePodUpdatesAfterTargetWasRemoved(t *testing.T) {
 	debugged.Spec.EphemeralContainers[1].TargetContainerName = "removed"
 	errs := ValidatePodEphemeralContainersUpdate(debugged, pod, opts)
 	if len(errs) != 1 || errs[0].Error() != `spec.ephemeralContainers[1].targetContainerName: Not found: "removed"` {
-		t.Errorf("pods/ephemeralcontainers: a new container may not target one that was removed, got errors: %v", errs)
+		t.Errorf("pods/ephemeralcontainers: want one NotFound error for the removed target, got: %v", errs)
 	}
 }
 
-// Old pods that are invalid by today's rules.
+// These cases cover existing pods that are invalid under the current validation rules.
 func TestValidatePodDynamicUpdateInvalidPods(t *testing.T) {
 	runDynamicUpdates(t, map[string]dynamicUpdate{
-		"an old pod that is invalid loses a container": {
-			old:    tweaks(change("side", oddPolicy), podtest.SetDNSPolicy("Odd")),
+		"a valid container is removed from an invalid pod": {
+			old:    tweaks(change("side", invalidPolicy), podtest.SetDNSPolicy("Odd")),
 			update: remove("main"),
 		},
-		"an old pod that is invalid loses the container that is": {old: change("side", oddPolicy), update: remove("side")},
-		"an old pod that is invalid loses a container and breaks another rule": {
-			old:      change("side", oddPolicy),
+		"the invalid container is removed": {old: change("side", invalidPolicy), update: remove("side")},
+		"a removal from an invalid pod introduces a new error": {
+			old:      change("side", invalidPolicy),
 			update:   tweaks(remove("main"), change("side", image(""))),
 			wantErrs: []string{`spec.containers[0].image: Required value`},
 		},
-		"an old pod that is invalid gets a container": {
-			old:      change("side", oddPolicy),
+		"a container is added to an invalid pod": {
+			old:      change("side", invalidPolicy),
 			update:   add("new"),
 			wantErrs: []string{`spec.containers[1].terminationMessagePolicy: Unsupported value: "Odd"`},
 		},

@@ -32,11 +32,11 @@ func TestValidatePodDynamicUpdateResources(t *testing.T) {
 		},
 		"a container with requests is added to a best-effort pod": {
 			update:   add("new", requests("cpu=100m")),
-			wantErrs: []string{`spec.containers[2].resources: Forbidden: the QoS class of the pod cannot change from BestEffort to Burstable: neither a BestEffort pod nor any of its containers can have cpu or memory`},
+			wantErrs: []string{`spec.containers[2].resources: Forbidden: the QoS class of the pod cannot change from BestEffort to Burstable: a BestEffort pod and its containers cannot have cpu or memory`},
 		},
-		"the pod gets resources, and no container does": {
+		"pod-level requests are added to a best-effort pod": {
 			update:   podResources("cpu=100m", ""),
-			wantErrs: []string{`spec.resources: Forbidden: the QoS class of the pod cannot change from BestEffort to Burstable: neither a BestEffort pod nor any of its containers can have cpu or memory`},
+			wantErrs: []string{`spec.resources: Forbidden: the QoS class of the pod cannot change from BestEffort to Burstable: a BestEffort pod and its containers cannot have cpu or memory`},
 		},
 		"a container without resources is added to a guaranteed pod": {
 			old:      podtest.SetContainers(podtest.MakeContainer("main", guaranteed)),
@@ -50,37 +50,37 @@ func TestValidatePodDynamicUpdateResources(t *testing.T) {
 		"the only container with requests is removed": {
 			old:      change("main", requests("cpu=100m")),
 			update:   remove("main"),
-			wantErrs: []string{`spec.containers: Forbidden: the QoS class of the pod cannot change from Burstable to BestEffort: a Burstable pod must keep`},
+			wantErrs: []string{`spec.containers: Forbidden: the QoS class of the pod cannot change from Burstable to BestEffort: a Burstable pod must have`},
 		},
 		"the only container that is not guaranteed is removed": {
 			old:      change("main", guaranteed),
 			update:   remove("side"),
-			wantErrs: []string{`spec.containers: Forbidden: the QoS class of the pod cannot change from Burstable to Guaranteed: a Burstable pod must keep`},
+			wantErrs: []string{`spec.containers: Forbidden: the QoS class of the pod cannot change from Burstable to Guaranteed: a Burstable pod must have`},
 		},
-		"the QoS class in the status is off, and only an image changes": {
+		"an image changes in a pod whose status has the wrong QoS class": {
 			old:    func(pod *core.Pod) { pod.Status.QOSClass = core.PodQOSGuaranteed },
 			update: change("main", image("other")),
 		},
-		"an added container asks for hugepages": {
+		"an added container requests hugepages": {
 			old:    change("main", requests("cpu=100m")),
 			update: add("new", limits("cpu=100m,hugepages-2Mi=2Mi")),
 			wantErrs: []string{
-				`spec.containers[2].resources.limits[hugepages-2Mi]: Forbidden: containers that are added to a running pod can only ask for cpu and memory`,
-				`spec.containers[2].resources.requests[hugepages-2Mi]: Forbidden: containers that are added to a running pod can only ask for cpu and memory`,
+				`spec.containers[2].resources.limits[hugepages-2Mi]: Forbidden: containers added to a running pod can only request cpu and memory`,
+				`spec.containers[2].resources.requests[hugepages-2Mi]: Forbidden: containers added to a running pod can only request cpu and memory`,
 			},
 		},
-		"an added container asks for an extended resource": {
+		"an added container requests an extended resource": {
 			update: add("new", limits("example.com/gpu=1")),
 			wantErrs: []string{
 				`spec.containers[2].resources.limits[example.com/gpu]: Forbidden`,
 				`spec.containers[2].resources.requests[example.com/gpu]: Forbidden`,
 			},
 		},
-		"an added container asks for ephemeral storage": {
+		"an added container requests ephemeral storage": {
 			update:   add("new", requests("ephemeral-storage=1Gi")),
 			wantErrs: []string{`spec.containers[2].resources.requests[ephemeral-storage]: Forbidden`},
 		},
-		"an added container asks for more than the pod-level request": {
+		"an added container requests more than the pod-level request": {
 			opts:     func(opts *PodValidationOptions) { opts.PodLevelResourcesEnabled = true },
 			old:      podResources("cpu=1", ""),
 			update:   add("new", requests("cpu=2")),
@@ -91,17 +91,17 @@ func TestValidatePodDynamicUpdateResources(t *testing.T) {
 			opts:     func(opts *PodValidationOptions) { opts.InPlacePodLevelResourcesVerticalScalingEnabled = false },
 			old:      podResources("cpu=1", ""),
 			update:   add("new"),
-			wantErrs: []string{`spec.resources: Forbidden: a pod with pod-level resources can be neither resized nor given other containers: the feature gate InPlacePodLevelResourcesVerticalScaling is off`},
+			wantErrs: []string{`spec.resources: Forbidden: a pod with pod-level resources cannot be resized or have containers added or removed: the InPlacePodLevelResourcesVerticalScaling feature gate is disabled`},
 		},
-		"the pod gets resources without requests and limits": {
+		"empty pod-level resources are added": {
 			update:   podResources("", ""),
-			wantErrs: []string{`spec.resources: Forbidden: resources without requests and limits`},
+			wantErrs: []string{`spec.resources: Forbidden: an empty resources field`},
 		},
-		"the pod gets resources without requests and limits, and a container": {
+		"empty pod-level resources are added together with a container": {
 			update:   tweaks(add("new"), podResources("", "")),
-			wantErrs: []string{`spec.resources: Forbidden: resources without requests and limits`},
+			wantErrs: []string{`spec.resources: Forbidden: an empty resources field`},
 		},
-		"a container is added to a pod whose resources have neither requests nor limits": {old: podResources("", ""), update: add("new")},
+		"a container is added to a pod with empty pod-level resources": {old: podResources("", ""), update: add("new")},
 		"the pod-level resources grow with an added container": {
 			old:    podResources("cpu=1", ""),
 			update: tweaks(add("new", requests("cpu=2")), podResources("cpu=2", "")),

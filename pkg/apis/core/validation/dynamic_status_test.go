@@ -46,73 +46,74 @@ func TestValidatePodStatusUpdateOfRemovedContainers(t *testing.T) {
 	type statuses = []core.ContainerStatus
 	type options = map[string]PodValidationOptions
 	withOrWithoutRules := options{
-		", container restart rules false": {},
-		", container restart rules true":  {AllowContainerRestartPolicyRules: true},
+		", restart rules disabled": {},
+		", restart rules enabled":  {AllowContainerRestartPolicyRules: true},
 	}
 	restartAll := options{"": {AllowContainerRestartPolicyRules: true, AllowRestartAllContainers: true}}
 	firstIsForbidden := []string{"status.containerStatuses[0].state: Forbidden"}
 
 	for name, tc := range map[string]struct {
-		// opts are those with which the case is run.
+		// The case runs once for each entry in opts.
 		opts       options
 		old, new   statuses
 		conditions []core.PodCondition
-		// wantOn and wantOff are the starts of the errors with the gate on and off.
-		wantOn, wantOff []string
+		// wantEnabled and wantDisabled are the expected error prefixes for each state of the feature
+		// gate.
+		wantEnabled, wantDisabled []string
 	}{
-		"a container that is not in the spec any more is restarted by its own policy": {
+		"a removed container restarts under its own restart policy": {
 			opts: withOrWithoutRules,
 			old:  statuses{running("main"), terminated("removed")},
 			new:  statuses{running("main"), running("removed")},
 		},
-		"the status of a container that is not in the spec any more is dropped": {
+		"the status of a removed container is dropped": {
 			opts: withOrWithoutRules,
 			old:  statuses{running("main"), terminated("removed")},
 			new:  statuses{running("main")},
 		},
-		"a container was added with the name of a removed one": {
-			opts:    withOrWithoutRules,
-			old:     statuses{withID(terminated("main"), "old")},
-			new:     statuses{withID(running("main"), "new")},
-			wantOff: firstIsForbidden,
+		"an added container that reuses a name is running": {
+			opts:         withOrWithoutRules,
+			old:          statuses{withID(terminated("main"), "old")},
+			new:          statuses{withID(running("main"), "new")},
+			wantDisabled: firstIsForbidden,
 		},
-		"a container that was added with the name of a removed one waits": {
-			opts:    withOrWithoutRules,
-			old:     statuses{withID(terminated("main"), "old")},
-			new:     statuses{waiting("main")},
-			wantOff: firstIsForbidden,
+		"an added container that reuses a name is waiting": {
+			opts:         withOrWithoutRules,
+			old:          statuses{withID(terminated("main"), "old")},
+			new:          statuses{waiting("main")},
+			wantDisabled: firstIsForbidden,
 		},
 		"a container that is in the spec may not be restarted": {
-			opts:    withOrWithoutRules,
-			old:     statuses{terminated("main")},
-			new:     statuses{running("main")},
-			wantOn:  firstIsForbidden,
-			wantOff: firstIsForbidden,
+			opts:         withOrWithoutRules,
+			old:          statuses{terminated("main")},
+			new:          statuses{running("main")},
+			wantEnabled:  firstIsForbidden,
+			wantDisabled: firstIsForbidden,
 		},
-		"all containers restart because of a rule of a container that was removed": {
-			opts:    restartAll,
-			old:     statuses{terminated("main"), terminated("side"), terminated("removed")},
-			new:     statuses{waiting("main"), running("side"), terminated("removed")},
-			wantOff: []string{"status.containerStatuses[0].state: Forbidden", "status.containerStatuses[1].state: Forbidden"},
+		"all containers restart because of the rule of a removed container": {
+			opts:         restartAll,
+			old:          statuses{terminated("main"), terminated("side"), terminated("removed")},
+			new:          statuses{waiting("main"), running("side"), terminated("removed")},
+			wantDisabled: []string{"status.containerStatuses[0].state: Forbidden", "status.containerStatuses[1].state: Forbidden"},
 		},
 		"all containers restart and the status of the container with the rule is gone": {
-			opts:       restartAll,
-			old:        statuses{terminated("main"), running("side")},
-			new:        statuses{running("main"), running("side")},
-			conditions: []core.PodCondition{{Type: core.AllContainersRestarting, Status: core.ConditionTrue}},
-			wantOff:    firstIsForbidden,
+			opts:         restartAll,
+			old:          statuses{terminated("main"), running("side")},
+			new:          statuses{running("main"), running("side")},
+			conditions:   []core.PodCondition{{Type: core.AllContainersRestarting, Status: core.ConditionTrue}},
+			wantDisabled: firstIsForbidden,
 		},
 		"no container was removed": {
-			opts:    restartAll,
-			old:     statuses{terminated("main"), running("side")},
-			new:     statuses{running("main"), running("side")},
-			wantOn:  firstIsForbidden,
-			wantOff: firstIsForbidden,
+			opts:         restartAll,
+			old:          statuses{terminated("main"), running("side")},
+			new:          statuses{running("main"), running("side")},
+			wantEnabled:  firstIsForbidden,
+			wantDisabled: firstIsForbidden,
 		},
 	} {
-		for nameOfOpts, opts := range tc.opts {
-			for gate, want := range map[bool][]string{true: tc.wantOn, false: tc.wantOff} {
-				t.Run(fmt.Sprintf("%s%s, gate %v", name, nameOfOpts, gate), func(t *testing.T) {
+		for optsName, opts := range tc.opts {
+			for gate, want := range map[bool][]string{true: tc.wantEnabled, false: tc.wantDisabled} {
+				t.Run(fmt.Sprintf("%s%s, gate %v", name, optsName, gate), func(t *testing.T) {
 					featurestesting.SetDynamicContainersDuringTest(t, gate)
 					oldPod := runningPod(podtest.SetRestartPolicy(core.RestartPolicyNever))
 					oldPod.Status.Conditions = append(oldPod.Status.Conditions, tc.conditions...)

@@ -29,13 +29,13 @@ import (
 	featurestesting "k8s.io/kubernetes/pkg/features/testing"
 )
 
-// dynamicUpdate is an update through pods/dynamic.
+// dynamicUpdate is a test case for an update to pods/dynamic.
 type dynamicUpdate struct {
-	// opts changes the options for the old pod.
+	// opts modifies the validation options for the old pod.
 	opts func(*PodValidationOptions)
-	// old changes the pod before the update, and update changes it then.
+	// old builds the old pod from runningPod. update builds the new pod from the old pod.
 	old, update podtest.Tweak
-	// wantErrs are the starts of the errors in any order, empty if the update is valid.
+	// wantErrs are the expected error prefixes, in any order. It is empty if the update is valid.
 	wantErrs []string
 }
 
@@ -79,7 +79,7 @@ func (tc dynamicUpdate) run(t *testing.T) {
 	}
 }
 
-// expectErrors tests that the errors are those that are wanted, of which each is the start of one.
+// expectErrors checks that each error starts with the corresponding entry in want.
 func expectErrors(t *testing.T, want []string, errs field.ErrorList) {
 	t.Helper()
 	var got []string

@@ -25,7 +25,7 @@ import (
 	"k8s.io/kubernetes/test/utils/ktesting"
 )
 
-// The volumes that a pod mounts, and their labels, change with its containers.
+// Adding or removing a container can change the mounted volumes and their SELinux labels.
 func TestUpdatePodWithDynamicContainers(t *testing.T) {
 	podWith := func(phase v1.PodPhase, names ...string) *v1.Pod {
 		pod := &v1.Pod{Status: v1.PodStatus{Phase: phase}}
@@ -41,16 +41,16 @@ func TestUpdatePodWithDynamicContainers(t *testing.T) {
 	}{
 		"a container is added":     {podWith(v1.PodRunning, "a"), podWith(v1.PodRunning, "a", "b"), true},
 		"a container is removed":   {podWith(v1.PodRunning, "a", "b"), podWith(v1.PodRunning, "a"), true},
-		"containers change places": {podWith(v1.PodRunning, "a", "b"), podWith(v1.PodRunning, "b", "a"), false},
+		"containers are reordered": {podWith(v1.PodRunning, "a", "b"), podWith(v1.PodRunning, "b", "a"), false},
 		"the pod starts":           {podWith(v1.PodPending, "a"), podWith(v1.PodRunning, "a"), false},
-		"the pod reaches its end":  {podWith(v1.PodRunning, "a"), podWith(v1.PodSucceeded, "a"), true},
+		"the pod completes":        {podWith(v1.PodRunning, "a"), podWith(v1.PodSucceeded, "a"), true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := &Controller{queue: workqueue.NewTypedRateLimitingQueue(workqueue.DefaultTypedControllerRateLimiter[cache.ObjectName]())}
 			defer c.queue.ShutDown()
 			c.updatePod(ktesting.Init(t).Logger(), tc.oldPod, tc.newPod)
 			if got := c.queue.Len() > 0; got != tc.want {
-				t.Errorf("the pod is synced: got %v, want %v", got, tc.want)
+				t.Errorf("pod enqueued: got %v, want %v", got, tc.want)
 			}
 		})
 	}

@@ -14,7 +14,7 @@ See the License for the specific language governing permissions and
 limitations under the License.
 */
 
-// Package podadmission has what admission plugins have to know about requests that write pods.
+// Package podadmission provides helpers for admission plugins that handle pod writes.
 package podadmission
 
 import (
@@ -25,20 +25,21 @@ import (
 	api "k8s.io/kubernetes/pkg/apis/core"
 )
 
-// IsDynamicUpdate returns true for updates through pods/dynamic. They carry the whole pod, and may add
-// and remove containers, change images and whatever else an update of the pod may change.
+// IsDynamicUpdate returns true if the request is an update to pods/dynamic. Such a request contains
+// the whole pod. It can add and remove containers, and can make any change that a pod update can.
 func IsDynamicUpdate(a admission.Attributes) bool {
 	return a.GetResource().GroupResource() == api.Resource("pods") &&
 		a.GetSubresource() == api.PodSubresourceDynamic && a.GetOperation() == admission.Update
 }
 
-// WritesSpec returns true for the subresources of pods, with "" for the pod itself, through which
-// containers get their images, and pods their tolerations: by creating the pod or by updating it.
+// WritesSpec returns true for the main resource ("") and pods/dynamic, which are the endpoints that
+// can set a pod's tolerations and the images of its regular and init containers.
 func WritesSpec(subresource string) bool {
 	return subresource == "" || subresource == api.PodSubresourceDynamic
 }
 
-// PodsOf returns the new and the old pod of an update, or an error that says that one is no pod.
+// PodsOf returns the new and the old pod of an update request. It returns a BadRequest error if
+// either object is not a pod.
 func PodsOf(a admission.Attributes) (pod, oldPod *api.Pod, err error) {
 	pod, ok := a.GetObject().(*api.Pod)
 	if !ok {

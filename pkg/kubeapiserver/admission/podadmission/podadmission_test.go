@@ -67,10 +67,10 @@ func TestPodsOf(t *testing.T) {
 		obj, old runtime.Object
 		wantErr  string
 	}{
-		"two pods":                 {pod, oldPod, ""},
-		"the new object is no pod": {other, oldPod, "expected a pod but got a *core.Node"},
-		"the old object is no pod": {pod, other, "expected an old pod but got a *core.Node"},
-		"there is no old object":   {pod, nil, "expected an old pod but got a <nil>"},
+		"two pods":                    {pod, oldPod, ""},
+		"the new object is not a pod": {other, oldPod, "expected a pod but got a *core.Node"},
+		"the old object is not a pod": {pod, other, "expected an old pod but got a *core.Node"},
+		"there is no old object":      {pod, nil, "expected an old pod but got a <nil>"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			gotPod, gotOldPod, err := PodsOf(attributes(api.Resource("pods"), "dynamic", admission.Update, tc.obj, tc.old))

@@ -22,9 +22,11 @@ import (
 	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
 )
 
-// hasContainersChanged returns true if main containers were added to or removed from the pod, or one that was removed has
-// stopped since: that is when it no longer counts. It does not ask for the feature gate, which the quota controller may not
-// have been told of; without the feature neither ever happens.
+// hasContainersChanged returns true if regular containers were added or removed, or if a removed
+// container has terminated and so no longer counts against the quota.
+//
+// The function does not check the feature gate, which may not be set on kube-controller-manager.
+// Neither change can occur in a cluster that has the feature disabled.
 func hasContainersChanged(oldPod, newPod *v1.Pod) bool {
 	if podcontainers.Diff(newPod.Spec.Containers, oldPod.Spec.Containers).Any() {
 		return true

@@ -40,15 +40,15 @@ func TestUpdateFilterOfDynamicContainers(t *testing.T) {
 		old, new *v1.Pod
 		want     bool
 	}{
-		"container added":         {old: pod(nil, "a"), new: pod(nil, "a", "b"), want: true},
-		"container removed":       {old: pod(nil, "a", "b"), new: pod(nil, "a"), want: true},
-		"containers swapped":      {old: pod(nil, "a", "b"), new: pod(nil, "a", "c"), want: true},
-		"containers reordered":    {old: pod(nil, "a", "b"), new: pod(nil, "b", "a")},
-		"removed container stops": {old: pod(statuses{"b": running}, "a"), new: pod(statuses{"b": terminated}, "a"), want: true},
-		"status of a removed container that never stopped goes away": {old: pod(statuses{"b": running}, "a"), new: pod(nil, "a"), want: true},
-		"status of a stopped container goes away":                    {old: pod(statuses{"b": terminated}, "a"), new: pod(nil, "a")},
-		"container of the pod stops":                                 {old: pod(statuses{"a": running}, "a"), new: pod(statuses{"a": terminated}, "a")},
-		"nothing changes":                                            {old: pod(statuses{"a": running}, "a"), new: pod(statuses{"a": running}, "a")},
+		"container added":                              {old: pod(nil, "a"), new: pod(nil, "a", "b"), want: true},
+		"container removed":                            {old: pod(nil, "a", "b"), new: pod(nil, "a"), want: true},
+		"container replaced":                           {old: pod(nil, "a", "b"), new: pod(nil, "a", "c"), want: true},
+		"containers reordered":                         {old: pod(nil, "a", "b"), new: pod(nil, "b", "a")},
+		"removed container terminates":                 {old: pod(statuses{"b": running}, "a"), new: pod(statuses{"b": terminated}, "a"), want: true},
+		"status of a terminating container is dropped": {old: pod(statuses{"b": running}, "a"), new: pod(nil, "a"), want: true},
+		"retained status is dropped":                   {old: pod(statuses{"b": terminated}, "a"), new: pod(nil, "a")},
+		"existing container terminates":                {old: pod(statuses{"a": running}, "a"), new: pod(statuses{"a": terminated}, "a")},
+		"nothing changes":                              {old: pod(statuses{"a": running}, "a"), new: pod(statuses{"a": running}, "a")},
 	}
 	filter := DefaultUpdateFilter()
 	for name, tc := range tests {

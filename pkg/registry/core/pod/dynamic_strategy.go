@@ -38,8 +38,8 @@ type podDynamicStrategy struct {
 	podStrategy
 }
 
-// DynamicStrategy is the logic that applies when main containers are added to
-// and removed from a pod through the pods/dynamic subresource.
+// DynamicStrategy is the update strategy of the pods/dynamic subresource, which adds and removes
+// regular containers. See KEP-5972, "Dynamic Subresource".
 var DynamicStrategy = podDynamicStrategy{Strategy}
 
 // GetResetFields returns the set of fields that get reset by the strategy
@@ -55,27 +55,27 @@ func (podDynamicStrategy) GetResetFields() map[fieldpath.APIVersion]*fieldpath.S
 	}
 }
 
-// PrepareForUpdate resets what the subresource does not write. Everything else
-// that must not change is left for ValidateUpdate to reject.
+// PrepareForUpdate resets the fields that the subresource ignores. Changes to other immutable
+// fields are left in place for ValidateUpdate to reject.
 func (podDynamicStrategy) PrepareForUpdate(ctx context.Context, obj, old runtime.Object) {
 	newPod := obj.(*api.Pod)
 	oldPod := old.(*api.Pod)
 
 	newPod.Status = oldPod.Status
-	// Who owns a pod and what keeps it from going away is for the main resource:
-	// whether a client may change it is decided by its permissions there.
+	// Changing owner references or finalizers requires permission on the main resource.
 	newPod.OwnerReferences = oldPod.OwnerReferences
 	newPod.Finalizers = oldPod.Finalizers
-	keepLastAppliedConfig(newPod, oldPod)
+	preserveLastAppliedConfig(newPod, oldPod)
 
 	dropAppArmorAnnotationsOfRemovedContainers(newPod, oldPod)
 
 	if utilfeature.DefaultFeatureGate.Enabled(features.PodLevelResourcesFixDefaulting) {
 		if newPod.Spec.Resources == nil && oldPod.Spec.Resources != nil {
-			// Preserve pod-level resources for clients that do not know them and dropped the field.
+			// Preserve pod-level resources if an older client dropped the field.
 			newPod.Spec.Resources = oldPod.Spec.Resources.DeepCopy()
 		}
-		// The defaults come from the containers. Those of today must not become a limit for the ones that are added later.
+		// Apply defaults only if the pod-level resources changed. The defaults are derived from the
+		// current containers and would otherwise constrain containers that are added later.
 		if newPod.Spec.Resources != nil && !apiequality.Semantic.DeepEqual(newPod.Spec.Resources, oldPod.Spec.Resources) {
 			podutil.DefaultPodLevelResources(newPod)
 		}
@@ -86,10 +86,11 @@ func (podDynamicStrategy) PrepareForUpdate(ctx context.Context, obj, old runtime
 	updatePodGeneration(newPod, oldPod)
 }
 
-// keepLastAppliedConfig resets the annotation in which kubectl keeps what was last applied to the pod. kubectl and server-side
-// apply write it here, too. The next 'kubectl apply' of the pod's manifest would take the containers in it for its own, and
-// be refused when it removes them.
-func keepLastAppliedConfig(newPod, oldPod *api.Pod) {
+// preserveLastAppliedConfig resets kubectl's last-applied-configuration annotation, which kubectl
+// and server-side apply also write through this subresource. If the annotation listed added
+// containers, the next "kubectl apply" of the pod's manifest would try to remove them and be
+// rejected.
+func preserveLastAppliedConfig(newPod, oldPod *api.Pod) {
 	if config, ok := oldPod.Annotations[api.LastAppliedConfigAnnotation]; ok {
 		metav1.SetMetaDataAnnotation(&newPod.ObjectMeta, api.LastAppliedConfigAnnotation, config)
 	} else {
@@ -97,39 +98,39 @@ func keepLastAppliedConfig(newPod, oldPod *api.Pod) {
 	}
 }
 
-// dropAppArmorAnnotationsOfRemovedContainers drops the legacy annotations of
-// containers that the update removes. They may not exist without the container.
+// dropAppArmorAnnotationsOfRemovedContainers drops the legacy AppArmor annotations of removed
+// containers. Validation rejects an annotation for a container that does not exist.
 func dropAppArmorAnnotationsOfRemovedContainers(newPod, oldPod *api.Pod) {
 	for _, removed := range corevalidation.DiffContainers(&newPod.Spec, &oldPod.Spec).Removed {
 		delete(newPod.Annotations, api.DeprecatedAppArmorAnnotationKeyPrefix+removed.Name)
 	}
 }
 
-// dropDisabledFieldsOfAddedContainers drops fields as for a new pod: that other
-// containers of the old pod have them does not mean that new ones may.
+// dropDisabledFieldsOfAddedContainers drops the fields of disabled features from added containers,
+// as on pod creation, even if existing containers use those fields.
 func dropDisabledFieldsOfAddedContainers(newPod, oldPod *api.Pod) {
 	added := corevalidation.DiffContainers(&newPod.Spec, &oldPod.Spec).Added
 	if len(added) == 0 {
 		return
 	}
-	alone := &api.Pod{ObjectMeta: *newPod.ObjectMeta.DeepCopy(), Spec: *newPod.Spec.DeepCopy()}
-	alone.Spec.InitContainers, alone.Spec.EphemeralContainers, alone.Spec.Containers = nil, nil, nil
+	addedOnly := &api.Pod{ObjectMeta: *newPod.ObjectMeta.DeepCopy(), Spec: *newPod.Spec.DeepCopy()}
+	addedOnly.Spec.InitContainers, addedOnly.Spec.EphemeralContainers, addedOnly.Spec.Containers = nil, nil, nil
 	for _, i := range added {
-		alone.Spec.Containers = append(alone.Spec.Containers, *newPod.Spec.Containers[i].DeepCopy())
+		addedOnly.Spec.Containers = append(addedOnly.Spec.Containers, *newPod.Spec.Containers[i].DeepCopy())
 	}
-	podutil.DropDisabledPodFields(alone, nil)
+	podutil.DropDisabledPodFields(addedOnly, nil)
 	for n, i := range added {
-		newPod.Spec.Containers[i] = alone.Spec.Containers[n]
+		newPod.Spec.Containers[i] = addedOnly.Spec.Containers[n]
 	}
 }
 
-// ValidateUpdate tests that the update changes nothing but what pods/dynamic
-// may change.
+// ValidateUpdate validates that the update makes only the changes that pods/dynamic allows. It
+// rejects every update if the feature gate is disabled.
 func (podDynamicStrategy) ValidateUpdate(ctx context.Context, obj, old runtime.Object) field.ErrorList {
 	newPod := obj.(*api.Pod)
 	oldPod := old.(*api.Pod)
 	if !utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) {
-		return field.ErrorList{field.Forbidden(field.NewPath("spec", "containers"), "pods/dynamic cannot be used: the feature gate DynamicContainers is off")}
+		return field.ErrorList{field.Forbidden(field.NewPath("spec", "containers"), "pods/dynamic cannot be used: the DynamicContainers feature gate is disabled")}
 	}
 	opts := podutil.GetValidationOptionsFromPodSpecAndMeta(&newPod.Spec, &oldPod.Spec, &newPod.ObjectMeta, &oldPod.ObjectMeta)
 	opts.ResourceIsPod = true
@@ -138,8 +139,7 @@ func (podDynamicStrategy) ValidateUpdate(ctx context.Context, obj, old runtime.O
 	return corevalidation.ValidatePodDynamicUpdate(newPod, oldPod, opts, addedOpts)
 }
 
-// WarningsOnUpdate returns the warnings about added containers that would have
-// been given if the pod were created with them.
+// WarningsOnUpdate returns the warnings that the added containers would cause in a new pod.
 func (podDynamicStrategy) WarningsOnUpdate(ctx context.Context, obj, old runtime.Object) []string {
 	newPod := obj.(*api.Pod)
 	oldPod := old.(*api.Pod)

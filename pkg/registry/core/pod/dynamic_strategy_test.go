@@ -67,7 +67,7 @@ func TestDynamicStrategyPrepareForUpdate(t *testing.T) {
 	tests := map[string]struct {
 		old    []podtest.Tweak
 		update podtest.Tweak
-		// want changes a copy of the old pod into what is to be stored.
+		// want turns a copy of the old pod into the expected pod.
 		want podtest.Tweak
 	}{
 		"nothing changes": {
@@ -114,7 +114,7 @@ func TestDynamicStrategyPrepareForUpdate(t *testing.T) {
 				pod.Spec.Containers = []api.Container{ctrA}
 			},
 		},
-		"what kubectl applied to the pod is kept": {
+		"the last-applied annotation is preserved": {
 			old: []podtest.Tweak{podtest.SetAnnotations(map[string]string{api.LastAppliedConfigAnnotation: "the pod"})},
 			update: func(pod *api.Pod) {
 				pod.Annotations = map[string]string{api.LastAppliedConfigAnnotation: "container c"}
@@ -125,7 +125,7 @@ func TestDynamicStrategyPrepareForUpdate(t *testing.T) {
 				pod.Spec.Containers = []api.Container{ctrA, ctrB, ctrC}
 			},
 		},
-		"what kubectl applied here is not what it applied to the pod": {
+		"a new last-applied annotation is dropped": {
 			old: []podtest.Tweak{podtest.SetAnnotations(map[string]string{"a": "1"})},
 			update: func(pod *api.Pod) {
 				pod.Annotations[api.LastAppliedConfigAnnotation] = "container c"
@@ -136,7 +136,7 @@ func TestDynamicStrategyPrepareForUpdate(t *testing.T) {
 				pod.Spec.Containers = []api.Container{ctrA, ctrB, ctrC}
 			},
 		},
-		"the AppArmor annotation of a removed container goes with it": {
+		"the AppArmor annotation of a removed container is dropped": {
 			old: []podtest.Tweak{podtest.SetAnnotations(map[string]string{
 				api.DeprecatedAppArmorAnnotationKeyPrefix + "a": api.DeprecatedAppArmorAnnotationValueUnconfined,
 				api.DeprecatedAppArmorAnnotationKeyPrefix + "b": api.DeprecatedAppArmorAnnotationValueUnconfined,
@@ -162,7 +162,7 @@ func TestDynamicStrategyPrepareForUpdate(t *testing.T) {
 				pod.Spec.Containers = []api.Container{ctrA}
 			},
 		},
-		"the containers of today decide nothing for the pod": {
+		"unchanged pod-level resources get no defaults from containers": {
 			old: []podtest.Tweak{podtest.SetPodResources(&api.ResourceRequirements{Requests: requests("1", "").Requests})},
 			update: func(pod *api.Pod) {
 				pod.Spec.Containers = []api.Container{ctrA, podtest.MakeContainer("c", podtest.SetContainerResources(requests("", "64Mi")))}
@@ -198,7 +198,8 @@ func TestDynamicStrategyPrepareForUpdate(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			featurestesting.SetDynamicContainersDuringTest(t, true)
 			featuregatetesting.SetFeatureGatesDuringTest(t, utilfeature.DefaultFeatureGate, featuregatetesting.FeatureOverrides{
-				// The gate of the restart policy of main containers, and the one that depends on it.
+				// ContainerRestartRules gates the restart policy of regular containers.
+				// RestartAllContainersOnContainerExits depends on that gate.
 				features.RestartAllContainersOnContainerExits: false,
 				features.ContainerRestartRules:                false,
 			})
@@ -214,7 +215,7 @@ func TestDynamicStrategyPrepareForUpdate(t *testing.T) {
 				t.Errorf("unexpected pod (-want +got):\n%s", diff)
 			}
 			if diff := cmp.Diff(unchanged, oldPod); diff != "" {
-				t.Errorf("the old pod was written to (-want +got):\n%s", diff)
+				t.Errorf("the old pod was modified (-want +got):\n%s", diff)
 			}
 		})
 	}
@@ -230,23 +231,23 @@ func TestDynamicStrategyValidateUpdate(t *testing.T) {
 		disabled bool
 		old      podtest.Tweak
 		update   podtest.Tweak
-		// wantErrs are the fields in error.
+		// wantErrs are the field paths of the expected errors.
 		wantErrs []string
 	}{
 		"containers are added and removed": {update: podtest.SetContainers(ctrC, ctrB)},
-		"a pure reorder":                   {update: podtest.SetContainers(ctrB, ctrA)},
-		"the gate is off": {
+		"containers are only reordered":    {update: podtest.SetContainers(ctrB, ctrA)},
+		"the gate is disabled": {
 			disabled: true,
 			update:   podtest.SetContainers(ctrA, ctrB, ctrC),
 			wantErrs: []string{"spec.containers"},
 		},
-		"a retained container changes": {
+		"an existing container changes": {
 			update: func(pod *api.Pod) {
 				pod.Spec.Containers[1].Env = []api.EnvVar{{Name: "A", Value: "1"}}
 			},
 			wantErrs: []string{"spec.containers[1].env"},
 		},
-		"an added container with what is only tolerated in an old one": {
+		"an added container uses a value that is tolerated only in existing containers": {
 			old: func(pod *api.Pod) { pod.Spec.Containers[0].SecurityContext = sysAdminWithoutEscalation },
 			update: func(pod *api.Pod) {
 				pod.Spec.Containers = append(pod.Spec.Containers, podtest.MakeContainer("c", podtest.SetContainerSecurityContext(*sysAdminWithoutEscalation)))
@@ -289,27 +290,27 @@ func TestDynamicStrategyValidateUpdate(t *testing.T) {
 
 func TestDynamicStrategyWarningsOnUpdate(t *testing.T) {
 	featurestesting.SetDynamicContainersDuringTest(t, true)
-	// A duplicate environment variable is worth a warning.
-	suspicious := podtest.MakeContainer("c")
-	suspicious.Env = []api.EnvVar{{Name: "A", Value: "1"}, {Name: "A", Value: "2"}}
+	// A duplicate environment variable causes a warning.
+	withDuplicateEnv := podtest.MakeContainer("c")
+	withDuplicateEnv.Env = []api.EnvVar{{Name: "A", Value: "1"}, {Name: "A", Value: "2"}}
 
 	tests := map[string]struct {
 		old    []api.Container
 		update []api.Container
 		want   string
 	}{
-		"of an added container": {
+		"warning for an added container": {
 			old:    []api.Container{podtest.MakeContainer("a")},
-			update: []api.Container{podtest.MakeContainer("a"), suspicious},
+			update: []api.Container{podtest.MakeContainer("a"), withDuplicateEnv},
 			want:   "spec.containers[1].env[1]",
 		},
-		"not of a retained container": {
-			old:    []api.Container{suspicious},
-			update: []api.Container{suspicious, podtest.MakeContainer("a")},
+		"no warning for an existing container": {
+			old:    []api.Container{withDuplicateEnv},
+			update: []api.Container{withDuplicateEnv, podtest.MakeContainer("a")},
 		},
-		"not if nothing is added": {
-			old:    []api.Container{podtest.MakeContainer("a"), suspicious},
-			update: []api.Container{suspicious},
+		"no warning if nothing is added": {
+			old:    []api.Container{podtest.MakeContainer("a"), withDuplicateEnv},
+			update: []api.Container{withDuplicateEnv},
 		},
 	}
 	for name, test := range tests {
@@ -329,7 +330,8 @@ func TestDynamicStrategyWarningsOnUpdate(t *testing.T) {
 	}
 }
 
-// What PrepareForUpdate resets is declared, so that server-side apply does not give its applier the ownership of it.
+// GetResetFields must list every field that PrepareForUpdate resets, so that server-side apply does
+// not assign ownership of those fields to the applier.
 func TestDynamicStrategyResetFields(t *testing.T) {
 	got := DynamicStrategy.GetResetFields()["v1"]
 	for _, path := range []fieldpath.Path{
@@ -339,7 +341,7 @@ func TestDynamicStrategyResetFields(t *testing.T) {
 		fieldpath.MakePathOrDie("metadata", "annotations", api.LastAppliedConfigAnnotation),
 	} {
 		if !got.Has(path) {
-			t.Errorf("%s is reset but not declared as such", path)
+			t.Errorf("%s is reset but missing from GetResetFields", path)
 		}
 	}
 	if got.Size() != 4 {

@@ -31,28 +31,27 @@ import (
 	"k8s.io/kubernetes/pkg/features"
 )
 
-// validateLogContainer returns the container whose logs are asked for. Besides
-// the containers in the spec, removed containers have logs for as long as the
-// status of the pod lists them.
+// validateLogContainer returns the name of the container to read logs from. In addition to the
+// containers in the spec, it accepts removed containers that are still in the pod's status.
 func validateLogContainer(container string, pod *api.Pod) (string, error) {
 	if removedContainerStatus(pod, container) != nil {
 		return container, nil
 	}
 	if utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) && len(container) > 0 && !podHasContainerWithName(pod, container) {
-		// It may have been there before, so this is not a bad request.
+		// The container may have existed earlier, so return NotFound instead of BadRequest.
 		return "", &errors.StatusError{ErrStatus: metav1.Status{
 			Status: metav1.StatusFailure,
 			Code:   http.StatusNotFound,
 			Reason: metav1.StatusReasonNotFound,
-			Message: fmt.Sprintf("container %s is not valid for pod %s: neither spec nor status list it; "+
-				"the logs of a removed container are kept for as long as status.containerStatuses lists it", container, pod.Name),
+			Message: fmt.Sprintf("container %s is not valid for pod %s: not found in the spec or the status; "+
+				"the logs of a removed container are available only while it is listed in status.containerStatuses", container, pod.Name),
 		}}
 	}
 	return validateContainer(container, pod)
 }
 
-// validateStreamContainer returns the container to run a command in or to attach
-// to. A removed container can be used until it has terminated.
+// validateStreamContainer returns the name of the container for an exec or attach request. It
+// accepts a removed container that is still running.
 func validateStreamContainer(container string, pod *api.Pod) (string, error) {
 	status := removedContainerStatus(pod, container)
 	switch {
@@ -61,14 +60,14 @@ func validateStreamContainer(container string, pod *api.Pod) (string, error) {
 	case status.State.Running != nil:
 		return container, nil
 	case status.State.Terminated != nil:
-		return "", errors.NewBadRequest(fmt.Sprintf("container %s was removed from pod %s and has terminated; only its logs are left", container, pod.Name))
+		return "", errors.NewBadRequest(fmt.Sprintf("container %s was removed from pod %s and has terminated; only its logs are available", container, pod.Name))
 	default:
-		return "", errors.NewBadRequest(fmt.Sprintf("container %s was removed from pod %s and does not run", container, pod.Name))
+		return "", errors.NewBadRequest(fmt.Sprintf("container %s was removed from pod %s and is not running", container, pod.Name))
 	}
 }
 
-// removedContainerStatus returns the status of a container that is not in the
-// spec of the pod any more, or nil if there is none of that name.
+// removedContainerStatus returns the status of the named container if it is no longer in the spec.
+// It returns nil if there is no such status or the feature gate is disabled.
 func removedContainerStatus(pod *api.Pod, container string) *api.ContainerStatus {
 	if !utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) || podHasContainerWithName(pod, container) {
 		return nil
@@ -84,9 +83,9 @@ func containerStatus(pod *api.Pod, container string) *api.ContainerStatus {
 	return &pod.Status.ContainerStatuses[i]
 }
 
-// allocatedPort returns the first port of the first container that the node has
-// allocated, or "" if there is none. A container that was added to the spec must
-// not take over requests before the node has accepted it.
+// allocatedPort returns the first port declared by an allocated container, so that an unallocated
+// container does not receive proxied requests. It returns "" if there is no such port or the
+// feature gate is disabled.
 func allocatedPort(pod *api.Pod) string {
 	if !utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) {
 		return ""

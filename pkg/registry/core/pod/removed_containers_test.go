@@ -52,7 +52,7 @@ func statusWaiting(name, reason string) api.ContainerStatus {
 	return api.ContainerStatus{Name: name, State: api.ContainerState{Waiting: &api.ContainerStateWaiting{Reason: reason}}}
 }
 
-// Logs, exec and attach find a container for as long as there is something to find.
+// A removed container serves logs while it has a status, and exec and attach while it is running.
 func TestLocationsOfRemovedContainers(t *testing.T) {
 	pod := &api.Pod{
 		ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "pod1"},
@@ -66,7 +66,7 @@ func TestLocationsOfRemovedContainers(t *testing.T) {
 	}
 
 	type result struct {
-		// container is the one that the node is asked for, empty if it is not asked.
+		// container is the container in the kubelet URL, or empty if the request fails.
 		container string
 		code      int32
 		err       string
@@ -74,50 +74,50 @@ func TestLocationsOfRemovedContainers(t *testing.T) {
 	invalid := result{code: http.StatusBadRequest, err: "is not valid for pod pod1"}
 	tests := map[string]struct {
 		container string
-		// wantLog is for logs, want for exec and attach.
+		// wantLog is the result for logs. want is the result for exec and attach.
 		wantLog, want result
-		// wantOff is for all of them with the feature off.
-		wantOff result
+		// wantDisabled is the result for all requests if the feature gate is disabled.
+		wantDisabled result
 	}{
-		"a container of the spec": {
-			container: "main",
-			wantLog:   result{container: "main"},
-			want:      result{container: "main"},
-			wantOff:   result{container: "main"},
+		"a container in the spec": {
+			container:    "main",
+			wantLog:      result{container: "main"},
+			want:         result{container: "main"},
+			wantDisabled: result{container: "main"},
 		},
-		"the default is the container of the spec": {
-			wantLog: result{container: "main"},
-			want:    result{container: "main"},
-			wantOff: result{container: "main"},
+		"the default container comes from the spec": {
+			wantLog:      result{container: "main"},
+			want:         result{container: "main"},
+			wantDisabled: result{container: "main"},
 		},
-		"a removed container that still runs": {
-			container: "stopping",
-			wantLog:   result{container: "stopping"},
-			want:      result{container: "stopping"},
-			wantOff:   invalid,
+		"a removed container that is still running": {
+			container:    "stopping",
+			wantLog:      result{container: "stopping"},
+			want:         result{container: "stopping"},
+			wantDisabled: invalid,
 		},
 		"a removed container that has terminated": {
-			container: "stopped",
-			wantLog:   result{container: "stopped"},
-			want:      result{code: http.StatusBadRequest, err: "container stopped was removed from pod pod1 and has terminated; only its logs are left"},
-			wantOff:   invalid,
+			container:    "stopped",
+			wantLog:      result{container: "stopped"},
+			want:         result{code: http.StatusBadRequest, err: "container stopped was removed from pod pod1 and has terminated; only its logs are available"},
+			wantDisabled: invalid,
 		},
-		"a removed container that waits to be restarted": {
-			container: "crashing",
-			wantLog:   result{container: "crashing"},
-			want:      result{code: http.StatusBadRequest, err: "container crashing was removed from pod pod1 and does not run"},
-			wantOff:   invalid,
+		"a removed container that is waiting to restart": {
+			container:    "crashing",
+			wantLog:      result{container: "crashing"},
+			want:         result{code: http.StatusBadRequest, err: "container crashing was removed from pod pod1 and is not running"},
+			wantDisabled: invalid,
 		},
 		"a container whose status is gone": {
-			container: "gone",
-			wantLog:   result{code: http.StatusNotFound, err: "container gone is not valid for pod pod1: neither spec nor status list it"},
-			want:      invalid,
-			wantOff:   invalid,
+			container:    "gone",
+			wantLog:      result{code: http.StatusNotFound, err: "container gone is not valid for pod pod1: not found in the spec or the status"},
+			want:         invalid,
+			wantDisabled: invalid,
 		},
 	}
 	for name, tc := range tests {
 		for _, enabled := range []bool{true, false} {
-			t.Run(name+map[bool]string{true: "/feature on", false: "/feature off"}[enabled], func(t *testing.T) {
+			t.Run(name+map[bool]string{true: "/gate enabled", false: "/gate disabled"}[enabled], func(t *testing.T) {
 				setDynamicContainers(t, enabled)
 				getter, connInfo := &mockPodGetter{pod}, &mockConnectionInfoGetter{&client.ConnectionInfo{}}
 				ctx := genericapirequest.NewDefaultContext()
@@ -151,7 +151,7 @@ func TestLocationsOfRemovedContainers(t *testing.T) {
 
 				for path, want := range map[string]result{"log": tc.wantLog, "exec": tc.want, "attach": tc.want} {
 					if !enabled {
-						want = tc.wantOff
+						want = tc.wantDisabled
 					}
 					if got := got[path]; got.container != want.container || got.code != want.code || !strings.Contains(got.err, want.err) {
 						t.Errorf("%s: want %+v, got %+v", path, want, got)
@@ -162,8 +162,8 @@ func TestLocationsOfRemovedContainers(t *testing.T) {
 	}
 }
 
-// The default container is a matter of the spec, whatever else still runs.
-func TestDefaultContainerIsOfSpec(t *testing.T) {
+// A removed container is never a candidate for the default container, even while it is running.
+func TestDefaultContainerComesFromSpec(t *testing.T) {
 	setDynamicContainers(t, true)
 	pod := &api.Pod{
 		ObjectMeta: metav1.ObjectMeta{Name: "pod1"},
@@ -178,7 +178,7 @@ func TestDefaultContainerIsOfSpec(t *testing.T) {
 	}
 }
 
-// An added container does not get requests to the default port before the node has allocated it.
+// An added container must not become the default proxy target before the kubelet allocates it.
 func TestDefaultPortOfAllocatedContainer(t *testing.T) {
 	container := func(name string, port int32) api.Container {
 		c := api.Container{Name: name}
@@ -189,41 +189,41 @@ func TestDefaultPortOfAllocatedContainer(t *testing.T) {
 	}
 	containers := []api.Container{container("new", 1), container("plain", 0), container("main", 2), container("side", 3)}
 	tests := map[string]struct {
-		statuses []api.ContainerStatus
-		want     string
-		wantOff  string
+		statuses     []api.ContainerStatus
+		want         string
+		wantDisabled string
 	}{
 		"no status yet": {
-			want: "1.2.3.4:1", wantOff: "1.2.3.4:1",
+			want: "1.2.3.4:1", wantDisabled: "1.2.3.4:1",
 		},
-		"the first has no status yet": {
+		"the first container has no status yet": {
 			statuses: []api.ContainerStatus{statusRunning("main"), statusRunning("side"), statusRunning("plain")},
-			want:     "1.2.3.4:2", wantOff: "1.2.3.4:1",
+			want:     "1.2.3.4:2", wantDisabled: "1.2.3.4:1",
 		},
-		"the first is not allocated": {
+		"the first container is not allocated": {
 			statuses: []api.ContainerStatus{statusWaiting("new", v1.ContainerReasonUnallocated), statusRunning("main"), statusRunning("side"), statusRunning("plain")},
-			want:     "1.2.3.4:2", wantOff: "1.2.3.4:1",
+			want:     "1.2.3.4:2", wantDisabled: "1.2.3.4:1",
 		},
-		"the first is being created": {
+		"the first container is being created": {
 			statuses: []api.ContainerStatus{statusWaiting("new", "ContainerCreating"), statusRunning("main")},
-			want:     "1.2.3.4:1", wantOff: "1.2.3.4:1",
+			want:     "1.2.3.4:1", wantDisabled: "1.2.3.4:1",
 		},
 		"a container that crashes keeps its port": {
 			statuses: []api.ContainerStatus{statusWaiting("new", v1.ContainerReasonUnallocated), statusTerminated("main"), statusRunning("side")},
-			want:     "1.2.3.4:2", wantOff: "1.2.3.4:1",
+			want:     "1.2.3.4:2", wantDisabled: "1.2.3.4:1",
 		},
 		"only removed containers have a status": {
 			statuses: []api.ContainerStatus{statusRunning("removed")},
-			want:     "1.2.3.4:1", wantOff: "1.2.3.4:1",
+			want:     "1.2.3.4:1", wantDisabled: "1.2.3.4:1",
 		},
 	}
 	for name, tc := range tests {
 		for _, enabled := range []bool{true, false} {
-			t.Run(name+map[bool]string{true: "/feature on", false: "/feature off"}[enabled], func(t *testing.T) {
+			t.Run(name+map[bool]string{true: "/gate enabled", false: "/gate disabled"}[enabled], func(t *testing.T) {
 				setDynamicContainers(t, enabled)
 				want := tc.want
 				if !enabled {
-					want = tc.wantOff
+					want = tc.wantDisabled
 				}
 				pod := &api.Pod{
 					ObjectMeta: metav1.ObjectMeta{Name: "pod1"},

@@ -20,9 +20,9 @@ import (
 	"k8s.io/apiserver/pkg/registry/rest"
 )
 
-// removeSubresources removes the named subresources of the resource from the
-// storage map, which is what requests, discovery and OpenAPI are served from. A
-// name that is not in the map, because its feature is off, changes nothing.
+// removeSubresources deletes the named subresources from the storage map, which removes them from
+// request routing, discovery and OpenAPI. Names that are not in the map, for example because their
+// feature gate is disabled, are ignored.
 func removeSubresources(storage map[string]rest.Storage, resource string, subresources []string) {
 	for _, subresource := range subresources {
 		delete(storage, resource+"/"+subresource)

@@ -33,11 +33,11 @@ func TestRemoveSubresources(t *testing.T) {
 		"nothing is disabled": {
 			want: []string{"nodes/proxy", "pods", "pods/dynamic", "pods/exec", "pods/proxy", "pods/status"},
 		},
-		"only subresources of this resource go": {
+		"subresources of other resources are not removed": {
 			disabled: []string{"proxy", "dynamic"},
 			want:     []string{"nodes/proxy", "pods", "pods/exec", "pods/status"},
 		},
-		"what is not served does not matter": {
+		"a subresource that is not served is ignored": {
 			disabled: []string{"allocated", "exec"},
 			want:     []string{"nodes/proxy", "pods", "pods/dynamic", "pods/proxy", "pods/status"},
 		},

@@ -25,8 +25,9 @@ import (
 	"k8s.io/kubernetes/pkg/kubeapiserver/admission/podadmission"
 )
 
-// admitDynamic sets the pull policy of the containers that the update adds. That of the others cannot be changed: those that
-// were made to pull go on to do so when a client applies again what it has applied before.
+// admitDynamic sets imagePullPolicy to Always on added containers. The policy of an existing
+// container is immutable, so admitDynamic also restores Always on the containers that already had
+// it. This lets a client reapply its original manifest.
 func admitDynamic(attributes admission.Attributes) error {
 	pod, oldPod, err := podadmission.PodsOf(attributes)
 	if err != nil {
@@ -46,9 +47,10 @@ func admitDynamic(attributes admission.Attributes) error {
 	return nil
 }
 
-// validateDynamic makes sure that containers which the update adds, or gives another image, always pull it. That another
-// container of the pod already uses the image does not count: whoever adds the container may not be who could pull it.
-// Everything else is left alone, so that a pod which is older than this plugin's configuration can still be changed.
+// validateDynamic validates that added containers and containers with a changed image always pull.
+// The rule applies even if another container in the pod uses the same image, because the user who
+// adds the container may not have access to that image. Other containers are ignored, so that a pod
+// created before the plugin was enabled can still be updated.
 func validateDynamic(attributes admission.Attributes) error {
 	pod, oldPod, err := podadmission.PodsOf(attributes)
 	if err != nil {

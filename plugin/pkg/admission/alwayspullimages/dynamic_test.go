@@ -41,40 +41,40 @@ func TestDynamicUpdate(t *testing.T) {
 		initImage      string
 		initPullPolicy api.PullPolicy
 	}{
-		"added container is made to pull": {
+		"added container is set to always pull": {
 			old:  containers{container("main", "a", always)},
 			new:  containers{container("main", "a", always), container("w", "b", ifNotPresent)},
 			want: []api.PullPolicy{always, always},
 		},
-		"added container with an image that the pod uses already is made to pull": {
+		"added container with an image that the pod already uses is set to always pull": {
 			old:  containers{container("main", "a", always)},
 			new:  containers{container("w", "a", never), container("main", "a", always)},
 			want: []api.PullPolicy{always, always},
 		},
-		"containers that are older than the plugin's configuration are left alone": {
+		"containers that predate the plugin are unchanged": {
 			old:  containers{container("main", "a", ifNotPresent), container("x", "a", ifNotPresent)},
 			new:  containers{container("main", "a", ifNotPresent), container("w", "a", ifNotPresent)},
 			want: []api.PullPolicy{ifNotPresent, always},
 		},
-		"containers that were made to pull before go on to do so": {
+		"Always is restored on existing containers": {
 			old:  containers{container("main", "a", always), container("w", "b", always)},
 			new:  containers{container("w", "b", ifNotPresent), container("main", "c", never)},
 			want: []api.PullPolicy{always, always},
 		},
-		"a later plugin's container that does not pull is refused": {
+		"container added by a later plugin without Always is denied": {
 			old:           containers{container("main", "a", always)},
 			new:           containers{container("main", "a", always), container("w", "a", ifNotPresent)},
 			want:          []api.PullPolicy{always, ifNotPresent},
 			skipAdmit:     true,
 			wantForbidden: true,
 		},
-		"another image for a container that does not pull is refused": {
+		"image change on a container without Always is denied": {
 			old:           containers{container("main", "a", ifNotPresent), container("x", "b", ifNotPresent)},
 			new:           containers{container("main", "b", ifNotPresent), container("x", "b", ifNotPresent)},
 			want:          []api.PullPolicy{ifNotPresent, ifNotPresent},
 			wantForbidden: true,
 		},
-		"another image for an init container that does not pull is refused": {
+		"image change on an init container without Always is denied": {
 			old:            containers{container("main", "a", always)},
 			new:            containers{container("main", "a", always)},
 			want:           []api.PullPolicy{always},

@@ -26,7 +26,7 @@ import (
 	podadmissiontesting "k8s.io/kubernetes/pkg/kubeapiserver/admission/podadmission/testing"
 )
 
-// A client that replaces the pod without the tolerations which were added to it must not be refused for that.
+// The plugin restores the default tolerations, so that an update that omits them passes validation.
 func TestDynamicUpdateKeepsDefaultTolerations(t *testing.T) {
 	handler, err := newHandlerForTest()
 	if err != nil {

@@ -28,7 +28,7 @@ import (
 	podadmissiontesting "k8s.io/kubernetes/pkg/kubeapiserver/admission/podadmission/testing"
 )
 
-// recordingService denies the image "bad", and records what it was asked about.
+// recordingService records the images that it reviews and denies the image "bad".
 type recordingService struct{ images []string }
 
 func (r *recordingService) Review(review *v1alpha1.ImageReview) {

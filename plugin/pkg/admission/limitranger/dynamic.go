@@ -37,11 +37,13 @@ import (
 
 type limitFunc func(limitRange *corev1.LimitRange, kind string, obj runtime.Object) error
 
-// defaultAdded restricts the function that sets defaults to the containers that an update through pods/dynamic adds. The
-// others may be older than the LimitRange, and cannot be given requests and limits that they did not have without changing
-// the QoS class of the pod. Other requests are left to the function as they are.
+// defaultAdded wraps mutate so that an update to pods/dynamic applies defaults only to added
+// containers. Existing containers may predate the LimitRange, and giving them new requests or
+// limits could change the pod's QoS class. For other requests, defaultAdded returns mutate
+// unchanged.
 //
-// The annotation that says which defaults were set is not written: it would grow with every container that comes and goes.
+// The kubernetes.io/limit-ranger annotation is not updated, because it would grow with every added
+// container.
 func defaultAdded(a admission.Attributes, mutate limitFunc) limitFunc {
 	pod, oldPod, ok := dynamicUpdate(a)
 	if !ok {
@@ -51,7 +53,7 @@ func defaultAdded(a admission.Attributes, mutate limitFunc) limitFunc {
 	return func(limitRange *corev1.LimitRange, kind string, _ runtime.Object) error {
 		for _, i := range added {
 			container := &pod.Spec.Containers[i]
-			partial := podOf(container.DeepCopy())
+			partial := singleContainerPod(container.DeepCopy())
 			if err := mutate(limitRange, kind, partial); err != nil {
 				return err
 			}
@@ -65,8 +67,9 @@ func defaultAdded(a admission.Attributes, mutate limitFunc) limitFunc {
 	}
 }
 
-// validateDefaults returns an error if the defaults make it impossible to add the container, which validation would refuse
-// for something that the user did not ask for.
+// validateDefaults returns an error if the LimitRange gives the container a default for a resource
+// other than cpu and memory. Without this check, validation would reject the container because of a
+// resource that the user never specified.
 func validateDefaults(limitRange *corev1.LimitRange, container *api.Container, defaulted *api.ResourceRequirements) error {
 	names := sets.New[string]()
 	for _, list := range [][2]api.ResourceList{
@@ -74,7 +77,7 @@ func validateDefaults(limitRange *corev1.LimitRange, container *api.Container, d
 		{defaulted.Limits, container.Resources.Limits},
 	} {
 		for name := range list[0] {
-			if _, asked := list[1][name]; !asked && name != api.ResourceCPU && name != api.ResourceMemory {
+			if _, specified := list[1][name]; !specified && name != api.ResourceCPU && name != api.ResourceMemory {
 				names.Insert(string(name))
 			}
 		}
@@ -82,16 +85,21 @@ func validateDefaults(limitRange *corev1.LimitRange, container *api.Container, d
 	if len(names) == 0 {
 		return nil
 	}
-	return fmt.Errorf("container %q would get the default for %s of LimitRange %q, and containers that are added to a running pod can only ask for cpu and memory; "+
-		"take that default out of the LimitRange, and the min and max that it may come from, or create a new pod with the container", container.Name, strings.Join(sets.List(names), ", "), limitRange.Name)
+	return fmt.Errorf("container %q would get the default for %s of LimitRange %q, but containers added to a running pod can only request cpu and memory; "+
+		"remove the default from the LimitRange (including any min or max that implies it), or create a new pod with the container", container.Name, strings.Join(sets.List(names), ", "), limitRange.Name)
 }
 
-// validateChanged restricts the function that enforces limits to what an update through pods/dynamic asks for. Otherwise a
-// LimitRange that is newer than the pod would keep even its containers from being removed.
+// validateChanged wraps validate so that an update to pods/dynamic is checked only for the
+// resources that it changes. Otherwise, a LimitRange that is newer than the pod could block even a
+// removal. For other requests, validateChanged returns validate unchanged.
 //
-// The limits of containers are held against those that are added, and the resources that are changed of others, but a
-// container above the maximum may shrink. The limits of pods are held against the resources of which the pod asks for more,
-// and their ratio where it grows as well, unless containers are only removed.
+// The constraints are enforced for each resource as follows:
+//   - Container minimum and ratio: if the container is added or the resource changes.
+//   - Container maximum: if the container is added or the resource increases, so a container that
+//     exceeds the maximum can shrink.
+//   - Pod minimum and maximum: if the pod's total increases.
+//   - Pod ratio: if the pod's total increases, or if the ratio increases and the update adds or
+//     resizes a container.
 func validateChanged(a admission.Attributes, validate limitFunc) limitFunc {
 	pod, oldPod, ok := dynamicUpdate(a)
 	if !ok {
@@ -105,26 +113,27 @@ func validateChanged(a admission.Attributes, validate limitFunc) limitFunc {
 			pods.DiffContainers(pod.Spec.InitContainers, oldPod.Spec.InitContainers),
 		} {
 			for i := range changes.New {
-				container, old := podOf(&changes.New[i]), &api.Pod{}
+				container, old := singleContainerPod(&changes.New[i]), &api.Pod{}
 				if changes.Old[i] != nil {
-					old = podOf(changes.Old[i])
+					old = singleContainerPod(changes.Old[i])
 				}
 				if changes.Old[i] == nil || !apiequality.Semantic.DeepEqual(changes.Old[i].Resources, changes.New[i].Resources) {
 					removesOnly = false
 				}
-				grows := func(name api.ResourceName) bool { return asksForMore(name, container, old) }
-				changes := func(name api.ResourceName) bool { return grows(name) || asksForMore(name, old, container) }
-				errs = append(errs, validate(limitsHeld(limitRange, corev1.LimitTypeContainer, changes, grows, changes), kind, container))
+				grows := func(name api.ResourceName) bool { return resourceIncreases(name, container, old) }
+				changes := func(name api.ResourceName) bool { return grows(name) || resourceIncreases(name, old, container) }
+				errs = append(errs, validate(filterLimits(limitRange, corev1.LimitTypeContainer, changes, grows, changes), kind, container))
 			}
 		}
-		grows := func(name api.ResourceName) bool { return asksForMore(name, pod, oldPod) }
+		grows := func(name api.ResourceName) bool { return resourceIncreases(name, pod, oldPod) }
 		overcommits := func(name api.ResourceName) bool { return grows(name) || !removesOnly && ratioGrows(name, pod, oldPod) }
-		errs = append(errs, validate(limitsHeld(limitRange, corev1.LimitTypePod, grows, grows, overcommits), kind, obj))
+		errs = append(errs, validate(filterLimits(limitRange, corev1.LimitTypePod, grows, grows, overcommits), kind, obj))
 		return utilerrors.NewAggregate(errs)
 	}
 }
 
-// dynamicUpdate returns the pods of an update through pods/dynamic, and false for all other requests.
+// dynamicUpdate returns the new and the old pod of an update to pods/dynamic. ok is false for other
+// requests.
 func dynamicUpdate(a admission.Attributes) (pod, oldPod *api.Pod, ok bool) {
 	if !podadmission.IsDynamicUpdate(a) {
 		return nil, nil, false
@@ -133,19 +142,19 @@ func dynamicUpdate(a admission.Attributes) (pod, oldPod *api.Pod, ok bool) {
 	return pod, oldPod, err == nil
 }
 
-func podOf(container *api.Container) *api.Pod {
+func singleContainerPod(container *api.Container) *api.Pod {
 	return &api.Pod{Spec: api.PodSpec{Containers: []api.Container{*container}}}
 }
 
-// asksForMore returns true if the pod requests more of the resource than the old one, or may use more. A container without
-// a limit may use more than any with one.
-func asksForMore(name api.ResourceName, pod, oldPod *api.Pod) bool {
+// resourceIncreases returns true if pod has a higher request or limit for the resource than oldPod.
+// A missing limit counts as higher than any other limit.
+func resourceIncreases(name api.ResourceName, pod, oldPod *api.Pod) bool {
 	request, limit, unlimited := usageOf(name, pod)
 	oldRequest, oldLimit, oldUnlimited := usageOf(name, oldPod)
 	return request.Cmp(oldRequest) > 0 || unlimited > oldUnlimited || unlimited == oldUnlimited && limit.Cmp(oldLimit) > 0
 }
 
-// ratioGrows returns true if the limit of the pod for the resource is a larger multiple of its request than that of the old one.
+// ratioGrows returns true if pod has a higher limit-to-request ratio for the resource than oldPod.
 func ratioGrows(name api.ResourceName, pod, oldPod *api.Pod) bool {
 	request, limit, _ := usageOf(name, pod)
 	oldRequest, oldLimit, _ := usageOf(name, oldPod)
@@ -155,7 +164,8 @@ func ratioGrows(name api.ResourceName, pod, oldPod *api.Pod) bool {
 	return left.Cmp(right) > 0
 }
 
-// usageOf returns how much of the resource the pod requests, its limit, and how many containers have no limit.
+// usageOf returns the pod's total request and limit for the resource, and the number of containers
+// without a limit.
 func usageOf(name api.ResourceName, pod *api.Pod) (request, limit resource.Quantity, unlimited int) {
 	opts := podResourcesOptions{PodLevelResourcesEnabled: feature.DefaultFeatureGate.Enabled(features.PodLevelResources)}
 	limited := opts.PodLevelResourcesEnabled && pod.Spec.Resources != nil && !pod.Spec.Resources.Limits.Name(name, resource.DecimalSI).IsZero()
@@ -167,13 +177,14 @@ func usageOf(name api.ResourceName, pod *api.Pod) (request, limit resource.Quant
 	return podRequests(pod, opts)[name], podLimits(pod, opts)[name], unlimited
 }
 
-// limitsHeld returns the LimitRange with its limits of that type alone, and of those only minimum, maximum and ratio for the
-// resources for which they are held against an update.
-func limitsHeld(limitRange *corev1.LimitRange, limitType corev1.LimitType, minHeld, maxHeld, ratioHeld func(api.ResourceName) bool) *corev1.LimitRange {
-	only := func(list corev1.ResourceList, held func(api.ResourceName) bool) corev1.ResourceList {
+// filterLimits returns a copy of the LimitRange that has only the limits of the given type. The
+// copy includes the minimum, maximum or ratio of a resource only if the corresponding predicate
+// returns true.
+func filterLimits(limitRange *corev1.LimitRange, limitType corev1.LimitType, enforceMin, enforceMax, enforceRatio func(api.ResourceName) bool) *corev1.LimitRange {
+	only := func(list corev1.ResourceList, enforce func(api.ResourceName) bool) corev1.ResourceList {
 		result := corev1.ResourceList{}
 		for name, quantity := range list {
-			if held(api.ResourceName(name)) {
+			if enforce(api.ResourceName(name)) {
 				result[name] = quantity
 			}
 		}
@@ -183,7 +194,7 @@ func limitsHeld(limitRange *corev1.LimitRange, limitType corev1.LimitType, minHe
 	result.Spec.Limits = nil
 	for _, limit := range limitRange.Spec.Limits {
 		if limit.Type == limitType {
-			limit.Min, limit.Max, limit.MaxLimitRequestRatio = only(limit.Min, minHeld), only(limit.Max, maxHeld), only(limit.MaxLimitRequestRatio, ratioHeld)
+			limit.Min, limit.Max, limit.MaxLimitRequestRatio = only(limit.Min, enforceMin), only(limit.Max, enforceMax), only(limit.MaxLimitRequestRatio, enforceRatio)
 			result.Spec.Limits = append(result.Spec.Limits, limit)
 		}
 	}

@@ -57,35 +57,35 @@ func TestDynamicUpdate(t *testing.T) {
 		"added container within the limit": {limit: maxOne, old: containers{with("main", "1")}, new: containers{with("main", "1"), with("w", "1")}},
 		"added container above the limit": {limit: maxOne, old: containers{with("main", "1")}, new: containers{with("main", "1"), with("w", "2")},
 			wantError: "maximum cpu usage per Container is 1, but limit is 2"},
-		"added container takes the place of one of its size": {limit: maxOne, old: containers{with("main", "1"), with("x", "2")}, new: containers{with("main", "1"), with("w", "2")},
+		"same-size replacement above the limit": {limit: maxOne, old: containers{with("main", "1"), with("x", "2")}, new: containers{with("main", "1"), with("w", "2")},
 			wantError: "maximum cpu usage per Container is 1, but limit is 2"},
 		"resized container above the limit": {limit: maxOne, old: containers{with("main", "1")}, new: containers{with("main", "2")},
 			wantError: "maximum cpu usage per Container is 1, but limit is 2"},
-		"container that was above the limit before may stay":           {limit: maxOne, old: containers{with("main", "2")}, new: containers{with("w", "1"), with("main", "2")}},
-		"removal beside a container that was below the minimum before": {limit: minOne, old: containers{with("main", "500m"), with("x", "1")}, new: containers{with("main", "500m")}},
+		"existing container above the limit is ignored":        {limit: maxOne, old: containers{with("main", "2")}, new: containers{with("w", "1"), with("main", "2")}},
+		"removal while another container is below the minimum": {limit: minOne, old: containers{with("main", "500m"), with("x", "1")}, new: containers{with("main", "500m")}},
 		"added container takes the pod above the limit": {limit: podMaxTwo, old: containers{with("main", "1")}, new: containers{with("main", "1"), with("w", "1500m")},
 			wantError: "maximum cpu usage per Pod is 2, but limit is 2500m"},
-		"removal takes the pod below the minimum":         {limit: podMinTwo, old: containers{with("main", "1"), with("x", "1")}, new: containers{with("main", "1")}},
-		"removal leaves the pod above the maximum":        {limit: podMaxTwo, old: containers{with("main", "3"), with("x", "1")}, new: containers{with("main", "3")}},
-		"removal from a pod without limits":               {limit: podMaxTwo, old: containers{with("main", ""), with("x", "")}, new: containers{with("main", "")}},
-		"pod above the maximum shrinks":                   {limit: podMaxTwo, old: containers{with("main", "4")}, new: containers{with("main", "3")}},
-		"smaller container in a pod above the maximum":    {limit: podMaxTwo, old: containers{with("main", "3"), with("x", "1")}, new: containers{with("main", "3"), with("w", "500m")}},
-		"container in place of another one without limit": {limit: podMaxTwo, old: containers{with("main", ""), with("x", "")}, new: containers{with("main", ""), with("w", "")}},
-		"larger container in a pod above the maximum": {limit: podMaxTwo, old: containers{with("main", "3"), with("x", "1")}, new: containers{with("main", "3"), with("w", "1500m")},
+		"removal takes the pod below the minimum":            {limit: podMinTwo, old: containers{with("main", "1"), with("x", "1")}, new: containers{with("main", "1")}},
+		"removal leaves the pod above the maximum":           {limit: podMaxTwo, old: containers{with("main", "3"), with("x", "1")}, new: containers{with("main", "3")}},
+		"removal from a pod without limits":                  {limit: podMaxTwo, old: containers{with("main", ""), with("x", "")}, new: containers{with("main", "")}},
+		"pod above the maximum shrinks":                      {limit: podMaxTwo, old: containers{with("main", "4")}, new: containers{with("main", "3")}},
+		"smaller replacement in a pod above the maximum":     {limit: podMaxTwo, old: containers{with("main", "3"), with("x", "1")}, new: containers{with("main", "3"), with("w", "500m")}},
+		"replacement without limits in a pod without limits": {limit: podMaxTwo, old: containers{with("main", ""), with("x", "")}, new: containers{with("main", ""), with("w", "")}},
+		"larger replacement in a pod above the maximum": {limit: podMaxTwo, old: containers{with("main", "3"), with("x", "1")}, new: containers{with("main", "3"), with("w", "1500m")},
 			wantError: "maximum cpu usage per Pod is 2, but limit is 4500m"},
 		"added container without limit in a pod without limits": {limit: podMaxTwo, old: containers{with("main", "")}, new: containers{with("main", ""), with("w", "")},
 			wantError: "maximum cpu usage per Pod is 2.  No limit is specified"},
 		"container above the maximum shrinks": {limit: maxOne, old: containers{with("main", "3")}, new: containers{with("main", "2")}},
-		"container shrinks below the minimum, as through pods/resize": {limit: minOne, old: containers{with("main", "2")}, new: containers{with("main", "500m")},
+		"container shrinks below the minimum, as with pods/resize": {limit: minOne, old: containers{with("main", "2")}, new: containers{with("main", "500m")},
 			wantError: "minimum cpu usage per Container is 1, but request is 500m"},
-		"pod that was below the minimum before keeps its resources": {limit: podMinTwo, old: containers{with("main", "1")}, new: containers{with("main", "1")}},
-		"lower request takes the pod above the ratio, as through pods/resize": {limit: podRatioTwo, old: containers{requests("main", "1", "2")}, new: containers{requests("main", "100m", "2")},
+		"unchanged pod below the minimum": {limit: podMinTwo, old: containers{with("main", "1")}, new: containers{with("main", "1")}},
+		"lower request takes the pod above the ratio, as with pods/resize": {limit: podRatioTwo, old: containers{requests("main", "1", "2")}, new: containers{requests("main", "100m", "2")},
 			wantError: "cpu max limit to request ratio per Pod is 2, but provided ratio is 20"},
-		"container in place of one that requested more takes the pod above the ratio": {
+		"replacement with a lower request takes the pod above the ratio": {
 			limit: podRatioTwo, old: containers{with("main", "1"), requests("x", "1", "2")}, new: containers{with("main", "1"), requests("w", "100m", "2")},
 			wantError: "cpu max limit to request ratio per Pod is 2, but provided ratio is 2.7"},
 		"removal takes the pod above the ratio": {limit: podRatioTwo, old: containers{requests("main", "100m", "1"), with("x", "1")}, new: containers{requests("main", "100m", "1")}},
-		"container in place of its like in a pod above the ratio": {
+		"same-size replacement in a pod above the ratio": {
 			limit: podRatioTwo, old: containers{requests("main", "100m", "1"), requests("x", "100m", "1")}, new: containers{requests("main", "100m", "1"), requests("w", "100m", "1")}},
 		"only the added container gets defaults": {limit: defaults, old: containers{with("main", "")}, new: containers{with("w", ""), with("main", "")},
 			want: containers{with("w", "500m"), with("main", "")}},
@@ -116,7 +116,8 @@ func TestDynamicUpdate(t *testing.T) {
 	}
 }
 
-// A default that an added container cannot have is refused by its name: the user did not ask for it.
+// If an added container would get an unsupported default, the error must name the LimitRange,
+// because the user never specified that resource.
 func TestDynamicUpdateWithDefaultsForOtherResources(t *testing.T) {
 	storage := getLocalStorageResourceList("1Gi")
 	limit := createLimitRange(api.LimitTypeContainer, api.ResourceList{}, api.ResourceList{}, storage, storage, api.ResourceList{})
@@ -127,15 +128,15 @@ func TestDynamicUpdateWithDefaultsForOtherResources(t *testing.T) {
 	factory.Start(t.Context().Done())
 
 	main, w := api.Container{Name: "main"}, api.Container{Name: "w"}
-	asking := api.Container{Name: "w", Resources: getResourceRequirements(storage, storage)}
-	const want = `container "w" would get the default for ephemeral-storage of LimitRange "abc", and containers that are added to a running pod can only ask for cpu and memory`
+	withStorage := api.Container{Name: "w", Resources: getResourceRequirements(storage, storage)}
+	const want = `container "w" would get the default for ephemeral-storage of LimitRange "abc", but containers added to a running pod can only request cpu and memory`
 	for name, tc := range map[string]struct {
 		old, new  []api.Container
 		wantError string
 	}{
-		"added":             {old: []api.Container{main}, new: []api.Container{main, w}, wantError: want},
-		"removed":           {old: []api.Container{main, w}, new: []api.Container{main}},
-		"added and asks it": {old: []api.Container{main}, new: []api.Container{main, asking}}, // Left to validation, which says that it cannot.
+		"added":                          {old: []api.Container{main}, new: []api.Container{main, w}, wantError: want},
+		"removed":                        {old: []api.Container{main, w}, new: []api.Container{main}},
+		"added with an explicit request": {old: []api.Container{main}, new: []api.Container{main, withStorage}}, // API validation rejects this later.
 	} {
 		t.Run(name, func(t *testing.T) {
 			meta := metav1.ObjectMeta{Name: "p", Namespace: "test"}

@@ -34,16 +34,16 @@ func TestDynamicAdmission(t *testing.T) {
 	tests := map[string]struct {
 		node     string
 		old, new []string
-		// wantErr is a part of the error, empty if the update is admitted.
+		// wantErr is a substring of the expected error, or empty if the update is admitted.
 		wantErr string
 	}{
-		"a container is added on a node that declares the feature":      {"declares", []string{"a"}, []string{"a", "b"}, ""},
-		"a container is removed on a node that declares the feature":    {"declares", []string{"a", "b"}, []string{"b"}, ""},
-		"a container is added on a node that does not declare it":       {"old", []string{"a"}, []string{"a", "b"}, `requires features DynamicContainers which are not available on node "old"`},
-		"a container is removed on a node that does not declare it":     {"old", []string{"a", "b"}, []string{"b"}, `requires features DynamicContainers which are not available on node "old"`},
-		"a container is replaced on a node that does not declare it":    {"old", []string{"a"}, []string{"b"}, `requires features DynamicContainers which are not available on node "old"`},
-		"containers are reordered on a node that does not declare it":   {"old", []string{"a", "b"}, []string{"b", "a"}, ""},
-		"a container is removed on a node that does not exist any more": {"gone", []string{"a", "b"}, []string{"b"}, `node "gone" not found`},
+		"a container is added on a node that declares the feature":   {"declares", []string{"a"}, []string{"a", "b"}, ""},
+		"a container is removed on a node that declares the feature": {"declares", []string{"a", "b"}, []string{"b"}, ""},
+		"a container is added on a node that lacks the feature":      {"old", []string{"a"}, []string{"a", "b"}, `requires features DynamicContainers which are not available on node "old"`},
+		"a container is removed on a node that lacks the feature":    {"old", []string{"a", "b"}, []string{"b"}, `requires features DynamicContainers which are not available on node "old"`},
+		"a container is replaced on a node that lacks the feature":   {"old", []string{"a"}, []string{"b"}, `requires features DynamicContainers which are not available on node "old"`},
+		"containers are reordered on a node that lacks the feature":  {"old", []string{"a", "b"}, []string{"b", "a"}, ""},
+		"a container is removed on a node that no longer exists":     {"gone", []string{"a", "b"}, []string{"b"}, `node "gone" not found`},
 	}
 	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {

@@ -26,8 +26,8 @@ import (
 	podadmissiontesting "k8s.io/kubernetes/pkg/kubeapiserver/admission/podadmission/testing"
 )
 
-// Where an authorizer gives too much to nodes, admission still keeps them from adding containers
-// to their own pods.
+// Even if an authorizer allows the request, admission prevents a node from adding containers to its
+// own pods.
 func TestNodesCannotUseDynamic(t *testing.T) {
 	pod := &api.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "p"}, Spec: api.PodSpec{NodeName: "mynode"}}
 	plugin := NewPlugin(nodeidentifier.NewDefaultNodeIdentifier())

@@ -30,20 +30,19 @@ import (
 	v1 "k8s.io/kubernetes/pkg/apis/core/v1"
 )
 
-// asksForMore returns true if an update through pods/dynamic adds a container,
-// or asks for more cpu or memory. Any other update, such as one that removes
-// containers or changes an image, must not be refused because of its node: a
-// pod may well be larger than its node after the node has shrunk.
-func asksForMore(pod, oldPod *core.Pod) bool {
-	if pod.Spec.Resources != nil && (oldPod.Spec.Resources == nil || resourcesGrow(pod.Spec.Resources, oldPod.Spec.Resources)) {
+// addsOrIncreasesRequests returns true if the update adds a container or increases a request. Other
+// updates, such as removals and image changes, must not be denied for lack of capacity, because a
+// pod can exceed its node's allocatable resources after the node shrinks.
+func addsOrIncreasesRequests(pod, oldPod *core.Pod) bool {
+	if pod.Spec.Resources != nil && (oldPod.Spec.Resources == nil || requestsIncrease(pod.Spec.Resources, oldPod.Spec.Resources)) {
 		return true
 	}
-	return containersAskForMore(pod.Spec.Containers, oldPod.Spec.Containers) ||
-		containersAskForMore(pod.Spec.InitContainers, oldPod.Spec.InitContainers)
+	return containersAddedOrIncreased(pod.Spec.Containers, oldPod.Spec.Containers) ||
+		containersAddedOrIncreased(pod.Spec.InitContainers, oldPod.Spec.InitContainers)
 }
 
-// validateRemoval returns an error if containers are removed from a pod on a node that is no linux node: it would never take that
-// on, and no later change of the pod either.
+// validateRemoval returns an error if the update removes containers from a pod on a non-Linux node.
+// The kubelet would never allocate that update, which would also block all later updates.
 func (p *Plugin) validateRemoval(pod, oldPod *core.Pod, a admission.Attributes) error {
 	if len(pods.DiffContainers(pod.Spec.Containers, oldPod.Spec.Containers).Removed) == 0 {
 		return nil
@@ -53,7 +52,7 @@ func (p *Plugin) validateRemoval(pod, oldPod *core.Pod, a admission.Attributes) 
 	}
 	node, err := p.nodeLister.Get(pod.Spec.NodeName)
 	if err != nil {
-		// Whatever the node is, it is gone.
+		// The node no longer exists, so its operating system does not matter.
 		return nil
 	}
 	if err := validateLinuxNode(node); err != nil {
@@ -62,14 +61,14 @@ func (p *Plugin) validateRemoval(pod, oldPod *core.Pod, a admission.Attributes) 
 	return nil
 }
 
-func containersAskForMore(containers, oldContainers []core.Container) bool {
-	return len(pods.DiffContainers(containers, oldContainers).AddedOr(func(c, old *core.Container) bool {
-		return resourcesGrow(&c.Resources, &old.Resources)
+func containersAddedOrIncreased(containers, oldContainers []core.Container) bool {
+	return len(pods.DiffContainers(containers, oldContainers).AddedOrChanged(func(c, old *core.Container) bool {
+		return requestsIncrease(&c.Resources, &old.Resources)
 	})) > 0
 }
 
-// resourcesGrow returns true if a request grows or is added.
-func resourcesGrow(resources, oldResources *core.ResourceRequirements) bool {
+// requestsIncrease returns true if any request is added or increased.
+func requestsIncrease(resources, oldResources *core.ResourceRequirements) bool {
 	if apiequality.Semantic.DeepEqual(resources, oldResources) {
 		return false
 	}
@@ -81,8 +80,9 @@ func resourcesGrow(resources, oldResources *core.ResourceRequirements) bool {
 	return false
 }
 
-// withQuantities returns the error that the pod is larger than its node. For an update through pods/dynamic, its amounts are
-// as specs have them: "2210m" of cpu, and not "2210".
+// withQuantities rewrites the node capacity error of an update to pods/dynamic to use resource
+// quantities, for example "2210m" of cpu instead of "2210". For other requests, it returns err
+// unchanged.
 func withQuantities(a admission.Attributes, pod *core.Pod, node *corev1.Node, err error) error {
 	podV1 := &corev1.Pod{}
 	if a.GetSubresource() != core.PodSubresourceDynamic || v1.Convert_core_Pod_To_v1_Pod(pod, podV1, nil) != nil {

@@ -49,21 +49,21 @@ func TestDynamicAdmission(t *testing.T) {
 	tests := map[string]struct {
 		node     string
 		old, new containers
-		// wantErr is a part of the error, empty if the update is admitted.
+		// wantErr is a substring of the expected error, or empty if the update is admitted.
 		wantErr string
 	}{
-		"a container that fits is added":           {"linux", containers{container("a", "i", "1")}, containers{container("b", "i", "3"), container("a", "i", "1")}, ""},
-		"a container that never fits is added":     {"linux", containers{container("a", "i", "1")}, containers{container("b", "i", "4"), container("a", "i", "1")}, "node didn't have enough allocatable resources: cpu, requested: 5, allocatable: 4"},
-		"a container is added on a windows node":   {"windows", containers{container("a", "i", "")}, containers{container("a", "i", ""), container("b", "i", "")}, "only supported on linux nodes"},
-		"a container is removed on a windows node": {"windows", containers{container("a", "i", ""), container("b", "i", "")}, containers{container("a", "i", "")}, "only supported on linux nodes"},
-		"a container is removed on a missing node": {"missing", containers{container("a", "i", ""), container("b", "i", "")}, containers{container("a", "i", "")}, ""},
-		"an image changes on a windows node":       {"windows", containers{container("a", "i", "")}, containers{container("a", "j", "")}, ""},
-		"a container is added on a missing node":   {"missing", containers{container("a", "i", "")}, containers{container("a", "i", ""), container("b", "i", "")}, `node "missing" not found`},
-		"a container grows beyond the node":        {"linux", containers{container("a", "i", "1")}, containers{container("a", "i", "5")}, "node didn't have enough allocatable resources"},
-		"a pod larger than its node loses a part":  {"linux", containers{container("a", "i", "5"), container("b", "i", "3")}, containers{container("a", "i", "5")}, ""},
-		"a pod larger than its node shrinks":       {"linux", containers{container("a", "i", "6")}, containers{container("a", "i", "5")}, ""},
-		"a pod larger than its node gets an image": {"linux", containers{container("a", "i", "6")}, containers{container("a", "j", "6")}, ""},
-		"a pod larger than its node is reordered":  {"linux", containers{container("a", "i", "6"), container("b", "i", "1")}, containers{container("b", "i", "1"), container("a", "i", "6")}, ""},
+		"a container that fits is added":               {"linux", containers{container("a", "i", "1")}, containers{container("b", "i", "3"), container("a", "i", "1")}, ""},
+		"a container that never fits is added":         {"linux", containers{container("a", "i", "1")}, containers{container("b", "i", "4"), container("a", "i", "1")}, "node didn't have enough allocatable resources: cpu, requested: 5, allocatable: 4"},
+		"a container is added on a windows node":       {"windows", containers{container("a", "i", "")}, containers{container("a", "i", ""), container("b", "i", "")}, "only supported on linux nodes"},
+		"a container is removed on a windows node":     {"windows", containers{container("a", "i", ""), container("b", "i", "")}, containers{container("a", "i", "")}, "only supported on linux nodes"},
+		"a container is removed on a missing node":     {"missing", containers{container("a", "i", ""), container("b", "i", "")}, containers{container("a", "i", "")}, ""},
+		"an image changes on a windows node":           {"windows", containers{container("a", "i", "")}, containers{container("a", "j", "")}, ""},
+		"a container is added on a missing node":       {"missing", containers{container("a", "i", "")}, containers{container("a", "i", ""), container("b", "i", "")}, `node "missing" not found`},
+		"a container grows beyond the node's capacity": {"linux", containers{container("a", "i", "1")}, containers{container("a", "i", "5")}, "node didn't have enough allocatable resources"},
+		"a container is removed from an oversized pod": {"linux", containers{container("a", "i", "5"), container("b", "i", "3")}, containers{container("a", "i", "5")}, ""},
+		"an oversized pod shrinks":                     {"linux", containers{container("a", "i", "6")}, containers{container("a", "i", "5")}, ""},
+		"an image changes in an oversized pod":         {"linux", containers{container("a", "i", "6")}, containers{container("a", "j", "6")}, ""},
+		"containers are reordered in an oversized pod": {"linux", containers{container("a", "i", "6"), container("b", "i", "1")}, containers{container("b", "i", "1"), container("a", "i", "6")}, ""},
 	}
 	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {

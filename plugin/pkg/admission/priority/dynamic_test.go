@@ -27,7 +27,7 @@ import (
 	"k8s.io/utils/ptr"
 )
 
-// A client that replaces the pod without the priority that was computed for it must not be refused for that.
+// The plugin restores the computed priority, so that an update that omits it passes validation.
 func TestDynamicUpdateKeepsPriority(t *testing.T) {
 	oldPod := &core.Pod{
 		ObjectMeta: metav1.ObjectMeta{Name: "p", Namespace: "ns"},

@@ -26,8 +26,8 @@ import (
 	"k8s.io/kubernetes/pkg/kubeapiserver/admission/podadmission"
 )
 
-// admitDynamic mounts the service account token into the containers that the update adds, if the pod has a volume for
-// it. Nobody could write that mount down: the name of the volume has a random suffix.
+// admitDynamic mounts the service account token in added containers if the pod has a token volume.
+// A manifest cannot specify this mount, because the volume name has a random suffix.
 func (s *Plugin) admitDynamic(a admission.Attributes) error {
 	pod, added, err := addedContainers(a)
 	if err != nil || len(added) == 0 || !s.MountServiceAccountToken || !hasTokenVolume(pod) {
@@ -40,7 +40,7 @@ func (s *Plugin) admitDynamic(a admission.Attributes) error {
 	if !shouldAutomount(serviceAccount, pod) {
 		return nil
 	}
-	// mountServiceAccountToken adds no volume to a pod that has one.
+	// mountServiceAccountToken reuses the pod's existing token volume.
 	partial := &api.Pod{Spec: api.PodSpec{Volumes: pod.Spec.Volumes, Containers: copyContainers(pod, added)}}
 	s.mountServiceAccountToken(serviceAccount, partial)
 	for n, i := range added {
@@ -49,8 +49,9 @@ func (s *Plugin) admitDynamic(a admission.Attributes) error {
 	return nil
 }
 
-// validateDynamic makes sure that the containers which the update adds use only secrets that the service account may
-// mount, also by way of a volume that the pod got before that was enforced.
+// validateDynamic validates that added containers reference only the service account's mountable
+// secrets. The check includes the volumes that they mount, because a volume may predate the
+// enforcement of mountable secrets.
 func (s *Plugin) validateDynamic(a admission.Attributes) error {
 	pod, added, err := addedContainers(a)
 	if err != nil || len(added) == 0 {
@@ -68,7 +69,7 @@ func (s *Plugin) validateDynamic(a admission.Attributes) error {
 	}
 	partial := &api.Pod{Spec: api.PodSpec{Containers: copyContainers(pod, added)}}
 	for _, volume := range pod.Spec.Volumes {
-		if mounts(partial.Spec.Containers, volume.Name) {
+		if mountsVolume(partial.Spec.Containers, volume.Name) {
 			partial.Spec.Volumes = append(partial.Spec.Volumes, volume)
 		}
 	}
@@ -78,7 +79,7 @@ func (s *Plugin) validateDynamic(a admission.Attributes) error {
 	return nil
 }
 
-// addedContainers returns the updated pod, and the indices of the containers that the update adds.
+// addedContainers returns the updated pod and the indices of its added containers.
 func addedContainers(a admission.Attributes) (*api.Pod, []int, error) {
 	pod, oldPod, err := podadmission.PodsOf(a)
 	if err != nil {
@@ -104,7 +105,7 @@ func hasTokenVolume(pod *api.Pod) bool {
 	return false
 }
 
-func mounts(containers []api.Container, volume string) bool {
+func mountsVolume(containers []api.Container, volume string) bool {
 	for _, container := range containers {
 		for _, mount := range container.VolumeMounts {
 			if mount.Name == volume {

@@ -64,14 +64,14 @@ func TestDynamicUpdateLimitsSecrets(t *testing.T) {
 		added    *api.Container
 		want     string
 	}{
-		"env of a mountable secret":                                 {enforced: true, added: ptr.To(envOf("mine"))},
-		"envFrom of a mountable secret":                             {enforced: true, added: ptr.To(envFrom("mine"))},
-		"mount of a volume with a mountable secret":                 {enforced: true, added: ptr.To(mounting("mine"))},
-		"env of another secret":                                     {enforced: true, added: ptr.To(envOf("other")), want: `container w with envVar E referencing secret.secretName="other" is not allowed`},
-		"envFrom of another secret":                                 {enforced: true, added: ptr.To(envFrom("other")), want: `container w with envFrom referencing secret.secretName="other" is not allowed`},
-		"mount of a volume that the pod got before it was enforced": {enforced: true, added: ptr.To(mounting("other")), want: `volume with secret.secretName="other" is not allowed`},
-		"env of another secret, not enforced":                       {added: ptr.To(envOf("other"))},
-		"nothing added to a pod that uses another secret":           {enforced: true},
+		"env of a mountable secret":                       {enforced: true, added: ptr.To(envOf("mine"))},
+		"envFrom of a mountable secret":                   {enforced: true, added: ptr.To(envFrom("mine"))},
+		"mount of a volume with a mountable secret":       {enforced: true, added: ptr.To(mounting("mine"))},
+		"env of another secret":                           {enforced: true, added: ptr.To(envOf("other")), want: `container w with envVar E referencing secret.secretName="other" is not allowed`},
+		"envFrom of another secret":                       {enforced: true, added: ptr.To(envFrom("other")), want: `container w with envFrom referencing secret.secretName="other" is not allowed`},
+		"mount of a volume that predates enforcement":     {enforced: true, added: ptr.To(mounting("other")), want: `volume with secret.secretName="other" is not allowed`},
+		"env of another secret, not enforced":             {added: ptr.To(envOf("other"))},
+		"nothing added to a pod that uses another secret": {enforced: true},
 	}
 	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -102,7 +102,7 @@ func TestDynamicUpdateLimitsSecrets(t *testing.T) {
 	}
 }
 
-func TestDynamicUpdateRefusesUnknownServiceAccount(t *testing.T) {
+func TestDynamicUpdateDeniesUnknownServiceAccount(t *testing.T) {
 	plugin := newPluginWith(t, nil)
 	oldPod := &api.Pod{ObjectMeta: metav1.ObjectMeta{Name: "p", Namespace: "ns"}, Spec: api.PodSpec{
 		ServiceAccountName: "gone",
@@ -111,12 +111,12 @@ func TestDynamicUpdateRefusesUnknownServiceAccount(t *testing.T) {
 	removal := oldPod.DeepCopy()
 	removal.Spec.Containers = removal.Spec.Containers[:1]
 	if err := plugin.Validate(t.Context(), podadmissiontesting.DynamicUpdate(removal, oldPod, nil), nil); err != nil {
-		t.Errorf("a removal needs no service account: %v", err)
+		t.Errorf("a removal must not require the service account, got: %v", err)
 	}
 	addition := oldPod.DeepCopy()
 	addition.Spec.Containers = append(addition.Spec.Containers, api.Container{Name: "w"})
 	if err := plugin.Validate(t.Context(), podadmissiontesting.DynamicUpdate(addition, oldPod, nil), nil); err == nil {
-		t.Errorf("a container was added although it cannot be known which secrets it may use")
+		t.Errorf("want an error for an addition when the service account does not exist")
 	}
 }
 
@@ -131,10 +131,10 @@ func TestDynamicUpdateMountsToken(t *testing.T) {
 		added     []api.VolumeMount
 		want      []api.VolumeMount
 	}{
-		"pod with the volume":                        {volumes: []api.Volume{tokenVolume}, want: []api.VolumeMount{tokenMount}},
-		"pod without the volume":                     {volumes: []api.Volume{{Name: "data"}}},
-		"pod that opted out":                         {volumes: []api.Volume{tokenVolume}, automount: ptr.To(false)},
-		"container that mounts something else there": {volumes: []api.Volume{tokenVolume, {Name: "data"}}, added: []api.VolumeMount{ownMount}, want: []api.VolumeMount{ownMount}},
+		"pod with the volume":                            {volumes: []api.Volume{tokenVolume}, want: []api.VolumeMount{tokenMount}},
+		"pod without the volume":                         {volumes: []api.Volume{{Name: "data"}}},
+		"pod that opted out":                             {volumes: []api.Volume{tokenVolume}, automount: ptr.To(false)},
+		"container with its own mount at the token path": {volumes: []api.Volume{tokenVolume, {Name: "data"}}, added: []api.VolumeMount{ownMount}, want: []api.VolumeMount{ownMount}},
 	}
 	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {

@@ -14,7 +14,7 @@ See the License for the specific language governing permissions and
 limitations under the License.
 */
 
-// Package testing helps to test admission plugins with requests that write pods.
+// Package testing provides helpers for testing admission plugins that handle pod writes.
 package testing
 
 import (
@@ -27,20 +27,20 @@ import (
 	api "k8s.io/kubernetes/pkg/apis/core"
 )
 
-// DynamicUpdate returns the attributes of an update of the old pod through pods/dynamic, which the
-// given user makes. Most plugins do not look at the user; it may be nil for them.
+// DynamicUpdate returns the admission attributes of a pods/dynamic update from oldPod to pod.
+// userInfo may be nil if the plugin ignores the user.
 func DynamicUpdate(pod, oldPod *api.Pod, userInfo user.Info) admission.Attributes {
 	return admission.NewAttributesRecord(pod, oldPod, api.Kind("Pod").WithVersion("version"), pod.Namespace, pod.Name,
 		api.Resource("pods").WithVersion("version"), api.PodSubresourceDynamic, admission.Update, &metav1.UpdateOptions{}, false, userInfo)
 }
 
-// ExpectError fails the test unless the error has the wanted text in it, or is nil if that is empty.
+// ExpectError fails the test unless err contains want. If want is empty, err must be nil.
 func ExpectError(t *testing.T, err error, want string) {
 	t.Helper()
 	switch {
 	case want == "" && err != nil:
 		t.Errorf("unexpected error: %v", err)
 	case want != "" && (err == nil || !strings.Contains(err.Error(), want)):
-		t.Errorf("want an error with %q, got: %v", want, err)
+		t.Errorf("want an error containing %q, got: %v", want, err)
 	}
 }

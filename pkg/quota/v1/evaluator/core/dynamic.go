@@ -34,10 +34,13 @@ import (
 	"k8s.io/utils/clock"
 )
 
-// handlesDynamic returns true for updates through pods/dynamic that may need more quota than the pod has: those that add
-// containers or change resources, and those that move the pod into another scope. An update that only removes containers
-// needs none, and must not be refused because a container that stays lacks a request which a newer quota asks for; unless
-// the node could not do what was asked for before: what is left of that was free of charge, and may be possible.
+// handlesDynamic returns true if an update to pods/dynamic may need additional quota, because it
+// adds containers, changes resources or moves the pod to another quota scope.
+//
+// An update that only removes containers normally needs no quota, and must not be denied because an
+// existing container lacks a request that a newer quota requires. The exception is a pod whose
+// previous update was Infeasible. That update was not charged, and its remaining containers may now
+// fit on the node.
 func handlesDynamic(a admission.Attributes) bool {
 	if a.GetOperation() != admission.Update {
 		return false
@@ -50,13 +53,13 @@ func handlesDynamic(a admission.Attributes) bool {
 	if err != nil {
 		return false
 	}
-	return IsTerminating(oldPod) != IsTerminating(pod) || resourcehelper.IsPodResizeInfeasible(oldPod) && usesMore(pod, oldPod) ||
+	return IsTerminating(oldPod) != IsTerminating(pod) || resourcehelper.IsPodResizeInfeasible(oldPod) && increasesUsage(pod, oldPod) ||
 		!equality.Semantic.DeepEqual(pod.Spec.Resources, oldPod.Spec.Resources) ||
 		addsOrResizes(pod.Spec.Containers, oldPod.Spec.Containers) ||
 		addsOrResizes(pod.Spec.InitContainers, oldPod.Spec.InitContainers)
 }
 
-func usesMore(pod, oldPod *corev1.Pod) bool {
+func increasesUsage(pod, oldPod *corev1.Pod) bool {
 	usage, err := PodUsageFunc(pod, clock.RealClock{})
 	oldUsage, oldErr := PodUsageFunc(oldPod, clock.RealClock{})
 	return err != nil || oldErr != nil || len(quota.IsNegative(quota.Subtract(oldUsage, usage))) > 0
@@ -67,7 +70,7 @@ func addsOrResizes(containers, oldContainers []corev1.Container) bool {
 }
 
 func addedOrResized(containers, oldContainers []corev1.Container) (changed []corev1.Container) {
-	for _, i := range podcontainers.Diff(containers, oldContainers).AddedOr(func(c, old *corev1.Container) bool {
+	for _, i := range podcontainers.Diff(containers, oldContainers).AddedOrChanged(func(c, old *corev1.Container) bool {
 		return !equality.Semantic.DeepEqual(c.Resources, old.Resources)
 	}) {
 		changed = append(changed, containers[i])
@@ -75,8 +78,10 @@ func addedOrResized(containers, oldContainers []corev1.Container) (changed []cor
 	return changed
 }
 
-// ConstrainedPart implements resourcequota.UpdateConstrainer. A quota that is newer than the pod may ask for requests that its
-// containers lack: who adds another one has no part in that.
+// ConstrainedPart implements resourcequota.UpdateConstrainer. For pods/dynamic, it returns a copy
+// of the pod with only the added and resized containers, so that a quota created after the pod does
+// not deny the update because an existing container lacks a request. For other requests, it returns
+// the object unchanged.
 func (p *podEvaluator) ConstrainedPart(a admission.Attributes) runtime.Object {
 	if a.GetSubresource() != api.PodSubresourceDynamic {
 		return a.GetObject()
@@ -92,25 +97,29 @@ func (p *podEvaluator) ConstrainedPart(a admission.Attributes) runtime.Object {
 	return &part
 }
 
-// withoutOldVerdict returns the pod without the condition that its resize is pending if the condition is about an older
-// spec. That the node cannot do what was asked for then must not make free of charge what is asked for now.
-func withoutOldVerdict(pod *corev1.Pod) *corev1.Pod {
-	// The deletion of a pod changes its generation, and nothing else is asked for by that.
+// withoutStaleResizeCondition returns the pod without its PodResizePending condition if the
+// condition refers to an older generation. An Infeasible condition for an earlier spec must not
+// exempt the current spec from quota. The pod is returned unchanged if the feature gate is
+// disabled.
+func withoutStaleResizeCondition(pod *corev1.Pod) *corev1.Pod {
+	// Deleting a pod increments its generation without changing its requests.
 	if !feature.DefaultFeatureGate.Enabled(features.DynamicContainers) || pod.DeletionTimestamp != nil {
 		return pod
 	}
-	isOld := func(c corev1.PodCondition) bool {
+	isStale := func(c corev1.PodCondition) bool {
 		return c.Type == corev1.PodResizePending && c.ObservedGeneration < pod.Generation
 	}
-	if !slices.ContainsFunc(pod.Status.Conditions, isOld) {
+	if !slices.ContainsFunc(pod.Status.Conditions, isStale) {
 		return pod
 	}
 	result := *pod
-	result.Status.Conditions = slices.DeleteFunc(slices.Clone(pod.Status.Conditions), isOld)
+	result.Status.Conditions = slices.DeleteFunc(slices.Clone(pod.Status.Conditions), isStale)
 	return &result
 }
 
-// ExplainExceeded implements resourcequota.ExceededExplainer. Whatever runs counts, also beside that which replaces it.
+// ExplainExceeded implements resourcequota.ExceededExplainer. For pods/dynamic, it returns a hint
+// that names the terminating containers, which count against the quota in addition to their
+// replacements. It returns "" for other requests, or if no container is terminating.
 func (p *podEvaluator) ExplainExceeded(a admission.Attributes) string {
 	pod, err := toExternalPodOrError(a.GetObject())
 	if err != nil || a.GetSubresource() != api.PodSubresourceDynamic {
@@ -123,5 +132,5 @@ func (p *podEvaluator) ExplainExceeded(a admission.Attributes) string {
 	if len(names) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("removed containers count until they have stopped (%s): remove them first, and add others when that has happened", strings.Join(names, ", "))
+	return fmt.Sprintf("removed containers count against the quota until they terminate (%s): remove them in a separate update and wait for them to terminate before adding containers", strings.Join(names, ", "))
 }

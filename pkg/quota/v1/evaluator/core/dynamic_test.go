@@ -51,14 +51,14 @@ func TestPodEvaluatorHandlesDynamic(t *testing.T) {
 	}
 	tests := map[string]test{
 		"added":                     {old: pod(nil, with("a", "1")), new: pod(nil, with("a", "1"), with("b", "1")), want: true},
-		"added in place of another": {old: pod(nil, with("a", "1"), with("b", "1")), new: pod(nil, with("a", "1"), with("c", "1")), want: true},
+		"replaced":                  {old: pod(nil, with("a", "1"), with("b", "1")), new: pod(nil, with("a", "1"), with("c", "1")), want: true},
 		"resized":                   {old: pod(nil, with("a", "1")), new: pod(nil, with("a", "2")), want: true},
 		"scope changes":             {old: pod(nil, with("a", "1")), new: pod(ptr.To[int64](60), with("a", "1")), want: true},
 		"removed and scope changes": {old: pod(nil, with("a", "1"), with("b", "1")), new: pod(ptr.To[int64](60), with("a", "1")), want: true},
 		"removed":                   {old: pod(nil, with("a", "1"), with("b", "1")), new: pod(nil, with("b", "1"))},
 		"reordered":                 {old: pod(nil, with("a", "1"), with("b", "2")), new: pod(nil, with("b", "2"), with("a", "1"))},
 	}
-	// The node has a, and cannot do b and c.
+	// Container a is allocated. Adding b and c is Infeasible.
 	infeasible := func(generation int64, containers ...api.Container) *api.Pod {
 		pod := pod(nil, containers...)
 		pod.Generation = generation
@@ -71,8 +71,8 @@ func TestPodEvaluatorHandlesDynamic(t *testing.T) {
 		}
 		return pod
 	}
-	tests["removed a part of what the node cannot do"] = test{old: infeasible(2, with("a", "1"), with("b", "1"), with("c", "1")), new: infeasible(3, with("a", "1"), with("c", "1")), want: true}
-	tests["removed all that the node cannot do"] = test{old: infeasible(2, with("a", "1"), with("b", "1"), with("c", "1")), new: infeasible(3, with("a", "1"))}
+	tests["removed some infeasible containers"] = test{old: infeasible(2, with("a", "1"), with("b", "1"), with("c", "1")), new: infeasible(3, with("a", "1"), with("c", "1")), want: true}
+	tests["removed all infeasible containers"] = test{old: infeasible(2, with("a", "1"), with("b", "1"), with("c", "1")), new: infeasible(3, with("a", "1"))}
 	evaluator := NewPodEvaluator(nil, clock.RealClock{})
 	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -100,10 +100,10 @@ func TestConstraintsOfDynamicUpdates(t *testing.T) {
 		want  string
 	}{
 		"the added container has all requests": {added: with("b", api.ResourceCPU, api.ResourceMemory)},
-		"the added container lacks one":        {added: with("b", api.ResourceMemory), want: "must specify requests.cpu for: b"},
+		"the added container lacks a request":  {added: with("b", api.ResourceMemory), want: "must specify requests.cpu for: b"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			// The quota is newer than a.
+			// The quota was created after container a, which has no CPU request.
 			old := with("a", api.ResourceMemory)
 			attr := podadmissiontesting.DynamicUpdate(pod(old, tc.added), pod(old), nil)
 			err := evaluator.Constraints([]corev1.ResourceName{corev1.ResourceRequestsCPU}, evaluator.(resourcequota.UpdateConstrainer).ConstrainedPart(attr))
@@ -114,7 +114,7 @@ func TestConstraintsOfDynamicUpdates(t *testing.T) {
 	}
 }
 
-// What the node said of an older spec does not make a newer one free of charge.
+// An Infeasible condition for an older generation does not exempt the current spec from quota.
 func TestPodUsageOfInfeasiblePods(t *testing.T) {
 	container := func(name, cpu string) corev1.Container {
 		return corev1.Container{Name: name, Resources: corev1.ResourceRequirements{Requests: corev1.ResourceList{corev1.ResourceCPU: resource.MustParse(cpu)}}}
@@ -125,10 +125,10 @@ func TestPodUsageOfInfeasiblePods(t *testing.T) {
 		isDeleted          bool
 		want               string
 	}{
-		"the node refused this spec":              {true, 2, false, "1"},
-		"the node refused an older one":           {true, 1, false, "100"},
-		"the pod is being deleted since":          {true, 1, true, "1"},
-		"the node refused an older one, gate off": {false, 1, false, "1"},
+		"current generation is infeasible":               {true, 2, false, "1"},
+		"older generation was infeasible":                {true, 1, false, "100"},
+		"deleted after an infeasible update":             {true, 1, true, "1"},
+		"older generation was infeasible, gate disabled": {false, 1, false, "1"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			featuregatetesting.SetFeatureGatesDuringTest(t, feature.DefaultFeatureGate, featuregatetesting.FeatureOverrides{
@@ -161,8 +161,9 @@ func TestPodUsageOfInfeasiblePods(t *testing.T) {
 	}
 }
 
-// A full quota refuses a container in place of another one, which still runs, and says what to do.
-func TestExceededQuotaOfSwap(t *testing.T) {
+// An exhausted quota denies a replacement while the removed container is running, and the error
+// explains the fix.
+func TestExceededQuotaOnReplacement(t *testing.T) {
 	featurestesting.SetDynamicContainersDuringTest(t, true)
 	requests := api.ResourceList{api.ResourceCPU: resource.MustParse("1")}
 	pod := func(names ...string) *api.Pod {
@@ -181,7 +182,7 @@ func TestExceededQuotaOfSwap(t *testing.T) {
 	used := corev1.ResourceList{corev1.ResourceRequestsCPU: resource.MustParse("2")}
 	full := corev1.ResourceQuota{ObjectMeta: metav1.ObjectMeta{Name: "quota"}, Status: corev1.ResourceQuotaStatus{Hard: used, Used: used}}
 
-	// Of c and d, the node can only do one, so neither is charged.
+	// Adding both c and d is Infeasible, so neither is charged.
 	infeasible := pod("a", "b", "c", "d")
 	infeasible.Generation = 2
 	infeasible.Status.Conditions = []api.PodCondition{{Type: api.PodResizePending, Status: api.ConditionTrue, Reason: corev1.PodReasonInfeasible, ObservedGeneration: 2}}
@@ -194,11 +195,11 @@ func TestExceededQuotaOfSwap(t *testing.T) {
 		old, new *api.Pod
 		want     string
 	}{
-		"added":                           {old: pod("a", "b"), new: pod("a", "b", "c"), want: `pods "p" is forbidden: ` + exceeded},
-		"added in place of another":       {old: pod("a", "b"), new: pod("a", "c"), want: `pods "p" is forbidden: ` + exceeded + "; removed containers count until they have stopped (b): remove them first, and add others when that has happened"},
-		"added while a removed one stops": {old: pod("a"), new: pod("a", "c"), want: `pods "p" is forbidden: ` + exceeded + "; removed containers count until they have stopped (b): remove them first, and add others when that has happened"},
-		"removed":                         {old: pod("a", "b"), new: pod("a")},
-		"left of what was free of charge": {old: infeasible, new: feasible, want: `pods "p" is forbidden: ` + exceeded},
+		"added":                                  {old: pod("a", "b"), new: pod("a", "b", "c"), want: `pods "p" is forbidden: ` + exceeded},
+		"replaced":                               {old: pod("a", "b"), new: pod("a", "c"), want: `pods "p" is forbidden: ` + exceeded + "; removed containers count against the quota until they terminate (b): remove them in a separate update and wait for them to terminate before adding containers"},
+		"added while a container is terminating": {old: pod("a"), new: pod("a", "c"), want: `pods "p" is forbidden: ` + exceeded + "; removed containers count against the quota until they terminate (b): remove them in a separate update and wait for them to terminate before adding containers"},
+		"removed":                                {old: pod("a", "b"), new: pod("a")},
+		"remainder of an infeasible update":      {old: infeasible, new: feasible, want: `pods "p" is forbidden: ` + exceeded},
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, err := resourcequota.CheckRequest([]corev1.ResourceQuota{full}, podadmissiontesting.DynamicUpdate(tc.new, tc.old, nil), NewPodEvaluator(nil, clock.RealClock{}), nil)

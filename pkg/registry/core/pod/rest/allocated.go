@@ -41,31 +41,34 @@ import (
 )
 
 const (
-	// maxAllocatedPodBytes bounds the size of a pod that is read from a kubelet. It is several times
-	// the size of the largest pod that can be stored, to leave room for the encoding as JSON.
+	// maxAllocatedPodBytes limits the size of a pod read from a kubelet. It is several times the size
+	// of the largest storable pod, to allow for the overhead of JSON encoding.
 	maxAllocatedPodBytes = 8 * 1024 * 1024
-	// maxKubeletErrorBytes bounds how much of an error of a kubelet is shown.
+	// maxKubeletErrorBytes limits how much of a kubelet's error response is returned to the client.
 	maxKubeletErrorBytes = 1024
-	// kubeletPodNotFound is what a kubelet answers, with status 404, when nothing is allocated for
-	// the pod. A kubelet that does not serve allocated pods answers 404 with another text.
+	// kubeletPodNotFound is the body of the kubelet's 404 response for a pod that is not allocated. A
+	// kubelet that does not serve allocated pods returns 404 with a different body.
 	kubeletPodNotFound = "pod not found"
 )
 
-// kubeletAnnotations are what a kubelet notes on its copy of a pod. They are those of
-// pkg/kubelet/types, which would link the CRI client into the API server.
+// kubeletAnnotations are the annotations that the kubelet adds to its copy of a pod. They are
+// duplicated from pkg/kubelet/types, because importing that package would link the CRI client into
+// the API server.
 var kubeletAnnotations = []string{"kubernetes.io/config.source", "kubernetes.io/config.seen", "kubernetes.io/config.hash"}
 
-// AllocatedREST implements the allocated endpoint of a pod: the pod as its node has allocated it,
-// read from the kubelet on each request. The status of that pod is empty.
+// AllocatedREST implements the pods/allocated subresource. It reads the allocated pod from the
+// kubelet on each request. The returned pod has an empty status.
+//
+// See KEP-5972, "Allocated Subresource".
 type AllocatedREST struct {
-	// Store has the pods as the API server knows them.
+	// Store provides the desired pods.
 	Store       rest.Getter
 	KubeletConn client.ConnectionInfoGetter
-	// Timeout bounds the request to the kubelet. The default, zero, leaves it to the context.
+	// Timeout limits the request to the kubelet. If it is zero, only the context's deadline applies.
 	Timeout time.Duration
 }
 
-// allocatedPodTable converts pods without a status.
+// allocatedPodTable prints pods without the status columns.
 var allocatedPodTable = printerstorage.TableConvertor{TableGenerator: printers.NewTableGenerator().With(printersinternal.AddAllocatedPodHandlers)}
 
 var _ rest.Getter = &AllocatedREST{}
@@ -82,15 +85,16 @@ func (r *AllocatedREST) Destroy() {
 	// we don't destroy it here explicitly.
 }
 
-// ConvertToTable converts the pod for clients that ask for a table.
+// ConvertToTable implements rest.TableConvertor.
 func (r *AllocatedREST) ConvertToTable(ctx context.Context, object runtime.Object, tableOptions runtime.Object) (*metav1.Table, error) {
 	return allocatedPodTable.ConvertToTable(ctx, object, tableOptions)
 }
 
-// Get returns the allocated pod. All errors are API statuses: NotFound if the pod does not exist
-// or nothing is allocated for it, Timeout if the kubelet does not answer in time,
-// ServiceUnavailable if it cannot be reached or does not serve allocated pods, and InternalError
-// if it answers anything but this pod. It never falls back to the pod in the store.
+// Get returns the allocated pod. It never falls back to the desired pod. Errors are API statuses:
+//   - NotFound if the pod does not exist or is not allocated.
+//   - Timeout if the kubelet does not respond in time.
+//   - ServiceUnavailable if the kubelet is unreachable or does not serve allocated pods.
+//   - InternalError if the kubelet responds with anything other than the requested pod.
 func (r *AllocatedREST) Get(ctx context.Context, name string, options *metav1.GetOptions) (runtime.Object, error) {
 	obj, err := r.Store.Get(ctx, name, options)
 	if err != nil {
@@ -114,7 +118,7 @@ func (r *AllocatedREST) Get(ctx context.Context, name string, options *metav1.Ge
 
 	body, err := io.ReadAll(io.LimitReader(resp.Body, maxAllocatedPodBytes+1))
 	if err == nil {
-		// The kubelet sees that its client gives up, and may then end an answer that is not complete.
+		// If the context is done, the kubelet may have closed the response early without an error.
 		err = ctx.Err()
 	}
 	if err != nil {
@@ -124,13 +128,13 @@ func (r *AllocatedREST) Get(ctx context.Context, name string, options *metav1.Ge
 		return nil, kubeletError(pod, resp.StatusCode, body)
 	}
 	if len(body) > maxAllocatedPodBytes {
-		return nil, badKubeletAnswer(pod, fmt.Errorf("it is larger than %d bytes", maxAllocatedPodBytes))
+		return nil, invalidKubeletResponse(pod, fmt.Errorf("the response is larger than %d bytes", maxAllocatedPodBytes))
 	}
 	return decodeAllocatedPod(pod, body)
 }
 
-// requestAllocatedPod asks the kubelet of the pod for the allocated pod. It uses the transport
-// directly, which unlike an http.Client does not follow redirects.
+// requestAllocatedPod sends the request for the allocated pod to the pod's kubelet. It uses the
+// transport directly, because an http.Client would follow redirects.
 func (r *AllocatedREST) requestAllocatedPod(ctx context.Context, pod *api.Pod) (*http.Response, error) {
 	kubelet, err := r.KubeletConn.GetConnectionInfo(ctx, types.NodeName(pod.Spec.NodeName))
 	if err != nil {
@@ -151,23 +155,24 @@ func (r *AllocatedREST) requestAllocatedPod(ctx context.Context, pod *api.Pod) (
 	return kubelet.Transport.RoundTrip(req)
 }
 
-// decodeAllocatedPod returns the pod that the kubelet answered, if it is the given pod.
+// decodeAllocatedPod decodes the kubelet's response and verifies that it is the requested pod.
 func decodeAllocatedPod(pod *api.Pod, body []byte) (*api.Pod, error) {
 	allocated := &api.Pod{}
 	if err := runtime.DecodeInto(legacyscheme.Codecs.UniversalDecoder(), body, allocated); err != nil {
-		return nil, badKubeletAnswer(pod, fmt.Errorf("it is not a pod: %w", err))
+		return nil, invalidKubeletResponse(pod, fmt.Errorf("the response is not a pod: %w", err))
 	}
 	if allocated.Namespace != pod.Namespace || allocated.Name != pod.Name {
-		return nil, badKubeletAnswer(pod, fmt.Errorf("it is the pod %s/%s", allocated.Namespace, allocated.Name))
+		return nil, invalidKubeletResponse(pod, fmt.Errorf("got pod %s/%s", allocated.Namespace, allocated.Name))
 	}
 
-	// A kubelet knows a static pod by a UID of its own, which its mirror pod refers to.
+	// The kubelet's UID for a static pod differs from the mirror pod's UID. The mirror annotation
+	// holds the kubelet's UID.
 	uid := pod.UID
 	if staticUID, isMirror := pod.Annotations[api.MirrorPodAnnotationKey]; isMirror {
 		uid = types.UID(staticUID)
 	}
 	if allocated.UID != uid {
-		return nil, notAllocated(pod, fmt.Sprintf("node %q has another pod of this name", pod.Spec.NodeName))
+		return nil, notAllocated(pod, fmt.Sprintf("node %q has a different pod with this name", pod.Spec.NodeName))
 	}
 	allocated.UID = pod.UID
 
@@ -177,27 +182,28 @@ func decodeAllocatedPod(pod *api.Pod, body []byte) (*api.Pod, error) {
 	return allocated, nil
 }
 
-// notAllocated returns the error for a pod that exists, but for which nothing is allocated.
+// notAllocated returns the error for a pod that exists but is not allocated.
 func notAllocated(pod *api.Pod, reason string) error {
 	err := apierrors.NewNotFound(api.Resource("pods/allocated"), pod.Name)
 	err.ErrStatus.Message += ": " + reason
 	return err
 }
 
-// kubeletUnreachable returns the error for a request to the kubelet that got no complete answer.
+// kubeletUnreachable returns the error for a kubelet request that did not get a complete response.
 func kubeletUnreachable(pod *api.Pod, err error) error {
 	message := fmt.Sprintf("cannot get the allocated pod from the kubelet of node %q: %v", pod.Spec.NodeName, err)
 	switch {
 	case errors.Is(err, context.DeadlineExceeded):
 		return apierrors.NewTimeoutError(message, 0)
 	case apierrors.IsNotFound(err):
-		// The lookup of the node takes the resource to name from the request, which is for pods.
-		message = fmt.Sprintf("cannot get the allocated pod: there is no node %q", pod.Spec.NodeName)
+		// The node lookup takes the resource name in its error from the request, so the error would say
+		// "pods" instead of "nodes".
+		message = fmt.Sprintf("cannot get the allocated pod: node %q not found", pod.Spec.NodeName)
 	}
 	return apierrors.NewServiceUnavailable(message)
 }
 
-// kubeletError returns the error for a kubelet that answered with an HTTP status other than OK.
+// kubeletError returns the error for a kubelet response with an HTTP status other than 200.
 func kubeletError(pod *api.Pod, code int, body []byte) error {
 	text := strings.TrimSpace(strings.ToValidUTF8(string(body[:min(len(body), maxKubeletErrorBytes)]), ""))
 	switch {
@@ -207,11 +213,11 @@ func kubeletError(pod *api.Pod, code int, body []byte) error {
 		return apierrors.NewServiceUnavailable(fmt.Sprintf("the kubelet of node %q does not serve allocated pods: "+
 			"it is too old, or its KubeletAllocatedPodsEndpoint feature gate is not enabled", pod.Spec.NodeName))
 	default:
-		return badKubeletAnswer(pod, fmt.Errorf("HTTP status %d %s: %s", code, http.StatusText(code), text))
+		return invalidKubeletResponse(pod, fmt.Errorf("HTTP status %d %s: %s", code, http.StatusText(code), text))
 	}
 }
 
-// badKubeletAnswer returns the error for an answer of the kubelet that is not the allocated pod.
-func badKubeletAnswer(pod *api.Pod, reason error) error {
-	return apierrors.NewInternalError(fmt.Errorf("the kubelet of node %q did not answer with the allocated pod: %w", pod.Spec.NodeName, reason))
+// invalidKubeletResponse returns the error for a kubelet response that is not the allocated pod.
+func invalidKubeletResponse(pod *api.Pod, reason error) error {
+	return apierrors.NewInternalError(fmt.Errorf("the kubelet of node %q did not return the allocated pod: %w", pod.Spec.NodeName, reason))
 }

@@ -41,13 +41,13 @@ import (
 	kubetypes "k8s.io/kubernetes/pkg/kubelet/types"
 )
 
-// kubeletAt is the connection info of a kubelet that listens at a URL.
-type kubeletAt struct {
+// staticKubeletConn provides the connection info for a kubelet at a fixed URL.
+type staticKubeletConn struct {
 	url       string
 	transport http.RoundTripper
 }
 
-func (k kubeletAt) GetConnectionInfo(context.Context, types.NodeName) (*client.ConnectionInfo, error) {
+func (k staticKubeletConn) GetConnectionInfo(context.Context, types.NodeName) (*client.ConnectionInfo, error) {
 	location, err := url.Parse(k.url)
 	if err != nil {
 		return nil, err
@@ -57,7 +57,7 @@ func (k kubeletAt) GetConnectionInfo(context.Context, types.NodeName) (*client.C
 
 // startKubelet serves the handler over TLS, and returns the connection info of a client that
 // trusts it.
-func startKubelet(t *testing.T, handler http.HandlerFunc) kubeletAt {
+func startKubelet(t *testing.T, handler http.HandlerFunc) staticKubeletConn {
 	t.Helper()
 	server := httptest.NewTLSServer(handler)
 	t.Cleanup(server.Close)
@@ -66,7 +66,7 @@ func startKubelet(t *testing.T, handler http.HandlerFunc) kubeletAt {
 	if err := os.WriteFile(caFile, ca, 0600); err != nil {
 		t.Fatal(err)
 	}
-	return kubeletAt{url: server.URL, transport: kubeletTransport(t, caFile)}
+	return staticKubeletConn{url: server.URL, transport: kubeletTransport(t, caFile)}
 }
 
 func kubeletTransport(t *testing.T, caFile string) http.RoundTripper {
@@ -78,7 +78,7 @@ func kubeletTransport(t *testing.T, caFile string) http.RoundTripper {
 	return transport
 }
 
-// desiredPod is the pod in the store. What tells it from the allocated pod is the image "desired".
+// desiredPod returns the stored pod. Its image, "desired", distinguishes it from the allocated pod.
 func desiredPod() *api.Pod {
 	return &api.Pod{
 		ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "p", UID: "uid"},
@@ -86,14 +86,14 @@ func desiredPod() *api.Pod {
 	}
 }
 
-// allocatedPod is the pod as the kubelet has it.
+// allocatedPod returns the kubelet's copy of the pod.
 func allocatedPod() *corev1.Pod {
 	return &corev1.Pod{
 		TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Pod"},
 		ObjectMeta: metav1.ObjectMeta{
 			Namespace: "ns", Name: "p", UID: "uid",
 			Annotations: map[string]string{
-				"mine":                                 "kept",
+				"mine":                                 "preserved",
 				kubetypes.ConfigFirstSeenAnnotationKey: "2026-11-30T00:00:00Z",
 				kubetypes.ConfigSourceAnnotationKey:    "api",
 			},
@@ -102,8 +102,8 @@ func allocatedPod() *corev1.Pod {
 	}
 }
 
-// answer is a kubelet that answers with the allocated pod, changed.
-func answer(change func(*corev1.Pod)) http.HandlerFunc {
+// respondWithPod returns a kubelet handler that serves the allocated pod after applying change.
+func respondWithPod(change func(*corev1.Pod)) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) {
 		pod := allocatedPod()
 		change(pod)
@@ -112,8 +112,8 @@ func answer(change func(*corev1.Pod)) http.HandlerFunc {
 	}
 }
 
-// answerStatus is a kubelet that answers with a status and a text.
-func answerStatus(code int, text string) http.HandlerFunc {
+// respondWithStatus returns a kubelet handler that responds with the given status code and body.
+func respondWithStatus(code int, text string) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) {
 		w.WriteHeader(code)
 		_, _ = w.Write([]byte(text))
@@ -126,17 +126,17 @@ func TestAllocated(t *testing.T) {
 		kubelet   http.HandlerFunc
 		want      *api.Pod
 	}{
-		"the allocated pod, without what the kubelet notes on it": {
+		"kubelet annotations are removed": {
 			kubelet: func(w http.ResponseWriter, req *http.Request) {
 				if want := "/allocatedPods/ns/p/uid"; req.Method != http.MethodGet || req.URL.Path != want {
 					http.Error(w, "unexpected request", http.StatusTeapot)
 					return
 				}
-				answer(func(*corev1.Pod) {})(w, req)
+				respondWithPod(func(*corev1.Pod) {})(w, req)
 			},
-			want: &api.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "p", UID: "uid", Annotations: map[string]string{"mine": "kept"}}},
+			want: &api.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "p", UID: "uid", Annotations: map[string]string{"mine": "preserved"}}},
 		},
-		"a static pod, which the kubelet knows by a UID of its own": {
+		"a static pod has a different UID on the kubelet": {
 			changePod: func(pod *api.Pod) {
 				pod.UID = "mirror-uid"
 				pod.Annotations = map[string]string{api.MirrorPodAnnotationKey: "static-uid"}
@@ -146,18 +146,18 @@ func TestAllocated(t *testing.T) {
 					http.Error(w, "unexpected request", http.StatusTeapot)
 					return
 				}
-				answer(func(pod *corev1.Pod) {
+				respondWithPod(func(pod *corev1.Pod) {
 					pod.UID = "static-uid"
 					pod.Annotations[kubetypes.ConfigHashAnnotationKey] = "static-uid"
 				})(w, req)
 			},
-			want: &api.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "p", UID: "mirror-uid", Annotations: map[string]string{"mine": "kept"}}},
+			want: &api.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "p", UID: "mirror-uid", Annotations: map[string]string{"mine": "preserved"}}},
 		},
-		"a pod as large as can be stored": {
-			kubelet: answer(func(pod *corev1.Pod) {
+		"the largest storable pod": {
+			kubelet: respondWithPod(func(pod *corev1.Pod) {
 				pod.Spec.Containers[0].Args = []string{strings.Repeat("x", 3*1024*1024)}
 			}),
-			want: &api.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "p", UID: "uid", Annotations: map[string]string{"mine": "kept"}}},
+			want: &api.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "p", UID: "uid", Annotations: map[string]string{"mine": "preserved"}}},
 		},
 	}
 	for name, test := range tests {
@@ -177,34 +177,34 @@ func TestAllocated(t *testing.T) {
 				t.Errorf("unexpected metadata (-want +got):\n%s", diff)
 			}
 			if image := got.Spec.Containers[0].Image; image != "allocated" {
-				t.Errorf("got image %q, want that of the allocated pod", image)
+				t.Errorf("got image %q, want the allocated image", image)
 			}
 			if got.Spec.RestartPolicy != api.RestartPolicyAlways {
-				t.Errorf("the pod is not defaulted like one that is read from the store")
+				t.Errorf("API defaults were not applied to the allocated pod")
 			}
 		})
 	}
 }
 
-// Whatever is wrong ends within a bounded time with an API status that names the reason, and never
-// with the desired pod or with another one.
+// Every failure must return an API status that explains the reason, within a bounded time. Get must
+// never return the desired pod or a different pod instead.
 func TestAllocatedErrors(t *testing.T) {
-	elsewhere := startKubelet(t, answer(func(*corev1.Pod) {}))
+	redirectTarget := startKubelet(t, respondWithPod(func(*corev1.Pod) {}))
 	mirror := func(pod *api.Pod) {
 		pod.UID = "mirror-uid"
 		pod.Annotations = map[string]string{api.MirrorPodAnnotationKey: "static-uid"}
 	}
 	const (
-		badAnswer    = `the kubelet of node "n1" did not answer with the allocated pod: `
-		notFound     = `pods/allocated "p" not found: `
-		noEndpoint   = `the kubelet of node "n1" does not serve allocated pods: it is too old, or its KubeletAllocatedPodsEndpoint feature gate is not enabled`
-		notReachable = `cannot get the allocated pod from the kubelet of node "n1": `
+		invalidResponse = `the kubelet of node "n1" did not return the allocated pod: `
+		notFound        = `pods/allocated "p" not found: `
+		noEndpoint      = `the kubelet of node "n1" does not serve allocated pods: it is too old, or its KubeletAllocatedPodsEndpoint feature gate is not enabled`
+		notReachable    = `cannot get the allocated pod from the kubelet of node "n1": `
 	)
 	tests := map[string]struct {
 		store       error
 		changePod   func(*api.Pod)
 		kubelet     http.HandlerFunc
-		connect     func(kubeletAt) client.ConnectionInfoGetter
+		connect     func(staticKubeletConn) client.ConnectionInfoGetter
 		wantReason  metav1.StatusReason
 		wantMessage string
 	}{
@@ -219,21 +219,21 @@ func TestAllocatedErrors(t *testing.T) {
 			wantMessage: notFound + "the pod is not assigned to a node yet",
 		},
 		"node is gone": {
-			connect: func(kubeletAt) client.ConnectionInfoGetter {
+			connect: func(staticKubeletConn) client.ConnectionInfoGetter {
 				return &fakeKubeletConn{err: apierrors.NewNotFound(api.Resource("pods"), "n1")}
 			},
 			wantReason:  metav1.StatusReasonServiceUnavailable,
-			wantMessage: `cannot get the allocated pod: there is no node "n1"`,
+			wantMessage: `cannot get the allocated pod: node "n1" not found`,
 		},
 		"node has no address": {
-			connect: func(kubeletAt) client.ConnectionInfoGetter {
+			connect: func(staticKubeletConn) client.ConnectionInfoGetter {
 				return &fakeKubeletConn{err: errors.New("no preferred addresses found")}
 			},
 			wantReason:  metav1.StatusReasonServiceUnavailable,
 			wantMessage: notReachable + "no preferred addresses found",
 		},
 		"kubelet is down": {
-			connect: func(kubelet kubeletAt) client.ConnectionInfoGetter {
+			connect: func(kubelet staticKubeletConn) client.ConnectionInfoGetter {
 				closed := httptest.NewUnstartedServer(nil)
 				kubelet.url = "https://" + closed.Listener.Addr().String()
 				_ = closed.Listener.Close()
@@ -243,7 +243,7 @@ func TestAllocatedErrors(t *testing.T) {
 			wantMessage: "connection refused",
 		},
 		"kubelet with a certificate that is not trusted": {
-			connect: func(kubelet kubeletAt) client.ConnectionInfoGetter {
+			connect: func(kubelet staticKubeletConn) client.ConnectionInfoGetter {
 				kubelet.transport = http.DefaultTransport
 				return kubelet
 			},
@@ -255,76 +255,76 @@ func TestAllocatedErrors(t *testing.T) {
 			wantReason:  metav1.StatusReasonServiceUnavailable,
 			wantMessage: noEndpoint,
 		},
-		"kubelet with the endpoint turned off": {
-			kubelet:     answerStatus(http.StatusNotFound, "404: Page Not Found"),
+		"kubelet with the endpoint disabled": {
+			kubelet:     respondWithStatus(http.StatusNotFound, "404: Page Not Found"),
 			wantReason:  metav1.StatusReasonServiceUnavailable,
 			wantMessage: noEndpoint,
 		},
 		"kubelet that has not admitted the pod": {
-			kubelet:     answerStatus(http.StatusNotFound, "pod not found"),
+			kubelet:     respondWithStatus(http.StatusNotFound, "pod not found"),
 			wantReason:  metav1.StatusReasonNotFound,
 			wantMessage: notFound + `node "n1" has not admitted the pod, or no longer runs it`,
 		},
 		"kubelet that does not trust the API server": {
-			kubelet:     answerStatus(http.StatusForbidden, "Forbidden (user=kube-apiserver, verb=get, resource=nodes, subresource(s)=[pods proxy])"),
+			kubelet:     respondWithStatus(http.StatusForbidden, "Forbidden (user=kube-apiserver, verb=get, resource=nodes, subresource(s)=[pods proxy])"),
 			wantReason:  metav1.StatusReasonInternalError,
-			wantMessage: badAnswer + "HTTP status 403 Forbidden: Forbidden (user=kube-apiserver",
+			wantMessage: invalidResponse + "HTTP status 403 Forbidden: Forbidden (user=kube-apiserver",
 		},
 		"kubelet that fails": {
-			kubelet:     answerStatus(http.StatusInternalServerError, "checkpoint is corrupt"),
+			kubelet:     respondWithStatus(http.StatusInternalServerError, "checkpoint is corrupt"),
 			wantReason:  metav1.StatusReasonInternalError,
-			wantMessage: badAnswer + "HTTP status 500 Internal Server Error: checkpoint is corrupt",
+			wantMessage: invalidResponse + "HTTP status 500 Internal Server Error: checkpoint is corrupt",
 		},
-		"kubelet that fails at length": {
-			kubelet:     answerStatus(http.StatusInternalServerError, strings.Repeat("x", 1024)+"cut off"),
+		"long kubelet error is truncated": {
+			kubelet:     respondWithStatus(http.StatusInternalServerError, strings.Repeat("x", 1024)+"cut off"),
 			wantReason:  metav1.StatusReasonInternalError,
-			wantMessage: badAnswer + "HTTP status 500 Internal Server Error: " + strings.Repeat("x", 1024),
+			wantMessage: invalidResponse + "HTTP status 500 Internal Server Error: " + strings.Repeat("x", 1024),
 		},
-		"redirect to a server that would answer": {
+		"redirect to a working server": {
 			kubelet: func(w http.ResponseWriter, req *http.Request) {
-				http.Redirect(w, req, elsewhere.url+req.URL.Path, http.StatusFound)
+				http.Redirect(w, req, redirectTarget.url+req.URL.Path, http.StatusFound)
 			},
 			wantReason:  metav1.StatusReasonInternalError,
-			wantMessage: badAnswer + "HTTP status 302 Found",
+			wantMessage: invalidResponse + "HTTP status 302 Found",
 		},
-		"pod of another namespace": {
-			kubelet:     answer(func(pod *corev1.Pod) { pod.Namespace = "other" }),
+		"pod in another namespace": {
+			kubelet:     respondWithPod(func(pod *corev1.Pod) { pod.Namespace = "other" }),
 			wantReason:  metav1.StatusReasonInternalError,
-			wantMessage: badAnswer + "it is the pod other/p",
+			wantMessage: invalidResponse + "got pod other/p",
 		},
-		"pod of another name": {
-			kubelet:     answer(func(pod *corev1.Pod) { pod.Name = "other" }),
+		"pod with another name": {
+			kubelet:     respondWithPod(func(pod *corev1.Pod) { pod.Name = "other" }),
 			wantReason:  metav1.StatusReasonInternalError,
-			wantMessage: badAnswer + "it is the pod ns/other",
+			wantMessage: invalidResponse + "got pod ns/other",
 		},
-		"earlier pod of the same name": {
-			kubelet:     answer(func(pod *corev1.Pod) { pod.UID = "other" }),
+		"earlier pod with the same name": {
+			kubelet:     respondWithPod(func(pod *corev1.Pod) { pod.UID = "other" }),
 			wantReason:  metav1.StatusReasonNotFound,
-			wantMessage: notFound + `node "n1" has another pod of this name`,
+			wantMessage: notFound + `node "n1" has a different pod with this name`,
 		},
 		"other version of a static pod": {
 			changePod:   mirror,
-			kubelet:     answer(func(pod *corev1.Pod) { pod.UID = "new-static-uid" }),
+			kubelet:     respondWithPod(func(pod *corev1.Pod) { pod.UID = "new-static-uid" }),
 			wantReason:  metav1.StatusReasonNotFound,
-			wantMessage: notFound + `node "n1" has another pod of this name`,
+			wantMessage: notFound + `node "n1" has a different pod with this name`,
 		},
 		"ordinary pod in place of a static pod": {
 			changePod:   mirror,
-			kubelet:     answer(func(pod *corev1.Pod) { pod.UID = "mirror-uid" }),
+			kubelet:     respondWithPod(func(pod *corev1.Pod) { pod.UID = "mirror-uid" }),
 			wantReason:  metav1.StatusReasonNotFound,
-			wantMessage: notFound + `node "n1" has another pod of this name`,
+			wantMessage: notFound + `node "n1" has a different pod with this name`,
 		},
-		"something that is no pod": {
-			kubelet:     answerStatus(http.StatusOK, `{"apiVersion":"v1","kind":"Secret","metadata":{"namespace":"ns","name":"p","uid":"uid"}}`),
+		"object that is not a pod": {
+			kubelet:     respondWithStatus(http.StatusOK, `{"apiVersion":"v1","kind":"Secret","metadata":{"namespace":"ns","name":"p","uid":"uid"}}`),
 			wantReason:  metav1.StatusReasonInternalError,
-			wantMessage: badAnswer + "it is not a pod: ",
+			wantMessage: invalidResponse + "the response is not a pod: ",
 		},
-		"empty answer": {
-			kubelet:     answerStatus(http.StatusOK, ""),
+		"empty response": {
+			kubelet:     respondWithStatus(http.StatusOK, ""),
 			wantReason:  metav1.StatusReasonInternalError,
-			wantMessage: badAnswer + "it is the pod /",
+			wantMessage: invalidResponse + "got pod /",
 		},
-		"answer that does not end": {
+		"endless response": {
 			kubelet: func(w http.ResponseWriter, _ *http.Request) {
 				for chunk := []byte(strings.Repeat(" ", 1024*1024)); ; {
 					if _, err := w.Write(chunk); err != nil {
@@ -333,9 +333,9 @@ func TestAllocatedErrors(t *testing.T) {
 				}
 			},
 			wantReason:  metav1.StatusReasonInternalError,
-			wantMessage: badAnswer + "it is larger than 8388608 bytes",
+			wantMessage: invalidResponse + "the response is larger than 8388608 bytes",
 		},
-		"answer that breaks off": {
+		"truncated response": {
 			kubelet: func(w http.ResponseWriter, _ *http.Request) {
 				w.Header().Set("Content-Length", "1000")
 				_, _ = w.Write([]byte(`{"apiVersion":"v1","kind":"Pod"`))
@@ -351,7 +351,7 @@ func TestAllocatedErrors(t *testing.T) {
 				test.changePod(pod)
 			}
 			if test.kubelet == nil {
-				test.kubelet = answer(func(*corev1.Pod) {})
+				test.kubelet = respondWithPod(func(*corev1.Pod) {})
 			}
 			kubelet := startKubelet(t, test.kubelet)
 			r := &AllocatedREST{
@@ -367,12 +367,11 @@ func TestAllocatedErrors(t *testing.T) {
 	}
 }
 
-// A kubelet that hangs, before it answers or in the middle of it, costs the caller no more than
-// the timeout of kubelet operations.
+// The timeout applies whether the kubelet hangs before or during its response.
 func TestAllocatedTimeout(t *testing.T) {
 	tests := map[string]func(http.ResponseWriter){
-		"before the answer": func(http.ResponseWriter) {},
-		"in the middle of the answer": func(w http.ResponseWriter) {
+		"before the response": func(http.ResponseWriter) {},
+		"in the middle of the response": func(w http.ResponseWriter) {
 			_, _ = w.Write([]byte(`{"apiVersion":"v1","kind":"Pod"`))
 			w.(http.Flusher).Flush()
 		},
@@ -407,7 +406,7 @@ func wantAllocatedError(t *testing.T, r *AllocatedREST, reason metav1.StatusReas
 	}
 }
 
-// The answer has no status, so there are no columns that would show one.
+// The allocated pod has no status, so the table has no status columns.
 func TestAllocatedTable(t *testing.T) {
 	pod := desiredPod()
 	pod.Spec.Containers = append(pod.Spec.Containers, api.Container{Name: "w", Image: "other"})

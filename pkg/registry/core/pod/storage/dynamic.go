@@ -33,19 +33,18 @@ import (
 	registrypod "k8s.io/kubernetes/pkg/registry/core/pod"
 )
 
-// DynamicREST implements the REST endpoint for adding main containers to and
-// removing them from a running pod.
+// DynamicREST implements the pods/dynamic subresource, which adds regular containers to and removes
+// them from a running pod. See KEP-5972, "Dynamic Subresource".
 type DynamicREST struct {
-	store *genericregistry.Store
-	turns writeTurns
+	store  *genericregistry.Store
+	writes writeQueue
 }
 
 var _ rest.Patcher = &DynamicREST{}
 var _ rest.ResetFieldsStrategy = &DynamicREST{}
 var _ rest.TableConvertor = &DynamicREST{}
 
-// newDynamicREST returns the endpoint for the pods in the given store, which is
-// shared and not changed.
+// newDynamicREST returns a DynamicREST that uses a copy of the pod store with its own strategy.
 func newDynamicREST(store genericregistry.Store) *DynamicREST {
 	store.UpdateStrategy = registrypod.DynamicStrategy
 	store.ResetFieldsStrategy = registrypod.DynamicStrategy
@@ -68,24 +67,26 @@ func (r *DynamicREST) Get(ctx context.Context, name string, options *metav1.GetO
 	return r.store.Get(ctx, name, options)
 }
 
-// Update adds and removes main containers, and changes what the main resource
-// and pods/resize can change.
+// Update adds and removes regular containers, and applies any change that the main resource or
+// pods/resize allows. It returns NotFound if the pod does not exist, Conflict if the resource
+// version is stale, and Invalid if the update fails validation.
 func (r *DynamicREST) Update(ctx context.Context, name string, objInfo rest.UpdatedObjectInfo, createValidation rest.ValidateObjectFunc, updateValidation rest.ValidateObjectUpdateFunc, forceAllowCreate bool, options *metav1.UpdateOptions) (runtime.Object, bool, error) {
-	// forceAllowCreate is only true for server-side apply, of which the order counts as that of an update does.
+	// forceAllowCreate is true only for server-side apply, which keeps the client's container order,
+	// like a PUT.
 	if info, ok := genericapirequest.RequestInfoFrom(ctx); ok && info.Verb == "patch" && !forceAllowCreate {
 		objInfo = rest.WrapUpdatedObjectInfo(objInfo, keepFirstContainer)
 	}
-	endTurn := r.turns.take(ctx, types.NamespacedName{Namespace: genericapirequest.NamespaceValue(ctx), Name: name})
-	defer endTurn()
-	// We are explicitly setting forceAllowCreate to false in the call to the underlying storage because
-	// subresources should never allow create on update.
+	release := r.writes.acquire(ctx, types.NamespacedName{Namespace: genericapirequest.NamespaceValue(ctx), Name: name})
+	defer release()
+	// We are explicitly setting forceAllowCreate to false in the call to the underlying storage
+	// because subresources should never allow create on update.
 	return r.store.Update(ctx, name, objInfo, createValidation, updateValidation, false, options)
 }
 
-// keepFirstContainer moves containers that a patch has added before the first one of the pod behind all others. That
-// is where a strategic merge patch adds them, which rarely says anything about the order. But clients like kubectl
-// take the first container of a pod for the main one. If the patch removes that one, or another container of the
-// pod takes its place, the order stays as it is.
+// keepFirstContainer preserves the pod's first container, which clients such as kubectl use as the
+// default. A strategic merge patch that does not specify an order prepends new containers, so the
+// function moves them to the end of the list. The order is left unchanged if the patch removes the
+// first container or moves another existing container ahead of it.
 func keepFirstContainer(_ context.Context, newObj, oldObj runtime.Object) (runtime.Object, error) {
 	spec, old := &newObj.(*api.Pod).Spec, oldObj.(*api.Pod).Spec.Containers
 	i := slices.IndexFunc(spec.Containers, func(c api.Container) bool { return pods.HasContainer(old, c.Name) })
@@ -100,7 +101,7 @@ func (r *DynamicREST) GetResetFields() map[fieldpath.APIVersion]*fieldpath.Set {
 	return r.store.GetResetFields()
 }
 
-// ConvertToTable converts the pod for clients that ask for a table.
+// ConvertToTable implements rest.TableConvertor.
 func (r *DynamicREST) ConvertToTable(ctx context.Context, object runtime.Object, tableOptions runtime.Object) (*metav1.Table, error) {
 	return r.store.ConvertToTable(ctx, object, tableOptions)
 }

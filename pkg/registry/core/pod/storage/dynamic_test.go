@@ -32,13 +32,13 @@ func TestKeepFirstContainer(t *testing.T) {
 		return pod
 	}
 	for name, tc := range map[string]struct{ old, patched, want string }{
-		"nothing is added":                           {old: "a b", patched: "a b", want: "a b"},
-		"containers are added before the first one":  {old: "a b", patched: "x y a b", want: "a b x y"},
-		"containers are added elsewhere":             {old: "a b", patched: "a x b y", want: "a x b y"},
-		"a container replaces the first one":         {old: "a b", patched: "x b", want: "x b"},
-		"another container becomes the first one":    {old: "a b", patched: "x b a", want: "x b a"},
-		"all containers are replaced by other ones":  {old: "a b", patched: "x y", want: "x y"},
-		"no container is left, which is not allowed": {old: "a b"},
+		"nothing is added":                          {old: "a b", patched: "a b", want: "a b"},
+		"containers are added before the first one": {old: "a b", patched: "x y a b", want: "a b x y"},
+		"containers are added elsewhere":            {old: "a b", patched: "a x b y", want: "a x b y"},
+		"a container replaces the first one":        {old: "a b", patched: "x b", want: "x b"},
+		"another container becomes the first one":   {old: "a b", patched: "x b a", want: "x b a"},
+		"all containers are replaced by other ones": {old: "a b", patched: "x y", want: "x y"},
+		"all containers are removed":                {old: "a b"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			obj, err := keepFirstContainer(t.Context(), podWith(tc.patched), podWith(tc.old))

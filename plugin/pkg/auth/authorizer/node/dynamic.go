@@ -26,41 +26,39 @@ import (
 	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
 )
 
-// maxRemovedContainers is the number of removed containers per pod that are
-// remembered. More are only there if containers come and go while the node does
-// not report; it then loses access to what the oldest ones refer to.
+// maxRemovedContainers is the maximum number of removed containers cached per pod. A pod reaches
+// the limit only if containers are added and removed while the kubelet is not reporting status. The
+// oldest entries are then evicted, and the node loses access to the objects that they reference.
 const maxRemovedContainers = 100
 
-// removedContainers remembers the containers that were removed from the spec of
-// pods and may still run. A node must keep access to what they refer to until
-// they are gone, because it may have to start them again: a removal takes effect
-// only when the node has allocated it.
+// removedContainers caches the containers that were removed from a pod's spec but may still be
+// running. The node needs access to the secrets and config maps that they reference, because the
+// kubelet can restart a removed container until it allocates the removal.
 //
-// What was removed before this process started is not known to it, as nothing in
-// the API has the spec of a removed container: the node has no access then.
+// The API does not store the spec of a removed container. If a container was removed before this
+// API server started, the node cannot read the objects that only that container references.
 //
-// It is not safe for concurrent use: pod events arrive one at a time.
+// removedContainers is not safe for concurrent use. Pod events are handled one at a time.
 type removedContainers struct {
 	byPod map[types.UID][]removedContainer
 }
 
 type removedContainer struct {
 	name string
-	// env and envFrom are all in a container that refers to other objects.
+	// env and envFrom are the only container fields that reference other objects.
 	env     []corev1.EnvVar
 	envFrom []corev1.EnvFromSource
-	// generation is the first generation of the pod without the container.
+	// generation is the first pod generation that does not have the container.
 	generation int64
-	// containerID is the last one known before the removal, empty if there was none.
+	// containerID is the last container ID reported before the removal, or empty if there was none.
 	containerID string
 }
 
-// observe records an update to a pod. It returns true if the references of the
-// pod may have changed: if a container that has some was added to or removed from
-// the spec, or if one that was removed before is gone now.
+// observe updates the cache for a pod update. It returns true if the pod's references may have
+// changed, because a container with references was added or removed, or a cached container is gone.
 func (r *removedContainers) observe(oldPod, pod *corev1.Pod) bool {
 	if oldPod.UID != pod.UID {
-		r.forget(oldPod)
+		r.evict(oldPod)
 		return true
 	}
 	known := len(r.byPod[pod.UID])
@@ -68,7 +66,7 @@ func (r *removedContainers) observe(oldPod, pod *corev1.Pod) bool {
 	changed := len(removed) != known
 
 	if oldPod.Generation != pod.Generation {
-		for _, old := range referencingOnlyIn(oldPod, pod) {
+		for _, old := range containersOnlyIn(oldPod, pod) {
 			changed = true
 			c := removedContainer{name: old.Name, env: old.Env, envFrom: old.EnvFrom, generation: pod.Generation}
 			c.containerID = podutil.GetExistingContainerStatus(oldPod.Status.ContainerStatuses, old.Name).ContainerID
@@ -76,14 +74,14 @@ func (r *removedContainers) observe(oldPod, pod *corev1.Pod) bool {
 				removed = append(removed, c)
 			}
 		}
-		changed = changed || len(referencingOnlyIn(pod, oldPod)) > 0
+		changed = changed || len(containersOnlyIn(pod, oldPod)) > 0
 	}
 
 	if excess := len(removed) - maxRemovedContainers; excess > 0 {
 		removed = slices.Delete(removed, 0, excess)
 	}
 	if len(removed) == 0 {
-		r.forget(pod)
+		r.evict(pod)
 		return changed
 	}
 	if r.byPod == nil {
@@ -93,13 +91,13 @@ func (r *removedContainers) observe(oldPod, pod *corev1.Pod) bool {
 	return changed
 }
 
-// forget drops everything that is known about a pod.
-func (r *removedContainers) forget(pod *corev1.Pod) {
+// evict deletes the pod's entries from the cache.
+func (r *removedContainers) evict(pod *corev1.Pod) {
 	delete(r.byPod, pod.UID)
 }
 
-// addTo returns the pod with the removed containers that may still run, to find
-// everything that the node may read. The given pod is not changed.
+// addTo returns the pod with its cached removed containers appended, so that the graph includes
+// their references. It does not modify the given pod.
 func (r *removedContainers) addTo(pod *corev1.Pod) *corev1.Pod {
 	removed := r.byPod[pod.UID]
 	if len(removed) == 0 {
@@ -113,8 +111,9 @@ func (r *removedContainers) addTo(pod *corev1.Pod) *corev1.Pod {
 	return &result
 }
 
-// isGone returns true if the node is done with the container: it has seen the
-// removal, has nothing left to allocate, and the container does not run.
+// isGone returns true if the node no longer needs the container's references. This is the case if
+// the pod is terminal, or if the kubelet has observed the removal, has no pending update and no
+// longer runs the container.
 func (c *removedContainer) isGone(pod *corev1.Pod) bool {
 	if pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodFailed {
 		return true
@@ -131,17 +130,18 @@ func (c *removedContainer) isGone(pod *corev1.Pod) bool {
 	if !found || status.State.Terminated != nil {
 		return true
 	}
-	// The status may be that of the next container of this name.
+	// The status may belong to a newer container with the same name.
 	hasSuccessor := podcontainers.Find(pod.Spec.Containers, c.name) != nil
 	return hasSuccessor && (status.State.Running == nil || status.ContainerID != c.containerID)
 }
 
-// referencingOnlyIn returns the containers with references that the pod has, and another version of it
-// has not. A container cannot change what it refers to, so another one of the same name is another
-// container. In between, there was an update without it, which this process did not see.
-func referencingOnlyIn(pod, other *corev1.Pod) []*corev1.Container {
+// containersOnlyIn returns the containers that reference a secret or a config map and are in pod
+// but not in other, which is another version of the same pod. Containers with the same name but a
+// different env or envFrom count as different containers. Those fields are immutable, so a
+// difference means that the informer missed a removal and the name was reused.
+func containersOnlyIn(pod, other *corev1.Pod) []*corev1.Container {
 	var containers []*corev1.Container
-	for _, i := range podcontainers.Diff(pod.Spec.Containers, other.Spec.Containers).AddedOr(func(c, other *corev1.Container) bool {
+	for _, i := range podcontainers.Diff(pod.Spec.Containers, other.Spec.Containers).AddedOrChanged(func(c, other *corev1.Container) bool {
 		return !apiequality.Semantic.DeepEqual(c.Env, other.Env) || !apiequality.Semantic.DeepEqual(c.EnvFrom, other.EnvFrom)
 	}) {
 		if c := &pod.Spec.Containers[i]; hasReferences(c) {
@@ -151,7 +151,7 @@ func referencingOnlyIn(pod, other *corev1.Pod) []*corev1.Container {
 	return containers
 }
 
-// hasReferences returns true if the container gives access to objects beyond what the pod does.
+// hasReferences returns true if the container's environment references a secret or a config map.
 func hasReferences(c *corev1.Container) bool {
 	return len(c.EnvFrom) > 0 || slices.ContainsFunc(c.Env, func(env corev1.EnvVar) bool {
 		return env.ValueFrom != nil && (env.ValueFrom.SecretKeyRef != nil || env.ValueFrom.ConfigMapKeyRef != nil)

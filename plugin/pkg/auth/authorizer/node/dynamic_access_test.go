@@ -27,9 +27,9 @@ import (
 	"k8s.io/kubernetes/plugin/pkg/auth/authorizer/rbac/bootstrappolicy"
 )
 
-// A node decides on the containers that the API asks for. It neither adds containers to its own
-// pods, nor asks the API server to ask it what it has allocated.
-func TestNodeAuthorizerRefusesDynamicAndAllocated(t *testing.T) {
+// A node has no access to pods/dynamic or pods/allocated. It must not add containers to its own
+// pods, and it already has the allocated spec.
+func TestNodeAuthorizerDeniesDynamicAndAllocated(t *testing.T) {
 	graph := NewGraph()
 	authz := NewAuthorizer(graph, nodeidentifier.NewDefaultNodeIdentifier(), bootstrappolicy.NodeRules())
 	graph.AddPod(&corev1.Pod{
@@ -50,7 +50,7 @@ func TestNodeAuthorizerRefusesDynamicAndAllocated(t *testing.T) {
 	} {
 		decision, _, err := authz.Authorize(t.Context(), attributes(test.verb, test.subresource))
 		if decision == authorizer.DecisionAllow || err != nil {
-			t.Errorf("%s pods/%s: got %v, %v, want no allow", test.verb, test.subresource, decision, err)
+			t.Errorf("%s pods/%s: got %v, %v, want the request not to be allowed", test.verb, test.subresource, decision, err)
 		}
 	}
 }

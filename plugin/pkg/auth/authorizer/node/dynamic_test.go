@@ -32,20 +32,22 @@ import (
 	"k8s.io/kubernetes/plugin/pkg/auth/authorizer/rbac/bootstrappolicy"
 )
 
-// containerReading returns a container that reads the secret and the config map of a name.
-func containerReading(name, reads string) corev1.Container {
+// containerReferencing returns a container that references the secret and the config map named
+// objectName.
+func containerReferencing(name, objectName string) corev1.Container {
 	return corev1.Container{Name: name, EnvFrom: []corev1.EnvFromSource{
-		{SecretRef: &corev1.SecretEnvSource{LocalObjectReference: corev1.LocalObjectReference{Name: reads}}},
-		{ConfigMapRef: &corev1.ConfigMapEnvSource{LocalObjectReference: corev1.LocalObjectReference{Name: reads}}},
+		{SecretRef: &corev1.SecretEnvSource{LocalObjectReference: corev1.LocalObjectReference{Name: objectName}}},
+		{ConfigMapRef: &corev1.ConfigMapEnvSource{LocalObjectReference: corev1.LocalObjectReference{Name: objectName}}},
 	}}
 }
 
-// A node may read what the containers in the spec refer to as soon as they are
-// there, and what removed containers refer to until they are gone.
+// A node can read the objects that a container references from the time the container is added
+// until it is removed and has terminated.
 func TestNodeAuthorizerDynamicContainers(t *testing.T) {
 	node1 := &user.DefaultInfo{Name: "system:node:node1", Groups: []string{"system:nodes"}}
 
-	// Container x reads the secret and the config map x; container x=y reads those with the name y.
+	// Container "x" references the secret and config map named x. "x=y" is a container named x that
+	// references the objects named y.
 	pod := func(uid types.UID, generation, observed int64, containers []string, statuses ...corev1.ContainerStatus) *corev1.Pod {
 		pod := &corev1.Pod{
 			ObjectMeta: metav1.ObjectMeta{Name: "pod1", Namespace: "ns1", UID: uid, Generation: generation},
@@ -53,11 +55,11 @@ func TestNodeAuthorizerDynamicContainers(t *testing.T) {
 			Status:     corev1.PodStatus{Phase: corev1.PodRunning, ObservedGeneration: observed, ContainerStatuses: statuses},
 		}
 		for _, container := range containers {
-			name, reads, found := strings.Cut(container, "=")
+			name, objectName, found := strings.Cut(container, "=")
 			if !found {
-				reads = name
+				objectName = name
 			}
-			pod.Spec.Containers = append(pod.Spec.Containers, containerReading(name, reads))
+			pod.Spec.Containers = append(pod.Spec.Containers, containerReferencing(name, objectName))
 		}
 		return pod
 	}
@@ -79,18 +81,18 @@ func TestNodeAuthorizerDynamicContainers(t *testing.T) {
 		pod.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodResizePending, Status: corev1.ConditionTrue}}
 		return pod
 	}
-	ended := func(pod *corev1.Pod) *corev1.Pod {
+	succeeded := func(pod *corev1.Pod) *corev1.Pod {
 		pod.Status.Phase = corev1.PodSucceeded
 		return pod
 	}
 
 	type step struct {
-		what string
-		// pod is the next version of the pod, nil if it was deleted.
+		desc string
+		// pod is the next version of the pod, or nil if the pod was deleted.
 		pod        *corev1.Pod
 		want, deny []string
 	}
-	// restarted is a step at which another API server starts.
+	// A step with this name simulates an API server restart.
 	const restarted = "the API server restarts"
 	tests := map[string][]step{
 		"a container is added": {
@@ -100,10 +102,10 @@ func TestNodeAuthorizerDynamicContainers(t *testing.T) {
 		"a container is removed": {
 			{"created", pod("u", 1, 1, []string{"a", "b"}, running("a"), running("b")), []string{"a", "b"}, nil},
 			{"b removed", pod("u", 2, 1, []string{"a"}, running("a"), running("b")), []string{"a", "b"}, nil},
-			{"seen by the node", pod("u", 2, 2, []string{"a"}, running("a"), running("b")), []string{"a", "b"}, nil},
-			{"b has stopped", pod("u", 2, 2, []string{"a"}, running("a"), terminated("b")), []string{"a"}, []string{"b"}},
+			{"observed by the kubelet", pod("u", 2, 2, []string{"a"}, running("a"), running("b")), []string{"a", "b"}, nil},
+			{"b has terminated", pod("u", 2, 2, []string{"a"}, running("a"), terminated("b")), []string{"a"}, []string{"b"}},
 		},
-		"a container is removed, and its status is dropped at once": {
+		"a container is removed, and its status is dropped immediately": {
 			{"created", pod("u", 1, 1, []string{"a", "b"}, running("a"), running("b")), []string{"a", "b"}, nil},
 			{"b removed", pod("u", 2, 1, []string{"a"}, running("a"), running("b")), []string{"a", "b"}, nil},
 			{"b gone", pod("u", 2, 2, []string{"a"}, running("a")), []string{"a"}, []string{"b"}},
@@ -112,7 +114,7 @@ func TestNodeAuthorizerDynamicContainers(t *testing.T) {
 			{"created", pod("u", 1, 1, []string{"a"}, running("a")), []string{"a"}, []string{"b"}},
 			{"b added", pod("u", 2, 1, []string{"a", "b"}, running("a")), []string{"a", "b"}, nil},
 			{"b removed", pod("u", 3, 1, []string{"a"}, running("a")), []string{"a", "b"}, nil},
-			{"seen by the node", pod("u", 3, 3, []string{"a"}, running("a")), []string{"a"}, []string{"b"}},
+			{"observed by the kubelet", pod("u", 3, 3, []string{"a"}, running("a")), []string{"a"}, []string{"b"}},
 		},
 		"a removal is deferred while another container is added": {
 			{"created", pod("u", 1, 1, []string{"a", "b"}, running("a"), running("b")), []string{"a", "b"}, []string{"c"}},
@@ -120,73 +122,73 @@ func TestNodeAuthorizerDynamicContainers(t *testing.T) {
 			{"deferred, b crashes", pending(pod("u", 2, 2, []string{"a", "c"}, running("a"), terminated("b"))), []string{"a", "b", "c"}, nil},
 			{"allocated", pod("u", 2, 2, []string{"a", "c"}, running("a"), terminated("b")), []string{"a", "c"}, []string{"b"}},
 		},
-		"a removed container comes back": {
+		"a removed container is added again": {
 			{"created", pod("u", 1, 1, []string{"a", "b"}), []string{"a", "b"}, nil},
 			{"b removed", pod("u", 2, 1, []string{"a"}), []string{"a", "b"}, nil},
 			{"b added again", pod("u", 3, 1, []string{"a", "b"}), []string{"a", "b"}, nil},
 			{"b removed again", pod("u", 4, 4, []string{"a"}), []string{"a"}, []string{"b"}},
 		},
-		"a removed container comes back with other references, and the old one still runs": {
+		"a removed container is added again with other references, and the old one still runs": {
 			{"created", pod("u", 1, 1, []string{"a", "b"}, running("a"), running("b")), []string{"a", "b"}, []string{"x"}},
 			{"b removed", pod("u", 2, 1, []string{"a"}, running("a"), running("b")), []string{"a", "b"}, []string{"x"}},
 			{"b added again", pod("u", 3, 1, []string{"a", "b=x"}, running("a"), running("b")), []string{"a", "b", "x"}, nil},
 			{"deferred", pending(pod("u", 3, 3, []string{"a", "b=x"}, running("a"), waiting("b"))), []string{"a", "b", "x"}, nil},
-			{"allocated, the old one stops", pod("u", 3, 3, []string{"a", "b=x"}, running("a"), running("b")), []string{"a", "b", "x"}, nil},
-			{"the new one runs", pod("u", 3, 3, []string{"a", "b=x"}, running("a"), runningAs("b", "2")), []string{"a", "x"}, []string{"b"}},
+			{"allocated, the old b is terminating", pod("u", 3, 3, []string{"a", "b=x"}, running("a"), running("b")), []string{"a", "b", "x"}, nil},
+			{"the new b is running", pod("u", 3, 3, []string{"a", "b=x"}, running("a"), runningAs("b", "2")), []string{"a", "x"}, []string{"b"}},
 		},
-		"a removed container comes back with other references after it has stopped": {
+		"a removed container is added again with other references after it has terminated": {
 			{"created", pod("u", 1, 1, []string{"a", "b"}, running("a"), running("b")), []string{"a", "b"}, []string{"x"}},
-			{"b removed and seen", pod("u", 2, 2, []string{"a"}, running("a"), running("b")), []string{"a", "b"}, []string{"x"}},
-			{"b has stopped and is added again", pod("u", 3, 2, []string{"a", "b=x"}, running("a"), terminated("b")), []string{"a", "x"}, []string{"b"}},
-			{"seen by the node", pod("u", 3, 3, []string{"a", "b=x"}, running("a"), terminated("b")), []string{"a", "x"}, []string{"b"}},
+			{"b removed and observed", pod("u", 2, 2, []string{"a"}, running("a"), running("b")), []string{"a", "b"}, []string{"x"}},
+			{"b has terminated and is added again", pod("u", 3, 2, []string{"a", "b=x"}, running("a"), terminated("b")), []string{"a", "x"}, []string{"b"}},
+			{"observed by the kubelet", pod("u", 3, 3, []string{"a", "b=x"}, running("a"), terminated("b")), []string{"a", "x"}, []string{"b"}},
 		},
-		"a container comes and goes three times before the node sees it": {
+		"a container name is used three times before the node observes it": {
 			{"created", pod("u", 1, 1, []string{"a", "b=x"}, running("a")), []string{"a", "x"}, []string{"y", "z"}},
 			{"replaced", pod("u", 3, 1, []string{"a", "b=y"}, running("a")), []string{"a", "x", "y"}, []string{"z"}},
 			{"replaced again", pod("u", 5, 1, []string{"a", "b=z"}, running("a")), []string{"a", "x", "y", "z"}, nil},
-			{"the last one runs", pod("u", 5, 5, []string{"a", "b=z"}, running("a"), runningAs("b", "3")), []string{"a", "z"}, []string{"x", "y"}},
+			{"the last b is running", pod("u", 5, 5, []string{"a", "b=z"}, running("a"), runningAs("b", "3")), []string{"a", "z"}, []string{"x", "y"}},
 		},
-		"the update without the container was missed": {
+		"the informer misses the removal": {
 			{"created", pod("u", 1, 1, []string{"a", "b"}, running("a"), running("b")), []string{"a", "b"}, []string{"x"}},
 			{"b replaced by another b", pod("u", 3, 1, []string{"a", "b=x"}, running("a"), running("b")), []string{"a", "b", "x"}, nil},
-			{"the new one runs", pod("u", 3, 3, []string{"a", "b=x"}, running("a"), runningAs("b", "2")), []string{"a", "x"}, []string{"b"}},
+			{"the new b is running", pod("u", 3, 3, []string{"a", "b=x"}, running("a"), runningAs("b", "2")), []string{"a", "x"}, []string{"b"}},
 		},
 		"a removed container crashes and waits": {
 			{"created", pod("u", 1, 1, []string{"a", "b"}, running("a"), waiting("b")), []string{"a", "b"}, nil},
 			{"b removed", pod("u", 2, 1, []string{"a"}, running("a"), waiting("b")), []string{"a", "b"}, nil},
-			{"seen by the node", pod("u", 2, 2, []string{"a"}, running("a"), waiting("b")), []string{"a", "b"}, nil},
-			{"b has stopped", pod("u", 2, 2, []string{"a"}, running("a"), terminated("b")), []string{"a"}, []string{"b"}},
+			{"observed by the kubelet", pod("u", 2, 2, []string{"a"}, running("a"), waiting("b")), []string{"a", "b"}, nil},
+			{"b has terminated", pod("u", 2, 2, []string{"a"}, running("a"), terminated("b")), []string{"a"}, []string{"b"}},
 		},
-		"other updates of the pod and of its status change nothing": {
+		"unrelated spec and status updates do not affect access": {
 			{"created", pod("u", 1, 1, []string{"a", "b"}, running("a"), running("b")), []string{"a", "b"}, nil},
 			{"another update", pod("u", 2, 1, []string{"b", "a"}, running("a"), running("b")), []string{"a", "b"}, nil},
 			{"b removed", pod("u", 3, 1, []string{"a"}, running("a"), running("b")), []string{"a", "b"}, nil},
 			{"c added", pod("u", 4, 1, []string{"a", "c"}, running("a"), running("b")), []string{"a", "b", "c"}, nil},
-			{"the first update is seen", pod("u", 4, 2, []string{"a", "c"}, running("a"), running("b")), []string{"a", "b", "c"}, nil},
-			{"all are seen", pod("u", 4, 4, []string{"a", "c"}, running("a"), running("b"), running("c")), []string{"a", "b", "c"}, nil},
-			{"b has stopped", pod("u", 4, 4, []string{"a", "c"}, running("a"), terminated("b"), running("c")), []string{"a", "c"}, []string{"b"}},
+			{"the first update is observed", pod("u", 4, 2, []string{"a", "c"}, running("a"), running("b")), []string{"a", "b", "c"}, nil},
+			{"all updates are observed", pod("u", 4, 4, []string{"a", "c"}, running("a"), running("b"), running("c")), []string{"a", "b", "c"}, nil},
+			{"b has terminated", pod("u", 4, 4, []string{"a", "c"}, running("a"), terminated("b"), running("c")), []string{"a", "c"}, []string{"b"}},
 		},
 		"the API server restarts while a removed container runs": {
 			{"created", pod("u", 1, 1, []string{"a", "b"}, running("a"), running("b")), []string{"a", "b"}, nil},
 			{"b removed", pod("u", 2, 1, []string{"a"}, running("a"), running("b")), []string{"a", "b"}, nil},
 			{restarted, pod("u", 2, 1, []string{"a"}, running("a"), running("b")), []string{"a"}, []string{"b"}},
-			{"seen by the node", pod("u", 2, 2, []string{"a"}, running("a"), running("b")), []string{"a"}, []string{"b"}},
+			{"observed by the kubelet", pod("u", 2, 2, []string{"a"}, running("a"), running("b")), []string{"a"}, []string{"b"}},
 		},
 		"the API server restarts after a container was added": {
 			{"created", pod("u", 1, 1, []string{"a"}, running("a")), []string{"a"}, []string{"b"}},
 			{restarted, pod("u", 2, 1, []string{"a", "b"}, running("a")), []string{"a", "b"}, nil},
 		},
-		"the pod ends": {
+		"the pod succeeds": {
 			{"created", pod("u", 1, 1, []string{"a", "b"}, running("a"), running("b")), []string{"a", "b"}, nil},
 			{"b removed", pod("u", 2, 1, []string{"a"}, running("a"), running("b")), []string{"a", "b"}, nil},
-			{"ended", ended(pod("u", 2, 1, []string{"a"}, running("a"), running("b"))), []string{"a"}, []string{"b"}},
+			{"succeeded", succeeded(pod("u", 2, 1, []string{"a"}, running("a"), running("b"))), []string{"a"}, []string{"b"}},
 		},
 		"the pod is deleted": {
 			{"created", pod("u", 1, 1, []string{"a", "b"}, running("b")), []string{"a", "b"}, nil},
 			{"b removed", pod("u", 2, 1, []string{"a"}, running("b")), []string{"a", "b"}, nil},
 			{"deleted", nil, nil, []string{"a", "b"}},
 		},
-		"the pod is replaced by another of the same name": {
+		"the pod is replaced by another with the same name": {
 			{"created", pod("u", 1, 1, []string{"a", "b"}, running("b")), []string{"a", "b"}, nil},
 			{"b removed", pod("u", 2, 1, []string{"a"}, running("b")), []string{"a", "b"}, nil},
 			{"replaced", pod("other", 1, 0, []string{"a"}), []string{"a"}, []string{"b"}},
@@ -197,7 +199,7 @@ func TestNodeAuthorizerDynamicContainers(t *testing.T) {
 			g := NewGraph()
 			authz := NewAuthorizer(g, nodeidentifier.NewDefaultNodeIdentifier(), bootstrappolicy.NodeRules())
 			p := &graphPopulator{graph: g}
-			check := func(what, name string, want authorizer.Decision) {
+			check := func(desc, name string, want authorizer.Decision) {
 				t.Helper()
 				for _, resource := range []string{"secrets", "configmaps"} {
 					got, _, err := authz.Authorize(context.Background(), authorizer.AttributesRecord{
@@ -206,13 +208,13 @@ func TestNodeAuthorizerDynamicContainers(t *testing.T) {
 						t.Fatal(err)
 					}
 					if got != want {
-						t.Errorf("%s: %s %s: want %v, got %v", what, resource, name, want, got)
+						t.Errorf("%s: %s %s: want %v, got %v", desc, resource, name, want, got)
 					}
 				}
 			}
 			var last *corev1.Pod
 			for _, s := range steps {
-				if s.what == restarted {
+				if s.desc == restarted {
 					g = NewGraph()
 					authz = NewAuthorizer(g, nodeidentifier.NewDefaultNodeIdentifier(), bootstrappolicy.NodeRules())
 					p, last = &graphPopulator{graph: g}, nil
@@ -227,28 +229,29 @@ func TestNodeAuthorizerDynamicContainers(t *testing.T) {
 				}
 				last = s.pod
 				for _, name := range s.want {
-					check(s.what, name, authorizer.DecisionAllow)
+					check(s.desc, name, authorizer.DecisionAllow)
 				}
 				for _, name := range s.deny {
-					check(s.what, name, authorizer.DecisionNoOpinion)
+					check(s.desc, name, authorizer.DecisionNoOpinion)
 				}
 			}
 			if last == nil && len(p.removed.byPod) > 0 {
-				t.Errorf("removed containers of a pod that is gone are still remembered: %v", p.removed.byPod)
+				t.Errorf("removed containers of a deleted pod are still cached: %v", p.removed.byPod)
 			}
 			if len(p.removed.byPod["u"]) > 0 && last != nil && last.UID != "u" {
-				t.Errorf("removed containers of a pod that was replaced are still remembered: %v", p.removed.byPod)
+				t.Errorf("removed containers of a replaced pod are still cached: %v", p.removed.byPod)
 			}
 		})
 	}
 }
 
-// Every kind of reference follows its container; what the pod itself refers to stays.
+// The node can read the objects that a container references only while the pod has that container.
+// Access to the objects that the rest of the pod references does not change.
 func TestNodeAuthorizerReferencesOfDynamicContainers(t *testing.T) {
 	g := NewGraph()
 	authz := NewAuthorizer(g, nodeidentifier.NewDefaultNodeIdentifier(), bootstrappolicy.NodeRules())
 	p := &graphPopulator{graph: g}
-	check := func(what, verb, resource, subresource, name string, want authorizer.Decision) {
+	check := func(desc, verb, resource, subresource, name string, want authorizer.Decision) {
 		t.Helper()
 		got, reason, err := authz.Authorize(context.Background(), authorizer.AttributesRecord{
 			User:            &user.DefaultInfo{Name: "system:node:node1", Groups: []string{"system:nodes"}},
@@ -257,7 +260,7 @@ func TestNodeAuthorizerReferencesOfDynamicContainers(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got != want {
-			t.Errorf("%s: %s %s %s: want %v, got %v (%s)", what, verb, resource, name, want, got, reason)
+			t.Errorf("%s: %s %s %s: want %v, got %v (%s)", desc, verb, resource, name, want, got, reason)
 		}
 	}
 
@@ -268,7 +271,7 @@ func TestNodeAuthorizerReferencesOfDynamicContainers(t *testing.T) {
 				NodeName:           "node1",
 				ServiceAccountName: "account",
 				ImagePullSecrets:   []corev1.LocalObjectReference{{Name: "pull"}},
-				InitContainers:     []corev1.Container{containerReading("init", "init")},
+				InitContainers:     []corev1.Container{containerReferencing("init", "init")},
 				Containers:         containers,
 				Volumes: []corev1.Volume{
 					{Name: "secret", VolumeSource: corev1.VolumeSource{Secret: &corev1.SecretVolumeSource{SecretName: "volume"}}},
@@ -288,7 +291,7 @@ func TestNodeAuthorizerReferencesOfDynamicContainers(t *testing.T) {
 		VolumeMounts: []corev1.VolumeMount{{Name: "secret"}, {Name: "claim"}},
 	}
 	steps := []struct {
-		what string
+		desc string
 		pod  *corev1.Pod
 		want authorizer.Decision
 	}{
@@ -304,18 +307,18 @@ func TestNodeAuthorizerReferencesOfDynamicContainers(t *testing.T) {
 			p.updatePod(last, s.pod)
 		}
 		last = s.pod
-		check(s.what, "get", "secrets", "", "env", s.want)
-		check(s.what, "get", "configmaps", "", "env", s.want)
+		check(s.desc, "get", "secrets", "", "env", s.want)
+		check(s.desc, "get", "configmaps", "", "env", s.want)
 		for _, secret := range []string{"pull", "init", "volume"} {
-			check(s.what, "get", "secrets", "", secret, authorizer.DecisionAllow)
+			check(s.desc, "get", "secrets", "", secret, authorizer.DecisionAllow)
 		}
-		check(s.what, "get", "persistentvolumeclaims", "", "claim", authorizer.DecisionAllow)
-		check(s.what, "create", "serviceaccounts", "token", "account", authorizer.DecisionAllow)
-		check(s.what, "get", "secrets", "", "other", authorizer.DecisionNoOpinion)
+		check(s.desc, "get", "persistentvolumeclaims", "", "claim", authorizer.DecisionAllow)
+		check(s.desc, "create", "serviceaccounts", "token", "account", authorizer.DecisionAllow)
+		check(s.desc, "get", "secrets", "", "other", authorizer.DecisionNoOpinion)
 	}
 }
 
-// The graph is left alone by containers that refer to nothing, and by updates of the status.
+// Status updates and containers without references must not trigger a graph update.
 func TestRemovedContainersObserve(t *testing.T) {
 	pod := func(generation int64, containers ...corev1.Container) *corev1.Pod {
 		return &corev1.Pod{ObjectMeta: metav1.ObjectMeta{UID: "u", Generation: generation}, Spec: corev1.PodSpec{Containers: containers}}
@@ -323,20 +326,20 @@ func TestRemovedContainersObserve(t *testing.T) {
 	plain := func(name string) corev1.Container {
 		return corev1.Container{Name: name, Env: []corev1.EnvVar{{Name: "A", Value: "1"}, {Name: "B", ValueFrom: &corev1.EnvVarSource{FieldRef: &corev1.ObjectFieldSelector{}}}}}
 	}
-	image := containerReading("a", "a")
+	image := containerReferencing("a", "a")
 	image.Image = "other"
 	tests := map[string]struct {
 		old, new *corev1.Pod
 		want     bool
 	}{
-		"the status changes":                                {pod(1, containerReading("a", "a")), pod(1, containerReading("a", "a")), false},
-		"an image changes":                                  {pod(1, containerReading("a", "a")), pod(2, image), false},
-		"containers are reordered":                          {pod(1, containerReading("a", "a"), containerReading("b", "b")), pod(2, containerReading("b", "b"), containerReading("a", "a")), false},
-		"a container that reads nothing is added":           {pod(1, plain("a")), pod(2, plain("b"), plain("a")), false},
-		"a container that reads nothing goes":               {pod(1, plain("a"), plain("b")), pod(2, plain("a")), false},
-		"a container is added":                              {pod(1, plain("a")), pod(2, plain("a"), containerReading("b", "b")), true},
-		"a container is removed":                            {pod(1, plain("a"), containerReading("b", "b")), pod(2, plain("a")), true},
-		"a container is replaced by one that reads nothing": {pod(1, containerReading("a", "a")), pod(2, plain("a")), true},
+		"the status changes":                                {pod(1, containerReferencing("a", "a")), pod(1, containerReferencing("a", "a")), false},
+		"an image changes":                                  {pod(1, containerReferencing("a", "a")), pod(2, image), false},
+		"containers are reordered":                          {pod(1, containerReferencing("a", "a"), containerReferencing("b", "b")), pod(2, containerReferencing("b", "b"), containerReferencing("a", "a")), false},
+		"a container without references is added":           {pod(1, plain("a")), pod(2, plain("b"), plain("a")), false},
+		"a container without references is removed":         {pod(1, plain("a"), plain("b")), pod(2, plain("a")), false},
+		"a container is added":                              {pod(1, plain("a")), pod(2, plain("a"), containerReferencing("b", "b")), true},
+		"a container is removed":                            {pod(1, plain("a"), containerReferencing("b", "b")), pod(2, plain("a")), true},
+		"a container is replaced by one without references": {pod(1, containerReferencing("a", "a")), pod(2, plain("a")), true},
 	}
 	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -348,7 +351,7 @@ func TestRemovedContainersObserve(t *testing.T) {
 	}
 }
 
-// Containers that come and go cost nothing once the node has reported, and little as long as it does not.
+// The cache is empty if the kubelet reports status, and bounded if it does not.
 func TestRemovedContainersAreBounded(t *testing.T) {
 	const names = 2000
 	for _, reports := range []bool{true, false} {
@@ -365,10 +368,10 @@ func TestRemovedContainersAreBounded(t *testing.T) {
 				}
 				return pod
 			}
-			last := pod(1, containerReading("main", "main"))
+			last := pod(1, containerReferencing("main", "main"))
 			p.addPod(last)
 			for i := range names {
-				next := pod(int64(i)+2, containerReading("main", "main"), containerReading(fmt.Sprint("c", i), fmt.Sprint("c", i)))
+				next := pod(int64(i)+2, containerReferencing("main", "main"), containerReferencing(fmt.Sprint("c", i), fmt.Sprint("c", i)))
 				p.updatePod(last, next)
 				last = next
 			}
@@ -377,15 +380,15 @@ func TestRemovedContainersAreBounded(t *testing.T) {
 				want = maxRemovedContainers
 			}
 			if got := len(p.removed.byPod["u"]); got != want {
-				t.Errorf("want %d removed containers remembered, got %d", want, got)
+				t.Errorf("want %d cached removed containers, got %d", want, got)
 			}
-			// The secrets of the containers in the spec, and of those that are remembered.
+			// The graph has the secrets of the cached containers and of the two containers in the spec.
 			if got := len(p.graph.vertices[secretVertexType]["ns1"]); got != want+2 {
 				t.Errorf("want %d secrets in the graph, got %d", want+2, got)
 			}
 			p.deletePod(last)
 			if len(p.removed.byPod) != 0 || len(p.graph.vertices[secretVertexType]) != 0 {
-				t.Errorf("something is left of a deleted pod: %v, %v", p.removed.byPod, p.graph.vertices[secretVertexType])
+				t.Errorf("state remains after the pod was deleted: %v, %v", p.removed.byPod, p.graph.vertices[secretVertexType])
 			}
 		})
 	}

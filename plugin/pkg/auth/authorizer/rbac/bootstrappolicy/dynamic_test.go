@@ -29,8 +29,8 @@ import (
 	"k8s.io/kubernetes/plugin/pkg/auth/authorizer/rbac/bootstrappolicy"
 )
 
-// Who may read pods may read what is allocated for them. Nobody may add containers to running pods
-// unless a cluster administrator grants it.
+// The view role can read pods/allocated. Access to pods/dynamic must be granted explicitly by a
+// cluster administrator.
 func TestDynamicContainersDefaultRoles(t *testing.T) {
 	rule := func(verb, resource string) rbacv1.PolicyRule {
 		return rbacv1helpers.NewRule(verb).Groups("").Resources(resource).RuleOrDie()
@@ -41,8 +41,8 @@ func TestDynamicContainersDefaultRoles(t *testing.T) {
 		rule    rbacv1.PolicyRule
 		want    []string
 	}{
-		{"get pods/allocated, gate on", true, rule("get", "pods/allocated"), []string{"cluster-admin", "system:aggregate-to-view"}},
-		{"get pods/allocated, gate off", false, rule("get", "pods/allocated"), []string{"cluster-admin"}},
+		{"get pods/allocated, gate enabled", true, rule("get", "pods/allocated"), []string{"cluster-admin", "system:aggregate-to-view"}},
+		{"get pods/allocated, gate disabled", false, rule("get", "pods/allocated"), []string{"cluster-admin"}},
 		{"get pods/dynamic", true, rule("get", "pods/dynamic"), []string{"cluster-admin"}},
 		{"update pods/dynamic", true, rule("update", "pods/dynamic"), []string{"cluster-admin"}},
 		{"patch pods/dynamic", true, rule("patch", "pods/dynamic"), []string{"cluster-admin"}},

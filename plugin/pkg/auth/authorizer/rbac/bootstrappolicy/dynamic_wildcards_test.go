@@ -32,10 +32,10 @@ func podsDynamic(verb string) authorizer.AttributesRecord {
 	return authorizer.AttributesRecord{ResourceRequest: true, Verb: verb, APIVersion: "v1", Resource: "pods", Subresource: "dynamic", Namespace: "ns", Name: "pod"}
 }
 
-// No default role may change the containers of running pods, except those that may do everything.
+// No default role can access pods/dynamic, except through a wildcard rule.
 func TestNoDefaultRoleHasPodsDynamic(t *testing.T) {
 	featurestesting.SetDynamicContainersDuringTest(t, true)
-	// Only roles that may do so with all resources there are, by the verbs that pods/dynamic has.
+	// The roles with a wildcard rule for all resources, and the pods/dynamic verbs that it grants.
 	wildcards := map[string]map[string]bool{
 		"cluster-admin": {"get": true, "update": true, "patch": true},
 		"system:controller:generic-garbage-collector":           {"get": true, "update": true, "patch": true},
@@ -60,18 +60,18 @@ func TestNoDefaultRoleHasPodsDynamic(t *testing.T) {
 	}
 }
 
-// Roles with wildcards were written when there was no such subresource, and have it now.
+// Existing roles with wildcards gain access to pods/dynamic without being edited.
 func TestWildcardsAndPodsDynamic(t *testing.T) {
 	tests := map[string]struct {
 		resources []string
 		want      bool
 	}{
-		"everything":                 {[]string{"*"}, true},
-		"dynamic of everything":      {[]string{"*/dynamic"}, true},
-		"dynamic of pods":            {[]string{"pods/dynamic"}, true},
-		"pods":                       {[]string{"pods"}, false},
-		"other subresources of pods": {[]string{"pods/resize", "pods/ephemeralcontainers", "pods/status"}, false},
-		"all subresources, which RBAC knows not to be a wildcard": {[]string{"pods/*"}, false},
+		"all resources":                        {[]string{"*"}, true},
+		"dynamic subresource of all resources": {[]string{"*/dynamic"}, true},
+		"pods/dynamic":                         {[]string{"pods/dynamic"}, true},
+		"pods":                                 {[]string{"pods"}, false},
+		"other subresources of pods":           {[]string{"pods/resize", "pods/ephemeralcontainers", "pods/status"}, false},
+		"pods/* is not a wildcard in RBAC":     {[]string{"pods/*"}, false},
 	}
 	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {

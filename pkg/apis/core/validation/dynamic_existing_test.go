@@ -23,8 +23,8 @@ import (
 	"k8s.io/kubernetes/pkg/apis/core"
 )
 
-// Containers that are neither added nor removed.
-func TestValidatePodDynamicUpdateRetainedContainers(t *testing.T) {
+// These cases cover containers that the update neither adds nor removes.
+func TestValidatePodDynamicUpdateExistingContainers(t *testing.T) {
 	runDynamicUpdates(t, map[string]dynamicUpdate{
 		"the image of a container changes": {update: change("side", image("other"))},
 		"the image of a container is dropped": {
@@ -52,7 +52,7 @@ func TestValidatePodDynamicUpdateRetainedContainers(t *testing.T) {
 				`spec.containers[0].resources.requests[example.com/gpu]: Forbidden: only cpu and memory can be changed`,
 			},
 		},
-		"a container names another claim": {
+		"a claim is added to an existing container": {
 			old:      podClaim("gpu"),
 			update:   change("main", claim("gpu")),
 			wantErrs: []string{`spec.containers[0].resources.claims: Forbidden: resource claims cannot be changed`},
@@ -65,13 +65,13 @@ func TestValidatePodDynamicUpdateRetainedContainers(t *testing.T) {
 			wantErrs: []string{`spec: Forbidden: resources cannot be changed: the node of this pod does not support in-place resize`},
 		},
 		"a container is resized while the status of a removed one has no resources": {
-			old:    tweaks(change("main", requests("cpu=100m")), goneStillRuns),
+			old:    tweaks(change("main", requests("cpu=100m")), withTerminatingContainer),
 			update: change("main", requests("cpu=200m")),
 		},
 		"the environment and the command of a container change": {
 			update: tweaks(change("main", func(c *core.Container) { c.Env = []core.EnvVar{{Name: "A", Value: "b"}} }, command("sh")), reverse),
 			wantErrs: []string{
-				`spec.containers[1].command: Forbidden: only the image and the cpu and memory resources of the existing container "main" can be changed; to change more, remove it and add a container of another name`,
+				`spec.containers[1].command: Forbidden: only the image and the cpu and memory resources of existing container "main" can be changed; to change other fields, remove the container and add one with another name`,
 				`spec.containers[1].env: Forbidden: only the image and`,
 			},
 		},

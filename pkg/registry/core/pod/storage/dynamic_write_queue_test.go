@@ -31,46 +31,46 @@ import (
 	"k8s.io/apiserver/pkg/registry/rest"
 )
 
-func TestWriteTurns(t *testing.T) {
+func TestWriteQueue(t *testing.T) {
 	const ms = time.Millisecond
 	for name, tc := range map[string]struct {
-		pods           []string
-		takes, timeout time.Duration
-		wantBegins     []time.Duration
+		pods              []string
+		duration, timeout time.Duration
+		wantStarts        []time.Duration
 	}{
-		"one pod, in their order":   {pods: []string{"a", "a", "a"}, takes: 10 * ms, timeout: time.Minute, wantBegins: []time.Duration{0, 10 * ms, 20 * ms}},
-		"another pod does not wait": {pods: []string{"a", "b", "a"}, takes: 10 * ms, timeout: time.Minute, wantBegins: []time.Duration{0, 0, 10 * ms}},
-		"a webhook hangs":           {pods: []string{"a", "a"}, takes: time.Minute, timeout: time.Minute, wantBegins: []time.Duration{0, maxTurn}},
-		"the client gives up":       {pods: []string{"a", "a"}, takes: 10 * ms, timeout: ms, wantBegins: []time.Duration{0, ms}},
+		"writes to one pod run in order": {pods: []string{"a", "a", "a"}, duration: 10 * ms, timeout: time.Minute, wantStarts: []time.Duration{0, 10 * ms, 20 * ms}},
+		"another pod does not wait":      {pods: []string{"a", "b", "a"}, duration: 10 * ms, timeout: time.Minute, wantStarts: []time.Duration{0, 0, 10 * ms}},
+		"a webhook hangs":                {pods: []string{"a", "a"}, duration: time.Minute, timeout: time.Minute, wantStarts: []time.Duration{0, maxSlotDuration}},
+		"the request times out":          {pods: []string{"a", "a"}, duration: 10 * ms, timeout: ms, wantStarts: []time.Duration{0, ms}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				var turns writeTurns
+				var queue writeQueue
 				ctx, cancel := context.WithTimeout(t.Context(), tc.timeout)
 				defer cancel()
-				start, begins := time.Now(), make([]time.Duration, len(tc.pods))
+				start, starts := time.Now(), make([]time.Duration, len(tc.pods))
 				for i, pod := range tc.pods {
 					go func() {
-						defer turns.take(ctx, types.NamespacedName{Name: pod})()
-						begins[i] = time.Since(start)
-						time.Sleep(tc.takes)
+						defer queue.acquire(ctx, types.NamespacedName{Name: pod})()
+						starts[i] = time.Since(start)
+						time.Sleep(tc.duration)
 					}()
 					synctest.Wait()
 				}
 				time.Sleep(time.Hour)
 				synctest.Wait()
-				if diff := cmp.Diff(tc.wantBegins, begins); diff != "" {
-					t.Errorf("beginnings (-want +got):\n%s", diff)
+				if diff := cmp.Diff(tc.wantStarts, starts); diff != "" {
+					t.Errorf("unexpected start times (-want +got):\n%s", diff)
 				}
-				for pod := range turns.last.Range {
-					t.Errorf("%v is not forgotten", pod)
+				for pod := range queue.last.Range {
+					t.Errorf("%v is still in the queue", pod)
 				}
 			})
 		})
 	}
 }
 
-func TestDynamicUpdateWaitsForItsTurn(t *testing.T) {
+func TestDynamicUpdateWaitsForPreviousWrite(t *testing.T) {
 	storage, _, _, server := newStorage(t)
 	defer server.Terminate(t)
 	defer storage.Store.DestroyFunc()
@@ -78,9 +78,9 @@ func TestDynamicUpdateWaitsForItsTurn(t *testing.T) {
 	ctx := genericapirequest.WithNamespace(t.Context(), pod.Namespace)
 
 	start := time.Now()
-	defer dynamic.turns.take(ctx, types.NamespacedName{Namespace: pod.Namespace, Name: pod.Name})()
+	defer dynamic.writes.acquire(ctx, types.NamespacedName{Namespace: pod.Namespace, Name: pod.Name})()
 	_, _, err := dynamic.Update(ctx, pod.Name, rest.DefaultUpdatedObjectInfo(pod), nil, nil, false, &metav1.UpdateOptions{})
-	if took := time.Since(start); !apierrors.IsNotFound(err) || took < maxTurn {
-		t.Errorf("got error %v after %v, want NotFound after %v", err, took, maxTurn)
+	if took := time.Since(start); !apierrors.IsNotFound(err) || took < maxSlotDuration {
+		t.Errorf("got error %v after %v, want NotFound after %v", err, took, maxSlotDuration)
 	}
 }

@@ -29,14 +29,14 @@ import (
 	featurestesting "k8s.io/kubernetes/pkg/features/testing"
 )
 
-// Who tries to change containers in the wrong place is told where it can be done.
-func TestContainerChangesOutsideOfDynamic(t *testing.T) {
+// An attempt to add or remove containers through the main resource must point to pods/dynamic.
+func TestContainerChangesThroughMainResource(t *testing.T) {
 	rename := change("side", func(c *core.Container) { c.Name = "other" })
 	addInit := podtest.SetInitContainers(podtest.MakeContainer("init"))
 
 	tests := map[string]struct {
 		update podtest.Tweak
-		// wantHint is true if the error has to name pods/dynamic when the feature is on.
+		// wantHint is true if the error must mention pods/dynamic when the feature gate is enabled.
 		wantHint bool
 	}{
 		"a container is added":           {add("new"), true},
@@ -49,7 +49,7 @@ func TestContainerChangesOutsideOfDynamic(t *testing.T) {
 	}
 	for name, tc := range tests {
 		for _, enabled := range []bool{true, false} {
-			t.Run(name+map[bool]string{true: "/feature on", false: "/feature off"}[enabled], func(t *testing.T) {
+			t.Run(name+map[bool]string{true: "/gate enabled", false: "/gate disabled"}[enabled], func(t *testing.T) {
 				featurestesting.SetDynamicContainersDuringTest(t, enabled)
 				errs := ValidatePodUpdate(runningPod(tc.update), runningPod(), PodValidationOptions{})
 				if len(errs) == 0 {
@@ -57,27 +57,27 @@ func TestContainerChangesOutsideOfDynamic(t *testing.T) {
 				}
 				hint := slices.ContainsFunc(errs, func(err *field.Error) bool {
 					return err.Type == field.ErrorTypeForbidden && err.Field == "spec.containers" &&
-						strings.Contains(err.Detail, "may not add or remove containers, unless") &&
+						strings.Contains(err.Detail, "may not add or remove containers; use") &&
 						strings.Contains(err.Detail, "pods/dynamic") && strings.Contains(err.Detail, "--subresource=dynamic")
 				})
 				if want := enabled && tc.wantHint; hint != want {
-					t.Errorf("want an error that names pods/dynamic: %v, got: %v", want, errs.ToAggregate())
+					t.Errorf("want an error that mentions pods/dynamic: %v, got: %v", want, errs.ToAggregate())
 				}
 			})
 		}
 	}
 }
 
-// An ephemeral container must not take the name of a removed container that may still run.
+// An ephemeral container must not reuse the name of a removed container that may still be running.
 func TestAddedEphemeralContainerNames(t *testing.T) {
 	for name, tc := range map[string]struct {
 		enabled bool
 		name    string
 		want    []string
 	}{
-		"a free name":                               {true, "debugger", nil},
-		"the name of a removed container":           {true, "gone", []string{"spec.ephemeralContainers[0].name"}},
-		"the name of a removed container, gate off": {false, "gone", nil},
+		"an unused name":                                 {true, "debugger", nil},
+		"the name of a removed container":                {true, "gone", []string{"spec.ephemeralContainers[0].name"}},
+		"the name of a removed container, gate disabled": {false, "gone", nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			featurestesting.SetDynamicContainersDuringTest(t, tc.enabled)
@@ -95,7 +95,7 @@ func TestAddedEphemeralContainerNames(t *testing.T) {
 				t.Errorf("unexpected fields in error (-want +got):\n%s", diff)
 			}
 
-			// What is there already stays acceptable.
+			// An existing ephemeral container remains valid.
 			if errs := ValidatePodEphemeralContainersUpdate(newPod, newPod, PodValidationOptions{}); len(errs) > 0 {
 				t.Errorf("unexpected errors without a change: %v", errs)
 			}
@@ -103,12 +103,12 @@ func TestAddedEphemeralContainerNames(t *testing.T) {
 	}
 }
 
-// A removed container whose resources were never reported does not keep the others from being resized.
+// A removed container that never reported its resources must not block resizing other containers.
 func TestResizeWhileRemovedContainerRuns(t *testing.T) {
-	for name, enabled := range map[string]bool{"gate on": true, "gate off": false} {
+	for name, enabled := range map[string]bool{"gate enabled": true, "gate disabled": false} {
 		t.Run(name, func(t *testing.T) {
 			featurestesting.SetDynamicContainersDuringTest(t, enabled)
-			oldPod := runningPod(change("main", requests("cpu=1")), goneStillRuns)
+			oldPod := runningPod(change("main", requests("cpu=1")), withTerminatingContainer)
 			oldPod.Status.QOSClass = core.PodQOSBurstable
 			newPod := oldPod.DeepCopy()
 			change("main", requests("cpu=2"))(newPod)
