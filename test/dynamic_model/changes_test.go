@@ -27,13 +27,16 @@ import (
 )
 
 const (
-	// mostContainers is how many containers a pod has when no more are added, but for a crowd.
-	mostContainers = 12
-	// crowd is how many containers are removed at once: more than the shim of containerd can bear to stop.
-	crowd = 50
+	// maxContainers is the container count at which steps stop adding containers to a pod. The
+	// remove-crowd step ignores this limit.
+	maxContainers = 12
+	// bulkRemovalSize is the number of containers that remove-crowd removes in one update. It is more
+	// than the containerd shim can stop concurrently.
+	bulkRemovalSize = 50
 )
 
-// changes can be made whatever does not work on the node. All of them return nil if there is nothing to do.
+// changes are the actions that are valid during any injected node failure. Each returns nil if it
+// has nothing to do.
 var changes = map[string]func(*machine, *rand.Rand, *pod) error{
 	"add":          (*machine).add,
 	"remove":       (*machine).remove,
@@ -47,64 +50,67 @@ var changes = map[string]func(*machine, *rand.Rand, *pod) error{
 	"ephemeral":    (*machine).addEphemeral,
 }
 
+// actions holds all actions by the name that .steps files use.
 var actions = func() map[string]func(*machine, *rand.Rand, *pod) error {
 	all := map[string]func(*machine, *rand.Rand, *pod) error{
-		"remove-crowd":       (*machine).removeCrowd,
+		"remove-crowd":       (*machine).removeMany,
 		"remove-served":      (*machine).removeServed,
 		"restart-in-removal": (*machine).restartInRemoval,
-		"replace-unseen":     (*machine).replaceUnseen,
-		"too-much":           (*machine).askForTooMuch,
-		"take-room":          (*machine).takeRoom,
+		"replace-unseen":     (*machine).replaceUnreported,
+		"too-much":           (*machine).exceedCapacity,
+		"use-capacity":       (*machine).competeForCapacity,
 		"swap-large":         (*machine).swapLarge,
-		"end-pod":            (*machine).endPod,
+		"end-pod":            (*machine).terminatePod,
 		"kill-container":     (*machine).killContainer,
 		"delete-container":   (*machine).deleteContainer,
 		"stop-sandbox":       (*machine).stopSandbox,
-		"fault":              (*machine).fault,
-		"rest":               (*machine).rest,
+		"fault":              (*machine).injectFailure,
+		"rest":               (*machine).waitForConvergence,
 	}
 	maps.Copy(all, changes)
 	return all
 }()
 
-// often is how many times as often as the others an action is drawn. There are many faults, and the others meet moments that last for
-// a second or less, and that are hardly ever met by chance.
-var often = map[string]int{"fault": 3, "restart-in-removal": 3, "replace-unseen": 3, "remove-served": 3, "remove-crowd": 2}
+// weights holds the relative probability of the actions whose weight is not 1. The fault action
+// covers many kinds of failures. The other actions target timing windows of a second or less, which
+// random steps rarely hit.
+var weights = map[string]int{"fault": 3, "restart-in-removal": 3, "replace-unseen": 3, "remove-served": 3, "remove-crowd": 2}
 
-func (m *machine) newContainer(name, behaviour string) *container {
-	m.tags++
+func (m *machine) newContainer(name, behavior string) *container {
+	m.lastTag++
 	if name == "" {
-		name = fmt.Sprintf("c%d", m.tags)
+		name = fmt.Sprintf("c%d", m.lastTag)
 	}
-	return &container{name: name, behaviour: behaviour, tag: strconv.Itoa(m.tags)}
+	return &container{name: name, behavior: behavior, tag: strconv.Itoa(m.lastTag)}
 }
 
-// drawAdditions draws some containers, but none if the pod has many.
-func (m *machine) drawAdditions(r *rand.Rand, p *pod, most int) []edit {
+// randomAdditions returns between 1 and limit additions, or none if the pod has maxContainers.
+func (m *machine) randomAdditions(r *rand.Rand, p *pod, limit int) []edit {
 	var additions []edit
-	if len(p.current()) >= mostContainers {
+	if len(p.current()) >= maxContainers {
 		return nil
 	}
-	kinds := []string{"quick", "quick", "quick", "probed", "stubborn", "hook", "hook", "slow-hook", "crash", "missing", "pulled"}
-	for range 1 + r.IntN(most) {
+	kinds := []string{"quick", "quick", "quick", "probed", "ignore-term", "hook", "hook", "slow-hook", "crash", "missing-image", "hanging-pull"}
+	for range 1 + r.IntN(limit) {
 		kind := kinds[r.IntN(len(kinds))]
-		if p.inNewSandbox && !behaviours[kind].runs {
+		if p.inNewSandbox && !behaviors[kind].runs {
 			kind = "quick"
 		}
 		c := m.newContainer("", kind)
 		if r.IntN(3) == 0 {
-			c.port = 8000 + int32(m.tags)
+			c.port = 8000 + int32(m.lastTag)
 		}
 		additions = append(additions, p.addition(c, c.spec(10+r.Int64N(20))))
 	}
 	return additions
 }
 
-// draw draws one of the containers that can be removed, and with the first one of those that can be changed. It returns
-// nil if there is none.
-func (p *pod) draw(r *rand.Rand, withFirst bool) *container {
+// randomContainer returns a random regular container from the desired spec, or nil if there is no
+// candidate. The pod's first container must never be removed, so it is a candidate only if
+// includeFirst is true.
+func (p *pod) randomContainer(r *rand.Rand, includeFirst bool) *container {
 	containers := p.current()
-	if !withFirst {
+	if !includeFirst {
 		containers = containers[1:]
 	}
 	if len(containers) == 0 {
@@ -114,12 +120,12 @@ func (p *pod) draw(r *rand.Rand, withFirst bool) *container {
 }
 
 func (m *machine) add(r *rand.Rand, p *pod) error {
-	return m.apply(p, "dynamic", m.drawAdditions(r, p, 3)...)
+	return m.apply(p, "dynamic", m.randomAdditions(r, p, 3)...)
 }
 
 func (m *machine) remove(r *rand.Rand, p *pod) error {
 	var removals []edit
-	if c := p.draw(r, false); c != nil {
+	if c := p.randomContainer(r, false); c != nil {
 		removals = append(removals, removal(c))
 	}
 	if r.IntN(4) == 0 {
@@ -132,47 +138,48 @@ func (m *machine) remove(r *rand.Rand, p *pod) error {
 }
 
 func (m *machine) swap(r *rand.Rand, p *pod) error {
-	c := p.draw(r, false)
+	c := p.randomContainer(r, false)
 	if c == nil {
 		return nil
 	}
-	return m.apply(p, "dynamic", append(m.drawAdditions(r, p, 1), removal(c))...)
+	return m.apply(p, "dynamic", append(m.randomAdditions(r, p, 1), removal(c))...)
 }
 
 func (m *machine) resize(r *rand.Rand, p *pod) error {
-	return m.apply(p, []string{"resize", "dynamic"}[r.IntN(2)], drawResize(r, p.draw(r, true)))
+	return m.apply(p, []string{"resize", "dynamic"}[r.IntN(2)], randomResize(r, p.randomContainer(r, true)))
 }
 
 func (m *machine) changeImage(r *rand.Rand, p *pod) error {
-	return m.apply(p, "dynamic", drawImage(r, p.draw(r, true)))
+	return m.apply(p, "dynamic", randomImageChange(r, p.randomContainer(r, true)))
 }
 
-// drawEdits draws edits of all kinds, each of another container: their order does not matter.
-func (m *machine) drawEdits(r *rand.Rand, p *pod) []edit {
-	edits := m.drawAdditions(r, p, 3)
+// randomEdits returns edits of every kind. Each edit targets a different container, so their order
+// does not matter.
+func (m *machine) randomEdits(r *rand.Rand, p *pod) []edit {
+	edits := m.randomAdditions(r, p, 3)
 	others := p.current()[1:]
 	r.Shuffle(len(others), func(i, j int) { others[i], others[j] = others[j], others[i] })
 	if len(others) > 0 {
 		edits = append(edits, removal(others[0]))
 	}
 	if len(others) > 1 {
-		edits = append(edits, drawResize(r, others[1]))
+		edits = append(edits, randomResize(r, others[1]))
 	}
 	if len(others) > 2 {
-		edits = append(edits, drawImage(r, others[2]))
+		edits = append(edits, randomImageChange(r, others[2]))
 	}
 	return edits
 }
 
 func (m *machine) changeAll(r *rand.Rand, p *pod) error {
-	return m.apply(p, "dynamic", m.drawEdits(r, p)...)
+	return m.apply(p, "dynamic", m.randomEdits(r, p)...)
 }
 
 func (m *machine) changeInParallel(r *rand.Rand, p *pod) error {
-	return m.applyInParallel(p, m.drawEdits(r, p))
+	return m.applyInParallel(p, m.randomEdits(r, p))
 }
 
-// changeLabels changes labels of the pod. One of them decides whether its Service selects it.
+// changeLabels changes the pod's labels, including the label that its Service selects on.
 func (m *machine) changeLabels(r *rand.Rand, p *pod) error {
 	labels := map[string]string{"number": strconv.Itoa(r.IntN(1000)), servedLabel: strconv.FormatBool(r.IntN(3) > 0)}
 	subresources := [][]string{nil, {"dynamic"}}[r.IntN(2)]
@@ -181,13 +188,13 @@ func (m *machine) changeLabels(r *rand.Rand, p *pod) error {
 	return err
 }
 
-// replace adds a container, removes it and adds another one under its name, which is refused for as long as the pod
-// has a status of that name.
+// replace adds a container, removes it, and adds a new container with the same name. The API server
+// rejects the second addition while the pod has a status with that name.
 func (m *machine) replace(r *rand.Rand, p *pod) error {
-	if len(p.current()) >= mostContainers {
+	if len(p.current()) >= maxContainers {
 		return nil
 	}
-	c := m.newContainer("", []string{"quick", "stubborn"}[r.IntN(2)])
+	c := m.newContainer("", []string{"quick", "ignore-term"}[r.IntN(2)])
 	if err := m.apply(p, "dynamic", p.addition(c, c.spec(10))); err != nil {
 		return err
 	}
@@ -195,48 +202,51 @@ func (m *machine) replace(r *rand.Rand, p *pod) error {
 	return m.reuseName(p, c)
 }
 
-// reuseName removes the container and adds another one under its name.
+// reuseName removes the container and tries to add a new container with the same name.
 func (m *machine) reuseName(p *pod, c *container) error {
 	if err := m.apply(p, "dynamic", removal(c)); err != nil {
 		return err
 	}
-	another := m.newContainer(c.name, "quick")
-	another.replaces = true
-	if err := m.apply(p, "dynamic", p.addition(another, another.spec(10))); err != nil && !strings.Contains(err.Error(), "use another name") {
+	replacement := m.newContainer(c.name, "quick")
+	replacement.reusesName = true
+	if err := m.apply(p, "dynamic", p.addition(replacement, replacement.spec(10))); err != nil && !strings.Contains(err.Error(), "use another name") {
 		return err
 	}
 	return nil
 }
 
-// addStarted adds a container and waits until it has started. It returns nil if the pod has many.
-func (m *machine) addStarted(p *pod, behaviour string) (*container, error) {
-	if len(p.current()) >= mostContainers {
+// addStarted adds a container and waits until it has started. It returns nil if the pod has
+// maxContainers.
+func (m *machine) addStarted(p *pod, behavior string) (*container, error) {
+	if len(p.current()) >= maxContainers {
 		return nil, nil
 	}
-	c := m.newContainer("", behaviour)
+	c := m.newContainer("", behavior)
 	if err := m.apply(p, "dynamic", p.addition(c, c.spec(10))); err != nil {
 		return nil, err
 	}
-	return c, m.reaches(p, c, func(j journal) bool { return j.started })
+	return c, m.waitForJournal(p, c, func(j journal) bool { return j.started })
 }
 
-// replaceUnseen replaces a container by another one of its name before the API server has seen that it runs.
-func (m *machine) replaceUnseen(r *rand.Rand, p *pod) error {
-	mend, err := m.begin((*machine).refuseStatuses)
+// replaceUnreported replaces a container with a new container of the same name before the first
+// container's status reaches the API server.
+func (m *machine) replaceUnreported(r *rand.Rand, p *pod) error {
+	restore, err := m.inject((*machine).rejectStatuses)
 	if err == nil {
 		var c *container
-		if c, err = m.addStarted(p, []string{"quick", "stubborn"}[r.IntN(2)]); c != nil && err == nil {
+		if c, err = m.addStarted(p, []string{"quick", "ignore-term"}[r.IntN(2)]); c != nil && err == nil {
 			err = m.reuseName(p, c)
 		}
 	}
-	if err := errors.Join(err, mend()); err != nil {
+	if err := errors.Join(err, restore()); err != nil {
 		return err
 	}
-	// The next step may make good what is wrong.
-	return m.rest(nil, p)
+	// Check the pod now, because the next step could hide a violation.
+	return m.waitForConvergence(nil, p)
 }
 
-// removeServed removes the first container that has a port, which the Service of the pod leads to.
+// removeServed removes the container that backs the pod's Service, which is the first container
+// with a port.
 func (m *machine) removeServed(_ *rand.Rand, p *pod) error {
 	served := func() *container {
 		for _, c := range p.spec.Containers {
@@ -250,34 +260,35 @@ func (m *machine) removeServed(_ *rand.Rand, p *pod) error {
 	if err := m.patch(p, map[string]any{"metadata": map[string]any{"labels": labels}}); err != nil {
 		return err
 	}
-	// To remove one that is not ready can make the pod ready, which has the controllers look at it again.
-	for c := served(); c != nil && !behaviours[c.behaviour].runs; c = served() {
+	// Remove containers that never become ready first. Removing one can make the pod ready, and that
+	// transition would make the endpoint controllers resync the pod.
+	for c := served(); c != nil && !behaviors[c.behavior].runs; c = served() {
 		if err := m.apply(p, "dynamic", removal(c)); err != nil {
 			return err
 		}
 	}
 	if served() == nil {
 		c := m.newContainer("", "quick")
-		c.port = 8000 + int32(m.tags)
+		c.port = 8000 + int32(m.lastTag)
 		if err := m.apply(p, "dynamic", p.addition(c, c.spec(10))); err != nil {
 			return err
 		}
 	}
-	if err := m.rest(nil, p); err != nil {
+	if err := m.waitForConvergence(nil, p); err != nil {
 		return err
 	}
-	// Whatever else changes the pod has the controllers look at it again.
+	// Let pending syncs finish. Any other sync of the pod would hide a missed endpoint update.
 	time.Sleep(3 * time.Second)
 	if err := m.apply(p, "dynamic", removal(served())); err != nil {
 		return err
 	}
-	return m.rest(nil, p)
+	return m.waitForConvergence(nil, p)
 }
 
-// removeCrowd adds many containers and removes them at once.
-func (m *machine) removeCrowd(_ *rand.Rand, p *pod) error {
+// removeMany adds bulkRemovalSize containers and removes them in one update.
+func (m *machine) removeMany(_ *rand.Rand, p *pod) error {
 	var additions, removals []edit
-	for range crowd {
+	for range bulkRemovalSize {
 		c := m.newContainer("", "quick")
 		additions, removals = append(additions, p.addition(c, c.spec(5))), append(removals, removal(c))
 	}
@@ -285,7 +296,7 @@ func (m *machine) removeCrowd(_ *rand.Rand, p *pod) error {
 		if err := m.apply(p, "dynamic", edits...); err != nil {
 			return err
 		}
-		if err := m.rest(nil, p); err != nil {
+		if err := m.waitForConvergence(nil, p); err != nil {
 			return err
 		}
 	}

@@ -36,16 +36,17 @@ import (
 	cri "k8s.io/cri-client/pkg"
 )
 
-// cluster is the one that hack/local-up-cluster.sh or hack/kind.sh, named by LOCAL_UP_CLUSTER, has started on this machine.
+// cluster is a running cluster on this machine. LOCAL_UP_CLUSTER names the script that started it,
+// either hack/local-up-cluster.sh or hack/kind.sh.
 type cluster struct {
 	script    string
 	client    kubernetes.Interface
 	runtime   internalapi.RuntimeService
 	namespace string
-	reports   *reports
-	// mend ends the fault that there is.
-	mend atomic.Pointer[func() error]
-	// nodeCPU is what the node has for pods, in milli.
+	history   *history
+	// restore undoes the currently injected failure, if any.
+	restore atomic.Pointer[func() error]
+	// nodeCPU is the node's allocatable CPU, in millicores.
 	nodeCPU int64
 
 	Kubeconfig      string `json:"kubeconfig"`
@@ -57,9 +58,9 @@ type cluster struct {
 func newCluster(t *testing.T) *cluster {
 	c := &cluster{script: os.Getenv("LOCAL_UP_CLUSTER")}
 	if c.script == "" {
-		t.Skip("LOCAL_UP_CLUSTER names no script that has started a cluster: run hack/test-model.sh")
+		t.Skip("LOCAL_UP_CLUSTER is not set: run this test with hack/test-model.sh")
 	}
-	c.mendWhenInterrupted()
+	c.restoreOnInterrupt()
 	must := func(err error) {
 		t.Helper()
 		if err != nil {
@@ -83,15 +84,16 @@ func newCluster(t *testing.T) *cluster {
 	namespace, err := c.client.CoreV1().Namespaces().Create(t.Context(), &v1.Namespace{ObjectMeta: metav1.ObjectMeta{GenerateName: "dynamic-model-"}}, metav1.CreateOptions{})
 	must(err)
 	c.namespace = namespace.Name
-	t.Cleanup(func() { must(c.leave()) })
-	c.reports = newReports()
-	must(c.reports.watch(t, c))
-	must(c.prepareRefusal())
+	t.Cleanup(func() { must(c.cleanup()) })
+	c.history = newHistory()
+	must(c.history.watch(t, c))
+	must(c.createStatusRejectionPolicy())
 	return c
 }
 
-// leave deletes what the test has made. The pods go with their namespace, and their node has room for others then.
-func (c *cluster) leave() error {
+// cleanup deletes the objects that the test created. Deleting the namespace also deletes the pods,
+// which frees their capacity on the node.
+func (c *cluster) cleanup() error {
 	if c.namespace == "" {
 		return nil
 	}
@@ -108,7 +110,7 @@ func (c *cluster) leave() error {
 	return errors.Join(errs...)
 }
 
-// daemon lets the script do something with a daemon of the cluster: start, stop or kill.
+// daemon runs the cluster script to start, stop or kill a component.
 func (c *cluster) daemon(command, name string, env ...string) error {
 	cmd := exec.Command(c.script, command, name)
 	cmd.Env = append(os.Environ(), env...)
@@ -118,12 +120,11 @@ func (c *cluster) daemon(command, name string, env ...string) error {
 	return nil
 }
 
-// patience is how long anything may take that must come by itself. It costs nothing where all is well, so it is far more
-// than a busy machine needs.
-const patience = 3 * time.Minute
+// pollTimeout bounds every wait for the cluster to converge. Passing tests never wait this long, so
+// the value is generous even for a busy machine.
+const pollTimeout = 3 * time.Minute
 
-// eventually calls f until it returns no error, or returns the last one when that takes longer than a sound
-// node needs, however busy it is.
+// eventually polls f until it returns nil. After pollTimeout, it returns the last error.
 func eventually(f func() error) error {
 	start := time.Now()
 	for {
@@ -131,8 +132,8 @@ func eventually(f func() error) error {
 		if err == nil {
 			return nil
 		}
-		if time.Since(start) > patience {
-			return fmt.Errorf("after %v: %w", patience, err)
+		if time.Since(start) > pollTimeout {
+			return fmt.Errorf("after %v: %w", pollTimeout, err)
 		}
 		time.Sleep(200 * time.Millisecond)
 	}

@@ -32,27 +32,27 @@ import (
 	imageutils "k8s.io/kubernetes/test/utils/image"
 )
 
-// edit changes one container of a pod. It is an entry of a patch, and can be sent alone or with others.
+// edit is a patch entry that changes one container. It can be sent alone or with other edits.
 type edit struct {
 	text  string
 	entry any
-	// note takes note of it when it was accepted.
-	note func(sent time.Time)
+	// record updates the model after the API server has accepted the edit.
+	record func(sent time.Time)
 }
 
-// apply makes the edits in one request, if there are any.
+// apply sends the edits, if any, in one request.
 func (m *machine) apply(p *pod, subresource string, edits ...edit) error {
 	sent := time.Now()
 	if err := m.send(p, subresource, edits...); err != nil {
 		return err
 	}
 	for _, e := range edits {
-		e.note(sent)
+		e.record(sent)
 	}
 	return nil
 }
 
-// applyInParallel lets as many writers as there are edits make one each.
+// applyInParallel sends each edit in a separate, concurrent request.
 func (m *machine) applyInParallel(p *pod, edits []edit) error {
 	sent, errs := time.Now(), make([]error, len(edits))
 	var wg sync.WaitGroup
@@ -61,7 +61,7 @@ func (m *machine) applyInParallel(p *pod, edits []edit) error {
 	}
 	wg.Wait()
 	for _, e := range edits {
-		e.note(sent)
+		e.record(sent)
 	}
 	return errors.Join(errs...)
 }
@@ -85,41 +85,41 @@ func (m *machine) patch(p *pod, patch any, subresources ...string) error {
 	if err != nil {
 		return err
 	}
-	answer, err := m.client.CoreV1().Pods(m.namespace).Patch(context.Background(), p.name, types.StrategicMergePatchType, data, metav1.PatchOptions{}, subresources...)
+	response, err := m.client.CoreV1().Pods(m.namespace).Patch(context.Background(), p.name, types.StrategicMergePatchType, data, metav1.PatchOptions{}, subresources...)
 	if err != nil {
 		return err
 	}
-	p.accept(answer)
+	p.recordAccepted(response)
 	return nil
 }
 
 func (p *pod) addition(c *container, spec v1.Container) edit {
-	return edit{fmt.Sprintf("add %s (%s)", c.name, c.behaviour), spec, func(time.Time) { p.containers = append(p.containers, c) }}
+	return edit{fmt.Sprintf("add %s (%s)", c.name, c.behavior), spec, func(time.Time) { p.containers = append(p.containers, c) }}
 }
 
 func removal(c *container) edit {
 	return edit{"remove " + c.name, map[string]string{"name": c.name, "$patch": "delete"}, func(sent time.Time) {
-		c.removed, c.removedAt, c.removedAtRest = true, sent, !c.disturbed
+		c.removed, c.removedAt, c.removedUndisturbed = true, sent, !c.disturbed
 	}}
 }
 
-func drawResize(r *rand.Rand, c *container) edit {
+func randomResize(r *rand.Rand, c *container) edit {
 	cpu := fmt.Sprintf("%dm", 10+r.IntN(20))
 	return edit{fmt.Sprintf("resize %s to %s", c.name, cpu), map[string]any{
 		"name": c.name, "resources": map[string]any{"requests": map[string]any{"cpu": cpu}},
 	}, func(time.Time) {}}
 }
 
-func drawImage(r *rand.Rand, c *container) edit {
+func randomImageChange(r *rand.Rand, c *container) edit {
 	image := imageutils.GetE2EImage([]imageutils.ImageID{imageutils.BusyBox, imageutils.Agnhost}[r.IntN(2)])
 	return edit{fmt.Sprintf("change the image of %s to %s", c.name, image), map[string]any{"name": c.name, "image": image}, func(time.Time) {
 		if c.disturbed {
-			// The node may be killing it because of the change before this one.
-			c.restlessUntil = time.Now().Add(3 * gracePeriod * time.Second)
+			// The kubelet may still be killing the container because of the previous change.
+			c.mayRestartUntil = time.Now().Add(3 * gracePeriod * time.Second)
 		}
 		c.disturbed = true
-		if c.behaviour == "missing" || c.behaviour == "pulled" {
-			c.behaviour = "crash"
+		if c.behavior == "missing-image" || c.behavior == "hanging-pull" {
+			c.behavior = "crash"
 		}
 	}}
 }

@@ -26,15 +26,16 @@ import (
 	v1 "k8s.io/api/core/v1"
 )
 
-// mostEphemeral is how many ephemeral containers a pod gets: they stay until it ends.
-const mostEphemeral = 3
+// maxEphemeralContainers limits the ephemeral containers per pod, because they cannot be removed.
+const maxEphemeralContainers = 3
 
-// addEphemeral adds a container for debugging, which runs or waits for its image until the pod ends.
+// addEphemeral adds an ephemeral container that keeps running, or waiting for its image, until the
+// pod terminates.
 func (m *machine) addEphemeral(r *rand.Rand, p *pod) error {
-	if len(p.containers)-len(p.mainContainers()) >= mostEphemeral {
+	if len(p.containers)-len(p.regularContainers()) >= maxEphemeralContainers {
 		return nil
 	}
-	kind := []string{"quick", "pulled"}[r.IntN(2)]
+	kind := []string{"quick", "hanging-pull"}[r.IntN(2)]
 	if p.inNewSandbox {
 		kind = "quick"
 	}
@@ -45,15 +46,15 @@ func (m *machine) addEphemeral(r *rand.Rand, p *pod) error {
 	err := m.patch(p, map[string]any{"spec": map[string]any{
 		"ephemeralContainers": []v1.EphemeralContainer{{EphemeralContainerCommon: v1.EphemeralContainerCommon(spec)}},
 	}}, "ephemeralcontainers")
-	m.log(p, "add ephemeral container %s (%s): %v", c.name, c.behaviour, err)
+	m.log(p, "add ephemeral container %s (%s): %v", c.name, c.behavior, err)
 	if err == nil {
 		p.containers = append(p.containers, c)
 	}
 	return err
 }
 
-// silentRegistry returns the address of a registry that never answers when it is asked for an image.
-var silentRegistry = sync.OnceValue(func() string {
+// hangingRegistry returns the address of a registry that never responds to image requests.
+var hangingRegistry = sync.OnceValue(func() string {
 	return strings.TrimPrefix(httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != "/v2/" {
 			<-r.Context().Done()

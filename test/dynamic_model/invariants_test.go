@@ -29,21 +29,21 @@ import (
 	runtimeapi "k8s.io/cri-api/pkg/apis/runtime/v1"
 )
 
-// view is what there is of a pod, seen from outside.
-type view struct {
+// snapshot is the externally observable state of a pod.
+type snapshot struct {
 	pod *v1.Pod
-	// allocated is nil if the kubelet does not say: it may be starting.
+	// allocated is nil if pods/allocated is unavailable, for example while the kubelet is starting.
 	allocated  *v1.Pod
 	containers []*runtimeapi.Container
 }
 
-func (m *machine) look(p *pod) (*view, error) {
+func (m *machine) takeSnapshot(p *pod) (*snapshot, error) {
 	pods := m.client.CoreV1().Pods(m.namespace)
 	current, err := pods.Get(context.Background(), p.name, metav1.GetOptions{})
 	if err != nil {
 		return nil, err
 	}
-	v := &view{pod: current}
+	v := &snapshot{pod: current}
 	if allocated, err := pods.GetAllocated(context.Background(), p.name, metav1.GetOptions{}); err == nil {
 		v.allocated = allocated
 	}
@@ -51,45 +51,46 @@ func (m *machine) look(p *pod) (*view, error) {
 	return v, err
 }
 
-// check looks at what holds at any time.
+// check checks the invariants of all pods.
 func (m *machine) check() error {
 	for _, p := range m.pods {
-		v, err := m.look(p)
+		v, err := m.takeSnapshot(p)
 		if err == nil {
-			err = m.checkAlways(p, v)
+			err = m.checkInvariants(p, v)
 		}
 		if err != nil {
-			return m.explain(p, err)
+			return m.logViolation(p, err)
 		}
 	}
 	return nil
 }
 
-// checkAlways returns an error if there is something that must not be, whatever is being done.
-func (m *machine) checkAlways(p *pod, v *view) error {
-	return errors.Join(m.reports.check(), p.checkStatus(v.pod), p.checkAllocated(v.allocated), p.checkRemoved(v), checkNames(v.containers), m.checkRoom(p, v), m.checkJournals(p))
+// checkInvariants checks the properties that must hold at all times, including during updates and
+// injected failures.
+func (m *machine) checkInvariants(p *pod, v *snapshot) error {
+	return errors.Join(m.history.check(), p.checkStatus(v.pod), p.checkAllocated(v.allocated), p.checkRemoved(v), checkNames(v.containers), m.checkCapacity(p, v), m.checkJournals(p))
 }
 
-// allStatuses returns those of the main and the ephemeral containers.
+// allStatuses returns the statuses of the regular and ephemeral containers.
 func allStatuses(current *v1.Pod) []v1.ContainerStatus {
 	return slices.Concat(current.Status.ContainerStatuses, current.Status.EphemeralContainerStatuses)
 }
 
-// checkStatus returns an error if a container was restarted, or is reported, that must not be.
+// checkStatus returns an error if the status reports an unknown container or an unexpected restart.
 func (p *pod) checkStatus(current *v1.Pod) error {
 	for _, s := range allStatuses(current) {
 		c := p.find(s.Name)
 		if c == nil {
-			return fmt.Errorf("there is a status of %s, which the pod never had", s.Name)
+			return fmt.Errorf("container %s has a status, but was never in the pod", s.Name)
 		}
 		if c.isEphemeral && c.id != "" && c.id != s.ContainerID {
-			return fmt.Errorf("ephemeral container %s was restarted: it was %s, and is %s", s.Name, c.id, s.ContainerID)
+			return fmt.Errorf("ephemeral container %s was restarted: its ID changed from %s to %s", s.Name, c.id, s.ContainerID)
 		}
-		if s.State.Running == nil || c.disturbed || c.replaces && c.id == "" || !behaviours[c.behaviour].runs {
+		if s.State.Running == nil || c.disturbed || c.reusesName && c.id == "" || !behaviors[c.behavior].runs {
 			continue
 		}
 		if c.id != "" && c.id != s.ContainerID || s.RestartCount != c.restarts {
-			return fmt.Errorf("container %s was restarted though nothing touched it: it was %s (%d restarts), and is %s (%d restarts)",
+			return fmt.Errorf("container %s was restarted unexpectedly: its ID changed from %s (%d restarts) to %s (%d restarts)",
 				s.Name, c.id, c.restarts, s.ContainerID, s.RestartCount)
 		}
 		c.id = s.ContainerID
@@ -97,7 +98,8 @@ func (p *pod) checkStatus(current *v1.Pod) error {
 	return nil
 }
 
-// checkAllocated returns an error unless what is allocated is one accepted spec, and not an older one than before.
+// checkAllocated returns an error unless the allocated spec equals an accepted spec that is at
+// least as new as the previously allocated spec.
 func (p *pod) checkAllocated(allocated *v1.Pod) error {
 	if allocated == nil {
 		return nil
@@ -109,30 +111,31 @@ func (p *pod) checkAllocated(allocated *v1.Pod) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("%q is allocated, which is no spec that was accepted from generation %d on: %v", got, p.allocated, p.accepted)
+	return fmt.Errorf("allocated spec %q matches no spec accepted since generation %d: %v", got, p.allocated, p.accepted)
 }
 
-// checkRemoved returns an error if a container runs long after the node has allocated its removal.
-func (p *pod) checkRemoved(v *view) error {
+// checkRemoved returns an error if a container is still running long after the kubelet allocated
+// its removal.
+func (p *pod) checkRemoved(v *snapshot) error {
 	if v.allocated == nil {
 		return nil
 	}
-	for _, instance := range v.containers {
-		c := p.find(instance.Metadata.Name)
-		if c == nil || !c.removed || !isRunning(instance) || podcontainers.Find(v.allocated.Spec.Containers, c.name) != nil {
+	for _, runtimeContainer := range v.containers {
+		c := p.find(runtimeContainer.Metadata.Name)
+		if c == nil || !c.removed || !isRunning(runtimeContainer) || podcontainers.Find(v.allocated.Spec.Containers, c.name) != nil {
 			continue
 		}
-		if c.stopsSince.IsZero() {
-			c.stopsSince = time.Now()
+		if c.terminatingSince.IsZero() {
+			c.terminatingSince = time.Now()
 		}
-		if took := time.Since(c.stopsSince); took > (gracePeriod+90)*time.Second {
-			return fmt.Errorf("container %s runs %v after its removal was allocated, and has a grace period of %d s", c.name, took.Round(time.Second), gracePeriod)
+		if took := time.Since(c.terminatingSince); took > (gracePeriod+90)*time.Second {
+			return fmt.Errorf("container %s is still running %v after its removal was allocated (grace period: %d s)", c.name, took.Round(time.Second), gracePeriod)
 		}
 	}
 	return nil
 }
 
-// checkNames returns an error if two containers of a name run.
+// checkNames returns an error if two running containers have the same name.
 func checkNames(containers []*runtimeapi.Container) error {
 	running := map[string]string{}
 	for _, c := range containers {
@@ -140,7 +143,7 @@ func checkNames(containers []*runtimeapi.Container) error {
 			continue
 		}
 		if other, found := running[c.Metadata.Name]; found {
-			return fmt.Errorf("two containers run with the name %s: %s and %s", c.Metadata.Name, other, c.Id)
+			return fmt.Errorf("two running containers have the name %s: %s and %s", c.Metadata.Name, other, c.Id)
 		}
 		running[c.Metadata.Name] = c.Id
 	}

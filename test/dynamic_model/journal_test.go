@@ -26,15 +26,18 @@ import (
 	"time"
 )
 
-// journal is what the newest instance of a container has written down.
+// journal summarizes the lifecycle events that the latest attempt of a container wrote to its
+// journal file.
 type journal struct {
 	started bool
-	// hooks is how often its preStop hook has begun. Again is true if it did so after the container was asked to stop and the
-	// hook had run: the kubelet has written that down by then.
-	hooks int
-	again bool
-	// asked is true if it was asked to stop, and stopped if it was given the time that it needs for that.
-	asked, stopped bool
+	// hooks counts the starts of the preStop hook. hookRepeated is true if the hook started again
+	// after the container received SIGTERM. By then, the kubelet has checkpointed the hook's
+	// completion.
+	hooks        int
+	hookRepeated bool
+	// signaled is true if the container received SIGTERM. stopped is true if the container had enough
+	// time to shut down gracefully.
+	signaled, stopped bool
 }
 
 func (m *machine) journal(p *pod, c *container) (journal, error) {
@@ -45,12 +48,12 @@ func (m *machine) journal(p *pod, c *container) (journal, error) {
 	return readJournal(string(lines), c.tag), err
 }
 
-// reaches waits until the newest instance of the container has written that down.
-func (m *machine) reaches(p *pod, c *container, done func(journal) bool) error {
+// waitForJournal waits until done returns true for the container's journal.
+func (m *machine) waitForJournal(p *pod, c *container, done func(journal) bool) error {
 	return eventually(func() error {
 		j, err := m.journal(p, c)
 		if err == nil && !done(j) {
-			err = fmt.Errorf("container %s has only come to %+v", c.name, j)
+			err = fmt.Errorf("container %s has not reached the expected state, its journal is %+v", c.name, j)
 		}
 		return err
 	})
@@ -64,13 +67,13 @@ func readJournal(lines, tag string) journal {
 			if j.started {
 				j = journal{}
 			}
-			// On a busy machine, the hook of a container may be faster than its first command.
+			// On a busy machine, the preStop hook can run before the container's first command.
 			j.started = true
 		case tag + " hook":
-			j.again = j.again || j.asked && j.hooks > 0
+			j.hookRepeated = j.hookRepeated || j.signaled && j.hooks > 0
 			j.hooks++
 		case tag + " term":
-			j.asked = true
+			j.signaled = true
 		case tag + " stop":
 			j.stopped = true
 		}
@@ -78,7 +81,7 @@ func readJournal(lines, tag string) journal {
 	return j
 }
 
-// checkJournals returns an error if a container was not stopped as it must be.
+// checkJournals returns an error if a container was not terminated correctly.
 func (m *machine) checkJournals(p *pod) error {
 	for _, c := range p.containers {
 		j, err := m.journal(p, c)
@@ -92,26 +95,28 @@ func (m *machine) checkJournals(p *pod) error {
 	return nil
 }
 
-// checkHook returns an error if the preStop hook has run again, or not at all. It may run again when the kubelet does not know
-// that it has, and when it was restarted while it stopped the container for another reason than its removal. It may not run if
-// a busy node needs the whole grace period to begin it: then the container is killed.
+// checkHook returns an error if the preStop hook was repeated or skipped. A repeat is allowed if
+// the kubelet could not know that the hook had run, or if the kubelet restarted while stopping the
+// container for a reason other than removal. A skip is allowed if the container was killed, because
+// a busy node can use up the grace period before it starts the hook.
 func (c *container) checkHook(j journal) error {
-	isMissing := behaviours[c.behaviour].preStop != "" && j.hooks == 0 && j.stopped
-	if j.again && c.removedAtRest || !c.disturbed && (j.hooks > 1 || isMissing) {
-		return fmt.Errorf("the preStop hook of container %s has run %d times", c.name, j.hooks)
+	isMissing := behaviors[c.behavior].preStop != "" && j.hooks == 0 && j.stopped
+	if j.hookRepeated && c.removedUndisturbed || !c.disturbed && (j.hooks > 1 || isMissing) {
+		return fmt.Errorf("the preStop hook of container %s ran %d times, want once", c.name, j.hooks)
 	}
 	return nil
 }
 
-// checkGracePeriod returns an error if the container was killed as soon as it was removed.
+// checkGracePeriod returns an error if a removed container was killed before its grace period
+// expired.
 func (m *machine) checkGracePeriod(c *container) error {
-	end, isKnown := m.reports.endOf(c.id)
-	if !c.removed || c.disturbed || !isKnown || end.ExitCode != 137 || end.Reason == statusUnknown {
+	termination, isKnown := m.history.terminatedState(c.id)
+	if !c.removed || c.disturbed || !isKnown || termination.ExitCode != 137 || termination.Reason == statusUnknown {
 		return nil
 	}
-	// The API has whole seconds.
-	if after := end.FinishedAt.Sub(c.removedAt); after < (gracePeriod-1)*time.Second {
-		return fmt.Errorf("container %s was killed %v after its removal, and has a grace period of %d s", c.name, after, gracePeriod)
+	// API timestamps have a resolution of one second.
+	if after := termination.FinishedAt.Sub(c.removedAt); after < (gracePeriod-1)*time.Second {
+		return fmt.Errorf("container %s was killed %v after its removal, before its grace period of %d s expired", c.name, after, gracePeriod)
 	}
 	return nil
 }
@@ -121,13 +126,13 @@ func TestReadJournal(t *testing.T) {
 		lines string
 		want  journal
 	}{
-		"nothing":              {"", journal{}},
-		"a removal":            {"1 start\n1 hook\n1 term\n1 stop\n", journal{started: true, hooks: 1, asked: true, stopped: true}},
-		"a hook that is early": {"1 hook\n1 start\n", journal{started: true, hooks: 1}},
-		"a hook again":         {"1 start\n1 hook\n1 term\n1 hook\n", journal{started: true, hooks: 2, asked: true, again: true}},
-		"a hook that was cut":  {"1 start\n1 hook\n1 hook\n1 term\n", journal{started: true, hooks: 2, asked: true}},
-		"a restart":            {"1 start\n1 hook\n1 term\n1 start\n", journal{started: true}},
-		"another of its name":  {"1 start\n1 hook\n11 start\n", journal{started: true, hooks: 1}},
+		"empty":                              {"", journal{}},
+		"graceful removal":                   {"1 start\n1 hook\n1 term\n1 stop\n", journal{started: true, hooks: 1, signaled: true, stopped: true}},
+		"hook runs before the command":       {"1 hook\n1 start\n", journal{started: true, hooks: 1}},
+		"hook repeated after SIGTERM":        {"1 start\n1 hook\n1 term\n1 hook\n", journal{started: true, hooks: 2, signaled: true, hookRepeated: true}},
+		"interrupted hook is retried":        {"1 start\n1 hook\n1 hook\n1 term\n", journal{started: true, hooks: 2, signaled: true}},
+		"restart resets the journal":         {"1 start\n1 hook\n1 term\n1 start\n", journal{started: true}},
+		"other container with the same name": {"1 start\n1 hook\n11 start\n", journal{started: true, hooks: 1}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if got := readJournal(tc.lines, "1"); got != tc.want {

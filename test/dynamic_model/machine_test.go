@@ -30,21 +30,21 @@ import (
 	"k8s.io/utils/ptr"
 )
 
-// machine takes the steps of a sequence.
+// machine is the state machine that runs one sequence of steps and tracks the expected state.
 type machine struct {
 	*cluster
 	pods []*pod
-	// tags is how many containers there were.
-	tags int
-	// takenCPU is what another pod takes of the node, in milli.
-	takenCPU int64
+	// lastTag is the tag of the most recently created container.
+	lastTag int
+	// occupiedCPU is the CPU requested by the pod that occupyCPU creates, in millicores.
+	occupiedCPU int64
 }
 
-// take takes the steps in pods of its own, and returns what is not as it must be.
-func (c *cluster) take(steps []step) error {
+// runSequence runs the steps against new pods, and returns the first violation.
+func (c *cluster) runSequence(steps []step) error {
 	m := &machine{cluster: c}
-	// What was wrong before is no violation of this sequence.
-	_ = c.reports.check()
+	// Discard violations from earlier sequences.
+	_ = c.history.check()
 	defer func() {
 		for _, p := range m.pods {
 			_ = c.client.CoreV1().Pods(c.namespace).Delete(context.Background(), p.name, metav1.DeleteOptions{GracePeriodSeconds: ptr.To[int64](1)})
@@ -57,42 +57,44 @@ func (c *cluster) take(steps []step) error {
 		}
 		m.pods = append(m.pods, p)
 	}
-	if err := m.settle(); err != nil {
+	if err := m.waitForAllPods(); err != nil {
 		return err
 	}
 	for _, s := range steps {
 		p := m.pods[s.pod]
 		m.log(p, "STEP %v", s)
 		if err := actions[s.action](m, rand.New(rand.NewPCG(s.seed, 0)), p); err != nil {
-			return m.explain(p, fmt.Errorf("%v: %w", s, err))
+			return m.logViolation(p, fmt.Errorf("%v: %w", s, err))
 		}
 		if err := m.check(); err != nil {
 			return err
 		}
 	}
-	if err := m.settle(); err != nil {
+	if err := m.waitForAllPods(); err != nil {
 		return err
 	}
 	for _, p := range m.pods {
-		if err := m.end(p); err != nil {
-			return m.explain(p, err)
+		if err := m.deletePod(p); err != nil {
+			return m.logViolation(p, err)
 		}
 	}
 	return nil
 }
 
-// log says at once what is done, and when: the logs of the components say what came of it.
+// log prints an action immediately and with a timestamp, so that it can be correlated with the
+// component logs.
 func (m *machine) log(p *pod, format string, args ...any) {
 	fmt.Printf("%s %s: %s\n", time.Now().Format("15:04:05.000"), p.name, fmt.Sprintf(format, args...))
 }
 
-// newPod creates a pod, and a Service for the port that some of its containers will have.
+// newPod creates a pod, and a Service that targets the named port of containers that are added
+// later.
 func (m *machine) newPod() (*pod, error) {
 	main := m.newContainer("main", "quick")
 	p := &pod{accepted: map[int64]string{}, cpu: map[string]int64{}, containers: []*container{main}}
 	emptyDir := v1.VolumeSource{EmptyDir: &v1.EmptyDirVolumeSource{}}
 	selector := map[string]string{"pod": strconv.FormatInt(time.Now().UnixNano(), 36), servedLabel: "true"}
-	answer, err := m.client.CoreV1().Pods(m.namespace).Create(context.Background(), &v1.Pod{
+	response, err := m.client.CoreV1().Pods(m.namespace).Create(context.Background(), &v1.Pod{
 		ObjectMeta: metav1.ObjectMeta{GenerateName: "p-", Labels: selector},
 		Spec: v1.PodSpec{
 			Containers:                    []v1.Container{main.spec(10)},
@@ -103,8 +105,8 @@ func (m *machine) newPod() (*pod, error) {
 	if err != nil {
 		return nil, err
 	}
-	p.name, p.uid = answer.Name, answer.UID
-	p.accept(answer)
+	p.name, p.uid = response.Name, response.UID
+	p.recordAccepted(response)
 	_, err = m.client.CoreV1().Services(m.namespace).Create(context.Background(), &v1.Service{
 		ObjectMeta: metav1.ObjectMeta{
 			Name:            p.name,
@@ -115,43 +117,44 @@ func (m *machine) newPod() (*pod, error) {
 	return p, err
 }
 
-// rest waits until the pod is at rest. What must not be for a moment either is looked for all the time.
-func (m *machine) rest(_ *rand.Rand, p *pod) error {
+// waitForConvergence waits until the pod has converged, and checks the invariants on every poll.
+func (m *machine) waitForConvergence(_ *rand.Rand, p *pod) error {
 	start := time.Now()
 	var violation error
 	err := eventually(func() error {
-		v, err := m.look(p)
+		v, err := m.takeSnapshot(p)
 		if err != nil {
 			return err
 		}
-		if violation = m.checkAlways(p, v); violation != nil {
+		if violation = m.checkInvariants(p, v); violation != nil {
 			return nil
 		}
-		return m.atRest(p, v)
+		return m.checkConverged(p, v)
 	})
 	if violation != nil {
 		return violation
 	}
 	if err != nil {
-		return fmt.Errorf("not at rest: %w", err)
+		return fmt.Errorf("the pod did not converge: %w", err)
 	}
 	p.inNewSandbox = false
-	m.log(p, "at rest after %.1f s", time.Since(start).Seconds())
+	m.log(p, "converged after %.1f s", time.Since(start).Seconds())
 	return nil
 }
 
-// settle waits until all pods are at rest.
-func (m *machine) settle() error {
+// waitForAllPods waits until all pods have converged.
+func (m *machine) waitForAllPods() error {
 	for _, p := range m.pods {
-		if err := m.rest(nil, p); err != nil {
-			return m.explain(p, err)
+		if err := m.waitForConvergence(nil, p); err != nil {
+			return m.logViolation(p, err)
 		}
 	}
 	return m.check()
 }
 
-// explain logs what there is of the pod, and returns the error.
-func (m *machine) explain(p *pod, err error) error {
+// logViolation logs the error with the pod's status, and returns the error prefixed with the pod's
+// name.
+func (m *machine) logViolation(p *pod, err error) error {
 	current, _ := m.client.CoreV1().Pods(m.namespace).Get(context.Background(), p.name, metav1.GetOptions{})
 	status, _ := json.MarshalIndent(current.Status, "", "  ")
 	m.log(p, "VIOLATION: %v\n%s", err, status)

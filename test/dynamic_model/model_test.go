@@ -14,9 +14,10 @@ See the License for the specific language governing permissions and
 limitations under the License.
 */
 
-// Package dynamicmodel looks for sequences of changes and faults after which Dynamic Containers do what they
-// must not. It draws steps, takes them on a real cluster, and compares what the API server, the kubelet, the
-// container runtime and the containers themselves say with a model of the feature. See hack/test-model.sh.
+// Package dynamicmodel is a model-based test for Dynamic Containers. It runs random sequences of
+// pod updates and injected failures on a real cluster. It compares the state that the API server,
+// the kubelet, the container runtime and the containers report with a model of the feature. See
+// hack/test-model.sh.
 package dynamicmodel
 
 import (
@@ -32,16 +33,16 @@ import (
 )
 
 var (
-	seed     = flag.Uint64("seed", 1, "Seed of the first sequence; that of each further one is higher by one.")
-	duration = flag.Duration("duration", 3*time.Minute, "How long new sequences begin.")
+	seed     = flag.Uint64("seed", 1, "Seed of the first sequence. Each later sequence increments the seed by one.")
+	duration = flag.Duration("duration", 3*time.Minute, "How long to keep starting new sequences.")
 	steps    = flag.Int("steps", 15, "Number of steps in a sequence.")
 	pods     = flag.Int("pods", 2, "Number of pods in a sequence.")
-	replay   = flag.String("replay", "", "Take the steps in this file, which a failed run has written, and no others.")
-	shrink   = flag.Duration("shrink", 0, "How long a shorter sequence is looked for that fails as well.")
+	replay   = flag.String("replay", "", "Run only the steps in this file, which a failed run wrote.")
+	shrink   = flag.Duration("shrink", 0, "How long to search for a shorter failing sequence after a violation.")
 )
 
-// step is one thing that is done to a pod. All that it draws depends on its own seed, so it means the same without
-// the steps before it.
+// step is one action on one pod. All of its random choices derive from its own seed, so it can be
+// replayed without the preceding steps.
 type step struct {
 	action string
 	pod    int
@@ -52,17 +53,17 @@ func (s step) String() string {
 	return fmt.Sprintf("%s %d %d", s.action, s.pod, s.seed)
 }
 
-func drawSteps(seed uint64) []step {
+func generateSteps(seed uint64) []step {
 	r := rand.New(rand.NewPCG(seed, 0))
 	var names []string
 	for _, name := range slices.Sorted(maps.Keys(actions)) {
-		names = append(names, slices.Repeat([]string{name}, max(often[name], 1))...)
+		names = append(names, slices.Repeat([]string{name}, max(weights[name], 1))...)
 	}
-	drawn := make([]step, *steps)
-	for i := range drawn {
-		drawn[i] = step{names[r.IntN(len(names))], r.IntN(*pods), r.Uint64N(1e6)}
+	generated := make([]step, *steps)
+	for i := range generated {
+		generated[i] = step{names[r.IntN(len(names))], r.IntN(*pods), r.Uint64N(1e6)}
 	}
-	return drawn
+	return generated
 }
 
 func readSteps(file string) ([]step, error) {
@@ -77,14 +78,14 @@ func readSteps(file string) ([]step, error) {
 		}
 		var s step
 		if _, err := fmt.Sscan(line, &s.action, &s.pod, &s.seed); err != nil || actions[s.action] == nil || s.pod >= *pods {
-			return nil, fmt.Errorf("%s: %q is no step (%v)", file, line, err)
+			return nil, fmt.Errorf("%s: invalid step %q (%v)", file, line, err)
 		}
 		read = append(read, s)
 	}
 	return read, nil
 }
 
-// writeSteps writes what -replay reads.
+// writeSteps writes the steps in the format that -replay reads.
 func writeSteps(file string, steps []step, violation error) error {
 	lines := []string{"# " + strings.ReplaceAll(violation.Error(), "\n", "\n# ")}
 	for _, s := range steps {
@@ -93,7 +94,8 @@ func writeSteps(file string, steps []step, violation error) error {
 	return os.WriteFile(file, []byte(strings.Join(lines, "\n")+"\n"), 0o644)
 }
 
-// shorten leaves out steps, first many at a time, for as long as what is left fails and there is time.
+// shorten minimizes a failing sequence until the deadline. It removes chunks of decreasing size as
+// long as the remaining steps still fail.
 func shorten(steps []step, deadline time.Time, fails func([]step) bool) []step {
 	for size := (len(steps) + 1) / 2; size > 0; size /= 2 {
 		for i := 0; i < len(steps) && time.Now().Before(deadline); {
@@ -107,18 +109,19 @@ func shorten(steps []step, deadline time.Time, fails func([]step) bool) []step {
 	return steps
 }
 
-// TestSequences takes sequences of steps, each in pods of its own, until one ends with a violation.
+// TestSequences runs sequences of steps, each against new pods, until -duration expires or a
+// sequence finds a violation.
 func TestSequences(t *testing.T) {
 	cluster := newCluster(t)
-	take := func(t *testing.T, name string, sequence []step) {
-		violation := cluster.take(sequence)
+	run := func(t *testing.T, name string, sequence []step) {
+		violation := cluster.runSequence(sequence)
 		if violation == nil {
 			return
 		}
 		file := strings.ReplaceAll(name, "=", "-") + ".steps"
 		report := func() {
 			t.Errorf("VIOLATION: %v", violation)
-			t.Logf("the steps, which are in %s for -replay: %q", file, sequence)
+			t.Logf("steps (saved to %s for -replay): %q", file, sequence)
 			if err := writeSteps(file, sequence, violation); err != nil {
 				t.Error(err)
 			}
@@ -126,7 +129,7 @@ func TestSequences(t *testing.T) {
 		report()
 		if *shrink > 0 {
 			sequence = shorten(sequence, time.Now().Add(*shrink), func(shorter []step) bool {
-				err := cluster.take(shorter)
+				err := cluster.runSequence(shorter)
 				if err != nil {
 					violation = err
 				}
@@ -140,15 +143,15 @@ func TestSequences(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		take(t, "replay", sequence)
+		run(t, "replay", sequence)
 		return
 	}
 	sequences, start := 0, time.Now()
 	for ; !t.Failed() && (sequences == 0 || time.Since(start) < *duration); sequences++ {
 		name := fmt.Sprintf("seed=%d", *seed+uint64(sequences))
-		t.Run(name, func(t *testing.T) { take(t, name, drawSteps(*seed+uint64(sequences))) })
+		t.Run(name, func(t *testing.T) { run(t, name, generateSteps(*seed+uint64(sequences))) })
 	}
-	t.Logf("%d sequences, %d steps, %.0f steps a minute", sequences, sequences**steps, float64(sequences**steps)/time.Since(start).Minutes())
+	t.Logf("%d sequences, %d steps, %.0f steps per minute", sequences, sequences**steps, float64(sequences**steps)/time.Since(start).Minutes())
 }
 
 func TestShorten(t *testing.T) {

@@ -29,74 +29,76 @@ import (
 	imageutils "k8s.io/kubernetes/test/utils/image"
 )
 
-// quick is the script of a container that stops as soon as it is asked to.
-const quick = "trap 'exit 0' TERM; while :; do sleep 3600 & wait; done"
+// quickExitScript exits immediately on SIGTERM.
+const quickExitScript = "trap 'exit 0' TERM; while :; do sleep 3600 & wait; done"
 
-// stops is the script of a container that takes some time to stop when it is asked to: as much as a kubelet needs to start, and with its
-// preStop hook less than its grace period.
-const stops = `trap 'echo "$1 term" >>/journal/$0; sleep 7; echo "$1 stop" >>/journal/$0; exit 0' TERM; while :; do sleep 3600 & wait; done`
+// slowExitScript exits 7 seconds after SIGTERM. That is long enough for the kubelet to restart and,
+// together with a short preStop hook, less than the grace period.
+const slowExitScript = `trap 'echo "$1 term" >>/journal/$0; sleep 7; echo "$1 stop" >>/journal/$0; exit 0' TERM; while :; do sleep 3600 & wait; done`
 
-// deaf is the script of a container that is asked to stop, and has to be killed at the end of its grace period.
-const deaf = `trap 'echo "$1 term" >>/journal/$0' TERM; while :; do sleep 3600 & wait; done`
+// ignoreTermScript logs SIGTERM but keeps running, so the container is killed when its grace period
+// expires.
+const ignoreTermScript = `trap 'echo "$1 term" >>/journal/$0' TERM; while :; do sleep 3600 & wait; done`
 
-// behaviours are what containers can do, as shell scripts. What happens to them goes to the journal of their name, with
-// the tag of the container: that it has started, that its preStop hook runs, that it was asked to stop, and that it stops.
-var behaviours = map[string]struct {
+// behaviors defines the kinds of test containers. A container appends its lifecycle events (start,
+// hook, term and stop), prefixed with its tag, to a journal file named after the container.
+var behaviors = map[string]struct {
 	script, preStop string
 	runs            bool
 }{
-	"quick":     {script: quick, runs: true},
-	"probed":    {script: quick, runs: true},
-	"stubborn":  {script: "trap '' TERM; while :; do sleep 3600; done", runs: true},
-	"deaf":      {script: deaf, preStop: "true", runs: true},
-	"hook":      {script: stops, preStop: "sleep 1", runs: true},
-	"slow-hook": {script: stops, preStop: "sleep 60", runs: true},
-	"crash":     {script: "exit 3"},
-	"missing":   {}, // its image does not exist
-	"pulled":    {}, // its image never comes
+	"quick":            {script: quickExitScript, runs: true},
+	"probed":           {script: quickExitScript, runs: true},
+	"ignore-term":      {script: "trap '' TERM; while :; do sleep 3600; done", runs: true},
+	"hook-ignore-term": {script: ignoreTermScript, preStop: "true", runs: true},
+	"hook":             {script: slowExitScript, preStop: "sleep 1", runs: true},
+	"slow-hook":        {script: slowExitScript, preStop: "sleep 60", runs: true},
+	"crash":            {script: "exit 3"},
+	"missing-image":    {}, // The image does not exist.
+	"hanging-pull":     {}, // The image pull never completes.
 }
 
 const (
 	journalVolume = "journal"
 	lateVolume    = "late"
-	// gracePeriod is how long containers may take to stop, in seconds.
+	// gracePeriod is the termination grace period of the pods, in seconds.
 	gracePeriod = 10
 )
 
-// container is what the test knows of a container.
+// container is the model of a container.
 type container struct {
-	name, behaviour string
-	// tag tells it apart from other containers of its name.
+	name, behavior string
+	// tag distinguishes containers that have the same name.
 	tag string
-	// isEphemeral is true for a container for debugging: it is never restarted, and never removed.
+	// isEphemeral is true for an ephemeral container, which is never restarted or removed.
 	isEphemeral bool
-	// port is the one that it serves, and that no other container of the pod has. 0 means none.
+	// port is the container's port, which is unique within the pod. 0 means no port.
 	port int32
-	// replaces is true if there was another one of its name. Until it runs, the status may be that of the other one.
-	replaces bool
-	removed  bool
-	// removedAt is when that was asked for.
+	// reusesName is true if an earlier container had the same name. Until this container is running,
+	// the status may belong to the earlier container.
+	reusesName bool
+	removed    bool
+	// removedAt is when the removal request was sent.
 	removedAt time.Time
-	// stopsSince is when it was first seen that the node had allocated its removal.
-	stopsSince time.Time
-	// removedAtRest is true if nothing else stopped or restarted it when it was removed.
-	removedAtRest bool
-	// disturbed is true if something else than its removal may have stopped or restarted it.
+	// terminatingSince is when the test first observed that the kubelet had allocated the removal.
+	terminatingSince time.Time
+	// removedUndisturbed is true if disturbed was false when the container was removed.
+	removedUndisturbed bool
+	// disturbed is true if something other than a removal may have stopped or restarted the container.
 	disturbed bool
-	// restlessUntil is how long it may still be restarted although it is as the spec has it: its image was changed, and
-	// changed back.
-	restlessUntil time.Time
-	// id and restarts are those that were reported when it was first seen to run.
+	// mayRestartUntil is the time until which the container may restart although it matches the spec.
+	// This happens if its image was changed and then changed back.
+	mayRestartUntil time.Time
+	// id and restarts are the values reported when the container was first observed running.
 	id       string
 	restarts int32
 }
 
-// spec returns the container as it is added.
+// spec returns the container's initial spec.
 func (c *container) spec(milliCPU int64) v1.Container {
 	spec := v1.Container{
 		Name:         c.name,
 		Image:        imageutils.GetE2EImage(imageutils.BusyBox),
-		Command:      []string{"sh", "-c", `echo "$1 start" >>/journal/$0; ` + behaviours[c.behaviour].script, c.name, c.tag},
+		Command:      []string{"sh", "-c", `echo "$1 start" >>/journal/$0; ` + behaviors[c.behavior].script, c.name, c.tag},
 		VolumeMounts: []v1.VolumeMount{{Name: journalVolume, MountPath: "/journal"}},
 		Resources: v1.ResourceRequirements{
 			Requests: v1.ResourceList{v1.ResourceCPU: *resource.NewMilliQuantity(milliCPU, resource.DecimalSI)},
@@ -105,16 +107,16 @@ func (c *container) spec(milliCPU int64) v1.Container {
 	if c.port != 0 {
 		spec.Ports = []v1.ContainerPort{{Name: portName, ContainerPort: c.port}}
 	}
-	switch c.behaviour {
-	case "missing":
+	switch c.behavior {
+	case "missing-image":
 		spec.Image = "registry.invalid/missing:1"
-	case "pulled":
-		spec.Image = silentRegistry() + "/slow:1"
+	case "hanging-pull":
+		spec.Image = hangingRegistry() + "/slow:1"
 	}
-	if c.behaviour == "probed" {
+	if c.behavior == "probed" {
 		spec.ReadinessProbe = &v1.Probe{ProbeHandler: v1.ProbeHandler{Exec: &v1.ExecAction{Command: []string{"true"}}}, PeriodSeconds: 5, TimeoutSeconds: 30}
 	}
-	if preStop := behaviours[c.behaviour].preStop; preStop != "" {
+	if preStop := behaviors[c.behavior].preStop; preStop != "" {
 		spec.VolumeMounts = append(spec.VolumeMounts, v1.VolumeMount{Name: lateVolume, MountPath: "/late"})
 		spec.Lifecycle = &v1.Lifecycle{PreStop: &v1.LifecycleHandler{
 			Exec: &v1.ExecAction{Command: []string{"sh", "-c", fmt.Sprintf("echo '%s hook' >>/journal/%s; %s", c.tag, c.name, preStop)}},
@@ -123,31 +125,32 @@ func (c *container) spec(milliCPU int64) v1.Container {
 	return spec
 }
 
-// pod is what the test knows of a pod.
+// pod is the model of a pod.
 type pod struct {
 	name string
 	uid  types.UID
-	// lock is held while an answer is taken note of.
+	// lock serializes calls to recordAccepted.
 	lock sync.Mutex
-	// accepted are the specs that the API server has accepted, by generation.
+	// accepted holds the summary of each spec that the API server has accepted, by generation.
 	accepted map[int64]string
-	// generation is that of the newest one, which is spec.
+	// generation and spec describe the latest accepted spec.
 	generation int64
 	spec       v1.PodSpec
-	// cpu is what each container has requested last, in milli. Of that, runningCPU is what ran when the pod was looked at last, and
-	// grantedCPU what was allocated.
-	cpu                    map[string]int64
-	runningCPU, grantedCPU int64
-	// containers are those of the spec and those that were removed, in the order in which they were added.
+	// cpu is the latest CPU request of each container. runningCPU and allocatedCPU are the total
+	// requests of the running containers and of the allocated spec in the last snapshot. All values
+	// are in millicores.
+	cpu                      map[string]int64
+	runningCPU, allocatedCPU int64
+	// containers holds the current and removed containers, in the order in which they were added.
 	containers []*container
 	// allocated is the oldest generation that may still be allocated.
 	allocated int64
-	// inNewSandbox is true from the stop of its sandbox until it was at rest. Containers start in the order of the spec there: a pull that
-	// never ends holds up those behind it.
+	// inNewSandbox is true from when the test stops the sandbox until the pod converges. In a new
+	// sandbox, containers start in spec order, so a hanging image pull blocks all later containers.
 	inNewSandbox bool
 }
 
-// summary says what can change of containers.
+// summary returns a canonical string of the container fields that the test changes.
 func summary(containers []v1.Container) string {
 	var parts []string
 	for _, c := range containers {
@@ -158,20 +161,20 @@ func summary(containers []v1.Container) string {
 	return strings.Join(parts, " ")
 }
 
-// accept takes note of what the API server has answered to a request that it accepted.
-func (p *pod) accept(answer *v1.Pod) {
+// recordAccepted updates the model with the API server's response to a successful request.
+func (p *pod) recordAccepted(response *v1.Pod) {
 	p.lock.Lock()
 	defer p.lock.Unlock()
-	p.accepted[answer.Generation] = summary(answer.Spec.Containers)
-	for _, c := range answer.Spec.Containers {
+	p.accepted[response.Generation] = summary(response.Spec.Containers)
+	for _, c := range response.Spec.Containers {
 		p.cpu[c.Name] = c.Resources.Requests.Cpu().MilliValue()
 	}
-	if answer.Generation >= p.generation {
-		p.generation, p.spec = answer.Generation, answer.Spec
+	if response.Generation >= p.generation {
+		p.generation, p.spec = response.Generation, response.Spec
 	}
 }
 
-// find returns the newest container of that name, or nil.
+// find returns the latest container with the given name, or nil.
 func (p *pod) find(name string) *container {
 	for _, c := range slices.Backward(p.containers) {
 		if c.name == name {
@@ -181,23 +184,26 @@ func (p *pod) find(name string) *container {
 	return nil
 }
 
-// mainContainers returns those that are or were in the list that can change, the first one of the pod first.
-func (p *pod) mainContainers() []*container {
+// regularContainers returns the current and removed regular containers, starting with the pod's
+// first container.
+func (p *pod) regularContainers() []*container {
 	return slices.DeleteFunc(slices.Clone(p.containers), func(c *container) bool { return c.isEphemeral })
 }
 
-// current returns the main containers that were not removed, the first one of the pod first.
+// current returns the regular containers in the desired spec, starting with the pod's first
+// container.
 func (p *pod) current() []*container {
-	return slices.DeleteFunc(p.mainContainers(), func(c *container) bool { return c.removed })
+	return slices.DeleteFunc(p.regularContainers(), func(c *container) bool { return c.removed })
 }
 
-// disturb takes note of a fault of the node that began then. It may cost a container that is being started an instance, and one
-// that is being stopped its preStop hook, or have that run again.
+// disturb marks the containers that may be affected by a node failure that started at the given
+// time. A starting container may lose an attempt. A terminating container may skip or repeat its
+// preStop hook.
 func (m *machine) disturb(p *pod, since time.Time) {
 	for _, c := range p.containers {
-		end, hasEnded := m.reports.endOf(c.id)
-		// The API has whole seconds.
-		endedBefore := hasEnded && end.FinishedAt.Time.Before(since.Add(-time.Second))
-		c.disturbed = c.disturbed || c.id == "" || c.removed && !endedBefore
+		termination, hasTerminated := m.history.terminatedState(c.id)
+		// API timestamps have a resolution of one second.
+		terminatedBefore := hasTerminated && termination.FinishedAt.Time.Before(since.Add(-time.Second))
+		c.disturbed = c.disturbed || c.id == "" || c.removed && !terminatedBefore
 	}
 }

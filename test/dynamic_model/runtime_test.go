@@ -31,24 +31,24 @@ func podLabels(p *pod) map[string]string {
 	return map[string]string{kubelettypes.KubernetesPodUIDLabel: string(p.uid)}
 }
 
-// containers returns the containers of the pod that the runtime has.
+// containers returns the pod's runtime containers.
 func (m *machine) containers(p *pod) ([]*runtimeapi.Container, error) {
 	return m.runtime.ListContainers(context.Background(), &runtimeapi.ContainerFilter{LabelSelector: podLabels(p)})
 }
 
-func isRunning(instance *runtimeapi.Container) bool {
-	return instance.State == runtimeapi.ContainerState_CONTAINER_RUNNING
+func isRunning(runtimeContainer *runtimeapi.Container) bool {
+	return runtimeContainer.State == runtimeapi.ContainerState_CONTAINER_RUNNING
 }
 
-// forInstances does something to the instances of the container that run. It may have to try again: the runtime may be busy
-// with them.
-func (m *machine) forInstances(p *pod, c *container, f func(ctx context.Context, id string) error) error {
+// forEachRunning calls f for each running runtime container of c. It retries on errors, because the
+// runtime may be busy with those containers.
+func (m *machine) forEachRunning(p *pod, c *container, f func(ctx context.Context, id string) error) error {
 	c.disturbed = true
 	return eventually(func() error {
 		containers, err := m.containers(p)
-		for _, instance := range containers {
-			if instance.Metadata.Name == c.name && isRunning(instance) {
-				err = errors.Join(err, f(context.Background(), instance.Id))
+		for _, runtimeContainer := range containers {
+			if runtimeContainer.Metadata.Name == c.name && isRunning(runtimeContainer) {
+				err = errors.Join(err, f(context.Background(), runtimeContainer.Id))
 			}
 		}
 		return err
@@ -56,14 +56,15 @@ func (m *machine) forInstances(p *pod, c *container, f func(ctx context.Context,
 }
 
 func (m *machine) killContainer(r *rand.Rand, p *pod) error {
-	c := p.draw(r, true)
+	c := p.randomContainer(r, true)
 	m.log(p, "kill container %s", c.name)
-	return m.forInstances(p, c, func(ctx context.Context, id string) error { return m.runtime.StopContainer(ctx, id, 0) })
+	return m.forEachRunning(p, c, func(ctx context.Context, id string) error { return m.runtime.StopContainer(ctx, id, 0) })
 }
 
-// deleteContainer deletes a container from the runtime, mostly while it stops because it was removed.
+// deleteContainer deletes a container from the runtime, usually while the container is terminating
+// after its removal.
 func (m *machine) deleteContainer(r *rand.Rand, p *pod) error {
-	c := p.draw(r, false)
+	c := p.randomContainer(r, false)
 	if c == nil {
 		return nil
 	}
@@ -74,11 +75,11 @@ func (m *machine) deleteContainer(r *rand.Rand, p *pod) error {
 		time.Sleep(time.Duration(r.IntN(2000)) * time.Millisecond)
 	}
 	m.log(p, "delete container %s from the runtime", c.name)
-	return m.forInstances(p, c, m.runtime.RemoveContainer)
+	return m.forEachRunning(p, c, m.runtime.RemoveContainer)
 }
 
 func (m *machine) stopSandbox(_ *rand.Rand, p *pod) error {
-	if slices.ContainsFunc(p.containers, func(c *container) bool { return !c.removed && c.behaviour == "pulled" }) {
+	if slices.ContainsFunc(p.containers, func(c *container) bool { return !c.removed && c.behavior == "hanging-pull" }) {
 		return nil
 	}
 	p.inNewSandbox = true

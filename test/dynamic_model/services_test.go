@@ -30,18 +30,18 @@ import (
 const (
 	// portName is the name by which a Service refers to the port of a container.
 	portName = "http"
-	// servedLabel is "true" on a pod that its Service selects.
+	// servedLabel must be "true" for the pod's Service to select the pod.
 	servedLabel = "served"
 )
 
-// servicePort is a port of a container to which the Service of this name leads.
+// servicePort is a container port that the named Service targets.
 type servicePort struct {
 	service string
 	port    int32
 }
 
-// checkEndpoints returns an error unless the Service of the pod leads to the port of the first container that has one, and
-// traffic goes there if all containers are ready.
+// checkEndpoints returns an error unless the pod's Service targets the first container that has a
+// port. The endpoint must be ready if and only if all containers, except removed ones, are ready.
 func (m *machine) checkEndpoints(p *pod, current *v1.Pod) error {
 	found, err := m.client.DiscoveryV1().EndpointSlices(m.namespace).List(context.Background(), metav1.ListOptions{LabelSelector: discoveryv1.LabelServiceName + "=" + p.name})
 	if err != nil {
@@ -59,7 +59,7 @@ func (m *machine) checkEndpoints(p *pod, current *v1.Pod) error {
 		want = append(want, describeEndpoint(current.Status.PodIP, p.spec.Containers[i].Ports[0].ContainerPort, isReady))
 	}
 	if !slices.Equal(got, want) {
-		return fmt.Errorf("the Service leads to %q, and must to %q", got, want)
+		return fmt.Errorf("the Service has endpoints %q, want %q", got, want)
 	}
 	return nil
 }
@@ -78,20 +78,20 @@ func describeEndpoint(address string, port int32, isReady bool) string {
 	return fmt.Sprintf("%s:%d, ready: %v", address, port, isReady)
 }
 
-// seeEndpoints takes note of the ports to which a Service leads.
-func (r *reports) seeEndpoints(slice *discoveryv1.EndpointSlice) {
-	r.lock.Lock()
-	defer r.lock.Unlock()
+// observeEndpoints records the ports that a Service targets.
+func (h *history) observeEndpoints(slice *discoveryv1.EndpointSlice) {
+	h.lock.Lock()
+	defer h.lock.Unlock()
 	for _, port := range slice.Ports {
 		if len(slice.Endpoints) > 0 {
-			r.ports.Insert(servicePort{slice.Labels[discoveryv1.LabelServiceName], ptr.Deref(port.Port, 0)})
+			h.ports.Insert(servicePort{slice.Labels[discoveryv1.LabelServiceName], ptr.Deref(port.Port, 0)})
 		}
 	}
 }
 
-// hasLedTo returns true if the Service of the pod has led to the port, for however short a time.
-func (r *reports) hasLedTo(p *pod, port int32) bool {
-	r.lock.Lock()
-	defer r.lock.Unlock()
-	return r.ports.Has(servicePort{p.name, port})
+// wasEndpoint returns true if the pod's Service has ever targeted the port, even briefly.
+func (h *history) wasEndpoint(p *pod, port int32) bool {
+	h.lock.Lock()
+	defer h.lock.Unlock()
+	return h.ports.Has(servicePort{p.name, port})
 }

@@ -31,8 +31,8 @@ import (
 	runtimeapi "k8s.io/cri-api/pkg/apis/runtime/v1"
 )
 
-// patch applies a strategic merge patch to a subresource of a pod, again if others patch the pod at the
-// same time. It returns the times just before the first request and just after the last answer.
+// patch applies a strategic merge patch to a subresource of a pod, and retries on conflicts. It
+// returns the times just before the first request and just after the last response.
 func (b *benchmark) patch(ctx context.Context, pod, subresource string, patch any) (start, accepted time.Time, err error) {
 	data, err := json.Marshal(patch)
 	if err != nil {
@@ -50,7 +50,7 @@ func (b *benchmark) patch(ctx context.Context, pod, subresource string, patch an
 	return start, accepted, nil
 }
 
-// add adds containers to a pod in one request, and returns their names and a sample of each.
+// add adds count containers to a pod in one request, and returns their names and samples.
 func (b *benchmark) add(ctx context.Context, pod string, count int) ([]string, []sample, error) {
 	var containers []v1.Container
 	for range count {
@@ -78,7 +78,7 @@ func (b *benchmark) addContainers(ctx context.Context, pod string, containers []
 	return names, samples, nil
 }
 
-// addOne adds a container to a pod, and returns its name and a sample of it.
+// addOne adds one container to a pod, and returns its name and sample.
 func (b *benchmark) addOne(ctx context.Context, pod string) (string, sample, error) {
 	names, samples, err := b.add(ctx, pod, 1)
 	if err != nil {
@@ -87,14 +87,14 @@ func (b *benchmark) addOne(ctx context.Context, pod string) (string, sample, err
 	return names[0], samples[0], nil
 }
 
-// apart adds containers with requests that are made the given time apart, whether or not the one
-// before was answered. It returns their names and a sample of each.
-func (b *benchmark) apart(ctx context.Context, count int, apart time.Duration, add func(ctx context.Context, i int) (string, sample, error)) ([]string, []sample, error) {
+// addStaggered calls add count times at the given interval, without waiting for earlier calls to
+// return. It returns the names and samples of the added containers.
+func (b *benchmark) addStaggered(ctx context.Context, count int, interval time.Duration, add func(ctx context.Context, i int) (string, sample, error)) ([]string, []sample, error) {
 	names, samples := make([]string, count), make([]sample, count)
 	group, ctx := errgroup.WithContext(ctx)
 	for i := range count {
 		group.Go(func() (err error) {
-			if err := sleep(ctx, time.Duration(i)*apart); err != nil {
+			if err := sleep(ctx, time.Duration(i)*interval); err != nil {
 				return err
 			}
 			names[i], samples[i], err = add(ctx, i)
@@ -104,7 +104,7 @@ func (b *benchmark) apart(ctx context.Context, count int, apart time.Duration, a
 	return names, samples, group.Wait()
 }
 
-// addEphemeral adds an ephemeral container to a pod, and returns its name and a sample of it.
+// addEphemeral adds an ephemeral container to a pod, and returns its name and sample.
 func (b *benchmark) addEphemeral(ctx context.Context, pod string) (string, sample, error) {
 	ctx, cancel := b.withTimeout(ctx)
 	defer cancel()
@@ -120,22 +120,23 @@ func (b *benchmark) addEphemeral(ctx context.Context, pod string) (string, sampl
 	return container.Name, s, err
 }
 
-// observeStart waits until a container runs, and collects the stages of its start.
+// observeStart waits until a container is running, and collects the milestones of its start.
 func (b *benchmark) observeStart(ctx context.Context, op operation, start, accepted time.Time, pod, name string) (sample, error) {
 	seen, err := b.watcher.waitRunning(ctx, pod, name)
 	if err != nil {
 		return nil, err
 	}
-	reached, err := b.runtimeStages(ctx, seen.id)
+	reached, err := b.runtimeMilestones(ctx, seen.id)
 	if err != nil {
 		return nil, fmt.Errorf("container %s of pod %s: %w", name, pod, err)
 	}
-	reached[stageAccepted] = accepted
-	reached[stageRunning] = seen.running
+	reached[milestoneAccepted] = accepted
+	reached[milestoneRunning] = seen.running
 	return newSample(op, start, reached)
 }
 
-// remove removes containers from a pod in one request, and returns a sample of each.
+// remove removes containers from a pod in one request, waits for them to terminate, and returns one
+// sample per container.
 func (b *benchmark) remove(ctx context.Context, pod string, names ...string) ([]sample, error) {
 	ctx, cancel := b.withTimeout(ctx)
 	defer cancel()
@@ -156,10 +157,10 @@ func (b *benchmark) remove(ctx context.Context, pod string, names ...string) ([]
 		if status.State != runtimeapi.ContainerState_CONTAINER_EXITED {
 			return nil, fmt.Errorf("container %s of pod %s is terminated in the API, but %s in the container runtime", name, pod, status.State)
 		}
-		s, err := newSample(opRemove, start, map[stage]time.Time{
-			stageAccepted:   accepted,
-			stageStopped:    fromNanoseconds(status.FinishedAt),
-			stageTerminated: seen.terminated,
+		s, err := newSample(opRemove, start, map[milestone]time.Time{
+			milestoneAccepted:   accepted,
+			milestoneExited:     fromNanoseconds(status.FinishedAt),
+			milestoneTerminated: seen.terminated,
 		})
 		if err != nil {
 			return nil, fmt.Errorf("container %s of pod %s: %w", name, pod, err)
@@ -169,7 +170,7 @@ func (b *benchmark) remove(ctx context.Context, pod string, names ...string) ([]
 	return samples, nil
 }
 
-// requestRemoval removes containers from a pod, and does not wait for their end.
+// requestRemoval removes containers from a pod without waiting for them to terminate.
 func (b *benchmark) requestRemoval(ctx context.Context, pod string, names ...string) (start, accepted time.Time, err error) {
 	var removals []any
 	for _, name := range names {

@@ -30,13 +30,15 @@ import (
 )
 
 const (
-	// window is the time whose arrivals make one row of the report, and windowRows the most such rows of one rate.
+	// Arrivals are grouped into windows, and each window is one row of the report. windowRows is the
+	// maximum number of such rows per rate.
 	window     = 10 * time.Second
 	windowRows = 12
 )
 
-// poisson returns the times of Poisson arrivals, the same in every run. Given their number, such arrivals are uniform. It is the
-// expected one, or the fixed seed would make every run miss the rate by the same amount.
+// poisson returns Poisson arrival times, identical in every run. For a given number of arrivals,
+// the times are uniformly distributed. The number is set to its expected value, because with a
+// fixed seed a random number would miss the rate by the same amount in every run.
 func poisson(rate float64, duration time.Duration) []time.Duration {
 	random := rand.New(rand.NewPCG(1, 2))
 	times := make([]time.Duration, max(int(math.Round(rate*duration.Seconds())), 1))
@@ -47,12 +49,14 @@ func poisson(rate float64, duration time.Duration) []time.Duration {
 	return times
 }
 
-// cycleFunc runs the i-th cycle of a load, which arrived at the given time after its beginning.
+// cycleFunc runs the i-th cycle of a load. at is the arrival time, relative to the start of the
+// load.
 type cycleFunc func(ctx context.Context, i int, at time.Duration) error
 
-// offer starts a cycle at each of the times, whether or not those before have ended, and waits for all. Arrivals that find inFlight cycles
-// under way are dropped. late is the most that this program was behind with one.
-func offer(ctx context.Context, times []time.Duration, inFlight int, cycle cycleFunc, eachMinute func(minutes int) error) (cycles int, late time.Duration, err error) {
+// runOpenLoop starts a cycle at each arrival time, without waiting for earlier cycles, and returns
+// when all cycles have completed. An arrival is dropped if inFlight cycles are already running.
+// maxLag is the longest time by which the benchmark fell behind the schedule.
+func runOpenLoop(ctx context.Context, times []time.Duration, inFlight int, cycle cycleFunc, eachMinute func(minutes int) error) (cycles int, maxLag time.Duration, err error) {
 	group, groupCtx := errgroup.WithContext(ctx)
 	group.SetLimit(inFlight)
 	start, minutes := time.Now(), 0
@@ -60,7 +64,7 @@ func offer(ctx context.Context, times []time.Duration, inFlight int, cycle cycle
 		if err = sleep(groupCtx, at-time.Since(start)); err != nil {
 			break
 		}
-		late = max(late, time.Since(start)-at)
+		maxLag = max(maxLag, time.Since(start)-at)
 		if i := cycles; group.TryGo(func() error { return cycle(groupCtx, i, at) }) {
 			cycles++
 		}
@@ -71,19 +75,19 @@ func offer(ctx context.Context, times []time.Duration, inFlight int, cycle cycle
 			}
 		}
 	}
-	return cycles, late, cmp.Or(group.Wait(), err)
+	return cycles, maxLag, cmp.Or(group.Wait(), err)
 }
 
-// arrival is an addition under load.
+// arrival is a container addition under load.
 type arrival struct {
 	at     time.Duration
 	pod    string
 	sample sample
 }
 
-// windows reports one stage by the time of arrival, which shows whether a queue grows. Of a long load it reports the worst of
-// every few windows: wider ones would hide a short stall.
-func (r *report) windows(scenario string, op operation, only stage, arrivals []arrival) {
+// windows reports one milestone by arrival time, which shows whether a queue builds up. For a long
+// load it reports the worst window of each group, because wider windows would hide a short stall.
+func (r *report) windows(scenario string, op operation, target milestone, arrivals []arrival) {
 	samples := map[time.Duration][]sample{}
 	for _, a := range arrivals {
 		from := a.at.Truncate(window)
@@ -91,21 +95,21 @@ func (r *report) windows(scenario string, op operation, only stage, arrivals []a
 	}
 	perRow := 1 + (len(samples)-1)/windowRows
 	if perRow > 1 {
-		r.note(fmt.Sprintf("%s: of every %d windows of arrival, the one with the highest 95th percentile is shown", scenario, perRow))
+		r.note(fmt.Sprintf("%s: each row shows the worst of %d arrival windows, by 95th percentile", scenario, perRow))
 	}
-	perc95 := func(from time.Duration) time.Duration { return percentile(durations(samples[from], only), 95) }
-	for some := range slices.Chunk(slices.Sorted(maps.Keys(samples)), perRow) {
-		from := slices.MaxFunc(some, func(a, b time.Duration) int { return cmp.Compare(perc95(a), perc95(b)) })
+	perc95 := func(from time.Duration) time.Duration { return percentile(durations(samples[from], target), 95) }
+	for chunk := range slices.Chunk(slices.Sorted(maps.Keys(samples)), perRow) {
+		from := slices.MaxFunc(chunk, func(a, b time.Duration) int { return cmp.Compare(perc95(a), perc95(b)) })
 		name := fmt.Sprintf("%s, %v to %v", scenario, from, from+window)
-		r.results = append(r.results, &result{scenario: name, operation: op, stages: []stage{only}, samples: samples[from]})
+		r.results = append(r.results, &result{scenario: name, operation: op, milestones: []milestone{target}, samples: samples[from]})
 	}
 }
 
-// worstPod returns the highest of the pods' median times to the first instruction.
+// worstPod returns the highest per-pod median of the time to the first instruction.
 func worstPod(arrivals []arrival) (worst time.Duration) {
 	byPod := map[string][]time.Duration{}
 	for _, a := range arrivals {
-		byPod[a.pod] = append(byPod[a.pod], a.sample[stageFirst])
+		byPod[a.pod] = append(byPod[a.pod], a.sample[milestoneFirstInstruction])
 	}
 	for _, values := range byPod {
 		worst = max(worst, percentile(values, 50))

@@ -42,27 +42,27 @@ import (
 	"k8s.io/utils/ptr"
 )
 
-// cleanupTimeout bounds how long the end of a run may take, whatever made it end.
+// cleanupTimeout bounds the cleanup after a run, including a failed or interrupted run.
 const cleanupTimeout = 5 * time.Minute
 
-// benchmark is one run of this program.
+// benchmark holds the state of one benchmark run.
 type benchmark struct {
 	options options
 	client  kubernetes.Interface
 	config  *rest.Config
-	// kubelet is a client of the node itself: not every API server has a way there.
+	// kubelet connects directly to the kubelet, because not every API server can proxy to nodes.
 	kubelet kubernetes.Interface
 	runtime internalapi.RuntimeService
 	watcher *watcher
 	report  report
-	// checkpoints counts writes of the kubelet, nil if --kubelet-dir is not given.
+	// checkpoints counts the kubelet's checkpoint writes. It is nil unless --kubelet-dir is set.
 	checkpoints *checkpointCounter
 
-	// namespace holds all objects of the run, scratch is a directory for logs that the kubelet does not
-	// know.
+	// namespace holds all objects of the run. scratch is a temporary directory, mainly for the logs of
+	// baseline containers.
 	namespace string
 	scratch   string
-	// hostname is the hostname label of the node that is measured.
+	// hostname is the hostname label of the node under test.
 	hostname string
 	names    atomic.Int64
 }
@@ -75,7 +75,7 @@ func newBenchmark(ctx context.Context, o options) (*benchmark, error) {
 	if err != nil {
 		return nil, fmt.Errorf("load the kubeconfig (see --kubeconfig): %w", err)
 	}
-	// The client must not be what limits the rate.
+	// Disable client-side rate limiting, which would distort the results.
 	config.QPS = -1
 	client, err := kubernetes.NewForConfig(config)
 	if err != nil {
@@ -89,7 +89,8 @@ func newBenchmark(ctx context.Context, o options) (*benchmark, error) {
 	return &benchmark{options: o, client: client, config: config, runtime: runtime}, nil
 }
 
-// run sets up what all scenarios need, and runs them. Whatever the result, cleanup must be called.
+// run performs the common setup and runs the selected scenarios. The caller must call cleanup, even
+// if run fails.
 func (b *benchmark) run(ctx context.Context) (err error) {
 	if err := b.findNode(ctx); err != nil {
 		return err
@@ -99,7 +100,7 @@ func (b *benchmark) run(ctx context.Context) (err error) {
 	}
 	for name, count := range map[string]int{"pods": b.options.pods, "claims": b.options.claims, "churn": slices.Max(append(b.options.churnPods, 1))} {
 		if b.options.scenarios.Has(name) {
-			if err := b.checkRoomForPods(ctx, name, count); err != nil {
+			if err := b.checkPodCapacity(ctx, name, count); err != nil {
 				return err
 			}
 		}
@@ -117,7 +118,7 @@ func (b *benchmark) run(ctx context.Context) (err error) {
 		if !b.options.scenarios.Has(s.name) {
 			continue
 		}
-		klog.FromContext(ctx).Info("Running", "scenario", s.name)
+		klog.FromContext(ctx).Info("Running scenario", "scenario", s.name)
 		if err := s.run(b, ctx); err != nil {
 			return err
 		}
@@ -125,7 +126,8 @@ func (b *benchmark) run(ctx context.Context) (err error) {
 	return nil
 }
 
-// checkServed fails if the API server does not have what the scenarios measure.
+// checkServed returns an error if the selected scenarios need pods/dynamic and the API server does
+// not serve it.
 func (b *benchmark) checkServed() error {
 	if b.options.scenarios.Equal(sets.New(unpatched)) {
 		return nil
@@ -135,12 +137,12 @@ func (b *benchmark) checkServed() error {
 		return fmt.Errorf("list the resources of the API server: %w", err)
 	}
 	if !slices.ContainsFunc(list.APIResources, func(r metav1.APIResource) bool { return r.Name == "pods/dynamic" }) {
-		return fmt.Errorf("the API server does not serve pods/dynamic: the feature gate DynamicContainers is off. --scenarios=%s measures what there is without it", unpatched)
+		return fmt.Errorf("the API server does not serve pods/dynamic: enable the DynamicContainers feature gate, or use --scenarios=%s", unpatched)
 	}
 	return nil
 }
 
-// findNode finds the node that is measured: the one named by the user, or the only one.
+// findNode finds the node under test, which is either --node or the only node of the cluster.
 func (b *benchmark) findNode(ctx context.Context) error {
 	if b.options.node == "" {
 		nodes, err := b.client.CoreV1().Nodes().List(ctx, metav1.ListOptions{})
@@ -148,7 +150,7 @@ func (b *benchmark) findNode(ctx context.Context) error {
 			return fmt.Errorf("list the nodes: %w", err)
 		}
 		if len(nodes.Items) != 1 {
-			return fmt.Errorf("there are %d nodes; say with --node on which of them this program runs", len(nodes.Items))
+			return fmt.Errorf("the cluster has %d nodes: set --node to the node that runs the benchmark", len(nodes.Items))
 		}
 		b.options.node = nodes.Items[0].Name
 	}
@@ -164,8 +166,8 @@ func (b *benchmark) findNode(ctx context.Context) error {
 	return err
 }
 
-// checkRoomForPods fails if the node would not take as many more pods as the scenario needs.
-func (b *benchmark) checkRoomForPods(ctx context.Context, scenario string, count int) error {
+// checkPodCapacity returns an error if the node lacks capacity for count more pods.
+func (b *benchmark) checkPodCapacity(ctx context.Context, scenario string, count int) error {
 	node, err := b.client.CoreV1().Nodes().Get(ctx, b.options.node, metav1.GetOptions{})
 	if err != nil {
 		return fmt.Errorf("get the node: %w", err)
@@ -174,14 +176,14 @@ func (b *benchmark) checkRoomForPods(ctx context.Context, scenario string, count
 	if err != nil {
 		return fmt.Errorf("list the pods of the node: %w", err)
 	}
-	room := int(node.Status.Allocatable.Pods().Value())
+	capacity := int(node.Status.Allocatable.Pods().Value())
 	for i := range pods.Items {
 		if !podutil.IsPodTerminal(&pods.Items[i]) {
-			room--
+			capacity--
 		}
 	}
-	if room < count {
-		return fmt.Errorf("node %s has room for %d more pods, and scenario %s needs %d: give it fewer, or leave it out of --scenarios", b.options.node, room, scenario, count)
+	if capacity < count {
+		return fmt.Errorf("node %s has capacity for %d more pods, but scenario %s needs %d: reduce its pod count, or omit it from --scenarios", b.options.node, capacity, scenario, count)
 	}
 	return nil
 }
@@ -194,7 +196,7 @@ func (b *benchmark) createNamespace(ctx context.Context) error {
 	b.namespace = namespace.Name
 	ctx, cancel := b.withTimeout(ctx)
 	defer cancel()
-	// Pods are refused until a controller has made this.
+	// The API server rejects pods until the default service account exists.
 	err = wait.PollUntilContextCancel(ctx, 100*time.Millisecond, true, func(ctx context.Context) (bool, error) {
 		_, err := b.client.CoreV1().ServiceAccounts(b.namespace).Get(ctx, "default", metav1.GetOptions{})
 		return err == nil, ignoreNotFound(err)
@@ -237,12 +239,13 @@ func (b *benchmark) removeNamespace(ctx context.Context) error {
 		return apierrors.IsNotFound(err), ignoreNotFound(err)
 	})
 	if err != nil {
-		return fmt.Errorf("wait until namespace %s is gone: %w", b.namespace, err)
+		return fmt.Errorf("wait for the deletion of namespace %s: %w", b.namespace, err)
 	}
 	return nil
 }
 
-// deleteAll repeats the deletion of a collection: the API server ends a request that takes longer than a minute.
+// deleteAll retries deleteCollection on timeouts, because the API server cancels requests that take
+// longer than a minute.
 func deleteAll(ctx context.Context, deleteCollection func(ctx context.Context) error) error {
 	return wait.PollUntilContextCancel(ctx, time.Second, true, func(ctx context.Context) (bool, error) {
 		err := deleteCollection(ctx)

@@ -31,37 +31,36 @@ import (
 )
 
 const (
-	// checkpointSuffix ends the names of the files in which the kubelet keeps what pods were allocated
-	// and what of it was actuated.
+	// checkpointSuffix is the file name suffix of the kubelet's checkpoints of allocated and actuated
+	// pod resources.
 	checkpointSuffix = "_pods_state"
-	// podCheckpointDir is the directory in which a kubelet with dynamic containers keeps a file for each
-	// pod.
+	// podCheckpointDir is the directory in which the patched kubelet stores one checkpoint per pod.
 	podCheckpointDir = "allocated_pods_state_by_pod"
 )
 
-// checkpointCounter counts how often the kubelet writes its checkpoints of pods. Each write is a
-// temporary file that is renamed to the checkpoint.
+// checkpointCounter counts the kubelet's writes of pod checkpoints. The kubelet writes a temporary
+// file and renames it to the checkpoint, so each write is one create event.
 type checkpointCounter struct {
 	lock   sync.Mutex
 	counts map[string]float64
 }
 
-// startCheckpointCounter starts to count in the root directory of a kubelet.
+// startCheckpointCounter starts counting checkpoint writes in the kubelet's root directory.
 func startCheckpointCounter(ctx context.Context, kubeletDir string) (*checkpointCounter, error) {
 	watcher, err := fsnotify.NewWatcher()
 	if err != nil {
-		return nil, fmt.Errorf("watch the checkpoints of the kubelet: %w", err)
+		return nil, fmt.Errorf("watch kubelet checkpoints: %w", err)
 	}
 	if err := watcher.Add(kubeletDir); err != nil {
-		return nil, fmt.Errorf("watch the checkpoints of the kubelet in %s (see --kubelet-dir): %w", kubeletDir, err)
+		return nil, fmt.Errorf("watch kubelet checkpoints in %s (see --kubelet-dir): %w", kubeletDir, err)
 	}
 	podDir := filepath.Join(kubeletDir, podCheckpointDir)
 	if err := watcher.Add(podDir); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("watch the checkpoints of the kubelet in %s: %w", podDir, err)
+		return nil, fmt.Errorf("watch kubelet checkpoints in %s: %w", podDir, err)
 	}
 	context.AfterFunc(ctx, func() {
 		if err := watcher.Close(); err != nil {
-			klog.FromContext(ctx).Error(err, "Could not end the watch of the checkpoints", "directory", kubeletDir)
+			klog.FromContext(ctx).Error(err, "Failed to close checkpoint watcher", "directory", kubeletDir)
 		}
 	})
 	c := &checkpointCounter{counts: map[string]float64{}}

@@ -30,7 +30,7 @@ import (
 
 func TestCheckpointCounter(t *testing.T) {
 	directory := t.TempDir()
-	// The store is the one that the kubelet's checkpoint manager writes with.
+	// Use the same store as the kubelet's checkpoint manager.
 	podFiles, err := store.NewFileStore(filepath.Join(directory, podCheckpointDir), &utilfs.DefaultFs{})
 	if err != nil {
 		t.Fatal(err)

@@ -29,16 +29,17 @@ import (
 )
 
 const (
-	// churnGoal is what the 95th percentile of an addition, until it is reported as running, must stay
-	// under for a rate to count as sustained.
-	churnGoal = time.Second
-	// churnInFlight is the number of cycles under way for each pod from which on a rate is too high: more
-	// would only make the queue longer. Few pods get minInFlight, so that they can be offered high rates, too.
+	// churnLatencyLimit bounds the 95th percentile of the time until an added container is reported as
+	// running. A rate counts as sustained only below this limit.
+	churnLatencyLimit = time.Second
+	// churnInFlight is the maximum number of concurrent cycles per pod. Reaching it means that the
+	// rate is too high, and more cycles would only lengthen the queue. minInFlight is the lower bound
+	// of the total limit, so that high rates can also be tested with few pods.
 	churnInFlight = 10
 	minInFlight   = 100
 )
 
-// churn adds and removes containers at given rates, in few and in many pods.
+// churn adds and removes containers for each combination of --churn-pods and --churn-rates.
 func (b *benchmark) churn(ctx context.Context) error {
 	if b.options.kubeletDir != "" {
 		var err error
@@ -49,7 +50,7 @@ func (b *benchmark) churn(ctx context.Context) error {
 	if _, known := b.options.pids["kubelet"]; known {
 		rate, err := b.runtimeCycles(ctx)
 		if err != nil {
-			return fmt.Errorf("scenario \"churn\", the container runtime alone: %w", err)
+			return fmt.Errorf("scenario \"churn\", runtime baseline: %w", err)
 		}
 		b.report.measure("churn by the runtime alone", "highest rate", rate, "cycles/s")
 	}
@@ -71,7 +72,7 @@ func (b *benchmark) churn(ctx context.Context) error {
 				highest = max(highest, rate)
 			}
 		}
-		b.report.measure(fmt.Sprintf("churn in %d pods", count), fmt.Sprintf("highest rate with p95 under %v", churnGoal), highest, "cycles/s")
+		b.report.measure(fmt.Sprintf("churn in %d pods", count), fmt.Sprintf("highest rate with p95 under %v", churnLatencyLimit), highest, "cycles/s")
 		if err := b.deletePods(ctx, pods...); err != nil {
 			return err
 		}
@@ -79,16 +80,18 @@ func (b *benchmark) churn(ctx context.Context) error {
 	return nil
 }
 
-// churnAt starts cycles at a mean rate: a container added, waited for, left to run, removed, waited for.
+// churnAt starts cycles at a mean rate. Each cycle adds a container, waits until it is running,
+// lets it run for --churn-dwell, removes it, and waits until it has terminated.
 func (b *benchmark) churnAt(ctx context.Context, name string, pods []string, rate float64) (sustained bool, err error) {
 	var lock sync.Mutex
 	var additions, removals []sample
 	var arrivals []arrival
 	var delays []time.Duration
-	// The end of a container would not be seen if more were being removed from its pod than statuses are kept.
+	// Limit concurrent removals per pod to the number of retained statuses. Otherwise a status could
+	// be pruned before the watcher sees the termination.
 	removing := map[string]chan struct{}{}
 	for _, pod := range pods {
-		removing[pod] = make(chan struct{}, keptStatuses)
+		removing[pod] = make(chan struct{}, maxRetainedStatuses)
 	}
 	inFlight := max(churnInFlight*len(pods), minInFlight) + int(rate*b.options.churnDwell.Seconds())
 	sustained, err = b.atRate(ctx, name, rate, inFlight, func(ctx context.Context, i int, at time.Duration) error {
@@ -125,37 +128,39 @@ func (b *benchmark) churnAt(ctx context.Context, name string, pods []string, rat
 	}
 	b.report.add(name, opAdd, additions...)
 	b.report.add(name, opRemove, removals...)
-	b.report.windows(name, opAdd, stageFirst, arrivals)
+	b.report.windows(name, opAdd, milestoneFirstInstruction, arrivals)
 	b.report.measure(name, "median first instruction of the worst pod", milliseconds(worstPod(arrivals)), "ms")
 	b.report.measure(name, "removals delayed", float64(len(delays)), "")
 	if len(delays) > 0 {
 		b.report.measure(name, "longest delay of a removal", milliseconds(slices.Max(delays)), "ms")
 	}
-	return sustained && percentile(durations(additions, stageRunning), 95) < churnGoal, nil
+	return sustained && percentile(durations(additions, milestoneRunning), 95) < churnLatencyLimit, nil
 }
 
-// atRate starts cycles at a mean rate for as long as the user asked for, whether or not the cycles before have ended, and reports
-// what the components did and used meanwhile. The rate is sustained if no arrival found inFlight cycles under way.
+// atRate starts cycles at a mean rate for --churn-duration, without waiting for earlier cycles, and
+// reports the activity and resource usage of the components. The rate is sustained if no arrival
+// was dropped because of the inFlight limit.
 func (b *benchmark) atRate(ctx context.Context, name string, rate float64, inFlight int, cycle cycleFunc) (sustained bool, err error) {
 	klog.FromContext(ctx).Info("Measuring", "scenario", name, "duration", b.options.churnDuration)
-	atRest, err := b.coresUsed(ctx, restTime)
+	idleCores, err := b.coresUsed(ctx, idleSampleDuration)
 	if err != nil {
 		return false, err
 	}
-	if cores := atRest[machine]; cores > 0.2*float64(runtime.NumCPU()) {
-		b.report.note(fmt.Sprintf("%s: before it, the machine used %.1f of its %d cores for other things, and the times say little", name, cores, runtime.NumCPU()))
+	if cores := idleCores[machine]; cores > 0.2*float64(runtime.NumCPU()) {
+		b.report.note(fmt.Sprintf("%s: results are unreliable, because %.1f of %d cores were busy before the load started", name, cores, runtime.NumCPU()))
 	}
-	before, err := b.takeUsage(ctx)
+	before, err := b.readUsage(ctx)
 	if err != nil {
 		return false, err
 	}
-	// After the metrics were read, and at the end before: that costs the API server as much as many cycles.
+	// Exclude the metrics scrapes from the CPU measurement, because a scrape costs the API server as
+	// much as many cycles. Read process usage after the first scrape and before the second.
 	if before.processes, err = b.readProcesses(); err != nil {
 		return false, err
 	}
 	times := poisson(rate, b.options.churnDuration)
 	start := time.Now()
-	cycles, late, err := offer(ctx, times, inFlight, cycle, func(minutes int) error { return b.reportMemory(ctx, name, minutes) })
+	cycles, maxLag, err := runOpenLoop(ctx, times, inFlight, cycle, func(minutes int) error { return b.reportMemory(ctx, name, minutes) })
 	if err != nil {
 		return false, fmt.Errorf("scenario %q: %w", name, err)
 	}
@@ -167,13 +172,14 @@ func (b *benchmark) atRate(ctx context.Context, name string, rate float64, inFli
 	if err != nil {
 		return false, err
 	}
-	// The load ends when its last container would be removed, had it started at once.
+	// The nominal end of the load is the time at which the last container would be removed if it had
+	// started instantly.
 	end := start.Add(times[len(times)-1] + b.options.churnDwell)
-	b.report.measure(name, "last cycle ended after the load", max(start.Add(elapsed).Sub(end), 0).Seconds(), "s")
-	if err := b.reportRest(ctx, name, end, atRest[machine]); err != nil {
+	b.report.measure(name, "time from end of load to last cycle", max(start.Add(elapsed).Sub(end), 0).Seconds(), "s")
+	if err := b.reportTimeToIdle(ctx, name, end, idleCores[machine]); err != nil {
 		return false, err
 	}
-	after, err := b.takeUsage(ctx)
+	after, err := b.readUsage(ctx)
 	if err != nil {
 		return false, err
 	}
@@ -183,17 +189,18 @@ func (b *benchmark) atRate(ctx context.Context, name string, rate float64, inFli
 	b.report.measure(name, "rate reached", float64(cycles)/max(elapsed-b.options.churnDwell, b.options.churnDuration).Seconds(), "cycles/s")
 	dropped := len(times) - cycles
 	b.report.measure(name, "arrivals dropped", float64(dropped), "")
-	b.report.measure(name, "longest delay of an arrival", milliseconds(late), "ms")
+	b.report.measure(name, "longest delay of an arrival", milliseconds(maxLag), "ms")
 	if dropped > 0 {
-		b.report.note(fmt.Sprintf("%s: %d of %d arrivals found %d cycles under way and were dropped; the times are of the others", name, dropped, len(times), inFlight))
+		b.report.note(fmt.Sprintf("%s: %d of %d arrivals were dropped at the limit of %d concurrent cycles and are not included in the latencies", name, dropped, len(times), inFlight))
 	}
-	b.report.usage(name, before, after, atRest, cycles, elapsed)
+	b.report.usage(name, before, after, idleCores, cycles, elapsed)
 	return dropped == 0, nil
 }
 
-// reportRest waits for a second in which the machine uses at most a tenth of its cores more than before the load, and reports how long
-// after the end of the load it began. Events and the deletion of containers may go on after the last cycle.
-func (b *benchmark) reportRest(ctx context.Context, scenario string, end time.Time, coresBefore float64) error {
+// reportTimeToIdle reports how long after the end of the load the machine became idle. The machine
+// is idle when, for one second, its CPU usage exceeds coresBefore by at most 10% of its cores.
+// Event delivery and container deletion can continue after the last cycle.
+func (b *benchmark) reportTimeToIdle(ctx context.Context, scenario string, end time.Time, coresBefore float64) error {
 	for start := time.Now(); time.Since(start) < time.Minute; {
 		since := time.Since(end)
 		cores, err := b.coresUsed(ctx, time.Second)
@@ -205,12 +212,12 @@ func (b *benchmark) reportRest(ctx context.Context, scenario string, end time.Ti
 			return nil
 		}
 	}
-	b.report.note(scenario + ": the machine was not at rest a minute after the last cycle")
+	b.report.note(scenario + ": the machine was still busy one minute after the last cycle")
 	return nil
 }
 
-// reportMemory reports the memory of the processes after some minutes of load, and logs it as well: a long run may end before there
-// is a report.
+// reportMemory reports the memory usage of each process after the given minutes of load. It also
+// logs the values, because a long run may be interrupted before the report is written.
 func (b *benchmark) reportMemory(ctx context.Context, scenario string, minutes int) error {
 	processes, err := b.readProcesses()
 	if err != nil {
@@ -219,7 +226,7 @@ func (b *benchmark) reportMemory(ctx context.Context, scenario string, minutes i
 	for _, name := range slices.Sorted(maps.Keys(processes)) {
 		used := processes[name].memoryBytes / mebibyte
 		b.report.measure(scenario, fmt.Sprintf("memory of %s after %d min", name, minutes), used, "MiB")
-		klog.FromContext(ctx).Info("Memory", "scenario", scenario, "process", name, "minutes", minutes, "MiB", int(used))
+		klog.FromContext(ctx).Info("Memory usage", "scenario", scenario, "process", name, "minutes", minutes, "MiB", int(used))
 	}
 	return nil
 }

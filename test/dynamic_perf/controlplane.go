@@ -39,23 +39,23 @@ import (
 )
 
 const (
-	// simulatedLabel is on the simulated nodes, with the namespace of the run as its value.
+	// simulatedLabel marks the simulated nodes. Its value is the namespace of the run.
 	simulatedLabel = "dynamic-perf"
-	// podsPerNode is how many pods run on each simulated node.
+	// podsPerNode is the number of pods on each simulated node.
 	podsPerNode = 5
-	// writeGoal is what Kubernetes promises for the 99th percentile of requests that change one object.
-	writeGoal = time.Second
-	// requestsAtOnce bounds how many objects are being created.
-	requestsAtOnce = 20
+	// writeLatencySLO is the Kubernetes SLO for the 99th percentile latency of single-object writes.
+	writeLatencySLO = time.Second
+	// maxConcurrentRequests limits concurrent requests while the nodes and pods are created.
+	maxConcurrentRequests = 20
 )
 
-// kwokConfig makes kwok answer a change of the containers as a kubelet would.
+// kwokConfig makes kwok update the pod status when the containers change, as a kubelet would.
 //
 //go:embed kwok.yaml
 var kwokConfig []byte
 
-// controlPlane measures writes to pods/dynamic in a cluster with many nodes. They are simulated by kwok: containers are
-// reported as running, and nothing is started.
+// controlPlane measures writes to pods/dynamic in a cluster with many nodes. kwok simulates the
+// nodes, and reports containers as running without starting them.
 func (b *benchmark) controlPlane(ctx context.Context) error {
 	return b.withKwok(ctx, func(ctx context.Context) (err error) {
 		defer func() { err = errors.Join(err, b.deleteSimulated(context.WithoutCancel(ctx))) }()
@@ -73,12 +73,12 @@ func (b *benchmark) controlPlane(ctx context.Context) error {
 				highest = max(highest, rate)
 			}
 		}
-		b.report.measure(fmt.Sprintf("changes in %d nodes", b.options.nodes), fmt.Sprintf("highest rate with p99 under %v", writeGoal), highest, "cycles/s")
+		b.report.measure(fmt.Sprintf("changes in %d nodes", b.options.nodes), fmt.Sprintf("highest rate with p99 under %v", writeLatencySLO), highest, "cycles/s")
 		return nil
 	})
 }
 
-// withKwok calls run while kwok runs, and cancels its context if that ends.
+// withKwok starts kwok and calls run. If kwok exits, the context passed to run is canceled.
 func (b *benchmark) withKwok(ctx context.Context, run func(ctx context.Context) error) error {
 	config := filepath.Join(b.scratch, "kwok.yaml")
 	if err := os.WriteFile(config, kwokConfig, 0o644); err != nil {
@@ -92,7 +92,7 @@ func (b *benchmark) withKwok(ctx context.Context, run func(ctx context.Context) 
 			"--manage-nodes-with-label-selector="+simulatedLabel+"="+b.namespace)
 		kwok.Stdout, kwok.Stderr = os.Stderr, os.Stderr
 		if err := kwok.Run(); ctx.Err() == nil {
-			return fmt.Errorf("kwok, which hack/build.sh builds, has ended: %v", err)
+			return fmt.Errorf("kwok exited or is missing (build it with hack/build.sh kwok): %v", err)
 		}
 		return nil
 	})
@@ -103,20 +103,21 @@ func (b *benchmark) withKwok(ctx context.Context, run func(ctx context.Context) 
 	return group.Wait()
 }
 
-// createSimulated creates nodes with pods, and returns the names of the pods when all of them run.
+// createSimulated creates simulated nodes and pods, waits until all pods are running, and returns
+// the pod names.
 func (b *benchmark) createSimulated(ctx context.Context) ([]string, error) {
 	klog.FromContext(ctx).Info("Creating simulated nodes", "nodes", b.options.nodes, "pods", b.options.nodes*podsPerNode)
-	room := v1.ResourceList{v1.ResourceCPU: resource.MustParse("32"), v1.ResourceMemory: resource.MustParse("256Gi"), v1.ResourcePods: resource.MustParse("110")}
+	capacity := v1.ResourceList{v1.ResourceCPU: resource.MustParse("32"), v1.ResourceMemory: resource.MustParse("256Gi"), v1.ResourcePods: resource.MustParse("110")}
 	pods := make([]string, b.options.nodes*podsPerNode)
 	group, groupCtx := errgroup.WithContext(ctx)
-	group.SetLimit(requestsAtOnce)
+	group.SetLimit(maxConcurrentRequests)
 	for i := range b.options.nodes {
 		group.Go(func() error {
 			node, err := b.client.CoreV1().Nodes().Create(groupCtx, &v1.Node{
 				ObjectMeta: metav1.ObjectMeta{Name: fmt.Sprintf("%s-%d", b.namespace, i), Labels: map[string]string{simulatedLabel: b.namespace}},
 				Spec:       v1.NodeSpec{Taints: []v1.Taint{{Key: simulatedLabel, Effect: v1.TaintEffectNoSchedule}}},
 				Status: v1.NodeStatus{
-					Capacity: room, Allocatable: room, DeclaredFeatures: []string{string(features.DynamicContainers)},
+					Capacity: capacity, Allocatable: capacity, DeclaredFeatures: []string{string(features.DynamicContainers)},
 					Conditions: []v1.NodeCondition{{Type: v1.NodeReady, Status: v1.ConditionTrue, LastHeartbeatTime: metav1.Now(), LastTransitionTime: metav1.Now()}},
 				},
 			}, metav1.CreateOptions{})
@@ -142,29 +143,30 @@ func (b *benchmark) createSimulated(ctx context.Context) ([]string, error) {
 	for _, pod := range pods {
 		err := b.watcher.wait(ctx, pod, func(seen *watchedPod) bool { return seen.latest.Status.Phase == v1.PodRunning })
 		if err != nil {
-			return nil, fmt.Errorf("simulated pod %s does not run: %w", pod, err)
+			return nil, fmt.Errorf("simulated pod %s is not running: %w", pod, err)
 		}
 	}
 	return pods, nil
 }
 
-// deleteSimulated deletes the simulated nodes and their pods, without the help of kwok.
+// deleteSimulated force-deletes the simulated nodes and their pods, so it does not depend on kwok.
 func (b *benchmark) deleteSimulated(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, cleanupTimeout)
 	defer cancel()
-	now := metav1.DeleteOptions{GracePeriodSeconds: ptr.To[int64](0)}
+	immediately := metav1.DeleteOptions{GracePeriodSeconds: ptr.To[int64](0)}
 	return errors.Join(
 		deleteAll(ctx, func(ctx context.Context) error {
-			return b.client.CoreV1().Pods(b.namespace).DeleteCollection(ctx, now, metav1.ListOptions{})
+			return b.client.CoreV1().Pods(b.namespace).DeleteCollection(ctx, immediately, metav1.ListOptions{})
 		}),
 		deleteAll(ctx, func(ctx context.Context) error {
-			return b.client.CoreV1().Nodes().DeleteCollection(ctx, now, metav1.ListOptions{LabelSelector: simulatedLabel + "=" + b.namespace})
+			return b.client.CoreV1().Nodes().DeleteCollection(ctx, immediately, metav1.ListOptions{LabelSelector: simulatedLabel + "=" + b.namespace})
 		}),
 	)
 }
 
-// writeAt starts cycles at a mean rate: a container is added by PATCH and, when it is reported as running, removed by PUT. Once a
-// second, the scheduler gets a pod as well.
+// writeAt starts cycles at a mean rate. Each cycle adds a container with PATCH, waits until it is
+// reported as running, and removes it with PUT. About once per second, a cycle also measures the
+// scheduling of a new pod.
 func (b *benchmark) writeAt(ctx context.Context, name string, pods []string, rate float64) (sustained bool, err error) {
 	var lock sync.Mutex
 	samples := map[operation][]sample{}
@@ -172,20 +174,20 @@ func (b *benchmark) writeAt(ctx context.Context, name string, pods []string, rat
 	sustained, err = b.atRate(ctx, name, rate, len(pods), func(ctx context.Context, i int, at time.Duration) error {
 		ctx, cancel := b.withTimeout(ctx)
 		defer cancel()
-		taken := map[operation]sample{}
+		cycleSamples := map[operation]sample{}
 		var err error
-		if taken[opPatch], taken[opPut], err = b.patchAndPut(ctx, pods[i%len(pods)]); err != nil {
+		if cycleSamples[opPatch], cycleSamples[opPut], err = b.patchAndPut(ctx, pods[i%len(pods)]); err != nil {
 			return err
 		}
 		if i%max(int(rate), 1) == 0 {
-			if taken[opSchedule], err = b.schedule(ctx); err != nil {
+			if cycleSamples[opSchedule], err = b.schedule(ctx); err != nil {
 				return err
 			}
 		}
 		lock.Lock()
 		defer lock.Unlock()
-		arrivals = append(arrivals, arrival{at: at, sample: taken[opPatch]})
-		for op, s := range taken {
+		arrivals = append(arrivals, arrival{at: at, sample: cycleSamples[opPatch]})
+		for op, s := range cycleSamples {
 			samples[op] = append(samples[op], s)
 		}
 		return nil
@@ -196,9 +198,10 @@ func (b *benchmark) writeAt(ctx context.Context, name string, pods []string, rat
 	for _, op := range []operation{opPatch, opPut, opSchedule} {
 		b.report.add(name, op, samples[op]...)
 	}
-	b.report.windows(name, opPatch, stageRunning, arrivals)
-	// Until the change is reported, or a rate would count whose writes are answered while nobody gets on with them.
-	return sustained && percentile(durations(samples[opPatch], stageRunning), 99) < writeGoal, nil
+	b.report.windows(name, opPatch, milestoneRunning, arrivals)
+	// Use the time until the container is reported as running. The response time alone would accept a
+	// rate at which the API server responds quickly but status updates fall behind.
+	return sustained && percentile(durations(samples[opPatch], milestoneRunning), 99) < writeLatencySLO, nil
 }
 
 // patchAndPut adds a container to a simulated pod and removes it again.
@@ -212,7 +215,7 @@ func (b *benchmark) patchAndPut(ctx context.Context, pod string) (patched, put s
 	if err != nil {
 		return nil, nil, err
 	}
-	if patched, err = newSample(opPatch, start, map[stage]time.Time{stageAccepted: accepted, stageRunning: seen.running}); err != nil {
+	if patched, err = newSample(opPatch, start, map[milestone]time.Time{milestoneAccepted: accepted, milestoneRunning: seen.running}); err != nil {
 		return nil, nil, err
 	}
 	if err := sleep(ctx, b.options.churnDwell); err != nil {
@@ -220,19 +223,19 @@ func (b *benchmark) patchAndPut(ctx context.Context, pod string) (patched, put s
 	}
 	start = time.Now()
 	err = retry.RetryOnConflict(retry.DefaultBackoff, func() error {
-		without := b.watcher.latest(pod).DeepCopy()
-		without.Spec.Containers = slices.DeleteFunc(without.Spec.Containers, func(c v1.Container) bool { return c.Name == container.Name })
-		_, err := b.client.CoreV1().Pods(b.namespace).UpdateDynamic(ctx, pod, without, metav1.UpdateOptions{})
+		updated := b.watcher.latest(pod).DeepCopy()
+		updated.Spec.Containers = slices.DeleteFunc(updated.Spec.Containers, func(c v1.Container) bool { return c.Name == container.Name })
+		_, err := b.client.CoreV1().Pods(b.namespace).UpdateDynamic(ctx, pod, updated, metav1.UpdateOptions{})
 		return err
 	})
 	if err != nil {
 		return nil, nil, fmt.Errorf("put pods/dynamic of %s: %w", pod, err)
 	}
-	put, err = newSample(opPut, start, map[stage]time.Time{stageAccepted: time.Now()})
+	put, err = newSample(opPut, start, map[milestone]time.Time{milestoneAccepted: time.Now()})
 	return patched, put, err
 }
 
-// schedule creates a pod for the simulated nodes, waits until it is bound to one, and deletes it.
+// schedule creates a pod, waits until it is bound to a simulated node, and deletes it.
 func (b *benchmark) schedule(ctx context.Context) (sample, error) {
 	pod := b.newPod(1)
 	pod.Spec.NodeSelector = map[string]string{simulatedLabel: b.namespace}
@@ -249,5 +252,5 @@ func (b *benchmark) schedule(ctx context.Context) (sample, error) {
 	if err := b.client.CoreV1().Pods(b.namespace).Delete(ctx, pod.Name, metav1.DeleteOptions{GracePeriodSeconds: ptr.To[int64](0)}); err != nil {
 		return nil, fmt.Errorf("delete pod %s: %w", pod.Name, err)
 	}
-	return newSample(opSchedule, start, map[stage]time.Time{stageAccepted: accepted, stageBound: bound})
+	return newSample(opSchedule, start, map[milestone]time.Time{milestoneAccepted: accepted, milestoneBound: bound})
 }

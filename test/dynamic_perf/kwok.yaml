@@ -12,7 +12,7 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# What kwok does in the place of the kubelets. It says that all containers that are in the spec run, and none else.
+# Simulates the kubelet by reporting exactly the containers in the pod spec as running.
 apiVersion: kwok.x-k8s.io/v1alpha1
 kind: Stage
 metadata:
@@ -46,7 +46,7 @@ spec:
         state: {running: {startedAt: {{ $started | Quote }}}}
       {{ end }}
 ---
-# It renews their leases by itself, but only of nodes that have a stage.
+# kwok renews node leases automatically, but only if the configuration has an entry for nodes.
 apiVersion: kwok.x-k8s.io/v1alpha1
 kind: Stage
 metadata:

@@ -14,14 +14,15 @@ See the License for the specific language governing permissions and
 limitations under the License.
 */
 
-// dynamic_perf measures how long it takes to add a container to a running pod and to remove it again,
-// and compares that with what the container runtime alone needs (the floor), with an ephemeral
-// container and with a new pod.
+// dynamic_perf measures how long it takes to add a container to a running pod and to remove it. It
+// compares the results with an ephemeral container, a new pod, and the runtime baseline, which is
+// the time that the container runtime alone needs. Reports label the baseline "floor".
 //
-// It must run on the node that it measures, as root: it talks to the container runtime and reads the
-// logs of containers, and all its times must come from one clock. The image must be there already.
+// dynamic_perf must run as root on the node under test, because it calls the container runtime,
+// reads container logs, and needs all timestamps to come from one clock. The image must already be
+// present on the node.
 //
-// A stage that cannot be seen fails the run. Nothing is estimated, and there is no report then.
+// If a milestone cannot be observed, the run fails without a report. No value is ever estimated.
 package main
 
 import (
@@ -40,14 +41,16 @@ import (
 	imageutils "k8s.io/kubernetes/test/utils/image"
 )
 
-const usageText = `Measures how long it takes until a container runs that is added to a running pod.
+const usageText = `Measures how long it takes to add a container to a running pod and to remove it.
 
-hack/bench.sh starts the local cluster if there is none, ends it then, and sets the first flags below. For example:
+Run this benchmark through hack/bench.sh, which sets the flags that describe the cluster. If the
+local cluster is not running, the script starts it and shuts it down afterward.
 
-  # An addition, a new pod and others beside the container runtime alone, in two minutes
+Examples:
+  # Compare an addition with a new pod and the runtime baseline (about two minutes)
   hack/bench.sh --scenarios=plain --runs=5
 
-  # What a steady load costs: two containers a second in ten pods
+  # Measure the cost of a steady load of two containers per second across ten pods
   hack/bench.sh --scenarios=churn --churn-pods=10 --churn-rates=2`
 
 type options struct {
@@ -61,7 +64,7 @@ type options struct {
 	pids            map[string]int
 	timeout         time.Duration
 
-	// checkOnly is for scripts: with it, nothing is done.
+	// checkOnly lets scripts validate the flags without running the benchmark.
 	checkOnly     bool
 	scenarios     sets.Set[string]
 	runs          int
@@ -88,34 +91,34 @@ func parseOptions(args []string) (options, error) {
 	}
 	flags.StringVar(&o.kubeconfig, "kubeconfig", "", "Path to the kubeconfig. Defaults to $KUBECONFIG, then to ~/.kube/config.")
 	flags.StringVar(&o.runtimeEndpoint, "runtime-endpoint", "unix:///run/containerd/containerd.sock", "Endpoint of the container runtime that the kubelet uses.")
-	flags.StringVar(&o.cgroupParent, "cgroup-parent", "", "Parent cgroup for the sandboxes of the floor, not one that the kubelet manages. Removed afterwards if empty. Defaults to that of the container runtime.")
-	flags.StringVar(&o.node, "node", "", "Name of the node on which this program runs. Defaults to the only node.")
-	flags.StringVar(&o.image, "image", imageutils.GetE2EImage(imageutils.BusyBox), "Image with a shell that knows EPOCHREALTIME, present on the node. So must be agnhost, for the image change.")
-	flags.StringVar(&o.outputDir, "output-dir", "", "Directory for the report as text, as PerfData JSON and as SVG. Defaults to text on standard output only.")
-	flags.StringToIntVar(&o.pids, "pid", nil, "Processes to measure during churn, as name=pid. May be repeated. That of the kubelet is stopped while a sample of the floor is taken, for a few seconds; without it, removals have no floor.")
-	flags.StringVar(&o.kubeletDir, "kubelet-dir", "", "Root directory of the kubelet, to count the writes of its checkpoints of pods during churn. Defaults to not counting them.")
-	flags.DurationVar(&o.timeout, "timeout", 5*time.Minute, "How long to wait for a single thing before the run fails.")
+	flags.StringVar(&o.cgroupParent, "cgroup-parent", "", "Parent cgroup for the runtime baseline's sandboxes. Must not be managed by the kubelet. Removed after the run if it is empty. Defaults to the container runtime's default.")
+	flags.StringVar(&o.node, "node", "", "Name of the node that runs the benchmark. Required if the cluster has more than one node.")
+	flags.StringVar(&o.image, "image", imageutils.GetE2EImage(imageutils.BusyBox), "Image with a shell that supports EPOCHREALTIME. This image and agnhost, which the image change uses, must be present on the node.")
+	flags.StringVar(&o.outputDir, "output-dir", "", "Directory for the report in text, PerfData JSON and SVG formats. If unset, the report is only printed to standard output.")
+	flags.StringToIntVar(&o.pids, "pid", nil, "Processes to measure during churn, as name=pid. May be repeated. The process named kubelet is paused for a few seconds during each baseline sample. The removal baseline requires the kubelet's PID.")
+	flags.StringVar(&o.kubeletDir, "kubelet-dir", "", "Root directory of the kubelet. If set, the churn scenario counts pod checkpoint writes.")
+	flags.DurationVar(&o.timeout, "timeout", 5*time.Minute, "How long to wait for a single operation before the run fails.")
 	defaults := slices.DeleteFunc(scenarioNames(), func(name string) bool { return slices.Contains([]string{unpatched, race, controlPlane}, name) })
-	flags.StringSliceVar(&names, "scenarios", defaults, "Scenarios to run, always in the order of the default. Without plain, some of them have no floor to compare with. "+
-		"Instead of plain, "+unpatched+" measures the same without pods/dynamic, for binaries that do not serve it. "+
-		race+" counts the pods that a full node refuses, for as long as --churn-duration says; "+
-		controlPlane+" writes to the pods of --nodes simulated nodes, at the rates, with the dwell and for the duration of churn.")
-	flags.BoolVar(&o.checkOnly, "check-flags", false, "Check the flags, and do nothing.")
+	flags.StringSliceVar(&names, "scenarios", defaults, "Scenarios to run. The order is fixed. Some scenarios are compared with the runtime baseline only if plain also runs. Three more scenarios are available. "+
+		unpatched+" replaces plain for binaries that do not serve pods/dynamic. "+
+		race+" counts the pods that a full node rejects during --churn-duration. "+
+		controlPlane+" updates pods on --nodes simulated nodes, using --churn-rates, --churn-dwell and --churn-duration.")
+	flags.BoolVar(&o.checkOnly, "check-flags", false, "Validate the flags and exit.")
 	if err := flags.MarkHidden("check-flags"); err != nil {
 		return o, err
 	}
-	flags.IntVar(&o.runs, "runs", 20, "Number of runs of each scenario but churn.")
-	flags.DurationVar(&o.pause, "pause", 500*time.Millisecond, "Mean pause between two samples; each is 50 to 150 percent of it.")
-	flags.IntVar(&o.containers, "containers", 50, "Number of containers in the pod of scenario containers.")
-	flags.IntVar(&o.pods, "pods", 100, "Number of pods in scenario pods.")
-	flags.IntVar(&o.nodes, "nodes", 1000, "Number of nodes that scenario controlplane simulates, with 5 pods each.")
-	flags.IntVar(&o.batch, "batch", 10, "Number of containers that scenarios batch, staggered and burst add.")
-	flags.IntVar(&o.claims, "claims", 30, "Number of pods that get a container at once in scenario claims.")
-	flags.DurationVar(&o.stagger, "stagger", 200*time.Millisecond, "Time between two requests of scenario staggered.")
-	flags.DurationVar(&o.churnDuration, "churn-duration", time.Minute, "How long scenario churn starts cycles at each rate.")
-	flags.DurationVar(&o.churnDwell, "churn-dwell", 0, "How long a container of churn runs before its removal, from when it is reported as running.")
-	flags.IntSliceVar(&o.churnPods, "churn-pods", []int{1, 20}, "Numbers of pods over which scenario churn spreads its cycles.")
-	flags.Float64SliceVar(&o.churnRates, "churn-rates", []float64{1, 2, 4}, "Rates of scenario churn, in cycles (a container added and removed) per second in all pods together. The arrivals are Poisson, and the same in every run.")
+	flags.IntVar(&o.runs, "runs", 20, "Number of runs of each scenario except churn, race and controlplane.")
+	flags.DurationVar(&o.pause, "pause", 500*time.Millisecond, "Mean pause between samples. Each pause is randomized between 50 and 150 percent of this value.")
+	flags.IntVar(&o.containers, "containers", 50, "Number of containers in the pod of the containers scenario.")
+	flags.IntVar(&o.pods, "pods", 100, "Number of pods in the pods scenario.")
+	flags.IntVar(&o.nodes, "nodes", 1000, "Number of simulated nodes in the controlplane scenario. Each node has 5 pods.")
+	flags.IntVar(&o.batch, "batch", 10, "Number of containers to add in the batch, staggered and burst scenarios.")
+	flags.IntVar(&o.claims, "claims", 30, "Number of pods that concurrently receive a container in the claims scenario.")
+	flags.DurationVar(&o.stagger, "stagger", 200*time.Millisecond, "Interval between requests in the staggered scenario.")
+	flags.DurationVar(&o.churnDuration, "churn-duration", time.Minute, "How long the churn scenario starts new cycles at each rate.")
+	flags.DurationVar(&o.churnDwell, "churn-dwell", 0, "How long the churn scenario waits before it removes a container that is reported as running.")
+	flags.IntSliceVar(&o.churnPods, "churn-pods", []int{1, 20}, "Numbers of pods across which the churn scenario spreads its cycles.")
+	flags.Float64SliceVar(&o.churnRates, "churn-rates", []float64{1, 2, 4}, "Rates of the churn scenario, in cycles per second across all pods. A cycle adds and removes one container. Arrivals follow a Poisson process and are identical in every run.")
 	if err := flags.Parse(args); err != nil {
 		return o, err
 	}
@@ -128,28 +131,28 @@ func (o *options) validate(args []string) error {
 		return fmt.Errorf("unexpected arguments %q", args)
 	}
 	if unknown := o.scenarios.Difference(sets.New(scenarioNames()...)); len(unknown) > 0 {
-		return fmt.Errorf("--scenarios: there is no %v, only %v", sets.List(unknown), scenarioNames())
+		return fmt.Errorf("--scenarios: unknown scenarios %v, must be among %v", sets.List(unknown), scenarioNames())
 	}
 	if len(o.scenarios) == 0 {
 		return fmt.Errorf("--scenarios must name at least one of %v", scenarioNames())
 	}
 	if o.scenarios.HasAll(unpatched, "plain") {
-		return fmt.Errorf("--scenarios: %s and plain measure the same; leave one of them out", unpatched)
+		return fmt.Errorf("--scenarios: %s and plain are mutually exclusive", unpatched)
 	}
 	if min(o.runs, o.containers, o.pods, o.nodes, o.claims) < 1 || slices.ContainsFunc(o.churnPods, func(n int) bool { return n < 1 }) {
 		return fmt.Errorf("--runs, --containers, --pods, --nodes, --claims and --churn-pods must be at least 1")
 	}
-	if o.batch < 1 || o.batch > keptStatuses {
-		return fmt.Errorf("--batch must be from 1 to %d: the kubelet keeps no more statuses of removed containers, so the end of others would not be seen", keptStatuses)
+	if o.batch < 1 || o.batch > maxRetainedStatuses {
+		return fmt.Errorf("--batch must be from 1 to %d: the kubelet retains only that many statuses of removed containers", maxRetainedStatuses)
 	}
 	if slices.ContainsFunc(o.churnRates, func(rate float64) bool { return rate <= 0 }) {
 		return fmt.Errorf("--churn-rates must be positive")
 	}
 	if min(o.timeout, o.churnDuration) <= 0 || min(o.pause, o.stagger) < 0 {
-		return fmt.Errorf("--timeout and --churn-duration must be positive, --pause and --stagger must not be negative")
+		return fmt.Errorf("--timeout and --churn-duration must be positive, and --pause and --stagger must not be negative")
 	}
 	if o.churnDwell < 0 || o.churnDwell >= o.timeout {
-		return fmt.Errorf("--churn-dwell must not be negative, and less than --timeout")
+		return fmt.Errorf("--churn-dwell must be non-negative and less than --timeout")
 	}
 	return nil
 }
@@ -159,7 +162,7 @@ func run(args []string) error {
 	if err != nil || o.checkOnly {
 		return err
 	}
-	// The first signal ends the run and cleans up, the second ends the program.
+	// The first signal cancels the run and starts the cleanup. A second signal exits immediately.
 	signals := []os.Signal{os.Interrupt, syscall.SIGTERM}
 	if !signal.Ignored(syscall.SIGHUP) {
 		signals = append(signals, syscall.SIGHUP)
@@ -173,7 +176,7 @@ func run(args []string) error {
 		return err
 	}
 	if err = b.run(ctx); ctx.Err() != nil {
-		err = errors.New("interrupted, there is no report")
+		err = errors.New("interrupted, no report was written")
 	} else if err == nil {
 		err = b.report.write(o.outputDir)
 	}

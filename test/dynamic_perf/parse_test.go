@@ -37,29 +37,29 @@ func TestFirstInstruction(t *testing.T) {
 		want    time.Time
 		wantErr string
 	}{
-		"the time with microseconds": {
+		"timestamp with microseconds": {
 			log:  "2026-11-30T08:17:11.518600000Z stdout F 1796026631.518534\n",
 			want: time.Unix(1796026631, 518534000),
 		},
-		"leading zeros of microseconds": {
+		"microseconds with leading zeros": {
 			log:  "2026-11-30T08:17:11.000100000Z stdout F 1796026631.000042\n2026-11-30T08:17:12Z stdout F more\n",
 			want: time.Unix(1796026631, 42000),
 		},
-		"a shell without EPOCHREALTIME": {
+		"shell without EPOCHREALTIME": {
 			log:     "2026-11-30T08:17:11.518600000Z stdout F \n",
-			wantErr: "does the shell of the image know EPOCHREALTIME?",
+			wantErr: "use an image whose shell supports EPOCHREALTIME",
 		},
-		"an error of the shell": {
+		"shell error": {
 			log:     "2026-11-30T08:17:11.518600000Z stderr F sh: not found\n",
 			wantErr: "expected one word on stdout",
 		},
-		"a time in seconds": {
+		"timestamp without microseconds": {
 			log:     "2026-11-30T08:17:11.518600000Z stdout F 1796026631\n",
 			wantErr: "expected seconds and microseconds",
 		},
-		"a line that is not complete": {
+		"incomplete line": {
 			log:     "2026-11-30T08:17:11.518600000Z stdout F 179602",
-			wantErr: "printed no time",
+			wantErr: "printed no timestamp",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -95,27 +95,27 @@ func TestReadProcesses(t *testing.T) {
 	}
 	for _, name := range []string{"test", machine} {
 		if process := processes[name]; process.cpu <= 0 || process.memoryBytes < mebibyte {
-			t.Errorf("%s: got %+v", name, process)
+			t.Errorf("%s: got %+v, want nonzero CPU time and at least 1 MiB of memory", name, process)
 		}
 	}
 	if test := processes["test"]; test.cpu > processes[machine].cpu || test.memoryBytes > processes[machine].memoryBytes {
-		t.Errorf("a process uses more than all: %+v", processes)
+		t.Errorf("the test process uses more than the whole machine: %+v", processes)
 	}
 
-	ended := exec.Command("true")
-	output, err := ended.StdoutPipe()
+	zombie := exec.Command("true")
+	output, err := zombie.StdoutPipe()
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := ended.Start(); err != nil {
+	if err := zombie.Start(); err != nil {
 		t.Fatal(err)
 	}
-	defer ended.Wait() //nolint:errcheck
+	defer zombie.Wait() //nolint:errcheck
 	if _, err := io.ReadAll(output); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := readProcess(ended.Process.Pid); err == nil {
-		t.Error("a process without memory is a zombie, and must be an error")
+	if _, err := readProcess(zombie.Process.Pid); err == nil {
+		t.Error("got no error for a zombie process, want an error")
 	}
 }
 
@@ -178,7 +178,7 @@ func TestUsagePerCycle(t *testing.T) {
 	}
 }
 
-func TestWatcherKeepsTheFirstTimes(t *testing.T) {
+func TestWatcherRecordsFirstEventTimes(t *testing.T) {
 	w := &watcher{pods: map[string]*watchedPod{}, changed: make(chan struct{})}
 	event := func(eventType watch.EventType, second int64, state v1.ContainerState) {
 		w.handle(watch.Event{Type: eventType, Object: &v1.Pod{
@@ -191,7 +191,7 @@ func TestWatcherKeepsTheFirstTimes(t *testing.T) {
 	ctx, cancel := b.withTimeout(t.Context())
 	defer cancel()
 	if _, err := w.waitRunning(ctx, "pod", "w"); err == nil || !strings.Contains(err.Error(), "timed out after 1ms") || !strings.Contains(err.Error(), `"waiting"`) {
-		t.Errorf("a container that does not start must be an error with its status, got %v", err)
+		t.Errorf("got %v, want a timeout error that includes the container status", err)
 	}
 
 	event(watch.Modified, 2, v1.ContainerState{Running: &v1.ContainerStateRunning{}})
@@ -209,7 +209,7 @@ func TestWatcherKeepsTheFirstTimes(t *testing.T) {
 
 	w.handle(watch.Event{Type: watch.Error, Object: &metav1.Status{Message: "too old"}}, time.Unix(6, 0))
 	if _, err := w.waitRunning(t.Context(), "other", "w"); err == nil || !strings.Contains(err.Error(), "too old") {
-		t.Errorf("a watch that failed must be an error, got %v", err)
+		t.Errorf("got %v, want the watch error", err)
 	}
 }
 
@@ -218,17 +218,17 @@ func TestParseOptions(t *testing.T) {
 		args    []string
 		wantErr string
 	}{
-		"defaults":                  {},
-		"processes":                 {args: []string{"--pid=kubelet=1", "--pid=etcd=2,kube-apiserver=3"}},
-		"unknown scenario":          {args: []string{"--scenarios=plain,burst,fast"}, wantErr: "there is no [fast]"},
-		"no scenario":               {args: []string{"--scenarios="}, wantErr: "at least one of"},
-		"unpatched and plain":       {args: []string{"--scenarios=unpatched,plain"}, wantErr: "leave one of them out"},
-		"more than the kubelet has": {args: []string{"--batch=11"}, wantErr: "--batch must be from 1 to 10"},
-		"no runs":                   {args: []string{"--runs=0"}, wantErr: "at least 1"},
-		"no rate":                   {args: []string{"--churn-rates=1,0"}, wantErr: "positive"},
-		"no duration":               {args: []string{"--churn-duration=0"}, wantErr: "positive"},
-		"negative dwell":            {args: []string{"--churn-dwell=-1s"}, wantErr: "--churn-dwell"},
-		"arguments":                 {args: []string{"plain"}, wantErr: "unexpected arguments"},
+		"defaults":                       {},
+		"processes":                      {args: []string{"--pid=kubelet=1", "--pid=etcd=2,kube-apiserver=3"}},
+		"unknown scenario":               {args: []string{"--scenarios=plain,burst,fast"}, wantErr: "unknown scenarios [fast]"},
+		"no scenario":                    {args: []string{"--scenarios="}, wantErr: "at least one of"},
+		"unpatched and plain":            {args: []string{"--scenarios=unpatched,plain"}, wantErr: "mutually exclusive"},
+		"batch over the retention limit": {args: []string{"--batch=11"}, wantErr: "--batch must be from 1 to 10"},
+		"zero runs":                      {args: []string{"--runs=0"}, wantErr: "at least 1"},
+		"zero rate":                      {args: []string{"--churn-rates=1,0"}, wantErr: "positive"},
+		"zero duration":                  {args: []string{"--churn-duration=0"}, wantErr: "positive"},
+		"negative dwell":                 {args: []string{"--churn-dwell=-1s"}, wantErr: "--churn-dwell"},
+		"positional arguments":           {args: []string{"plain"}, wantErr: "unexpected arguments"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			o, err := parseOptions(tc.args)

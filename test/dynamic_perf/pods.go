@@ -31,19 +31,19 @@ import (
 const (
 	// cpuRequest is small enough for 100 pods on a node with two cores.
 	cpuRequest = "10m"
-	// cpuShares is what the kubelet makes of cpuRequest.
+	// cpuShares is cpuRequest converted to CPU shares, as the kubelet does.
 	cpuShares = 10
-	// stopSeconds is the grace period of all pods: longer than a removal should ever need.
-	stopSeconds = 30
-	// keptStatuses is the number of statuses that the kubelet keeps of removed containers. Were more
-	// removed at a time, the end of some would never be seen.
-	keptStatuses = 10
-	// creationsAtOnce bounds how many pods are being created for a scenario, so that the node is not
-	// still busy with them afterwards.
-	creationsAtOnce = 5
+	// gracePeriodSeconds is the grace period of all pods. It is longer than any removal should take.
+	gracePeriodSeconds = 30
+	// maxRetainedStatuses is the number of statuses of removed containers that the kubelet retains. If
+	// more containers were removed at once, some terminations could not be observed.
+	maxRetainedStatuses = 10
+	// maxConcurrentCreates limits concurrent pod creations during setup, so that the node is not still
+	// busy when the measurement starts.
+	maxConcurrentCreates = 5
 )
 
-// newName returns a name that no pod, container or sandbox of this run had before.
+// newName returns a pod, container or sandbox name that is unique within this run.
 func (b *benchmark) newName(prefix string) string {
 	return fmt.Sprintf("%s%d", prefix, b.names.Add(1))
 }
@@ -66,7 +66,7 @@ func (b *benchmark) newPod(containers int) *v1.Pod {
 		ObjectMeta: metav1.ObjectMeta{Name: b.newName("pod")},
 		Spec: v1.PodSpec{
 			NodeSelector:                  map[string]string{v1.LabelHostname: b.hostname},
-			TerminationGracePeriodSeconds: ptr.To[int64](stopSeconds),
+			TerminationGracePeriodSeconds: ptr.To[int64](gracePeriodSeconds),
 			AutomountServiceAccountToken:  ptr.To(false),
 			EnableServiceLinks:            ptr.To(false),
 		},
@@ -74,7 +74,7 @@ func (b *benchmark) newPod(containers int) *v1.Pod {
 	for i := range containers {
 		container := b.newContainer("main", printTimeAndSleep)
 		if i > 0 {
-			// So that hundreds fit on a node with two cores.
+			// Request very little CPU, so that hundreds of containers fit on a node with two cores.
 			container.Resources.Requests[v1.ResourceCPU] = resource.MustParse("1m")
 		}
 		pod.Spec.Containers = append(pod.Spec.Containers, container)
@@ -103,11 +103,12 @@ func (b *benchmark) create(ctx context.Context, pod *v1.Pod) (sample, error) {
 	return slowest(samples), nil
 }
 
-// createPods creates pods for a scenario, and returns their names when all of them run.
+// createPods creates pods for a scenario, waits until all of them are running, and returns their
+// names.
 func (b *benchmark) createPods(ctx context.Context, count, containers int) ([]string, error) {
 	names := make([]string, count)
 	group, ctx := errgroup.WithContext(ctx)
-	group.SetLimit(creationsAtOnce)
+	group.SetLimit(maxConcurrentCreates)
 	for i := range count {
 		group.Go(func() error {
 			pod := b.newPod(containers)

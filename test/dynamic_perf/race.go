@@ -31,20 +31,21 @@ import (
 	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
 )
 
-// raceSpread is the most that the requests of a race are apart.
+// raceSpread is the maximum time between the two racing requests.
 const raceSpread = 50 * time.Millisecond
 
-// race measures how often a node refuses a pod that was bound to it, because a change of another pod, which
-// the scheduler did not know of, took the room that it was bound for. In each round a pod is created that asks
-// for all that is free on the node, and a running pod asks for as much, at nearly the same time.
+// race measures how often the kubelet rejects a scheduled pod because an update to another pod
+// consumed the capacity that the scheduler considered free. In each round, a new pod and a running
+// pod both request all free CPU on the node at nearly the same time.
 func (b *benchmark) race(ctx context.Context) error {
 	for _, change := range []struct {
 		name string
-		// take takes so much CPU for the pod and waits until it has it. It returns what gives it back.
-		take func(ctx context.Context, pod string, cpu resource.Quantity) (giveBack func(ctx context.Context) error, err error)
+		// acquire requests additional CPU for the pod and waits until the kubelet has applied the update.
+		// It returns a function that releases the CPU.
+		acquire func(ctx context.Context, pod string, cpu resource.Quantity) (release func(ctx context.Context) error, err error)
 	}{
-		{"an added container", b.takeByContainer},
-		{"a resize", b.takeByResize},
+		{"an added container", b.acquireByContainer},
+		{"a resize", b.acquireByResize},
 	} {
 		target, err := b.createPods(ctx, 1, 1)
 		if err != nil {
@@ -56,38 +57,38 @@ func (b *benchmark) race(ctx context.Context) error {
 		}
 		name := "race with " + change.name
 		klog.FromContext(ctx).Info("Measuring", "scenario", name, "freeCPU", free.String())
-		rounds, bound, refused := 0, 0, 0
+		rounds, bound, rejected := 0, 0, 0
 		for end := time.Now().Add(b.options.churnDuration); time.Now().Before(end); rounds++ {
-			var giveBack func(ctx context.Context) error
-			var isBound, isRefused bool
+			var release func(ctx context.Context) error
+			var isBound, isRejected bool
 			podFirst := rand.N(2*raceSpread) - raceSpread
 			group, groupCtx := errgroup.WithContext(ctx)
 			group.Go(func() (err error) {
 				time.Sleep(podFirst)
-				giveBack, err = change.take(groupCtx, target[0], free)
+				release, err = change.acquire(groupCtx, target[0], free)
 				return err
 			})
 			group.Go(func() (err error) {
 				time.Sleep(-podFirst)
-				isBound, isRefused, err = b.tryPod(groupCtx, free)
+				isBound, isRejected, err = b.tryPod(groupCtx, free)
 				return err
 			})
 			if err := group.Wait(); err != nil {
 				return fmt.Errorf("scenario %q: %w", name, err)
 			}
-			if err := giveBack(ctx); err != nil {
+			if err := release(ctx); err != nil {
 				return fmt.Errorf("scenario %q: %w", name, err)
 			}
 			if isBound {
 				bound++
 			}
-			if isRefused {
-				refused++
+			if isRejected {
+				rejected++
 			}
 		}
 		b.report.measure(name, "rounds", float64(rounds), "")
 		b.report.measure(name, "pods bound", float64(bound), "")
-		b.report.measure(name, "pods refused by the node", float64(refused), "")
+		b.report.measure(name, "pods rejected by the node", float64(rejected), "")
 		if err := b.deletePods(ctx, target...); err != nil {
 			return err
 		}
@@ -95,8 +96,8 @@ func (b *benchmark) race(ctx context.Context) error {
 	return nil
 }
 
-// tryPod creates a pod, waits until it is clear what becomes of it, and deletes it.
-func (b *benchmark) tryPod(ctx context.Context, cpu resource.Quantity) (isBound, isRefused bool, err error) {
+// tryPod creates a pod, waits until it is running, rejected or unschedulable, and deletes it.
+func (b *benchmark) tryPod(ctx context.Context, cpu resource.Quantity) (isBound, isRejected bool, err error) {
 	ctx, cancel := b.withTimeout(ctx)
 	defer cancel()
 	pod := b.newPod(1)
@@ -105,17 +106,17 @@ func (b *benchmark) tryPod(ctx context.Context, cpu resource.Quantity) (isBound,
 		return false, false, fmt.Errorf("create pod %s: %w", pod.Name, err)
 	}
 	err = b.watcher.wait(ctx, pod.Name, func(seen *watchedPod) bool {
-		isBound, isRefused = seen.latest.Spec.NodeName != "", seen.latest.Status.Phase == v1.PodFailed
+		isBound, isRejected = seen.latest.Spec.NodeName != "", seen.latest.Status.Phase == v1.PodFailed
 		_, scheduled := podutil.GetPodCondition(&seen.latest.Status, v1.PodScheduled)
-		return isRefused || seen.latest.Status.Phase == v1.PodRunning || scheduled != nil && scheduled.Reason == v1.PodReasonUnschedulable
+		return isRejected || seen.latest.Status.Phase == v1.PodRunning || scheduled != nil && scheduled.Reason == v1.PodReasonUnschedulable
 	})
 	if err != nil {
 		return false, false, fmt.Errorf("wait for pod %s: %w", pod.Name, err)
 	}
-	return isBound, isRefused, b.deletePods(ctx, pod.Name)
+	return isBound, isRejected, b.deletePods(ctx, pod.Name)
 }
 
-func (b *benchmark) takeByContainer(ctx context.Context, pod string, cpu resource.Quantity) (func(ctx context.Context) error, error) {
+func (b *benchmark) acquireByContainer(ctx context.Context, pod string, cpu resource.Quantity) (func(ctx context.Context) error, error) {
 	container := b.newContainer("w", printTimeAndSleep)
 	container.Resources.Requests[v1.ResourceCPU] = cpu
 	if _, _, err := b.addContainers(ctx, pod, []v1.Container{container}); err != nil {
@@ -127,19 +128,19 @@ func (b *benchmark) takeByContainer(ctx context.Context, pod string, cpu resourc
 	}, nil
 }
 
-func (b *benchmark) takeByResize(ctx context.Context, pod string, cpu resource.Quantity) (func(ctx context.Context) error, error) {
-	own := resource.MustParse(cpuRequest)
-	all := own.DeepCopy()
-	all.Add(cpu)
-	giveBack := func(ctx context.Context) error {
-		_, err := b.resize(ctx, pod, own)
+func (b *benchmark) acquireByResize(ctx context.Context, pod string, cpu resource.Quantity) (func(ctx context.Context) error, error) {
+	original := resource.MustParse(cpuRequest)
+	total := original.DeepCopy()
+	total.Add(cpu)
+	release := func(ctx context.Context) error {
+		_, err := b.resize(ctx, pod, original)
 		return err
 	}
-	_, err := b.resize(ctx, pod, all)
-	return giveBack, err
+	_, err := b.resize(ctx, pod, total)
+	return release, err
 }
 
-// freeCPU returns the CPU that the pods of the node leave.
+// freeCPU returns the node's allocatable CPU minus the requests of its pods.
 func (b *benchmark) freeCPU(ctx context.Context) (resource.Quantity, error) {
 	node, err := b.client.CoreV1().Nodes().Get(ctx, b.options.node, metav1.GetOptions{})
 	if err != nil {

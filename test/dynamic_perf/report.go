@@ -31,21 +31,21 @@ import (
 	"k8s.io/kubernetes/test/e2e/perftype"
 )
 
-// report collects what was measured.
+// report collects the results of a run.
 type report struct {
 	results  []*result
 	measures []measure
 	notes    []string
-	// floorRetries counts samples of the floor that had to be taken again.
-	floorRetries int
+	// baselineRetries counts the baseline samples that had to be retried.
+	baselineRetries int
 }
 
 // result holds all samples of an operation in a scenario.
 type result struct {
-	scenario  string
-	operation operation
-	stages    []stage
-	samples   []sample
+	scenario   string
+	operation  operation
+	milestones []milestone
+	samples    []sample
 }
 
 // measure is a single number about a scenario.
@@ -69,7 +69,7 @@ func (r *report) add(scenario string, op operation, samples ...sample) {
 	}
 	found := r.find(scenario, op)
 	if found == nil {
-		found = &result{scenario: scenario, operation: op, stages: stagesOf[op]}
+		found = &result{scenario: scenario, operation: op, milestones: milestonesOf[op]}
 		r.results = append(r.results, found)
 	}
 	found.samples = append(found.samples, samples...)
@@ -85,53 +85,54 @@ func (r *report) note(note string) {
 	}
 }
 
-// floor returns the floor in milliseconds: the median time until the first instruction or, for removals, until the container is gone,
-// in the same scenario if that measured one, because the machine does not stay as fast as it is.
-func (r *report) floor(scenario string, op operation) (float64, bool) {
-	floor, until := opFloor, stageFirst
-	if op == opRemove || op == opStopFloor {
-		floor, until = opStopFloor, stageStopped
+// baseline returns the runtime baseline in milliseconds, which is the median time until the first
+// instruction or, for removals, until the container exits. It prefers a baseline from the same
+// scenario over the one from the plain scenario, because the speed of the machine varies over time.
+func (r *report) baseline(scenario string, op operation) (float64, bool) {
+	baseline, until := opBaseline, milestoneFirstInstruction
+	if op == opRemove || op == opStopBaseline {
+		baseline, until = opStopBaseline, milestoneExited
 	}
-	res := cmp.Or(r.find(scenario, floor), r.find("plain", floor))
+	res := cmp.Or(r.find(scenario, baseline), r.find("plain", baseline))
 	if res == nil {
 		return 0, false
 	}
 	return milliseconds(percentile(durations(res.samples, until), 50)), true
 }
 
-// row is a line of the report: one stage of an operation in a scenario.
+// row is one line of the report, which covers one milestone of an operation in a scenario.
 type row struct {
-	scenario          string
-	operation         operation
-	stage             stage
-	samples           int
-	perc50, perc95    float64
-	perc99, highest   float64
-	ratio, aboveFloor float64
-	// compared tells whether there is a floor to compare with.
-	compared bool
+	scenario             string
+	operation            operation
+	milestone            milestone
+	samples              int
+	perc50, perc95       float64
+	perc99, highest      float64
+	ratio, aboveBaseline float64
+	// hasBaseline is true if ratio and aboveBaseline are set.
+	hasBaseline bool
 }
 
 func (r *report) rows() []row {
 	var rows []row
 	for _, res := range r.results {
-		floor, hasFloor := r.floor(res.scenario, res.operation)
-		for _, stage := range res.stages {
-			values := durations(res.samples, stage)
+		baseline, hasBaseline := r.baseline(res.scenario, res.operation)
+		for _, milestone := range res.milestones {
+			values := durations(res.samples, milestone)
 			line := row{
-				scenario:  res.scenario,
-				operation: res.operation,
-				stage:     stage,
-				samples:   len(values),
-				perc50:    milliseconds(percentile(values, 50)),
-				perc95:    milliseconds(percentile(values, 95)),
-				perc99:    milliseconds(percentile(values, 99)),
-				highest:   milliseconds(percentile(values, 100)),
-				compared:  hasFloor,
+				scenario:    res.scenario,
+				operation:   res.operation,
+				milestone:   milestone,
+				samples:     len(values),
+				perc50:      milliseconds(percentile(values, 50)),
+				perc95:      milliseconds(percentile(values, 95)),
+				perc99:      milliseconds(percentile(values, 99)),
+				highest:     milliseconds(percentile(values, 100)),
+				hasBaseline: hasBaseline,
 			}
-			if line.compared {
-				line.ratio = line.perc50 / floor
-				line.aboveFloor = line.perc50 - floor
+			if line.hasBaseline {
+				line.ratio = line.perc50 / baseline
+				line.aboveBaseline = line.perc50 - baseline
 			}
 			rows = append(rows, line)
 		}
@@ -142,13 +143,14 @@ func (r *report) rows() []row {
 // writeText writes the report as tables.
 func (r *report) writeText(out io.Writer) error {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "Milliseconds from the request to each stage. The floor is the median time to its first instruction (removals: to gone in runtime), in the same scenario or in plain.")
+	fmt.Fprintln(w, `Times are in milliseconds from the request to each milestone. The runtime baseline is the median of "floor" at "first instruction"`)
+	fmt.Fprintln(w, `(for removals, "floor of remove" at "gone in runtime"), taken from the same scenario if available, otherwise from "plain".`)
 	fmt.Fprintln(w)
-	fmt.Fprintln(w, "SCENARIO\tOPERATION\tSTAGE\tSAMPLES\tMEDIAN\tP95\tP99\tHIGHEST\tABOVE FLOOR\tRATIO TO FLOOR")
+	fmt.Fprintln(w, "SCENARIO\tOPERATION\tMILESTONE\tSAMPLES\tMEDIAN\tP95\tP99\tMAXIMUM\tVS BASELINE\tRATIO TO BASELINE")
 	for _, line := range r.rows() {
 		above, ratio := "-", "-"
-		if line.compared {
-			above, ratio = fmt.Sprintf("%+.1f", line.aboveFloor), fmt.Sprintf("%.2f", line.ratio)
+		if line.hasBaseline {
+			above, ratio = fmt.Sprintf("%+.1f", line.aboveBaseline), fmt.Sprintf("%.2f", line.ratio)
 		}
 		perc95, perc99 := "-", "-"
 		if hasPercentile(line.samples, 95) {
@@ -157,7 +159,7 @@ func (r *report) writeText(out io.Writer) error {
 		if hasPercentile(line.samples, 99) {
 			perc99 = fmt.Sprintf("%.1f", line.perc99)
 		}
-		fmt.Fprintf(w, "%s\t%s\t%s\t%d\t%.1f\t%s\t%s\t%.1f\t%s\t%s\n", line.scenario, line.operation, line.stage,
+		fmt.Fprintf(w, "%s\t%s\t%s\t%d\t%.1f\t%s\t%s\t%.1f\t%s\t%s\n", line.scenario, line.operation, line.milestone,
 			line.samples, line.perc50, perc95, perc99, line.highest, above, ratio)
 	}
 	if len(r.measures) > 0 {
@@ -180,7 +182,7 @@ func (r *report) writeText(out io.Writer) error {
 func (r *report) perfData() *perftype.PerfData {
 	data := &perftype.PerfData{Version: "v1", Labels: map[string]string{"test": "dynamic_perf"}}
 	for _, line := range r.rows() {
-		labels := map[string]string{"scenario": line.scenario, "operation": string(line.operation), "stage": string(line.stage)}
+		labels := map[string]string{"scenario": line.scenario, "operation": string(line.operation), "stage": string(line.milestone)}
 		values := map[string]float64{"Perc50": line.perc50, "Perc100": line.highest}
 		if hasPercentile(line.samples, 95) {
 			values["Perc95"] = line.perc95
@@ -193,7 +195,7 @@ func (r *report) perfData() *perftype.PerfData {
 			Unit:   "ms",
 			Labels: labels,
 		})
-		if line.compared {
+		if line.hasBaseline {
 			data.DataItems = append(data.DataItems, perftype.DataItem{
 				Data:   map[string]float64{"Perc50": line.ratio},
 				Unit:   "ratio to floor",
@@ -211,26 +213,27 @@ func (r *report) perfData() *perftype.PerfData {
 	return data
 }
 
-// picture returns the bars of the picture: the plain addition whose first instruction is the median
-// one, and the same of the floor.
-func (r *report) picture() []bar {
+// chartBars returns two bars from the plain scenario: the addition and the baseline sample with the
+// median time to the first instruction.
+func (r *report) chartBars() []bar {
 	var bars []bar
-	for _, op := range []operation{opAdd, opFloor} {
+	for _, op := range []operation{opAdd, opBaseline} {
 		if res := r.find("plain", op); res != nil {
-			title := "A container added to a running pod"
-			if op == opFloor {
-				title = "The floor: the container runtime alone"
+			title := "Container added to a running pod"
+			if op == opBaseline {
+				title = "Runtime baseline: the container runtime alone"
 			}
-			bars = append(bars, newBar(fmt.Sprintf("%s (median of %d)", title, len(res.samples)), medianSample(res.samples, stageFirst)))
+			bars = append(bars, newBar(fmt.Sprintf("%s (median of %d)", title, len(res.samples)), medianSample(res.samples, milestoneFirstInstruction)))
 		}
 	}
 	return bars
 }
 
-// write writes the report to standard output and, if a directory is given, to files in it.
+// write prints the report to standard output. If directory is not empty, it also writes the report
+// files there.
 func (r *report) write(directory string) error {
-	if r.floorRetries > 0 {
-		r.note(fmt.Sprintf("the kubelet ended %d sandboxes of the floor during a sample; these samples were taken again", r.floorRetries))
+	if r.baselineRetries > 0 {
+		r.note(fmt.Sprintf("%d baseline samples were retried because the kubelet stopped their sandbox", r.baselineRetries))
 	}
 	if err := r.writeText(os.Stdout); err != nil {
 		return err
@@ -250,7 +253,7 @@ func (r *report) write(directory string) error {
 		return err
 	}
 	files := map[string]string{"dynamic_perf.txt": text.String(), "dynamic_perf.json": string(data) + "\n"}
-	if bars := r.picture(); len(bars) > 0 {
+	if bars := r.chartBars(); len(bars) > 0 {
 		if files["dynamic_perf.svg"], err = drawSVG(bars); err != nil {
 			return err
 		}
@@ -260,7 +263,7 @@ func (r *report) write(directory string) error {
 		if err := os.WriteFile(path, []byte(files[name]), 0o644); err != nil {
 			return err
 		}
-		fmt.Println("written to", path)
+		fmt.Println("Wrote", path)
 	}
 	return nil
 }

@@ -29,24 +29,25 @@ func testReport() *report {
 	const ms = time.Millisecond
 	r := &report{}
 	for i := range time.Duration(3) {
-		r.add("plain", opFloor, sample{stageCreated: (20 + i) * ms, stageStarted: (45 + i) * ms, stageFirst: (40 + i) * ms})
+		r.add("plain", opBaseline, sample{milestoneCreated: (20 + i) * ms, milestoneStarted: (45 + i) * ms, milestoneFirstInstruction: (40 + i) * ms})
 		r.add("plain", opAdd, sample{
-			stageAccepted: (10 + i) * ms, stageCreated: (50 + i) * ms, stageStarted: (70 + i) * ms,
-			stageFirst: (81 + i) * ms, stageRunning: (100 + i) * ms,
+			milestoneAccepted: (10 + i) * ms, milestoneCreated: (50 + i) * ms, milestoneStarted: (70 + i) * ms,
+			milestoneFirstInstruction: (81 + i) * ms, milestoneRunning: (100 + i) * ms,
 		})
-		r.add("plain", opRemove, sample{stageAccepted: (8 + i) * ms, stageStopped: (30 + i) * ms, stageTerminated: (60 + i) * ms})
+		r.add("plain", opRemove, sample{milestoneAccepted: (8 + i) * ms, milestoneExited: (30 + i) * ms, milestoneTerminated: (60 + i) * ms})
 	}
 	r.measure("churn of 2/s in 1 pods", "PATCH pods/status", 4.2512, "per cycle")
-	r.note("the metrics of the kubelet are out of reach: forbidden")
-	r.note("the metrics of the kubelet are out of reach: forbidden")
+	r.note("kubelet metrics are unavailable: forbidden")
+	r.note("kubelet metrics are unavailable: forbidden")
 	return r
 }
 
 func TestWriteText(t *testing.T) {
 	const want = `
-Milliseconds from the request to each stage. The floor is the median time to its first instruction (removals: to gone in runtime), in the same scenario or in plain.
+Times are in milliseconds from the request to each milestone. The runtime baseline is the median of "floor" at "first instruction"
+(for removals, "floor of remove" at "gone in runtime"), taken from the same scenario if available, otherwise from "plain".
 
-SCENARIO  OPERATION  STAGE              SAMPLES  MEDIAN  P95  P99  HIGHEST  ABOVE FLOOR  RATIO TO FLOOR
+SCENARIO  OPERATION  MILESTONE          SAMPLES  MEDIAN  P95  P99  MAXIMUM  VS BASELINE  RATIO TO BASELINE
 plain     floor      created            3        21.0    -    -    22.0     -20.0        0.51
 plain     floor      started            3        46.0    -    -    47.0     +5.0         1.12
 plain     floor      first instruction  3        41.0    -    -    42.0     +0.0         1.00
@@ -62,7 +63,7 @@ plain     remove     terminated in API  3        61.0    -    -    62.0     -   
 SCENARIO                MEASURE            VALUE  UNIT
 churn of 2/s in 1 pods  PATCH pods/status  4.25   per cycle
 
-Note: the metrics of the kubelet are out of reach: forbidden
+Note: kubelet metrics are unavailable: forbidden
 `
 	var got strings.Builder
 	if err := testReport().writeText(&got); err != nil {
@@ -73,16 +74,16 @@ Note: the metrics of the kubelet are out of reach: forbidden
 	}
 }
 
-func TestWriteTextWithoutFloor(t *testing.T) {
+func TestWriteTextWithoutBaseline(t *testing.T) {
 	r := &report{}
-	r.add("burst", opAdd, sample{stageFirst: time.Second})
+	r.add("burst", opAdd, sample{milestoneFirstInstruction: time.Second})
 	var got strings.Builder
 	if err := r.writeText(&got); err != nil {
 		t.Fatal(err)
 	}
 	for line := range strings.Lines(got.String()) {
 		if strings.Contains(line, "first instruction  1") && strings.Join(strings.Fields(line)[5:], " ") != "1000.0 - - 1000.0 - -" {
-			t.Errorf("without a floor nothing must be compared with it, got %q", line)
+			t.Errorf("got %q, want empty comparison columns without a baseline", line)
 		}
 	}
 }
@@ -104,15 +105,16 @@ func TestPerfData(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got.Version != "v1" {
-		t.Errorf("version is %q", got.Version)
+		t.Errorf("got version %q, want v1", got.Version)
 	}
-	// 8 stages have a time and a ratio to the floor, 3 of the removal a time only, and there is one measure.
+	// The 8 start milestones each have a time and a ratio to the baseline. The 3 removal milestones
+	// have only a time. The last item is the measure.
 	if len(got.DataItems) != 8*2+3+1 {
-		t.Errorf("got %d data items", len(got.DataItems))
+		t.Errorf("got %d data items, want 20", len(got.DataItems))
 	}
 	found := map[string]map[string]float64{}
 	for _, item := range got.DataItems {
-		if item.Labels["stage"] == string(stageFirst) && item.Labels["operation"] == string(opAdd) {
+		if item.Labels["stage"] == string(milestoneFirstInstruction) && item.Labels["operation"] == string(opAdd) {
 			found[item.Unit] = item.Data
 		}
 		if item.Labels["measure"] != "" {
@@ -129,10 +131,10 @@ func TestPerfData(t *testing.T) {
 	}
 }
 
-func TestPictureShowsTheMedianAdditionAndTheFloor(t *testing.T) {
-	bars := testReport().picture()
+func TestChartShowsMedianAdditionAndBaseline(t *testing.T) {
+	bars := testReport().chartBars()
 	if len(bars) != 2 {
-		t.Fatalf("got %d bars", len(bars))
+		t.Fatalf("got %d bars, want 2", len(bars))
 	}
 	var got []string
 	for _, s := range bars[0].segments {
@@ -140,23 +142,23 @@ func TestPictureShowsTheMedianAdditionAndTheFloor(t *testing.T) {
 	}
 	want := []string{"accepted 11ms", "created 51ms", "started 71ms", "first instruction 82ms", "running in API 101ms"}
 	if diff := cmp.Diff(want, got); diff != "" {
-		t.Errorf("stages of the addition (-want +got):\n%s", diff)
+		t.Errorf("milestones of the addition (-want +got):\n%s", diff)
 	}
-	if !strings.Contains(bars[1].title, "floor") {
-		t.Errorf("the second bar is %q", bars[1].title)
+	if !strings.Contains(bars[1].title, "baseline") {
+		t.Errorf("got second bar %q, want the baseline", bars[1].title)
 	}
 }
 
-func TestRemovalsAreComparedWithTheirOwnFloor(t *testing.T) {
+func TestRemovalsUseRemovalBaseline(t *testing.T) {
 	r := testReport()
-	r.add("plain", opStopFloor, sample{stageStopped: 11 * time.Millisecond, stageExited: 50 * time.Millisecond})
+	r.add("plain", opStopBaseline, sample{milestoneExited: 11 * time.Millisecond, milestoneStopReturned: 50 * time.Millisecond})
 	got := map[operation]float64{}
 	for _, line := range r.rows() {
-		if line.compared && line.stage == stageStopped {
-			got[line.operation] = line.aboveFloor
+		if line.hasBaseline && line.milestone == milestoneExited {
+			got[line.operation] = line.aboveBaseline
 		}
 	}
-	if diff := cmp.Diff(map[operation]float64{opRemove: 20, opStopFloor: 0}, got); diff != "" {
-		t.Errorf("above the floor (-want +got):\n%s", diff)
+	if diff := cmp.Diff(map[operation]float64{opRemove: 20, opStopBaseline: 0}, got); diff != "" {
+		t.Errorf("time above the baseline (-want +got):\n%s", diff)
 	}
 }

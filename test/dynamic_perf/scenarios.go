@@ -32,17 +32,18 @@ type scenario struct {
 	run  func(b *benchmark, ctx context.Context) error
 }
 
-// unpatched is plain without pods/dynamic, for binaries that do not serve it.
+// unpatched is the plain scenario without pods/dynamic, for binaries that do not serve the
+// subresource.
 const unpatched = "unpatched"
 
-// race is of interest to who decides on the strategy for it, docs/operations/scheduling.md.
+// race measures the scheduling race that docs/operations/scheduling.md describes.
 const race = "race"
 
-// controlPlane is of interest to who has many nodes, and needs kwok.
+// controlPlane measures the control plane of a large cluster. It requires kwok.
 const controlPlane = "controlplane"
 
-// scenarios lists all variants in the order in which they run. The plain one gives the floor, which the
-// others are compared with.
+// scenarios lists all scenarios in the order in which they run. Scenarios that do not measure a
+// runtime baseline are compared with the baseline of the plain scenario.
 var scenarios = []scenario{
 	{unpatched, (*benchmark).unpatched},
 	{"plain", (*benchmark).plain},
@@ -66,8 +67,8 @@ func scenarioNames() []string {
 	return names
 }
 
-// pause lets the node come to rest between two samples. It is not always of the same length, so that
-// the samples do not keep step with anything periodic in the kubelet.
+// pause lets the node become idle between samples. The duration is randomized, so that samples do
+// not synchronize with the kubelet's periodic work.
 func (b *benchmark) pause(ctx context.Context) error {
 	return sleep(ctx, b.options.pause/2+rand.N(b.options.pause+1))
 }
@@ -81,7 +82,7 @@ func sleep(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// repeat calls run as often as --runs says, with a pause before each.
+// repeat calls run --runs times, with a pause before each call.
 func (b *benchmark) repeat(ctx context.Context, scenario string, run func() error) error {
 	for i := range b.options.runs {
 		if err := b.pause(ctx); err != nil {
@@ -94,14 +95,14 @@ func (b *benchmark) repeat(ctx context.Context, scenario string, run func() erro
 	return nil
 }
 
-// plain measures everything once per run, in turn, so that a machine that becomes slower or faster
-// does so for all of them.
+// plain measures every operation once per run. The operations are interleaved, so that a change in
+// the speed of the machine affects all of them equally.
 func (b *benchmark) plain(ctx context.Context) error {
 	target, err := b.createPods(ctx, 1, 1)
 	if err != nil {
 		return err
 	}
-	err = b.inTurn(ctx, func(name string) error {
+	err = b.interleave(ctx, func(name string) error {
 		if err := b.addAndRemove(ctx, name, target[0]); err != nil {
 			return err
 		}
@@ -114,17 +115,18 @@ func (b *benchmark) plain(ctx context.Context) error {
 }
 
 func (b *benchmark) unpatched(ctx context.Context) error {
-	if err := b.inTurn(ctx, func(string) error { return nil }); err != nil {
+	if err := b.interleave(ctx, func(string) error { return nil }); err != nil {
 		return err
 	}
 	return b.staggeredEphemeral(ctx)
 }
 
-// inTurn measures a new pod, the floor, what dynamic does, and in the new pod an ephemeral container, a resize and another image,
-// once per run. The samples are those of scenario plain. Ephemeral containers cannot be removed, and
-// must not become more with every run, so each run has a pod of its own for them: when the container
-// is added, that pod is at rest, as the one of dynamic is.
-func (b *benchmark) inTurn(ctx context.Context, dynamic func(scenario string) error) error {
+// interleave takes the samples of the plain scenario. Each run measures a new pod and the runtime
+// baseline, calls dynamic, and then measures an ephemeral container, a resize and an image change
+// in the new pod. Each run uses a new pod because ephemeral containers cannot be removed and would
+// accumulate. That pod is idle when the ephemeral container is added, like the pod that dynamic
+// uses.
+func (b *benchmark) interleave(ctx context.Context, dynamic func(scenario string) error) error {
 	const name = "plain"
 	return b.repeat(ctx, name, func() error {
 		pod := b.newPod(1)
@@ -136,7 +138,7 @@ func (b *benchmark) inTurn(ctx context.Context, dynamic func(scenario string) er
 		if err := b.pause(ctx); err != nil {
 			return err
 		}
-		if err := b.floor(ctx, name, 1); err != nil {
+		if err := b.baseline(ctx, name, 1); err != nil {
 			return err
 		}
 		if err := b.pause(ctx); err != nil {
@@ -167,9 +169,9 @@ func (b *benchmark) inTurn(ctx context.Context, dynamic func(scenario string) er
 	})
 }
 
-// addBesideFloor measures the floor, the addition of a container, and its removal.
-func (b *benchmark) addBesideFloor(ctx context.Context, scenario, pod string) error {
-	if err := b.floor(ctx, scenario, 1); err != nil {
+// addWithBaseline measures the runtime baseline, and then the addition and removal of a container.
+func (b *benchmark) addWithBaseline(ctx context.Context, scenario, pod string) error {
+	if err := b.baseline(ctx, scenario, 1); err != nil {
 		return err
 	}
 	if err := b.pause(ctx); err != nil {
@@ -202,10 +204,10 @@ func (b *benchmark) manyContainers(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := b.repeat(ctx, name, func() error { return b.addBesideFloor(ctx, name, target[0]) }); err != nil {
+	if err := b.repeat(ctx, name, func() error { return b.addWithBaseline(ctx, name, target[0]) }); err != nil {
 		return err
 	}
-	// As etcd has it, with the statuses that are kept of removed containers.
+	// This is the serialized size in etcd, including retained statuses.
 	b.report.measure(name, "size of the pod", float64(b.watcher.latest(target[0]).Size()), "bytes")
 	return b.deletePods(ctx, target...)
 }
@@ -216,13 +218,14 @@ func (b *benchmark) manyPods(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := b.repeat(ctx, name, func() error { return b.addBesideFloor(ctx, name, pods[0]) }); err != nil {
+	if err := b.repeat(ctx, name, func() error { return b.addWithBaseline(ctx, name, pods[0]) }); err != nil {
 		return err
 	}
 	return b.deletePods(ctx, pods...)
 }
 
-// batch measures several containers in one request, each stage until the last of them reached it.
+// batch measures several containers in one request. Each milestone is measured until the last
+// container reaches it.
 func (b *benchmark) batch(ctx context.Context) error {
 	name := fmt.Sprintf("%d in one request", b.options.batch)
 	target, err := b.createPods(ctx, 1, 1)
@@ -230,7 +233,7 @@ func (b *benchmark) batch(ctx context.Context) error {
 		return err
 	}
 	err = b.repeat(ctx, name, func() error {
-		if err := b.floor(ctx, name, b.options.batch); err != nil {
+		if err := b.baseline(ctx, name, b.options.batch); err != nil {
 			return err
 		}
 		if err := b.pause(ctx); err != nil {
@@ -268,7 +271,8 @@ func (b *benchmark) staggeredName() string {
 	return fmt.Sprintf("%d requests %v apart", b.options.batch, b.options.stagger)
 }
 
-// staggeredEphemeral measures what staggered does with ephemeral containers: in a pod that is not at rest.
+// staggeredEphemeral repeats the staggered scenario with ephemeral containers, to measure them in a
+// pod that is not idle.
 func (b *benchmark) staggeredEphemeral(ctx context.Context) error {
 	return b.repeat(ctx, b.staggeredName(), func() error {
 		pods, err := b.createPods(ctx, 1, 1)
@@ -278,7 +282,7 @@ func (b *benchmark) staggeredEphemeral(ctx context.Context) error {
 		if err := b.pause(ctx); err != nil {
 			return err
 		}
-		_, added, err := b.apart(ctx, b.options.batch, b.options.stagger, func(ctx context.Context, _ int) (string, sample, error) {
+		_, added, err := b.addStaggered(ctx, b.options.batch, b.options.stagger, func(ctx context.Context, _ int) (string, sample, error) {
 			return b.addEphemeral(ctx, pods[0])
 		})
 		if err != nil {
@@ -293,17 +297,18 @@ func (b *benchmark) burst(ctx context.Context) error {
 	return b.separateRequests(ctx, fmt.Sprintf("%d requests at once", b.options.batch), 0)
 }
 
-// separateRequests measures containers that are added to one pod while others are. Every container is
-// a sample, so there are more of them than runs. Requests at once are also measured until the last, beside a floor of as many.
-func (b *benchmark) separateRequests(ctx context.Context, name string, apart time.Duration) error {
+// separateRequests measures overlapping additions to one pod, with one request and one sample per
+// container. If interval is zero, it also measures the time until the last container has started,
+// and a baseline for the same number of containers.
+func (b *benchmark) separateRequests(ctx context.Context, name string, interval time.Duration) error {
 	target, err := b.createPods(ctx, 1, 1)
 	if err != nil {
 		return err
 	}
 	err = b.repeat(ctx, name, func() error {
 		last := name + ", until the last"
-		if apart == 0 {
-			if err := b.floor(ctx, last, b.options.batch); err != nil {
+		if interval == 0 {
+			if err := b.baseline(ctx, last, b.options.batch); err != nil {
 				return err
 			}
 			if err := b.pause(ctx); err != nil {
@@ -311,7 +316,7 @@ func (b *benchmark) separateRequests(ctx context.Context, name string, apart tim
 			}
 		}
 		starts := make([]time.Time, b.options.batch)
-		names, added, err := b.apart(ctx, b.options.batch, apart, func(ctx context.Context, i int) (string, sample, error) {
+		names, added, err := b.addStaggered(ctx, b.options.batch, interval, func(ctx context.Context, i int) (string, sample, error) {
 			starts[i] = time.Now()
 			return b.addOne(ctx, target[0])
 		})
@@ -319,7 +324,7 @@ func (b *benchmark) separateRequests(ctx context.Context, name string, apart tim
 			return err
 		}
 		b.report.add(name, opAdd, added...)
-		if apart == 0 {
+		if interval == 0 {
 			b.report.add(last, opAdd, untilLast(added, starts))
 		}
 		_, err = b.remove(ctx, target[0], names...)
@@ -331,7 +336,8 @@ func (b *benchmark) separateRequests(ctx context.Context, name string, apart tim
 	return b.deletePods(ctx, target...)
 }
 
-// claims measures a burst of work for a warm pool: each of its pods gets a container at the same time.
+// claims measures a burst of tasks in a warm pool, in which every pod receives a container at the
+// same time.
 func (b *benchmark) claims(ctx context.Context) error {
 	name := fmt.Sprintf("%d pods at once", b.options.claims)
 	pods, err := b.createPods(ctx, b.options.claims, 1)
@@ -339,7 +345,7 @@ func (b *benchmark) claims(ctx context.Context) error {
 		return err
 	}
 	err = b.repeat(ctx, name, func() error {
-		names, added, err := b.apart(ctx, len(pods), 0, func(ctx context.Context, i int) (string, sample, error) {
+		names, added, err := b.addStaggered(ctx, len(pods), 0, func(ctx context.Context, i int) (string, sample, error) {
 			return b.addOne(ctx, pods[i])
 		})
 		if err != nil {
@@ -360,12 +366,12 @@ func (b *benchmark) claims(ctx context.Context) error {
 	return b.deletePods(ctx, pods...)
 }
 
-// stopping measures additions and removals while another removed container of the pod uses up its
-// grace period.
+// stopping measures additions and removals while another container of the pod is terminating and
+// uses its whole grace period.
 func (b *benchmark) stopping(ctx context.Context) error {
-	name := fmt.Sprintf("a sibling stops for %d s", stopSeconds)
-	// A sample must have ended before the grace period does.
-	const useful = stopSeconds / 2 * time.Second
+	name := fmt.Sprintf("a sibling stops for %d s", gracePeriodSeconds)
+	// Each sample must complete before the sibling's grace period expires.
+	const maxSiblingAge = gracePeriodSeconds / 2 * time.Second
 	target, err := b.createPods(ctx, 1, 1)
 	if err != nil {
 		return err
@@ -374,8 +380,8 @@ func (b *benchmark) stopping(ctx context.Context) error {
 	var sibling string
 	var since time.Time
 	err = b.repeat(ctx, name, func() error {
-		if sibling == "" || time.Since(since) > useful {
-			if sibling, err = b.newStoppingSibling(ctx, pod, sibling); err != nil {
+		if sibling == "" || time.Since(since) > maxSiblingAge {
+			if sibling, err = b.newTerminatingSibling(ctx, pod, sibling); err != nil {
 				return err
 			}
 			since = time.Now()
@@ -394,9 +400,9 @@ func (b *benchmark) stopping(ctx context.Context) error {
 	return b.deletePods(ctx, pod)
 }
 
-// newStoppingSibling adds a container that ignores SIGTERM and removes it. The previous one, if any, is
-// waited for, so that there is never more than one.
-func (b *benchmark) newStoppingSibling(ctx context.Context, pod, previous string) (string, error) {
+// newTerminatingSibling adds and removes a container that ignores SIGTERM. It first waits for the
+// previous sibling, if any, so that at most one sibling is terminating.
+func (b *benchmark) newTerminatingSibling(ctx context.Context, pod, previous string) (string, error) {
 	if previous != "" {
 		waitCtx, cancel := b.withTimeout(ctx)
 		defer cancel()

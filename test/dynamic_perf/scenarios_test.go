@@ -37,14 +37,14 @@ import (
 	apitest "k8s.io/cri-api/pkg/apis/testing"
 )
 
-// fakeKubelet starts and stops containers as the specs of pods say, at once, and tells the watcher.
-// Containers whose name begins with "stopping" do not stop.
+// fakeKubelet instantly starts and stops containers according to the pod spec, and notifies the
+// watcher. Containers with the name prefix "stopping" never stop.
 type fakeKubelet struct {
 	*benchmark
 	runtime *fakeRuntime
-	// broken is the prefix of the names of containers that do not start.
-	broken   string
-	statuses map[string][]v1.ContainerStatus
+	// brokenPrefix is the name prefix of containers that never start.
+	brokenPrefix string
+	statuses     map[string][]v1.ContainerStatus
 }
 
 func (k *fakeKubelet) run(events watch.Interface) {
@@ -95,7 +95,7 @@ func (k *fakeKubelet) sync(pod *v1.Pod) {
 		}
 	}
 	for name := range wanted {
-		if k.broken != "" && strings.HasPrefix(name, k.broken) {
+		if k.brokenPrefix != "" && strings.HasPrefix(name, k.brokenPrefix) {
 			continue
 		}
 		now := time.Now()
@@ -114,10 +114,10 @@ func (k *fakeKubelet) sync(pod *v1.Pod) {
 	k.statuses[pod.Name] = statuses
 }
 
-// newFakeBenchmark returns a benchmark whose cluster is fake, and only needs a running kubelet.
+// newFakeBenchmark returns a benchmark with a fake API server, container runtime and kubelet.
 func newFakeBenchmark(t *testing.T) (*benchmark, *fakeKubelet) {
 	runtime := &fakeRuntime{}
-	b := newFloorBenchmark(t, runtime)
+	b := newFakeRuntimeBenchmark(t, runtime)
 	b.options.node, b.hostname = "node", "node"
 	b.client = fake.NewClientset(
 		&v1.Node{ObjectMeta: metav1.ObjectMeta{Name: "node"}, Status: v1.NodeStatus{Allocatable: v1.ResourceList{v1.ResourcePods: resource.MustParse("110")}}},
@@ -147,7 +147,7 @@ func TestScenariosTakeAllSamplesAndDeleteTheirPods(t *testing.T) {
 	b.options.stagger = time.Millisecond
 	for _, s := range scenarios {
 		if s.name == "churn" || s.name == controlPlane {
-			continue // They read metrics, which a fake API server has not.
+			continue // These scenarios read metrics, which the fake API server does not serve.
 		}
 		if err := s.run(b, t.Context()); err != nil {
 			t.Fatalf("%s: %v", s.name, err)
@@ -157,7 +157,7 @@ func TestScenariosTakeAllSamplesAndDeleteTheirPods(t *testing.T) {
 			t.Fatal(err)
 		}
 		if len(pods.Items) > 0 {
-			t.Errorf("%s left %d pods", s.name, len(pods.Items))
+			t.Errorf("scenario %s leaked %d pods", s.name, len(pods.Items))
 		}
 	}
 	got := map[string]int{}
@@ -165,7 +165,7 @@ func TestScenariosTakeAllSamplesAndDeleteTheirPods(t *testing.T) {
 		got[r.scenario+": "+string(r.operation)] = len(r.samples)
 	}
 	want := map[string]int{
-		// The samples of unpatched are among those with ephemeral containers.
+		// The counts include the samples of the unpatched scenario, which uses the same labels.
 		"plain: floor": 4, "plain: new pod": 4, "plain: ephemeral": 4, "plain: resize": 4, "plain: image change": 4, "plain: add": 2, "plain: remove": 2,
 		"4 containers in the pod: floor": 2, "4 containers in the pod: add": 2, "4 containers in the pod: remove": 2,
 		"3 pods on the node: floor": 2, "3 pods on the node: add": 2, "3 pods on the node: remove": 2,
@@ -190,14 +190,14 @@ func TestScenariosTakeAllSamplesAndDeleteTheirPods(t *testing.T) {
 		t.Fatal(err)
 	}
 	if len(namespaces.Items) > 0 || len(kubelet.runtime.Sandboxes) > 0 {
-		t.Errorf("%d namespaces and %d sandboxes are left", len(namespaces.Items), len(kubelet.runtime.Sandboxes))
+		t.Errorf("cleanup leaked %d namespaces and %d sandboxes", len(namespaces.Items), len(kubelet.runtime.Sandboxes))
 	}
 	if _, err := os.Stat(b.scratch); !os.IsNotExist(err) {
-		t.Errorf("the directory for logs is left: %v", err)
+		t.Errorf("cleanup did not remove the scratch directory: %v", err)
 	}
 }
 
-func TestASimulatedPodIsLeftAsItWas(t *testing.T) {
+func TestPatchAndPutRestoresPodSpec(t *testing.T) {
 	b, _ := newFakeBenchmark(t)
 	pods, err := b.createPods(t.Context(), 1, 1)
 	if err != nil {
@@ -207,22 +207,22 @@ func TestASimulatedPodIsLeftAsItWas(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(patched) != len(stagesOf[opPatch]) || len(put) != len(stagesOf[opPut]) {
-		t.Errorf("got the stages %v and %v", patched, put)
+	if len(patched) != len(milestonesOf[opPatch]) || len(put) != len(milestonesOf[opPut]) {
+		t.Errorf("got samples %v and %v, want all milestones of PATCH and PUT", patched, put)
 	}
 	pod, err := b.client.CoreV1().Pods(b.namespace).Get(t.Context(), pods[0], metav1.GetOptions{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	if len(pod.Spec.Containers) != 1 {
-		t.Errorf("the pod has %d containers, want its own only", len(pod.Spec.Containers))
+		t.Errorf("the pod has %d containers, want only the original container", len(pod.Spec.Containers))
 	}
 }
 
-func TestAContainerThatDoesNotStartFailsTheRun(t *testing.T) {
+func TestRunFailsIfContainerDoesNotStart(t *testing.T) {
 	b, kubelet := newFakeBenchmark(t)
-	kubelet.broken = "w"
-	// It is for every step, and the others need some time, too.
+	kubelet.brokenPrefix = "w"
+	// The timeout applies to every step, so it must be long enough for the steps that succeed.
 	b.options.timeout = 5 * time.Second
 	err := b.plain(t.Context())
 	if err == nil || !strings.Contains(err.Error(), `scenario "plain", run 1: container w`) || !strings.Contains(err.Error(), "was not reported as running: timed out") {
@@ -230,12 +230,12 @@ func TestAContainerThatDoesNotStartFailsTheRun(t *testing.T) {
 	}
 }
 
-func TestASignalEndsTheRun(t *testing.T) {
+func TestCancellationStopsRun(t *testing.T) {
 	b, _ := newFakeBenchmark(t)
 	b.options.pause = time.Hour
 	ctx, cancel := context.WithCancel(t.Context())
 	time.AfterFunc(10*time.Millisecond, cancel)
 	if err := b.plain(ctx); err == nil || !strings.Contains(err.Error(), "canceled") {
-		t.Errorf("got %v, want that the run was canceled", err)
+		t.Errorf("got %v, want a cancellation error", err)
 	}
 }

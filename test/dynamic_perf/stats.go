@@ -24,145 +24,149 @@ import (
 	"time"
 )
 
-// operation is what a sample measures.
+// operation identifies the action that a sample measures. The values are labels in
+// dynamic_perf.json, where "floor" means the runtime baseline.
 type operation string
 
 const (
-	opFloor     operation = "floor"
+	opBaseline  operation = "floor"
 	opNewPod    operation = "new pod"
 	opEphemeral operation = "ephemeral"
 	opAdd       operation = "add"
 	opRemove    operation = "remove"
-	// What the container runtime alone needs for a removal.
-	opStopFloor operation = "floor of remove"
-	// What Kubernetes has without pods/dynamic, too.
+	// The runtime baseline for a removal.
+	opStopBaseline operation = "floor of remove"
+	// Operations that do not need pods/dynamic.
 	opResize operation = "resize"
 	opImage  operation = "image change"
-	// With simulated nodes.
+	// Operations on simulated nodes.
 	opPatch    operation = "PATCH that adds"
 	opPut      operation = "PUT that removes"
 	opSchedule operation = "pod for the scheduler"
 )
 
-// stage is a moment in an operation that can be seen from outside.
-type stage string
+// milestone is an externally observable point in an operation. The values are labels in
+// dynamic_perf.json.
+type milestone string
 
 const (
-	// stageAccepted: the API server answered the request.
-	stageAccepted stage = "accepted"
-	// stageCreated and stageStarted are the container runtime's own timestamps.
-	stageCreated stage = "created"
-	stageStarted stage = "started"
-	// stageFirst: the program in the container read the clock, which is the first thing it does.
-	stageFirst stage = "first instruction"
-	// stageRunning: a watcher got the event that reports the container as running.
-	stageRunning stage = "running in API"
-	// stageStopped: the container has exited, by the container runtime's own timestamp.
-	stageStopped stage = "gone in runtime"
-	// stageExited: StopContainer has returned. From then on the container runtime reports the container as exited.
-	stageExited stage = "reported by runtime"
-	// stageTerminated: a watcher got the event that reports the container as terminated.
-	stageTerminated stage = "terminated in API"
-	// stageDone: a watcher got the event that reports the change as made.
-	stageDone stage = "done in API"
-	// stageBound: a watcher got the event that reports the node of the pod.
-	stageBound stage = "bound to a node"
+	// milestoneAccepted is when the API server responds to the request.
+	milestoneAccepted milestone = "accepted"
+	// milestoneCreated and milestoneStarted are timestamps from the container runtime.
+	milestoneCreated milestone = "created"
+	milestoneStarted milestone = "started"
+	// milestoneFirstInstruction is when the container's command reads the clock, as its first action.
+	milestoneFirstInstruction milestone = "first instruction"
+	// milestoneRunning is when a watch event reports the container as running.
+	milestoneRunning milestone = "running in API"
+	// milestoneExited is the container runtime's timestamp of the container's exit.
+	milestoneExited milestone = "gone in runtime"
+	// milestoneStopReturned is when StopContainer returns. Only then does the container runtime report
+	// the container as exited.
+	milestoneStopReturned milestone = "reported by runtime"
+	// milestoneTerminated is when a watch event reports the container as terminated.
+	milestoneTerminated milestone = "terminated in API"
+	// milestoneDone is when a watch event reports the update as applied.
+	milestoneDone milestone = "done in API"
+	// milestoneBound is when a watch event reports the pod as bound to a node.
+	milestoneBound milestone = "bound to a node"
 )
 
-// stagesOf lists the stages that every sample of an operation must have, in the order of reports.
-var stagesOf = map[operation][]stage{
-	opFloor:     {stageCreated, stageStarted, stageFirst},
-	opNewPod:    {stageAccepted, stageCreated, stageStarted, stageFirst, stageRunning},
-	opEphemeral: {stageAccepted, stageCreated, stageStarted, stageFirst, stageRunning},
-	opAdd:       {stageAccepted, stageCreated, stageStarted, stageFirst, stageRunning},
-	opRemove:    {stageAccepted, stageStopped, stageTerminated},
-	opStopFloor: {stageStopped, stageExited},
-	opResize:    {stageAccepted, stageDone},
-	opImage:     {stageAccepted, stageDone},
-	opPatch:     {stageAccepted, stageRunning},
-	opPut:       {stageAccepted},
-	opSchedule:  {stageAccepted, stageBound},
+// milestonesOf lists the milestones that every sample of an operation must have, in report order.
+var milestonesOf = map[operation][]milestone{
+	opBaseline:     {milestoneCreated, milestoneStarted, milestoneFirstInstruction},
+	opNewPod:       {milestoneAccepted, milestoneCreated, milestoneStarted, milestoneFirstInstruction, milestoneRunning},
+	opEphemeral:    {milestoneAccepted, milestoneCreated, milestoneStarted, milestoneFirstInstruction, milestoneRunning},
+	opAdd:          {milestoneAccepted, milestoneCreated, milestoneStarted, milestoneFirstInstruction, milestoneRunning},
+	opRemove:       {milestoneAccepted, milestoneExited, milestoneTerminated},
+	opStopBaseline: {milestoneExited, milestoneStopReturned},
+	opResize:       {milestoneAccepted, milestoneDone},
+	opImage:        {milestoneAccepted, milestoneDone},
+	opPatch:        {milestoneAccepted, milestoneRunning},
+	opPut:          {milestoneAccepted},
+	opSchedule:     {milestoneAccepted, milestoneBound},
 }
 
-// sample holds the time from the request to each stage of one operation.
-type sample map[stage]time.Duration
+// sample holds the time from the request to each milestone of one operation.
+type sample map[milestone]time.Duration
 
-// newSample returns the sample of an operation that was asked for at start. It fails if a stage is
-// missing, or is said to be before the request was made: nothing is ever filled in.
-func newSample(op operation, start time.Time, reached map[stage]time.Time) (sample, error) {
+// newSample returns the sample of an operation that was requested at start. It returns an error if
+// a milestone is missing or precedes the request. Missing values are never estimated.
+func newSample(op operation, start time.Time, reached map[milestone]time.Time) (sample, error) {
 	s := sample{}
-	for _, stage := range stagesOf[op] {
-		at, ok := reached[stage]
+	for _, milestone := range milestonesOf[op] {
+		at, ok := reached[milestone]
 		if !ok || at.IsZero() {
-			return nil, fmt.Errorf("%s: the time of stage %q is missing", op, stage)
+			return nil, fmt.Errorf("%s: the time of milestone %q is missing", op, milestone)
 		}
-		s[stage] = at.Sub(start)
-		if s[stage] <= 0 {
-			return nil, fmt.Errorf("%s: stage %q is %v before the request; this program must run on the node, under the same clock", op, stage, -s[stage])
+		s[milestone] = at.Sub(start)
+		if s[milestone] <= 0 {
+			return nil, fmt.Errorf("%s: milestone %q is %v before the request: run the benchmark on the node, so that all timestamps use the same clock", op, milestone, -s[milestone])
 		}
 	}
 	return s, nil
 }
 
-// slowest returns the time at which the last of the samples reached each stage.
+// slowest returns, for each milestone, the longest time among the samples.
 func slowest(samples []sample) sample {
 	all := sample{}
 	for _, s := range samples {
-		for stage, d := range s {
-			all[stage] = max(all[stage], d)
+		for milestone, d := range s {
+			all[milestone] = max(all[milestone], d)
 		}
 	}
 	return all
 }
 
-// untilLast is slowest for samples whose requests were made at different times: it counts from the first of them.
+// untilLast is like slowest, for requests that were sent at different times. It measures from the
+// earliest request.
 func untilLast(samples []sample, starts []time.Time) sample {
 	first := slices.MinFunc(starts, time.Time.Compare)
 	all := sample{}
 	for i, s := range samples {
-		for stage, d := range s {
-			all[stage] = max(all[stage], starts[i].Sub(first)+d)
+		for milestone, d := range s {
+			all[milestone] = max(all[milestone], starts[i].Sub(first)+d)
 		}
 	}
 	return all
 }
 
-// percentile returns the smallest of the values that at least percent of them do not exceed (nearest
-// rank), so that it is always a value that was measured.
+// percentile returns the nearest-rank percentile, so the result is always a measured value.
 func percentile(values []time.Duration, percent float64) time.Duration {
 	sorted := slices.Sorted(slices.Values(values))
 	rank := int(math.Ceil(percent / 100 * float64(len(sorted))))
 	return sorted[max(rank, 1)-1]
 }
 
-// hasPercentile returns whether so many values tell the percentile from the highest of them.
+// hasPercentile returns true if there are enough values to distinguish the percentile from the
+// maximum.
 func hasPercentile(values int, percent float64) bool {
 	return int(math.Ceil(percent/100*float64(values))) < values
 }
 
-// durations returns the times to a stage.
-func durations(samples []sample, stage stage) []time.Duration {
+// durations returns each sample's time to the given milestone.
+func durations(samples []sample, milestone milestone) []time.Duration {
 	var values []time.Duration
 	for _, s := range samples {
-		values = append(values, s[stage])
+		values = append(values, s[milestone])
 	}
 	return values
 }
 
-// medianSample returns the sample that is the median by the time to a stage.
-func medianSample(samples []sample, stage stage) sample {
-	median := percentile(durations(samples, stage), 50)
-	return samples[slices.IndexFunc(samples, func(s sample) bool { return s[stage] == median })]
+// medianSample returns the sample with the median time to the given milestone.
+func medianSample(samples []sample, milestone milestone) sample {
+	median := percentile(durations(samples, milestone), 50)
+	return samples[slices.IndexFunc(samples, func(s sample) bool { return s[milestone] == median })]
 }
 
-// byTime returns the stages of a sample in the order in which they were reached. The program in a
-// container may well run before the runtime says that the container was started.
-func (s sample) byTime() []stage {
-	return slices.SortedStableFunc(maps.Keys(s), func(a, b stage) int {
+// byTime returns the milestones of a sample in chronological order. A container can execute its
+// first instruction before the runtime reports it as started.
+func (s sample) byTime() []milestone {
+	return slices.SortedStableFunc(maps.Keys(s), func(a, b milestone) int {
 		if s[a] != s[b] {
 			return int(s[a] - s[b])
 		}
-		return slices.Index(stagesOf[opAdd], a) - slices.Index(stagesOf[opAdd], b)
+		return slices.Index(milestonesOf[opAdd], a) - slices.Index(milestonesOf[opAdd], b)
 	})
 }
 

@@ -30,15 +30,15 @@ func TestPercentile(t *testing.T) {
 		percent float64
 		want    time.Duration
 	}{
-		"a single value is every percentile":           {values: []time.Duration{7}, percent: 99, want: 7},
-		"the median of an odd number is the middle":    {values: []time.Duration{5, 1, 9}, percent: 50, want: 5},
-		"the median of an even number was measured":    {values: []time.Duration{4, 1, 2, 3}, percent: 50, want: 2},
-		"p95 of 20 leaves out the largest":             {values: upTo(20), percent: 95, want: 19},
-		"p99 of 20 is the largest":                     {values: upTo(20), percent: 99, want: 20},
-		"p99 of 200 leaves out the two largest":        {values: upTo(200), percent: 99, want: 198},
-		"the lowest percentile is the smallest value":  {values: upTo(20), percent: 0, want: 1},
-		"the highest percentile is the largest value":  {values: upTo(20), percent: 100, want: 20},
-		"values that are equal count as often as seen": {values: []time.Duration{1, 1, 1, 8}, percent: 75, want: 1},
+		"single value": {values: []time.Duration{7}, percent: 99, want: 7},
+		"median of an odd count is the middle value":  {values: []time.Duration{5, 1, 9}, percent: 50, want: 5},
+		"median of an even count is not interpolated": {values: []time.Duration{4, 1, 2, 3}, percent: 50, want: 2},
+		"p95 of 20 excludes the largest":              {values: upTo(20), percent: 95, want: 19},
+		"p99 of 20 is the largest":                    {values: upTo(20), percent: 99, want: 20},
+		"p99 of 200 excludes the two largest":         {values: upTo(200), percent: 99, want: 198},
+		"p0 is the smallest value":                    {values: upTo(20), percent: 0, want: 1},
+		"p100 is the largest value":                   {values: upTo(20), percent: 100, want: 20},
+		"duplicate values count individually":         {values: []time.Duration{1, 1, 1, 8}, percent: 75, want: 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			before := append([]time.Duration(nil), tc.values...)
@@ -52,7 +52,7 @@ func TestPercentile(t *testing.T) {
 	}
 }
 
-// upTo returns the values from 1 to n, the largest first.
+// upTo returns the values from 1 to n in descending order.
 func upTo(n int) []time.Duration {
 	var values []time.Duration
 	for i := n; i > 0; i-- {
@@ -65,25 +65,25 @@ func TestNewSample(t *testing.T) {
 	start := time.Unix(1000, 0)
 	at := func(ms int) time.Time { return start.Add(time.Duration(ms) * time.Millisecond) }
 	for name, tc := range map[string]struct {
-		reached map[stage]time.Time
+		reached map[milestone]time.Time
 		want    sample
 		wantErr string
 	}{
-		"all stages are there": {
-			reached: map[stage]time.Time{stageAccepted: at(5), stageStopped: at(20), stageTerminated: at(30)},
-			want:    sample{stageAccepted: 5 * time.Millisecond, stageStopped: 20 * time.Millisecond, stageTerminated: 30 * time.Millisecond},
+		"all milestones are present": {
+			reached: map[milestone]time.Time{milestoneAccepted: at(5), milestoneExited: at(20), milestoneTerminated: at(30)},
+			want:    sample{milestoneAccepted: 5 * time.Millisecond, milestoneExited: 20 * time.Millisecond, milestoneTerminated: 30 * time.Millisecond},
 		},
-		"a stage is missing": {
-			reached: map[stage]time.Time{stageAccepted: at(5), stageTerminated: at(30)},
-			wantErr: `the time of stage "gone in runtime" is missing`,
+		"milestone is missing": {
+			reached: map[milestone]time.Time{milestoneAccepted: at(5), milestoneTerminated: at(30)},
+			wantErr: `the time of milestone "gone in runtime" is missing`,
 		},
-		"the runtime does not know a time": {
-			reached: map[stage]time.Time{stageAccepted: at(5), stageStopped: fromNanoseconds(0), stageTerminated: at(30)},
-			wantErr: `the time of stage "gone in runtime" is missing`,
+		"runtime reports a zero timestamp": {
+			reached: map[milestone]time.Time{milestoneAccepted: at(5), milestoneExited: fromNanoseconds(0), milestoneTerminated: at(30)},
+			wantErr: `the time of milestone "gone in runtime" is missing`,
 		},
-		"a stage is before the request": {
-			reached: map[stage]time.Time{stageAccepted: at(5), stageStopped: at(-2), stageTerminated: at(30)},
-			wantErr: `stage "gone in runtime" is 2ms before the request`,
+		"milestone precedes the request": {
+			reached: map[milestone]time.Time{milestoneAccepted: at(5), milestoneExited: at(-2), milestoneTerminated: at(30)},
+			wantErr: `milestone "gone in runtime" is 2ms before the request`,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -106,36 +106,36 @@ func TestNewSample(t *testing.T) {
 
 func TestSlowest(t *testing.T) {
 	got := slowest([]sample{
-		{stageAccepted: 5, stageFirst: 90, stageRunning: 100},
-		{stageAccepted: 5, stageFirst: 70, stageRunning: 120},
+		{milestoneAccepted: 5, milestoneFirstInstruction: 90, milestoneRunning: 100},
+		{milestoneAccepted: 5, milestoneFirstInstruction: 70, milestoneRunning: 120},
 	})
-	if diff := cmp.Diff(sample{stageAccepted: 5, stageFirst: 90, stageRunning: 120}, got); diff != "" {
+	if diff := cmp.Diff(sample{milestoneAccepted: 5, milestoneFirstInstruction: 90, milestoneRunning: 120}, got); diff != "" {
 		t.Errorf("slowest (-want +got):\n%s", diff)
 	}
 }
 
-func TestMedianSampleIsOneThatWasMeasured(t *testing.T) {
+func TestMedianSampleReturnsMeasuredSample(t *testing.T) {
 	got := medianSample([]sample{
-		{stageFirst: 30, stageRunning: 31},
-		{stageFirst: 10, stageRunning: 99},
-		{stageFirst: 20, stageRunning: 77},
-	}, stageFirst)
-	if diff := cmp.Diff(sample{stageFirst: 20, stageRunning: 77}, got); diff != "" {
+		{milestoneFirstInstruction: 30, milestoneRunning: 31},
+		{milestoneFirstInstruction: 10, milestoneRunning: 99},
+		{milestoneFirstInstruction: 20, milestoneRunning: 77},
+	}, milestoneFirstInstruction)
+	if diff := cmp.Diff(sample{milestoneFirstInstruction: 20, milestoneRunning: 77}, got); diff != "" {
 		t.Errorf("medianSample (-want +got):\n%s", diff)
 	}
 }
 
 func TestByTime(t *testing.T) {
-	got := sample{stageRunning: 90, stageStarted: 60, stageFirst: 50, stageAccepted: 10, stageCreated: 10}.byTime()
-	want := []stage{stageAccepted, stageCreated, stageFirst, stageStarted, stageRunning}
+	got := sample{milestoneRunning: 90, milestoneStarted: 60, milestoneFirstInstruction: 50, milestoneAccepted: 10, milestoneCreated: 10}.byTime()
+	want := []milestone{milestoneAccepted, milestoneCreated, milestoneFirstInstruction, milestoneStarted, milestoneRunning}
 	if diff := cmp.Diff(want, got); diff != "" {
-		t.Errorf("stages (-want +got):\n%s", diff)
+		t.Errorf("milestones (-want +got):\n%s", diff)
 	}
 }
 
-func TestUntilLastCountsFromTheFirstRequest(t *testing.T) {
-	got := untilLast([]sample{{stageAccepted: 1, stageFirst: 18}, {stageAccepted: 9, stageFirst: 20}}, []time.Time{time.Unix(1, 5), time.Unix(1, 0)})
-	if diff := cmp.Diff(sample{stageAccepted: 9, stageFirst: 23}, got); diff != "" {
+func TestUntilLastMeasuresFromFirstRequest(t *testing.T) {
+	got := untilLast([]sample{{milestoneAccepted: 1, milestoneFirstInstruction: 18}, {milestoneAccepted: 9, milestoneFirstInstruction: 20}}, []time.Time{time.Unix(1, 5), time.Unix(1, 0)})
+	if diff := cmp.Diff(sample{milestoneAccepted: 9, milestoneFirstInstruction: 23}, got); diff != "" {
 		t.Errorf("sample (-want +got):\n%s", diff)
 	}
 }

@@ -24,30 +24,30 @@ import (
 	"time"
 )
 
-// bar shows one operation: the time between each stage and the one before it.
+// bar shows one operation as a sequence of segments.
 type bar struct {
 	title    string
 	segments []segment
 }
 
-// segment is the way from one stage to the next.
+// segment is the interval between two consecutive milestones.
 type segment struct {
 	label    string
 	from, to time.Duration
 }
 
-// newBar returns the bar of a sample, its stages in the order in which they were reached.
+// newBar returns the bar for a sample, with its milestones in chronological order.
 func newBar(title string, s sample) bar {
 	b := bar{title: title}
 	var from time.Duration
-	for _, stage := range s.byTime() {
-		b.segments = append(b.segments, segment{label: string(stage), from: from, to: s[stage]})
-		from = s[stage]
+	for _, milestone := range s.byTime() {
+		b.segments = append(b.segments, segment{label: string(milestone), from: from, to: s[milestone]})
+		from = s[milestone]
 	}
 	return b
 }
 
-// What the picture looks like, in pixels.
+// Chart dimensions, in pixels.
 const (
 	svgWidth    = 960
 	svgMargin   = 30
@@ -60,11 +60,11 @@ const (
 
 var svgColors = []string{"#4e79a7", "#f28e2b", "#76b7b2", "#59a14f", "#b07aa1"}
 
-// svgPicture is what the template needs, in pixels.
-type svgPicture struct {
+// svgChart is the input of svgTemplate. Coordinates are in pixels.
+type svgChart struct {
 	Width, Height int
 	Bars          []svgBars
-	// AxisY is where the axis is, Ticks are on it.
+	// AxisY is the vertical position of the time axis.
 	AxisY int
 	Left  int
 	Right int
@@ -85,7 +85,7 @@ type svgRect struct {
 	Tooltip   string
 }
 
-// svgMark is a labelled line from Y1 down to Y2.
+// svgMark is a labeled vertical line from Y1 to Y2.
 type svgMark struct {
 	X      float64
 	Y1, Y2 int
@@ -117,9 +117,9 @@ var svgTemplate = template.Must(template.New("svg").Parse(`<svg xmlns="http://ww
 </svg>
 `))
 
-// drawSVG draws bars under each other on one scale. Each stage has a line from where the bar reaches
-// it to its label, and each label a row of its own, so that short stages can be read as well. A white
-// edge keeps the labels readable where the lines of later stages pass behind them.
+// drawSVG draws the bars one below the other on a common scale. A line connects each milestone to
+// its label. Each label has its own row, so that labels of short segments do not overlap, and a
+// white outline, so that it stays readable where other lines pass behind it.
 func drawSVG(bars []bar) (string, error) {
 	var longest time.Duration
 	for _, b := range bars {
@@ -128,7 +128,7 @@ func drawSVG(bars []bar) (string, error) {
 	left, right := float64(svgMargin), float64(svgWidth-svgMargin)
 	x := func(d time.Duration) float64 { return left + (right-left)*float64(d)/float64(longest) }
 
-	picture := svgPicture{Width: svgWidth, Left: svgMargin, Right: svgWidth - svgMargin}
+	chart := svgChart{Width: svgWidth, Left: svgMargin, Right: svgWidth - svgMargin}
 	y := svgMargin / 2
 	for _, b := range bars {
 		drawn := svgBars{Title: b.title, TitleY: y + svgTitle - 10}
@@ -151,23 +151,23 @@ func drawSVG(bars []bar) (string, error) {
 			drawn.Marks = append(drawn.Marks, mark)
 		}
 		y += svgMargin / 2
-		picture.Bars = append(picture.Bars, drawn)
+		chart.Bars = append(chart.Bars, drawn)
 	}
-	picture.AxisY = y
-	picture.Height = y + svgAxis
+	chart.AxisY = y
+	chart.Height = y + svgAxis
 	step := tickStep(longest)
 	for at := time.Duration(0); at <= longest; at += step {
-		picture.Ticks = append(picture.Ticks, svgMark{X: x(at), Y1: svgMargin / 2, Y2: y + svgAxisTick, Label: fmt.Sprintf("%g ms", milliseconds(at))})
+		chart.Ticks = append(chart.Ticks, svgMark{X: x(at), Y1: svgMargin / 2, Y2: y + svgAxisTick, Label: fmt.Sprintf("%g ms", milliseconds(at))})
 	}
 
 	var out strings.Builder
-	if err := svgTemplate.Execute(&out, picture); err != nil {
-		return "", fmt.Errorf("draw the picture: %w", err)
+	if err := svgTemplate.Execute(&out, chart); err != nil {
+		return "", fmt.Errorf("draw the chart: %w", err)
 	}
 	return out.String(), nil
 }
 
-// tickStep returns the distance of ticks, 1, 2 or 5 times a power of ten, for 5 to 12 of them.
+// tickStep returns a tick interval of 1, 2 or 5 times a power of ten that yields 5 to 12 ticks.
 func tickStep(longest time.Duration) time.Duration {
 	step := math.Pow(10, math.Floor(math.Log10(float64(longest)/5)))
 	for _, factor := range []float64{5, 2, 1} {

@@ -27,7 +27,7 @@ import (
 	"time"
 )
 
-// svgElements returns the attributes and the text of all elements of a name.
+// svgElements returns the attributes and text of all elements with the given name.
 func svgElements(t *testing.T, svg, name string) (attributes []map[string]string, texts []string) {
 	t.Helper()
 	decoder := xml.NewDecoder(strings.NewReader(svg))
@@ -37,7 +37,7 @@ func svgElements(t *testing.T, svg, name string) (attributes []map[string]string
 			return attributes, texts
 		}
 		if err != nil {
-			t.Fatalf("not well-formed: %v\n%s", err, svg)
+			t.Fatalf("SVG is not well-formed: %v\n%s", err, svg)
 		}
 		if start, ok := token.(xml.StartElement); ok && start.Name.Local == name {
 			values := map[string]string{}
@@ -66,12 +66,12 @@ func number(t *testing.T, s string) float64 {
 func TestDrawSVG(t *testing.T) {
 	const ms = time.Millisecond
 	for name, tc := range map[string][]bar{
-		"an addition and the floor": {
-			newBar("added", sample{stageAccepted: 11 * ms, stageCreated: 51 * ms, stageStarted: 71 * ms, stageFirst: 82 * ms, stageRunning: 101 * ms}),
-			newBar("floor", sample{stageCreated: 20 * ms, stageStarted: 45 * ms, stageFirst: 40 * ms}),
+		"addition and baseline": {
+			newBar("added", sample{milestoneAccepted: 11 * ms, milestoneCreated: 51 * ms, milestoneStarted: 71 * ms, milestoneFirstInstruction: 82 * ms, milestoneRunning: 101 * ms}),
+			newBar("baseline", sample{milestoneCreated: 20 * ms, milestoneStarted: 45 * ms, milestoneFirstInstruction: 40 * ms}),
 		},
-		"stages that are close together": {
-			newBar("added", sample{stageAccepted: ms, stageCreated: ms + 1, stageStarted: ms + 2, stageFirst: ms + 3, stageRunning: 5000 * ms}),
+		"milestones that are close together": {
+			newBar("added", sample{milestoneAccepted: ms, milestoneCreated: ms + 1, milestoneStarted: ms + 2, milestoneFirstInstruction: ms + 3, milestoneRunning: 5000 * ms}),
 		},
 		"names with special characters": {
 			{title: `a <b> & "c"`, segments: []segment{{label: "x < y & z", to: 3 * ms}}},
@@ -83,14 +83,14 @@ func TestDrawSVG(t *testing.T) {
 				t.Fatal(err)
 			}
 			if strings.Contains(svg, "href") || strings.Contains(svg, "<script") {
-				t.Error("the picture must not refer to anything outside of it")
+				t.Error("the chart must not contain links or scripts")
 			}
 			root, _ := svgElements(t, svg, "svg")
 			width, height := number(t, root[0]["width"]), number(t, root[0]["height"])
 
 			_, texts := svgElements(t, svg, "text")
 			rects, _ := svgElements(t, svg, "rect")
-			rects = rects[1:] // The first is the background.
+			rects = rects[1:] // The first rectangle is the background.
 			var longest time.Duration
 			for _, b := range tc {
 				longest = max(longest, b.segments[len(b.segments)-1].to)
@@ -108,17 +108,17 @@ func TestDrawSVG(t *testing.T) {
 					}
 					x, w := number(t, rects[0]["x"]), number(t, rects[0]["width"])
 					if math.Abs(x-end) > 0.2 {
-						t.Errorf("stage %q begins at %v, but the one before ends at %v", s.label, x, end)
+						t.Errorf("segment %q begins at %v, but the previous segment ends at %v", s.label, x, end)
 					}
 					if want := float64(s.to-s.from) * scale; math.Abs(w-want) > 0.1 {
-						t.Errorf("stage %q is %v wide, want %v", s.label, w, want)
+						t.Errorf("segment %q is %v wide, want %v", s.label, w, want)
 					}
 					end = x + w
 					rects = rects[1:]
 				}
 			}
 			if len(rects) > 0 {
-				t.Errorf("%d more segments than stages", len(rects))
+				t.Errorf("got %d more rectangles than segments", len(rects))
 			}
 
 			labels, _ := svgElements(t, svg, "text")
@@ -129,7 +129,7 @@ func TestDrawSVG(t *testing.T) {
 					}
 				}
 				if x, y := number(t, a["x"]), number(t, a["y"]); x < 0 || x > width || y < 0 || y > height {
-					t.Errorf("label %q is outside of the picture", texts[i])
+					t.Errorf("label %q is outside the chart", texts[i])
 				}
 			}
 		})

@@ -27,7 +27,8 @@ import (
 	imageutils "k8s.io/kubernetes/test/utils/image"
 )
 
-// resize changes the CPU request of the first container of a pod, and waits until it has that.
+// resize changes the CPU request of the pod's first container, and waits until the status reports
+// the new request.
 func (b *benchmark) resize(ctx context.Context, pod string, cpu resource.Quantity) (sample, error) {
 	name := b.watcher.latest(pod).Spec.Containers[0].Name
 	requests := v1.ResourceList{v1.ResourceCPU: cpu}
@@ -36,7 +37,8 @@ func (b *benchmark) resize(ctx context.Context, pod string, cpu resource.Quantit
 	})
 }
 
-// changeImage restarts the first container of a pod with another image, and waits until it runs.
+// changeImage changes the image of the pod's first container, and waits until the restarted
+// container is running.
 func (b *benchmark) changeImage(ctx context.Context, pod string) (sample, error) {
 	name := b.watcher.latest(pod).Spec.Containers[0].Name
 	before, _ := podutil.GetContainerStatus(b.watcher.latest(pod).Status.ContainerStatuses, name)
@@ -45,7 +47,7 @@ func (b *benchmark) changeImage(ctx context.Context, pod string) (sample, error)
 	})
 }
 
-// update changes a container of a pod, and waits until its status says that this was done.
+// update patches a container, and waits until done returns true for the container's status.
 func (b *benchmark) update(ctx context.Context, op operation, pod, subresource string, container map[string]any, done func(*v1.ContainerStatus) bool) (sample, error) {
 	ctx, cancel := b.withTimeout(ctx)
 	defer cancel()
@@ -60,5 +62,5 @@ func (b *benchmark) update(ctx context.Context, op operation, pod, subresource s
 	if err != nil {
 		return nil, fmt.Errorf("%s of pod %s was not reported: %w", op, pod, err)
 	}
-	return newSample(op, start, map[stage]time.Time{stageAccepted: accepted, stageDone: time.Now()})
+	return newSample(op, start, map[milestone]time.Time{milestoneAccepted: accepted, milestoneDone: time.Now()})
 }

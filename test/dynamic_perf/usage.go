@@ -27,32 +27,32 @@ import (
 	"k8s.io/component-base/metrics/testutil"
 )
 
-// usage is what the components of the cluster have done and used so far.
+// usage is a snapshot of the cumulative activity and resource usage of the cluster components.
 type usage struct {
-	// apiCalls counts requests on pods and events, by verb and resource; events are among them.
+	// apiCalls counts requests for pods and events, by verb and resource.
 	apiCalls map[string]float64
-	// watches counts what was sent to all watchers together, this program among them.
+	// watches counts the events and bytes sent to all watchers, including the benchmark.
 	watches map[string]float64
-	// etcdBytes is the size of etcd's database file, which counts free pages as well.
+	// etcdBytes is the size of etcd's database file, including free pages.
 	etcdBytes float64
-	// kubelet holds counters of the kubelet, nil if its metrics cannot be reached.
+	// kubelet holds the kubelet's counters. It is nil if the kubelet's metrics are unavailable.
 	kubelet map[string]float64
-	// goroutines of the kubelet.
+	// goroutines is the number of goroutines in the kubelet.
 	goroutines float64
-	// checkpoints counts the kubelet's writes of checkpoints, nil if the user did not say where they are.
+	// checkpoints counts the kubelet's checkpoint writes. It is nil unless --kubelet-dir is set.
 	checkpoints map[string]float64
 	processes   map[string]processUsage
 }
 
-// processUsage is from /proc.
+// processUsage is the resource usage of a process or a group of processes, read from /proc.
 type processUsage struct {
 	cpu         time.Duration
 	memoryBytes float64
-	// members has the CPU time of each process by its ID, if there are several.
+	// members holds the CPU time of each process in a group, by PID. It is nil for a single process.
 	members map[int]time.Duration
 }
 
-// since returns the CPU time since an earlier reading, without that of processes that have ended meanwhile.
+// since returns the CPU time used since an earlier reading, excluding processes that have exited.
 func (u processUsage) since(before processUsage) time.Duration {
 	if u.members == nil {
 		return u.cpu - before.cpu
@@ -64,31 +64,31 @@ func (u processUsage) since(before processUsage) time.Duration {
 	return total
 }
 
-// takeUsage reads the usage, but for that of the processes. Only the kubelet's metrics may be out of reach: for
-// them the user needs a permission that other scenarios do not.
-func (b *benchmark) takeUsage(ctx context.Context) (*usage, error) {
+// readUsage reads all usage data except process usage. It tolerates unavailable kubelet metrics,
+// because they require a permission that the other scenarios do not need.
+func (b *benchmark) readUsage(ctx context.Context) (*usage, error) {
 	u := &usage{}
 	data, err := b.client.CoreV1().RESTClient().Get().AbsPath("/metrics").DoRaw(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("get the metrics of kube-apiserver: %w", err)
+		return nil, fmt.Errorf("get kube-apiserver metrics: %w", err)
 	}
 	metrics, err := parseMetrics(data)
 	if err != nil {
-		return nil, fmt.Errorf("metrics of kube-apiserver: %w", err)
+		return nil, fmt.Errorf("parse kube-apiserver metrics: %w", err)
 	}
 	u.apiCalls = apiCalls(metrics)
 	if len(u.apiCalls) == 0 || len(metrics["apiserver_storage_size_bytes"]) == 0 {
-		return nil, fmt.Errorf("kube-apiserver has no metric apiserver_request_total of pods or no apiserver_storage_size_bytes")
+		return nil, fmt.Errorf("kube-apiserver metrics must include apiserver_storage_size_bytes, and apiserver_request_total for pods")
 	}
 	u.watches = watchTraffic(metrics)
 	u.etcdBytes = sum(metrics, "apiserver_storage_size_bytes")
 
 	data, err = b.kubelet.CoreV1().RESTClient().Get().AbsPath("/metrics").DoRaw(ctx)
 	if err != nil {
-		b.report.note(fmt.Sprintf("the metrics of the kubelet are out of reach: %v", err))
+		b.report.note(fmt.Sprintf("kubelet metrics are unavailable: %v", err))
 	} else {
 		if metrics, err = parseMetrics(data); err != nil {
-			return nil, fmt.Errorf("metrics of the kubelet: %w", err)
+			return nil, fmt.Errorf("parse kubelet metrics: %w", err)
 		}
 		u.kubelet = kubeletCounters(metrics)
 		u.goroutines = sum(metrics, "go_goroutines")
@@ -104,10 +104,11 @@ func (b *benchmark) takeUsage(ctx context.Context) (*usage, error) {
 const mebibyte = 1 << 20
 
 const (
-	// machine is the name of what all processes use together, this program included.
+	// machine labels the total usage of all processes, including the benchmark.
 	machine = "machine"
-	// runtimeFamily is the name of what containerd and its shims use, with runc or crun and the containers that have ended.
-	runtimeFamily = "containerd with all that it ran"
+	// runtimeProcesses labels the usage of containerd and its shims, including their exited children
+	// (runc or crun, and containers).
+	runtimeProcesses = "containerd with all that it ran"
 )
 
 func (b *benchmark) readProcesses() (map[string]processUsage, error) {
@@ -115,32 +116,33 @@ func (b *benchmark) readProcesses() (map[string]processUsage, error) {
 	var err error
 	for name, pid := range b.options.pids {
 		if processes[name], err = readProcess(pid); err != nil {
-			return nil, fmt.Errorf("process %d, given as the %s: %w", pid, name, err)
+			return nil, fmt.Errorf("read usage of process %d (%s): %w", pid, name, err)
 		}
 	}
-	if processes[runtimeFamily], err = readRuntimeFamily(); err != nil {
+	if processes[runtimeProcesses], err = readRuntimeProcesses(); err != nil {
 		return nil, err
 	}
 	processes[machine], err = readMachine()
 	return processes, err
 }
 
-// readRuntimeFamily adds up containerd and its shims, and what they have waited for.
-func readRuntimeFamily() (processUsage, error) {
-	family := processUsage{members: map[int]time.Duration{}}
+// readRuntimeProcesses sums the usage of containerd, its shims, and the children that they have
+// reaped.
+func readRuntimeProcesses() (processUsage, error) {
+	total := processUsage{members: map[int]time.Duration{}}
 	processes, err := procfs.AllProcs()
 	if err != nil {
-		return family, err
+		return total, err
 	}
 	for _, process := range processes {
-		// What has ended meanwhile is no error.
+		// Ignore processes that have exited since they were listed.
 		if stat, err := process.Stat(); err == nil && (stat.Comm == "containerd" || stat.Comm == "containerd-shim") {
 			const ticksPerSecond = 100
-			family.members[process.PID] = seconds(stat.CPUTime() + float64(stat.CUTime+stat.CSTime)/ticksPerSecond)
-			family.memoryBytes += float64(stat.ResidentMemory())
+			total.members[process.PID] = seconds(stat.CPUTime() + float64(stat.CUTime+stat.CSTime)/ticksPerSecond)
+			total.memoryBytes += float64(stat.ResidentMemory())
 		}
 	}
-	return family, nil
+	return total, nil
 }
 
 func parseMetrics(data []byte) (testutil.Metrics, error) {
@@ -151,7 +153,7 @@ func parseMetrics(data []byte) (testutil.Metrics, error) {
 	return metrics, nil
 }
 
-// sum adds up the values of a metric, whatever its labels.
+// sum returns the total of a metric across all label values.
 func sum(metrics testutil.Metrics, name string) float64 {
 	total := 0.0
 	for _, s := range metrics[name] {
@@ -160,7 +162,8 @@ func sum(metrics testutil.Metrics, name string) float64 {
 	return total
 }
 
-// apiCalls returns the requests that concern pods. Watches are left out: they are counted when they end.
+// apiCalls returns the request counts for pods and events. It excludes watches, which the API
+// server counts only when they close.
 func apiCalls(metrics testutil.Metrics) map[string]float64 {
 	calls := map[string]float64{}
 	for _, s := range metrics["apiserver_request_total"] {
@@ -176,20 +179,20 @@ func apiCalls(metrics testutil.Metrics) map[string]float64 {
 	return calls
 }
 
-// watchTraffic returns the watch events that concern pods, and their bytes before any compression.
+// watchTraffic returns the number and uncompressed size of watch events for pods and events.
 func watchTraffic(metrics testutil.Metrics) map[string]float64 {
 	traffic := map[string]float64{}
-	for what, name := range map[string]string{"events": "apiserver_watch_events_total", "bytes": "apiserver_watch_events_sizes_sum"} {
+	for kind, name := range map[string]string{"events": "apiserver_watch_events_total", "bytes": "apiserver_watch_events_sizes_sum"} {
 		for _, s := range metrics[name] {
 			if resource := string(s.Metric["resource"]); resource == "pods" || resource == "events" {
-				traffic["watch "+what+" of "+resource] += float64(s.Value)
+				traffic["watch "+kind+" of "+resource] += float64(s.Value)
 			}
 		}
 	}
 	return traffic
 }
 
-// kubeletCounters returns the calls of the kubelet to the container runtime, and its relists.
+// kubeletCounters returns the kubelet's counts of CRI calls, relists and pod syncs.
 func kubeletCounters(metrics testutil.Metrics) map[string]float64 {
 	counters := map[string]float64{}
 	for _, s := range metrics["kubelet_runtime_operations_total"] {
@@ -211,12 +214,12 @@ func readProcess(pid int) (processUsage, error) {
 		return processUsage{}, err
 	}
 	if stat.ResidentMemory() == 0 {
-		return processUsage{}, fmt.Errorf("it has no memory; has it ended?")
+		return processUsage{}, fmt.Errorf("the process has no resident memory and has probably exited")
 	}
 	return processUsage{cpu: seconds(stat.CPUTime()), memoryBytes: float64(stat.ResidentMemory())}, nil
 }
 
-// readMachine returns the CPU time that was not idle, and the memory that is not available.
+// readMachine returns the machine's busy CPU time and used memory (total minus available).
 func readMachine() (processUsage, error) {
 	fs, err := procfs.NewDefaultFS()
 	if err != nil {
@@ -241,10 +244,11 @@ func seconds(s float64) time.Duration {
 	return time.Duration(s * float64(time.Second))
 }
 
-// restTime is how long the processes are watched before a load. It has two housekeepings of the kubelet, and a renewal of its lease.
-const restTime = 10 * time.Second
+// idleSampleDuration is how long idle CPU usage is measured before a load. It covers at least two
+// kubelet housekeeping passes and one node lease renewal.
+const idleSampleDuration = 10 * time.Second
 
-// coresUsed watches the processes for some time, and returns how many cores each used.
+// coresUsed returns the average number of cores that each process uses during the given duration.
 func (b *benchmark) coresUsed(ctx context.Context, duration time.Duration) (map[string]float64, error) {
 	before, err := b.readProcesses()
 	if err != nil {
@@ -259,15 +263,15 @@ func (b *benchmark) coresUsed(ctx context.Context, duration time.Duration) (map[
 		return nil, err
 	}
 	cores := map[string]float64{}
-	for name, is := range after {
-		cores[name] = is.since(before[name]).Seconds() / time.Since(start).Seconds()
+	for name, current := range after {
+		cores[name] = current.since(before[name]).Seconds() / time.Since(start).Seconds()
 	}
 	return cores, nil
 }
 
-// usage reports what was done and used between two points, per cycle where that makes sense. atRest has the cores that the
-// processes would have used anyway.
-func (r *report) usage(scenario string, before, after *usage, atRest map[string]float64, cycles int, elapsed time.Duration) {
+// usage reports the difference between two snapshots, per cycle where applicable. idleCores holds
+// the cores that each process uses without load.
+func (r *report) usage(scenario string, before, after *usage, idleCores map[string]float64, cycles int, elapsed time.Duration) {
 	perCycle := func(name string, difference float64, unit string) {
 		r.measure(scenario, name, difference/float64(max(cycles, 1)), unit)
 	}
@@ -288,11 +292,11 @@ func (r *report) usage(scenario string, before, after *usage, atRest map[string]
 	}
 	counters(before.checkpoints, after.checkpoints)
 	for _, name := range slices.Sorted(maps.Keys(after.processes)) {
-		was, is := before.processes[name], after.processes[name]
-		r.measure(scenario, "CPU of "+name, is.since(was).Seconds()/elapsed.Seconds(), "cores")
-		r.measure(scenario, "CPU of "+name+" at rest", atRest[name], "cores")
-		perCycle("CPU of "+name+" above that", milliseconds(is.since(was)-seconds(atRest[name]*elapsed.Seconds())), "ms/cycle")
-		r.measure(scenario, "memory of "+name+" before", was.memoryBytes/mebibyte, "MiB")
-		r.measure(scenario, "memory of "+name+" after", is.memoryBytes/mebibyte, "MiB")
+		previous, current := before.processes[name], after.processes[name]
+		r.measure(scenario, "CPU of "+name, current.since(previous).Seconds()/elapsed.Seconds(), "cores")
+		r.measure(scenario, "CPU of "+name+" at rest", idleCores[name], "cores")
+		perCycle("CPU of "+name+" above that", milliseconds(current.since(previous)-seconds(idleCores[name]*elapsed.Seconds())), "ms/cycle")
+		r.measure(scenario, "memory of "+name+" before", previous.memoryBytes/mebibyte, "MiB")
+		r.measure(scenario, "memory of "+name+" after", current.memoryBytes/mebibyte, "MiB")
 	}
 }

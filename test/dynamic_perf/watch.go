@@ -32,14 +32,14 @@ import (
 	watchtools "k8s.io/client-go/tools/watch"
 )
 
-// watcher notes when the events of the pods of a namespace arrive. A container is known by the names of
-// its pod and its own, neither of which this program uses twice.
+// watcher records the arrival times of pod events in a namespace. It identifies a container by pod
+// name and container name, which the benchmark never reuses.
 type watcher struct {
 	lock sync.Mutex
 	pods map[string]*watchedPod
-	// changed is closed at the next event.
+	// changed is closed when the next event arrives.
 	changed chan struct{}
-	// err is why no more events arrive.
+	// err is set when the watch fails or closes.
 	err error
 }
 
@@ -49,7 +49,7 @@ type watchedPod struct {
 	containers map[string]*watchedContainer
 }
 
-// watchedContainer holds what the API said first about a container.
+// watchedContainer records when the API first reported each state of a container.
 type watchedContainer struct {
 	// id is the container's ID, with the runtime's prefix.
 	id string
@@ -57,7 +57,7 @@ type watchedContainer struct {
 	running, terminated time.Time
 }
 
-// startWatcher starts a watcher of a namespace that has no pods yet.
+// startWatcher starts watching a namespace. The namespace must not contain pods yet.
 func startWatcher(ctx context.Context, client kubernetes.Interface, namespace string) (*watcher, error) {
 	pods := client.CoreV1().Pods(namespace)
 	list, err := pods.List(ctx, metav1.ListOptions{})
@@ -77,7 +77,7 @@ func startWatcher(ctx context.Context, client kubernetes.Interface, namespace st
 		for event := range events.ResultChan() {
 			w.handle(event, time.Now())
 		}
-		w.update(func() { w.err = fmt.Errorf("the watch of namespace %s ended", namespace) })
+		w.update(func() { w.err = fmt.Errorf("the watch of namespace %s was closed", namespace) })
 	}()
 	return w, nil
 }
@@ -124,7 +124,7 @@ func allStatuses(pod *v1.Pod) []v1.ContainerStatus {
 	return slices.Concat(pod.Status.ContainerStatuses, pod.Status.EphemeralContainerStatuses)
 }
 
-// wait waits until done says so.
+// wait blocks until done returns true for the pod.
 func (w *watcher) wait(ctx context.Context, pod string, done func(*watchedPod) bool) error {
 	for {
 		w.lock.Lock()
@@ -145,7 +145,7 @@ func (w *watcher) wait(ctx context.Context, pod string, done func(*watchedPod) b
 	}
 }
 
-// waitContainer waits until the API said what is asked for about a container, and returns what it said.
+// waitContainer blocks until done returns true for the container, and returns its recorded state.
 func (w *watcher) waitContainer(ctx context.Context, pod, name, state string, done func(*watchedContainer) bool) (watchedContainer, error) {
 	var found watchedContainer
 	err := w.wait(ctx, pod, func(seen *watchedPod) bool {
@@ -178,27 +178,28 @@ func (w *watcher) waitDeleted(ctx context.Context, pod string) error {
 	return nil
 }
 
-// latest returns the pod as the API had it last.
+// latest returns the most recently observed version of the pod.
 func (w *watcher) latest(pod string) *v1.Pod {
 	w.lock.Lock()
 	defer w.lock.Unlock()
 	return w.pods[pod].latest
 }
 
-// hasTerminated tells whether the API said that a container has terminated.
+// hasTerminated returns true if the API has reported the container as terminated.
 func (w *watcher) hasTerminated(pod, name string) bool {
 	w.lock.Lock()
 	defer w.lock.Unlock()
 	return !w.pods[pod].containers[name].terminated.IsZero()
 }
 
-// describe returns what the API said last about a container, for errors.
+// describe returns the container's latest status for use in error messages. If the container has no
+// status, it returns the pod status.
 func (w *watcher) describe(pod, name string) string {
 	w.lock.Lock()
 	defer w.lock.Unlock()
 	seen := w.pods[pod]
 	if seen == nil {
-		return "no event of the pod"
+		return "no watch event received for the pod"
 	}
 	var described any = seen.latest.Status
 	if statuses := allStatuses(seen.latest); slices.ContainsFunc(statuses, func(s v1.ContainerStatus) bool { return s.Name == name }) {

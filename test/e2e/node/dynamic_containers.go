@@ -51,8 +51,8 @@ import (
 	"k8s.io/utils/ptr"
 )
 
-// maxRemovedContainerStatuses is the number of statuses that a kubelet keeps of terminated
-// containers that were removed from a pod.
+// maxRemovedContainerStatuses is the maximum number of statuses of removed containers that the
+// kubelet retains per pod.
 const maxRemovedContainerStatuses = 10
 
 var _ = SIGDescribe("Dynamic Containers", framework.WithFeatureGate(features.DynamicContainers), func() {
@@ -64,7 +64,7 @@ var _ = SIGDescribe("Dynamic Containers", framework.WithFeatureGate(features.Dyn
 		podClient = e2epod.NewPodClient(f)
 	})
 
-	ginkgo.It("should add a container to a running pod and remove it again", func(ctx context.Context) {
+	ginkgo.It("should add a container to a running pod and then remove it", func(ctx context.Context) {
 		pod := podClient.CreateSync(ctx, dynamicPod("main"))
 		ginkgo.By("adding a container")
 		patchDynamic(ctx, f, pod.Name, patchToAdd(sleepingContainer("w")))
@@ -72,15 +72,15 @@ var _ = SIGDescribe("Dynamic Containers", framework.WithFeatureGate(features.Dyn
 		expectUntouched(pod, withAdded, "main")
 		gomega.Expect(withAdded.Spec.Containers).To(gomega.HaveLen(2))
 
-		ginkgo.By("removing it")
+		ginkgo.By("removing the container")
 		patchDynamic(ctx, f, pod.Name, patchToRemove("w"))
 		withoutAdded := waitForContainer(ctx, f, pod.Name, "w", isTerminated)
 		expectUntouched(pod, withoutAdded, "main")
 		gomega.Expect(withoutAdded.Spec.Containers).To(gomega.HaveLen(1))
-		gomega.Expect(podutil.IsPodReady(withoutAdded)).To(gomega.BeTrueBecause("the status of a removed container counts for nothing"))
+		gomega.Expect(podutil.IsPodReady(withoutAdded)).To(gomega.BeTrueBecause("a retained status must not affect readiness"))
 	})
 
-	ginkgo.It("should stay Running while all of its containers are swapped", func(ctx context.Context) {
+	ginkgo.It("should keep the pod Running when all of its containers are replaced", func(ctx context.Context) {
 		pod := dynamicPod("main")
 		pod.Spec.InitContainers = []v1.Container{{
 			Name: "init", Image: imageutils.GetE2EImage(imageutils.BusyBox), Command: []string{"true"},
@@ -99,7 +99,7 @@ var _ = SIGDescribe("Dynamic Containers", framework.WithFeatureGate(features.Dyn
 			gomega.Equal(pod.Status.InitContainerStatuses[0].ContainerID), "init containers must not run again")
 	})
 
-	ginkgo.It("should keep the statuses of the containers that terminated last", func(ctx context.Context) {
+	ginkgo.It("should retain the statuses of the most recently terminated containers", func(ctx context.Context) {
 		pod := podClient.CreateSync(ctx, dynamicPod("main"))
 		const count = maxRemovedContainerStatuses + 3
 		for i := range count {
@@ -127,30 +127,31 @@ var _ = SIGDescribe("Dynamic Containers", framework.WithFeatureGate(features.Dyn
 			if slices.Equal(got, want) {
 				return nil, nil
 			}
-			return func() string { return fmt.Sprintf("container statuses are of %v, expected %v", got, want) }, nil
+			return func() string { return fmt.Sprintf("got statuses for containers %v, expected %v", got, want) }, nil
 		})))
 
 		newest := fmt.Sprintf("w%d", count-1)
 		logs, err := e2epod.GetPodLogs(ctx, f.ClientSet, f.Namespace.Name, pod.Name, newest)
-		framework.ExpectNoError(err, "logs of a container whose status is kept")
+		framework.ExpectNoError(err, "failed to get the logs of a container with a retained status")
 		gomega.Expect(logs).To(gomega.ContainSubstring("this is " + newest))
 		_, err = e2epod.GetPodLogs(ctx, f.ClientSet, f.Namespace.Name, pod.Name, "w0")
-		gomega.Expect(err).To(gomega.HaveOccurred(), "logs of a container whose status is dropped")
+		gomega.Expect(err).To(gomega.HaveOccurred(), "logs must be unavailable after the status is garbage collected")
 
-		ginkgo.By("adding a container under the name of one whose status is dropped")
+		ginkgo.By("reusing the name of a container whose status was garbage collected")
 		patchDynamic(ctx, f, pod.Name, patchToAdd(sleepingContainer("w0")))
 		waitForContainer(ctx, f, pod.Name, "w0", func(s *v1.ContainerStatus) bool { return isRunning(s) && s.RestartCount == 0 })
 	})
 
-	ginkgo.It("should run the preStop hook of a removed container once, also if its pod is deleted meanwhile", func(ctx context.Context) {
+	ginkgo.It("should run the preStop hook of a removed container only once if the pod is deleted during the hook", func(ctx context.Context) {
 		pod := dynamicPod("main", "hooked")
 		pod.Spec.TerminationGracePeriodSeconds = ptr.To[int64](60)
 		pod.Spec.Volumes = []v1.Volume{{Name: "shared", VolumeSource: v1.VolumeSource{EmptyDir: &v1.EmptyDirVolumeSource{}}}}
 		for i := range pod.Spec.Containers {
 			pod.Spec.Containers[i].VolumeMounts = []v1.VolumeMount{{Name: "shared", MountPath: "/shared"}}
 		}
-		// What the hook writes goes to the log of main, which is followed until the pod is gone. Main goes on for a while when
-		// the hook has ended: tail looks every second, and the hook must not run again.
+		// The main container copies the hook's output to its own log, which the test follows until the
+		// pod is deleted. The main container keeps running for a few seconds after the hook completes,
+		// because tail polls only once per second and a second run of the hook must be visible.
 		pod.Spec.Containers[0].Command = []string{"sh", "-c", "touch /shared/log; tail -f /shared/log & trap 'until grep -q ends /shared/log; do sleep 0.1; done; sleep 5; exit 0' TERM; while true; do sleep 0.1; done"}
 		pod.Spec.Containers[1].Lifecycle = &v1.Lifecycle{PreStop: &v1.LifecycleHandler{Exec: &v1.ExecAction{
 			Command: []string{"sh", "-c", "echo hook begins >> /shared/log; sleep 5; echo hook ends >> /shared/log"},
@@ -165,34 +166,34 @@ var _ = SIGDescribe("Dynamic Containers", framework.WithFeatureGate(features.Dyn
 		podClient.DeleteSync(ctx, pod.Name, metav1.DeleteOptions{}, f.Timeouts.PodDelete)
 		logs, err := io.ReadAll(stream)
 		framework.ExpectNoError(err)
-		// The kubelet may add that the container is gone.
+		// The kubelet may append an error to the stream if the container no longer exists.
 		output, _, _ := strings.Cut(string(logs), "rpc error: ")
 		gomega.Expect(output).To(gomega.Equal("hook begins\nhook ends\n"))
 	})
 
-	ginkgo.It("should follow the logs of a removed container to their end", func(ctx context.Context) {
-		pod := dynamicPod("main", "talking")
+	ginkgo.It("should stream the logs of a removed container until it exits", func(ctx context.Context) {
+		pod := dynamicPod("main", "logger")
 		pod.Spec.Containers[1].Command = []string{"sh", "-c", "trap 'echo bye; exit 0' TERM; echo hello; while true; do sleep 0.1; done"}
 		pod = podClient.CreateSync(ctx, pod)
-		stream, err := f.ClientSet.CoreV1().Pods(pod.Namespace).GetLogs(pod.Name, &v1.PodLogOptions{Container: "talking", Follow: true}).Stream(ctx)
+		stream, err := f.ClientSet.CoreV1().Pods(pod.Namespace).GetLogs(pod.Name, &v1.PodLogOptions{Container: "logger", Follow: true}).Stream(ctx)
 		framework.ExpectNoError(err)
 		defer stream.Close() //nolint:errcheck
-		// Before that, it may not heed SIGTERM yet.
+		// Wait for the first line, which shows that the SIGTERM handler is installed.
 		hello := make([]byte, len("hello\n"))
 		_, err = io.ReadFull(stream, hello)
 		framework.ExpectNoError(err)
 
-		patchDynamic(ctx, f, pod.Name, patchToRemove("talking"))
+		patchDynamic(ctx, f, pod.Name, patchToRemove("logger"))
 		logs, err := io.ReadAll(stream)
 		framework.ExpectNoError(err)
 		gomega.Expect(string(hello) + string(logs)).To(gomega.Equal("hello\nbye\n"))
 	})
 
-	ginkgo.It("should not be seen in a state that it does not go through", func(ctx context.Context) {
+	ginkgo.It("should not report spurious pod phase or condition transitions", func(ctx context.Context) {
 		pod := podClient.CreateSync(ctx, dynamicPod("main"))
 		watched := watchTransitions(ctx, f, pod.Name)
 
-		ginkgo.By("adding a container that becomes ready after a while, and removing it")
+		ginkgo.By("adding a container that becomes ready after a delay, and removing it")
 		slow := sleepingContainer("slow")
 		slow.Command[2] = "(sleep 10; touch /tmp/ready) & " + slow.Command[2]
 		slow.ReadinessProbe = &v1.Probe{
@@ -221,17 +222,17 @@ var _ = SIGDescribe("Dynamic Containers", framework.WithFeatureGate(features.Dyn
 		}))
 	})
 
-	ginkgo.It("should not wait for a removed container before it starts an added one", func(ctx context.Context) {
+	ginkgo.It("should start an added container while removed containers are still terminating", func(ctx context.Context) {
 		stubborn := []string{"stubborn0", "stubborn1", "stubborn2", "stubborn3", "stubborn4"}
 		pod := dynamicPod(append([]string{"main"}, stubborn...)...)
-		// More than anything here waits for.
+		// The grace period is longer than any timeout in this spec.
 		pod.Spec.TerminationGracePeriodSeconds = ptr.To[int64](600)
 		for i := range pod.Spec.Containers[1:] {
-			pod.Spec.Containers[i+1].Command = []string{"sh", "-c", "trap 'echo asked to stop' TERM; echo heeds SIGTERM; while true; do sleep 1; done"}
+			pod.Spec.Containers[i+1].Command = []string{"sh", "-c", "trap 'echo received SIGTERM' TERM; echo trap installed; while true; do sleep 1; done"}
 		}
 		pod = podClient.CreateSync(ctx, pod)
 		for _, name := range stubborn {
-			waitForLog(ctx, f, pod.Name, name, "heeds SIGTERM")
+			waitForLog(ctx, f, pod.Name, name, "trap installed")
 		}
 
 		updateDynamic(ctx, f, pod.Name, func(pod *v1.Pod) {
@@ -239,9 +240,9 @@ var _ = SIGDescribe("Dynamic Containers", framework.WithFeatureGate(features.Dyn
 		})
 		waitForContainer(ctx, f, pod.Name, "new", isRunning)
 
-		ginkgo.By("looking whether they are killed side by side")
+		ginkgo.By("verifying that the removed containers are terminated concurrently")
 		for _, name := range stubborn {
-			waitForLog(ctx, f, pod.Name, name, "asked to stop")
+			waitForLog(ctx, f, pod.Name, name, "received SIGTERM")
 		}
 		for _, name := range stubborn {
 			waitForContainer(ctx, f, pod.Name, name, isRunning)
@@ -249,36 +250,36 @@ var _ = SIGDescribe("Dynamic Containers", framework.WithFeatureGate(features.Dyn
 		podClient.DeleteSync(ctx, pod.Name, *metav1.NewDeleteOptions(1), f.Timeouts.PodDelete)
 	})
 
-	ginkgo.It("should not wait for a container that takes long to start", func(ctx context.Context) {
+	ginkgo.It("should not block updates on a container that is slow to start", func(ctx context.Context) {
 		slow := sleepingContainer("slow")
 		slow.Lifecycle = &v1.Lifecycle{PostStart: &v1.LifecycleHandler{Exec: &v1.ExecAction{Command: []string{"sleep", "600"}}}}
 		pod := podClient.CreateSync(ctx, dynamicPod("main", "old"))
 		patchDynamic(ctx, f, pod.Name, patchToAdd(slow))
-		// Until the hook runs, nothing would be left of the container when it is removed.
+		// Wait until the postStart hook runs. A container that is removed earlier would leave no status.
 		started := fields.Set{"involvedObject.uid": string(pod.UID), "involvedObject.fieldPath": "spec.containers{slow}", "reason": events.StartedContainer}
 		framework.ExpectNoError(e2eevents.WaitTimeoutForEvent(ctx, f.ClientSet, pod.Namespace, started.String(), "", f.Timeouts.PodStart))
 		waitForContainer(ctx, f, pod.Name, "slow", func(s *v1.ContainerStatus) bool {
 			return s.State.Waiting != nil && s.State.Waiting.Reason == "ContainerCreating"
 		})
 
-		ginkgo.By("adding and removing others meanwhile")
+		ginkgo.By("adding and removing other containers while the hook runs")
 		patchDynamic(ctx, f, pod.Name, patchToRemove("old"))
 		patchDynamic(ctx, f, pod.Name, patchToAdd(sleepingContainer("new")))
 		waitForContainer(ctx, f, pod.Name, "new", isRunning)
-		meanwhile := waitForContainer(ctx, f, pod.Name, "old", isTerminated)
-		status, _ := podutil.GetContainerStatus(meanwhile.Status.ContainerStatuses, "slow")
-		gomega.Expect(status.State.Waiting).NotTo(gomega.BeNil(), "slow must still be starting")
-		expectUntouched(pod, meanwhile, "main")
+		duringUpdate := waitForContainer(ctx, f, pod.Name, "old", isTerminated)
+		status, _ := podutil.GetContainerStatus(duringUpdate.Status.ContainerStatuses, "slow")
+		gomega.Expect(status.State.Waiting).NotTo(gomega.BeNil(), "container slow must still be starting")
+		expectUntouched(pod, duringUpdate, "main")
 
-		ginkgo.By("removing it before it has started")
+		ginkgo.By("removing the slow container before it finishes starting")
 		patchDynamic(ctx, f, pod.Name, patchToRemove("slow"))
 		removed := waitForContainer(ctx, f, pod.Name, "slow", isTerminated)
-		expectUntouched(meanwhile, removed, "main", "new")
+		expectUntouched(duringUpdate, removed, "main", "new")
 	})
 
 	ginkgo.It("should delete a pod while a removed container ignores SIGTERM", func(ctx context.Context) {
 		pod := dynamicPod("main", "stubborn")
-		// Longer than the deletion may take.
+		// The grace period is longer than the timeout for pod deletion.
 		pod.Spec.TerminationGracePeriodSeconds = ptr.To[int64](600)
 		pod.Spec.Containers[1].Command = ignoreSIGTERM
 		pod = podClient.CreateSync(ctx, pod)
@@ -287,7 +288,7 @@ var _ = SIGDescribe("Dynamic Containers", framework.WithFeatureGate(features.Dyn
 		podClient.DeleteSync(ctx, pod.Name, metav1.DeleteOptions{GracePeriodSeconds: ptr.To[int64](10)}, f.Timeouts.PodDelete)
 	})
 
-	ginkgo.It("should let its node read what an added container refers to for as long as that runs", func(ctx context.Context) {
+	ginkgo.It("should authorize the node to read a secret only while an added container references it", func(ctx context.Context) {
 		secret, err := f.ClientSet.CoreV1().Secrets(f.Namespace.Name).Create(ctx, &v1.Secret{
 			ObjectMeta: metav1.ObjectMeta{GenerateName: "dynamic-"},
 			StringData: map[string]string{"key": "open sesame"},
@@ -303,7 +304,7 @@ var _ = SIGDescribe("Dynamic Containers", framework.WithFeatureGate(features.Dyn
 			_, err := node.CoreV1().Secrets(secret.Namespace).Get(ctx, secret.Name, metav1.GetOptions{})
 			return err
 		}
-		gomega.Expect(getSecret(ctx)).To(gomega.MatchError(apierrors.IsForbidden, "IsForbidden"), "nothing in the pod refers to the secret")
+		gomega.Expect(getSecret(ctx)).To(gomega.MatchError(apierrors.IsForbidden, "IsForbidden"), "the pod does not reference the secret")
 
 		added := sleepingContainer("w")
 		added.Env = []v1.EnvVar{{Name: "SECRET", ValueFrom: &v1.EnvVarSource{SecretKeyRef: &v1.SecretKeySelector{
@@ -311,22 +312,23 @@ var _ = SIGDescribe("Dynamic Containers", framework.WithFeatureGate(features.Dyn
 		}}}}
 		added.Command[2] = "echo $SECRET; " + added.Command[2]
 		patchDynamic(ctx, f, pod.Name, patchToAdd(added))
-		gomega.Eventually(ctx, getSecret).WithTimeout(f.Timeouts.PodStart).Should(gomega.Succeed(), "a container that was added refers to the secret")
+		gomega.Eventually(ctx, getSecret).WithTimeout(f.Timeouts.PodStart).Should(gomega.Succeed(), "the added container references the secret")
 		waitForContainer(ctx, f, pod.Name, "w", isRunning)
 		waitForLog(ctx, f, pod.Name, "w", "open sesame\n")
 
 		patchDynamic(ctx, f, pod.Name, patchToRemove("w"))
 		waitForContainer(ctx, f, pod.Name, "w", isTerminated)
 		gomega.Eventually(ctx, getSecret).WithTimeout(f.Timeouts.PodStart).
-			Should(gomega.MatchError(apierrors.IsForbidden, "IsForbidden"), "nothing that runs refers to the secret")
+			Should(gomega.MatchError(apierrors.IsForbidden, "IsForbidden"), "no running container references the secret")
 	})
 
-	// Serial: what is deferred keeps the scheduler from placing other pods.
-	f.It("should allocate all changes of an update or none", f.WithSerial(), func(ctx context.Context) {
-		pod := deferChange(ctx, f, podClient)
+	// These specs are serial because the requests of a deferred update prevent the scheduler from
+	// placing other pods on the node.
+	f.It("should allocate an update atomically", f.WithSerial(), func(ctx context.Context) {
+		pod := createPodWithDeferredUpdate(ctx, f, podClient)
 		expectDeferred(ctx, f, pod, 0)
 
-		ginkgo.By("shrinking the added container to fit")
+		ginkgo.By("reducing the requests of the added container so that it fits")
 		updateDynamic(ctx, f, pod.Name, func(pod *v1.Pod) {
 			for i := range pod.Spec.Containers {
 				if pod.Spec.Containers[i].Name == "new" {
@@ -339,18 +341,19 @@ var _ = SIGDescribe("Dynamic Containers", framework.WithFeatureGate(features.Dyn
 		waitForContainer(ctx, f, pod.Name, "main", func(s *v1.ContainerStatus) bool { return isRunning(s) && s.RestartCount == 1 })
 	})
 
-	f.It("should restart containers as they are allocated, and forget a change that is reverted", f.WithSerial(), func(ctx context.Context) {
-		// A removal that is pending cannot be reverted: its name is taken until it is done.
-		pod := deferChange(ctx, f, podClient, "old")
+	f.It("should restart containers from the allocated spec and discard a reverted update", f.WithSerial(), func(ctx context.Context) {
+		// Keep "old" in the spec. A pending removal cannot be reverted, because the container's name
+		// stays in use until the removal completes.
+		pod := createPodWithDeferredUpdate(ctx, f, podClient, "old")
 
-		ginkgo.By("ending the containers that run")
+		ginkgo.By("terminating the running containers")
 		for _, name := range []string{"main", "old"} {
-			endContainer(f, pod.Name, name)
+			sendSIGTERM(f, pod.Name, name)
 			waitForContainer(ctx, f, pod.Name, name, func(s *v1.ContainerStatus) bool { return isRunning(s) && s.RestartCount == 1 })
 		}
 		expectDeferred(ctx, f, pod, 1)
 
-		ginkgo.By("reverting the change")
+		ginkgo.By("reverting the update")
 		updateDynamic(ctx, f, pod.Name, func(desired *v1.Pod) { desired.Spec.Containers = pod.DeepCopy().Spec.Containers })
 		framework.ExpectNoError(framework.Gomega().Eventually(ctx, framework.GetObject(podClient.Get, pod.Name, metav1.GetOptions{})).
 			WithTimeout(f.Timeouts.PodStart).Should(framework.MakeMatcher(func(pod *v1.Pod) (func() string, error) {
@@ -360,62 +363,65 @@ var _ = SIGDescribe("Dynamic Containers", framework.WithFeatureGate(features.Dyn
 				return nil, nil
 			}
 			return func() string {
-				return fmt.Sprintf("expected neither condition PodResizePending nor a status of container new in\n%s", framework.PrettyPrintJSON(pod.Status))
+				return fmt.Sprintf("expected no PodResizePending condition and no status for container new, got:\n%s", framework.PrettyPrintJSON(pod.Status))
 			}, nil
 		})))
 		expectDeferred(ctx, f, pod, 1)
 	})
 })
 
-// deferChange creates a pod with the containers main and old and updates it so that main gets another
-// image, old is removed unless it is among the containers to keep, and new is added with more
-// resources than are free. It returns the pod as it was before that, once the change is pending.
-func deferChange(ctx context.Context, f *framework.Framework, podClient *e2epod.PodClient, keep ...string) *v1.Pod {
+// createPodWithDeferredUpdate creates a pod with the containers "main" and "old", and sends an
+// update that the kubelet defers. The update changes the image of "main", removes "old" unless keep
+// lists it, and adds a container "new" that requests more CPU than is available. The function waits
+// until the update is deferred and returns the pod as it was before the update.
+func createPodWithDeferredUpdate(ctx context.Context, f *framework.Framework, podClient *e2epod.PodClient, keep ...string) *v1.Pod {
 	ginkgo.GinkgoHelper()
-	little := resource.MustParse("10m")
+	smallRequest := resource.MustParse("10m")
 	pod := dynamicPod("main", "old")
 	for i := range pod.Spec.Containers {
-		pod.Spec.Containers[i].Resources.Requests = v1.ResourceList{v1.ResourceCPU: little}
+		pod.Spec.Containers[i].Resources.Requests = v1.ResourceList{v1.ResourceCPU: smallRequest}
 	}
 	pod = podClient.CreateSync(ctx, pod)
 	node, err := f.ClientSet.CoreV1().Nodes().Get(ctx, pod.Spec.NodeName, metav1.GetOptions{})
 	framework.ExpectNoError(err)
-	// With main, and old if it is kept, as much as the node has, so that the other pod is in the way.
-	tooMuch := node.Status.Allocatable.Cpu().DeepCopy()
-	tooMuch.Sub(little)
+	// Size the added container so that the updated pod requests all of the node's allocatable CPU. The
+	// update is feasible, but the second pod forces the kubelet to defer it.
+	largeRequest := node.Status.Allocatable.Cpu().DeepCopy()
+	largeRequest.Sub(smallRequest)
 	for range keep {
-		tooMuch.Sub(little)
+		largeRequest.Sub(smallRequest)
 	}
 	other := dynamicPod("main")
 	other.Spec.NodeName = pod.Spec.NodeName
-	other.Spec.Containers[0].Resources.Requests = v1.ResourceList{v1.ResourceCPU: little}
+	other.Spec.Containers[0].Resources.Requests = v1.ResourceList{v1.ResourceCPU: smallRequest}
 	podClient.CreateSync(ctx, other)
 
-	ginkgo.By("adding a container beyond the capacity that is free, with other changes")
+	ginkgo.By("sending an update that adds a container that exceeds the available capacity")
 	updateDynamic(ctx, f, pod.Name, func(pod *v1.Pod) {
 		pod.Spec.Containers = slices.DeleteFunc(pod.Spec.Containers, func(c v1.Container) bool { return c.Name == "old" && !slices.Contains(keep, c.Name) })
 		pod.Spec.Containers[0].Image = imageutils.GetE2EImage(imageutils.Agnhost)
 		added := sleepingContainer("new")
-		added.Resources.Requests = v1.ResourceList{v1.ResourceCPU: tooMuch}
+		added.Resources.Requests = v1.ResourceList{v1.ResourceCPU: largeRequest}
 		pod.Spec.Containers = append(pod.Spec.Containers, added)
 	})
 	pending := waitForContainer(ctx, f, pod.Name, "new", func(s *v1.ContainerStatus) bool {
 		return s.State.Waiting != nil && s.State.Waiting.Reason == v1.ContainerReasonUnallocated
 	})
 	expectUntouched(pod, pending, "main", "old")
-	gomega.Expect(podutil.IsPodReady(pending)).To(gomega.BeTrueBecause("an unallocated container does not count"))
+	gomega.Expect(podutil.IsPodReady(pending)).To(gomega.BeTrueBecause("an unallocated container must not affect readiness"))
 	_, condition := podutil.GetPodCondition(&pending.Status, v1.PodResizePending)
 	gomega.Expect(condition).To(gomega.HaveField("Reason", v1.PodReasonDeferred), "condition PodResizePending")
 	gomega.Expect(condition.Message).To(gomega.ContainSubstring(`added container "new": cpu`), "message of condition PodResizePending")
 	return pod
 }
 
-// expectDeferred waits until the containers main and old run as they are allocated, restarted so many
-// times, and checks for some seconds that they go on and that nothing else is allocated.
+// expectDeferred waits until the containers "main" and "old" are running with their original image
+// and the given restart count. It then verifies for a few seconds that they keep running and that
+// the allocated spec does not change.
 func expectDeferred(ctx context.Context, f *framework.Framework, pod *v1.Pod, restarts int32) {
 	ginkgo.GinkgoHelper()
 	pods := f.ClientSet.CoreV1().Pods(pod.Namespace)
-	asAllocated := func(g gomega.Gomega, ctx context.Context) {
+	runsAllocatedSpec := func(g gomega.Gomega, ctx context.Context) {
 		allocated, err := pods.GetAllocated(ctx, pod.Name, metav1.GetOptions{})
 		g.Expect(err).To(gomega.Succeed())
 		g.Expect(allocated.Spec.Containers).To(gomega.HaveLen(2), "containers in pods/allocated")
@@ -425,17 +431,18 @@ func expectDeferred(ctx context.Context, f *framework.Framework, pod *v1.Pod, re
 			g.Expect(allocated.Spec.Containers[i].Name).To(gomega.Equal(name), "container in pods/allocated")
 			g.Expect(allocated.Spec.Containers[i].Image).To(gomega.Equal(imageutils.GetE2EImage(imageutils.BusyBox)), "image of container %s in pods/allocated", name)
 			s, _ := podutil.GetContainerStatus(current.Status.ContainerStatuses, name)
-			g.Expect(s.State.Running).ToNot(gomega.BeNil(), "container %s must go on", name)
+			g.Expect(s.State.Running).ToNot(gomega.BeNil(), "container %s must keep running", name)
 			g.Expect(s.RestartCount).To(gomega.Equal(restarts), "restart count of container %s", name)
 			g.Expect(s.Image).To(gomega.Equal(imageutils.GetE2EImage(imageutils.BusyBox)), "container %s must keep its image", name)
 		}
 	}
-	gomega.Eventually(ctx, asAllocated).WithTimeout(f.Timeouts.PodStart).Should(gomega.Succeed())
-	gomega.Consistently(ctx, asAllocated).WithTimeout(5 * time.Second).Should(gomega.Succeed())
+	gomega.Eventually(ctx, runsAllocatedSpec).WithTimeout(f.Timeouts.PodStart).Should(gomega.Succeed())
+	gomega.Consistently(ctx, runsAllocatedSpec).WithTimeout(5 * time.Second).Should(gomega.Succeed())
 }
 
-// watchTransitions watches the pod until the returned function is called, which returns the states
-// that the pod went through, see readinessOf, and reports all that was seen.
+// watchTransitions watches the pod until the returned function is called. That function returns the
+// sequence of observed states, formatted by readinessSummary, and adds every observed status to the
+// spec report.
 func watchTransitions(ctx context.Context, f *framework.Framework, podName string) func() []string {
 	ginkgo.GinkgoHelper()
 	pods := f.ClientSet.CoreV1().Pods(f.Namespace.Name)
@@ -450,7 +457,7 @@ func watchTransitions(ctx context.Context, f *framework.Framework, podName strin
 		defer close(done)
 		for event := range watcher.ResultChan() {
 			if pod, ok := event.Object.(*v1.Pod); ok {
-				transitions = append(transitions, readinessOf(pod))
+				transitions = append(transitions, readinessSummary(pod))
 				seen = append(seen, fmt.Sprintf("%s %s", time.Now().Format("15:04:05.000"), describeStatus(pod)))
 				latest.Store(pod.ResourceVersion)
 			}
@@ -461,19 +468,19 @@ func watchTransitions(ctx context.Context, f *framework.Framework, podName strin
 		gomega.Eventually(ctx, func(g gomega.Gomega, ctx context.Context) {
 			current, err := pods.Get(ctx, podName, metav1.GetOptions{})
 			g.Expect(err).To(gomega.Succeed())
-			g.Expect(latest.Load()).To(gomega.Equal(current.ResourceVersion), "version of the pod that the watcher has seen")
+			g.Expect(latest.Load()).To(gomega.Equal(current.ResourceVersion), "last resourceVersion observed by the watch")
 		}).WithTimeout(f.Timeouts.PodStart).WithPolling(100 * time.Millisecond).Should(gomega.Succeed())
 		watcher.Stop()
 		cancel()
 		<-done
-		ginkgo.AddReportEntry("What a watcher saw of the pod", strings.Join(seen, "\n"))
+		ginkgo.AddReportEntry("Observed pod statuses", strings.Join(seen, "\n"))
 		return slices.Compact(transitions)
 	}
 }
 
-// readinessOf returns the phase of a pod that runs and whether it is ready, and names each of its
-// other conditions that does not go with that.
-func readinessOf(pod *v1.Pod) string {
+// readinessSummary returns the phase and readiness of a running pod, followed by any other
+// condition that has an unexpected status.
+func readinessSummary(pod *v1.Pod) string {
 	statusOf := func(conditionType v1.PodConditionType) v1.ConditionStatus {
 		if _, condition := podutil.GetPodCondition(&pod.Status, conditionType); condition != nil {
 			return condition.Status
@@ -521,34 +528,36 @@ func describeStatus(pod *v1.Pod) string {
 	return strings.Join(words, " ")
 }
 
-// ignoreSIGTERM is a command that only SIGKILL ends.
+// ignoreSIGTERM is a command that runs until it receives SIGKILL.
 var ignoreSIGTERM = []string{"sh", "-c", "trap '' TERM; while true; do sleep 1; done"}
 
-// waitForLog waits until a container has written the text. A running container may not have come to its first command yet.
+// waitForLog waits until the container's log contains text. A container can be reported as running
+// before it has executed its first command.
 func waitForLog(ctx context.Context, f *framework.Framework, podName, containerName, text string) {
 	ginkgo.GinkgoHelper()
 	gomega.Eventually(ctx, e2epod.GetPodLogs).WithArguments(f.ClientSet, f.Namespace.Name, podName, containerName).
 		WithTimeout(f.Timeouts.PodStart).Should(gomega.ContainSubstring(text))
 }
 
-// endContainer sends SIGTERM to the first process of a container, which handles it. If that ends before the command that sends
-// it, the command is killed, which is no failure: the caller waits for what comes of the signal.
-func endContainer(f *framework.Framework, podName, containerName string) {
-	// A signal is lost if the process has not come to its trap yet.
+// sendSIGTERM sends SIGTERM to PID 1 of the container. Errors are only logged, because the exec
+// command is killed if the container exits first. The caller must wait for the effect of the
+// signal.
+func sendSIGTERM(f *framework.Framework, podName, containerName string) {
+	// Wait for the SIGTERM handler. The signal is lost if PID 1 has not installed its trap yet.
 	const script = `until [ $((0x$(awk '/^SigCgt/ {print $2}' /proc/1/status) & 0x4000)) -ne 0 ]; do sleep 0.1; done; kill 1`
 	_, _, err := e2epod.ExecCommandInContainerWithFullOutput(f, podName, containerName, "sh", "-c", script)
 	framework.Logf("Sent SIGTERM to container %s: %v", containerName, err)
 }
 
-// endByFile makes the file at which a container ends that looks for it.
-func endByFile(ctx context.Context, f *framework.Framework, podName, containerName, file string) {
+// createExitFile creates the given file in a container that exits once the file exists.
+func createExitFile(ctx context.Context, f *framework.Framework, podName, containerName, file string) {
 	ginkgo.GinkgoHelper()
 	gomega.Eventually(ctx, func(ctx context.Context) error {
 		_, _, err := e2epod.ExecCommandInContainerWithFullOutput(f, podName, containerName, "touch", file)
 		if err == nil {
 			return nil
 		}
-		// The command may have ended with the container.
+		// The exec command fails if the container exits before the command returns.
 		pod, getErr := e2epod.NewPodClient(f).Get(ctx, podName, metav1.GetOptions{})
 		if getErr != nil {
 			return getErr
@@ -564,7 +573,7 @@ func sleepingContainer(name string) v1.Container {
 	return v1.Container{
 		Name:  name,
 		Image: imageutils.GetE2EImage(imageutils.BusyBox),
-		// It makes no work while it runs.
+		// Avoid a polling loop so that the idle container uses no CPU.
 		Command: []string{"sh", "-c", "trap 'exit 0' TERM; sleep 86400 & wait"},
 	}
 }
@@ -591,7 +600,7 @@ func patchDynamic(ctx context.Context, f *framework.Framework, podName string, p
 	framework.ExpectNoError(tryToPatchDynamic(ctx, f, podName, patch), "patch pods/dynamic of %s", podName)
 }
 
-// tryToPatchDynamic is patchDynamic for patches that may be refused.
+// tryToPatchDynamic is like patchDynamic, but returns the error instead of failing the spec.
 func tryToPatchDynamic(ctx context.Context, f *framework.Framework, podName string, patch any) error {
 	ginkgo.GinkgoHelper()
 	data, err := json.Marshal(patch)
@@ -604,7 +613,8 @@ func tryToPatchDynamic(ctx context.Context, f *framework.Framework, podName stri
 func updateDynamic(ctx context.Context, f *framework.Framework, podName string, update func(*v1.Pod)) {
 	ginkgo.GinkgoHelper()
 	pods := f.ClientSet.CoreV1().Pods(f.Namespace.Name)
-	// The kubelet writes several statuses a second while containers come and go.
+	// Conflicts are frequent: the kubelet updates the status several times per second while containers
+	// are added and removed.
 	backoff := wait.Backoff{Steps: 50, Duration: 20 * time.Millisecond, Factor: 1, Jitter: 1}
 	framework.ExpectNoError(retry.RetryOnConflict(backoff, func() error {
 		pod, err := pods.Get(ctx, podName, metav1.GetOptions{})
@@ -621,8 +631,8 @@ func isRunning(s *v1.ContainerStatus) bool { return s.State.Running != nil }
 
 func isTerminated(s *v1.ContainerStatus) bool { return s.State.Terminated != nil }
 
-// waitForContainer waits until the status of a container is as wanted, and returns the pod.
-func waitForContainer(ctx context.Context, f *framework.Framework, podName, containerName string, wanted func(*v1.ContainerStatus) bool) *v1.Pod {
+// waitForContainer waits until the container's status satisfies the condition, and returns the pod.
+func waitForContainer(ctx context.Context, f *framework.Framework, podName, containerName string, condition func(*v1.ContainerStatus) bool) *v1.Pod {
 	ginkgo.GinkgoHelper()
 	var found *v1.Pod
 	err := framework.Gomega().Eventually(ctx, framework.GetObject(f.ClientSet.CoreV1().Pods(f.Namespace.Name).Get, podName, metav1.GetOptions{})).
@@ -630,13 +640,13 @@ func waitForContainer(ctx context.Context, f *framework.Framework, podName, cont
 		Should(framework.MakeMatcher(func(pod *v1.Pod) (func() string, error) {
 			found = pod
 			for i := range pod.Status.ContainerStatuses {
-				if s := &pod.Status.ContainerStatuses[i]; s.Name == containerName && wanted(s) {
+				if s := &pod.Status.ContainerStatuses[i]; s.Name == containerName && condition(s) {
 					return nil, nil
 				}
 			}
 			return func() string {
-				// One line each: CI shows only the first ones of a message.
-				message := fmt.Sprintf("container %s is not as wanted, the pod is %s", containerName, pod.Status.Phase)
+				// Keep the message compact, because CI shows only its first lines.
+				message := fmt.Sprintf("container %s did not reach the expected state; pod phase: %s", containerName, pod.Status.Phase)
 				for _, s := range pod.Status.ContainerStatuses {
 					message += fmt.Sprintf("\n%s: in the spec: %t, restarts: %d, %s", s.Name, podcontainers.Find(pod.Spec.Containers, s.Name) != nil, s.RestartCount, s.State.String())
 				}
@@ -650,8 +660,8 @@ func waitForContainer(ctx context.Context, f *framework.Framework, podName, cont
 	return found
 }
 
-// expectUntouched checks that the pod is still the same, and that its named containers were neither
-// replaced nor restarted.
+// expectUntouched verifies that the pod is still Running with the same UID and IP, and that the
+// named containers were neither replaced nor restarted.
 func expectUntouched(before, after *v1.Pod, containers ...string) {
 	ginkgo.GinkgoHelper()
 	gomega.Expect(after.UID).To(gomega.Equal(before.UID), "UID of the pod")

@@ -41,20 +41,22 @@ import (
 	"k8s.io/utils/ptr"
 )
 
-var _ = SIGDescribe("Dynamic Containers and autoscalers", framework.WithFeatureGate(features.DynamicContainers), func() {
+var _ = SIGDescribe("Dynamic Containers with a HorizontalPodAutoscaler", framework.WithFeatureGate(features.DynamicContainers), func() {
 	f := framework.NewDefaultFramework("dynamic-containers-autoscalers")
 	f.NamespacePodSecurityLevel = admissionapi.LevelBaseline
 
-	ginkgo.It("should not scale up for what a removed container used", func(ctx context.Context) {
-		// Longer than the 15 seconds between two looks of the autoscaler: one falls between the removal and the next metrics.
+	ginkgo.It("should not scale up based on the usage of a removed container", func(ctx context.Context) {
+		// The resolution is longer than the autoscaler's 15-second sync period, so the autoscaler syncs
+		// at least once between the removal and the next scrape.
 		metrics := startMetricsServer(ctx, f, 20*time.Second)
 
-		ginkgo.By("creating a Deployment of one pod that does little, and an autoscaler for it")
+		ginkgo.By("creating a Deployment with one idle pod and a HorizontalPodAutoscaler")
 		labels := map[string]string{"app": "scaled"}
 		main := sleepingContainer("main")
 		main.Command = []string{"sh", "-c", "trap 'exit 0' TERM; sleep 3600 & wait"}
 		main.Resources.Requests = v1.ResourceList{v1.ResourceCPU: resource.MustParse("5m")}
-		// In thousandths of a CPU: 200 percent of that request. It is little, because a busy machine gives the other container little.
+		// The target is in millicores and equals 200% of the request. It is low because the busy
+		// container gets little CPU time on a loaded machine.
 		const target = 10
 		deployment := e2edeployment.NewDeployment("scaled", 1, labels, main.Name, main.Image, "RollingUpdate")
 		deployment.Spec.Template.Spec.Containers = []v1.Container{main}
@@ -77,7 +79,7 @@ var _ = SIGDescribe("Dynamic Containers and autoscalers", framework.WithFeatureG
 			},
 		}, metav1.CreateOptions{})
 		framework.ExpectNoError(err)
-		// usage is what the pod uses of a CPU according to the autoscaler, in thousandths.
+		// usage returns the pod's CPU usage in millicores, as reported by the autoscaler.
 		usage := func(ctx context.Context) (int64, error) {
 			autoscaler, err := autoscalers.Get(ctx, deployment.Name, metav1.GetOptions{})
 			if err != nil || len(autoscaler.Status.CurrentMetrics) == 0 || autoscaler.Status.CurrentMetrics[0].Resource == nil {
@@ -94,7 +96,7 @@ var _ = SIGDescribe("Dynamic Containers and autoscalers", framework.WithFeatureG
 		patchDynamic(ctx, f, pod.Name, patchToAdd(busy))
 		gomega.Eventually(ctx, usage).WithTimeout(f.Timeouts.PodStart).WithPolling(time.Second).Should(gomega.BeNumerically(">", target))
 
-		ginkgo.By("removing it as soon as it has been measured again")
+		ginkgo.By("removing the container immediately after the next scrape")
 		measured := func(ctx context.Context) (time.Time, error) {
 			podMetrics, err := metrics.MetricsV1beta1().PodMetricses(f.Namespace.Name).Get(ctx, pod.Name, metav1.GetOptions{})
 			if err != nil {
@@ -107,7 +109,8 @@ var _ = SIGDescribe("Dynamic Containers and autoscalers", framework.WithFeatureG
 		gomega.Eventually(ctx, measured).WithTimeout(f.Timeouts.PodStart).WithPolling(500 * time.Millisecond).Should(gomega.BeTemporally(">", before))
 		patchDynamic(ctx, f, pod.Name, patchToRemove(busy.Name))
 
-		// Up to 40 seconds until the next metrics if one look fails, and 15 until the autoscaler has them.
+		// New metrics take up to 40 seconds if one scrape fails, and the autoscaler takes up to 15 more
+		// seconds to read them.
 		gomega.Eventually(ctx, usage).WithTimeout(f.Timeouts.PodStart).WithPolling(time.Second).Should(gomega.And(gomega.BeNumerically(">=", 0), gomega.BeNumerically("<", target)))
 		scale, err := f.ClientSet.AppsV1().Deployments(f.Namespace.Name).GetScale(ctx, deployment.Name, metav1.GetOptions{})
 		framework.ExpectNoError(err)
@@ -115,9 +118,9 @@ var _ = SIGDescribe("Dynamic Containers and autoscalers", framework.WithFeatureG
 	})
 })
 
-// startMetricsServer starts the metrics-server that was built with this binary, beside the local cluster, until
-// the end of the spec. It returns a client for its API, which is a part of that of the cluster. Where there is
-// no local cluster, the spec is skipped.
+// startMetricsServer runs the metrics-server binary from the test binary's directory until the spec
+// completes. It registers the metrics API with the local cluster and returns a client for that API.
+// The spec is skipped if there is no local cluster.
 func startMetricsServer(ctx context.Context, f *framework.Framework, resolution time.Duration) metricsclient.Interface {
 	ginkgo.GinkgoHelper()
 	newLocalDaemon("kubelet")
@@ -136,7 +139,7 @@ func startMetricsServer(ctx context.Context, f *framework.Framework, resolution 
 	framework.ExpectNoError(server.Start())
 	ginkgo.DeferCleanup(func() {
 		framework.ExpectNoError(server.Process.Kill())
-		_ = server.Wait() // It says that it was killed.
+		_ = server.Wait() // Wait always returns an error for a killed process.
 	})
 
 	service, err := f.ClientSet.CoreV1().Services(f.Namespace.Name).Create(ctx, &v1.Service{
@@ -154,7 +157,7 @@ func startMetricsServer(ctx context.Context, f *framework.Framework, resolution 
 		},
 	}, metav1.CreateOptions{})
 	framework.ExpectNoError(err)
-	// While it cannot be reached, no namespace can be deleted.
+	// An unavailable APIService blocks the deletion of all namespaces.
 	ginkgo.DeferCleanup(aggregator.ApiregistrationV1().APIServices().Delete, apiService.Name, metav1.DeleteOptions{})
 	client, err := metricsclient.NewForConfig(f.ClientConfig())
 	framework.ExpectNoError(err)

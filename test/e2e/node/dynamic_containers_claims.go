@@ -37,13 +37,14 @@ import (
 	"k8s.io/utils/ptr"
 )
 
-var _ = SIGDescribe("Dynamic Containers of a pod with a resource claim", framework.WithFeatureGate(features.DynamicContainers), framework.WithDisruptive(), framework.WithSerial(), func() {
+var _ = SIGDescribe("Dynamic Containers with a ResourceClaim", framework.WithFeatureGate(features.DynamicContainers), framework.WithDisruptive(), framework.WithSerial(), func() {
 	f := framework.NewDefaultFramework("dynamic-containers-claims")
 	f.NamespacePodSecurityLevel = admissionapi.LevelBaseline
 
-	ginkgo.It("should give the claim's device to containers that are added", func(ctx context.Context) {
+	ginkgo.It("should expose the claimed device to added containers", func(ctx context.Context) {
 		kubelet := newLocalDaemon("kubelet")
-		// It is in the names of sockets, which may have 107 characters, most of which the path of a clone can take.
+		// Keep the driver name short. It is part of socket paths, which are limited to 107 characters and
+		// include the path of the repository.
 		const driver = "dra.example.com"
 		startDriver(ctx, f, driver, kubelet.cluster(ctx).KubeletDir)
 
@@ -66,27 +67,28 @@ var _ = SIGDescribe("Dynamic Containers of a pod with a resource claim", framewo
 		podClient := e2epod.NewPodClient(f)
 		pod := dynamicPod("main")
 
-		pod.Spec.ResourceClaims = []v1.PodResourceClaim{{Name: "its-name-in-the-pod", ResourceClaimName: ptr.To(claim.Name)}}
+		pod.Spec.ResourceClaims = []v1.PodResourceClaim{{Name: "pod-claim", ResourceClaimName: ptr.To(claim.Name)}}
 		pod = podClient.CreateSync(ctx, pod)
-		// As long as the driver runs.
+		// Delete the pod while the driver is still running.
 		ginkgo.DeferCleanup(podClient.DeleteSync, pod.Name, metav1.DeleteOptions{}, f.Timeouts.PodDelete)
 		ginkgo.DeferCleanup(kubelet.start)
-		// hasDevice tells by a variable that the driver gives to the first process of a container with the claim.
+		// hasDevice returns true if PID 1 of the container has the environment variable that the driver
+		// injects for the claim.
 		hasDevice := func(container string) bool {
 			ginkgo.GinkgoHelper()
 			return strings.Contains(e2epod.ExecCommandInContainer(f, pod.Name, container, "cat", "/proc/1/environ"), "claim_claim_device=true")
 		}
-		gomega.Expect(hasDevice("main")).To(gomega.BeFalseBecause("it does not name the claim"))
+		gomega.Expect(hasDevice("main")).To(gomega.BeFalseBecause("the container does not reference the claim"))
 
 		for _, name := range []string{"first", "second"} {
-			ginkgo.By("adding " + name)
+			ginkgo.By("adding container " + name)
 			added := sleepingContainer(name)
 			added.Resources.Claims = []v1.ResourceClaim{{Name: pod.Spec.ResourceClaims[0].Name}}
 			patchDynamic(ctx, f, pod.Name, patchToAdd(added))
 			waitForContainer(ctx, f, pod.Name, name, isRunning)
-			gomega.Expect(hasDevice(name)).To(gomega.BeTrueBecause("it names the claim"))
+			gomega.Expect(hasDevice(name)).To(gomega.BeTrueBecause("the container references the claim"))
 
-			ginkgo.By("killing the kubelet, and removing " + name)
+			ginkgo.By("killing the kubelet and removing container " + name)
 			kubelet.signal(ctx, "KILL")
 			kubelet.start(ctx)
 			patchDynamic(ctx, f, pod.Name, patchToRemove(name))
@@ -98,7 +100,7 @@ var _ = SIGDescribe("Dynamic Containers of a pod with a resource claim", framewo
 // startDriver starts a DRA driver that has one device on the node of the local cluster.
 func startDriver(ctx context.Context, f *framework.Framework, name, kubeletDir string) {
 	ginkgo.GinkgoHelper()
-	// One of those where containerd looks.
+	// This is one of containerd's default CDI spec directories.
 	const cdiDir = "/var/run/cdi"
 	data := filepath.Join(kubeletDir, "plugins", name)
 	for _, dir := range []string{cdiDir, data} {
@@ -117,7 +119,7 @@ func startDriver(ctx context.Context, f *framework.Framework, name, kubeletDir s
 	ginkgo.DeferCleanup(func() {
 		plugin.Stop()
 		cancel()
-		// It stays if others use it.
+		// Remove fails if another driver still has files in the directory.
 		_ = os.Remove(cdiDir)
 	})
 }

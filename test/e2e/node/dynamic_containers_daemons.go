@@ -30,65 +30,68 @@ import (
 	e2eskipper "k8s.io/kubernetes/test/e2e/framework/skipper"
 )
 
-// localDaemon is a daemon of the cluster that hack/local-up-cluster.sh, hack/kind.sh or hack/vm.sh started on
-// this machine. The last one also has the virtual machine itself: to kill that is to cut its power.
+// localDaemon is a daemon of a cluster that was started on this machine by
+// hack/local-up-cluster.sh, hack/kind.sh or hack/vm.sh. hack/vm.sh also exposes the virtual machine
+// as a daemon. Killing that daemon simulates a power loss.
 type localDaemon struct {
 	script, name string
 }
 
-// newLocalDaemon returns a daemon of the local cluster. Where there is no cluster, the spec is skipped.
+// newLocalDaemon returns the named daemon. The spec is skipped if there is no local cluster.
 func newLocalDaemon(name string) *localDaemon {
 	ginkgo.GinkgoHelper()
 	script := os.Getenv("LOCAL_UP_CLUSTER")
 	if script == "" {
-		e2eskipper.Skipf("only for a local cluster whose script is named by the environment variable LOCAL_UP_CLUSTER")
+		e2eskipper.Skipf("requires a local cluster: set LOCAL_UP_CLUSTER to the path of the cluster script")
 	}
 	return &localDaemon{script, name}
 }
 
-// run lets the script do something with the daemon, with these variables, each name=value.
-func (d *localDaemon) run(ctx context.Context, command string, variables ...string) {
+// run runs a command of the cluster script for the daemon. Each element of env has the form
+// name=value.
+func (d *localDaemon) run(ctx context.Context, command string, env ...string) {
 	ginkgo.GinkgoHelper()
 	cmd := exec.CommandContext(ctx, d.script, command, d.name)
-	cmd.Env = append(os.Environ(), variables...)
+	cmd.Env = append(os.Environ(), env...)
 	output, err := cmd.CombinedOutput()
 	framework.ExpectNoError(err, "%s %s: %s", command, d.name, output)
 }
 
-// start starts the daemon if it does not run.
+// start starts the daemon if it is not running.
 func (d *localDaemon) start(ctx context.Context) {
 	ginkgo.GinkgoHelper()
 	d.run(ctx, "start")
 }
 
-// localCluster is what the script says of the cluster that it started.
+// localCluster is the JSON status that the cluster script reports.
 type localCluster struct {
 	RuntimeEndpoint string `json:"runtimeEndpoint"`
 	KubeletDir      string `json:"kubeletDir"`
 	PodLogsDir      string `json:"podLogsDir"`
-	// NodeCommand runs another command on the node. It is empty if the node is this machine.
+	// NodeCommand is the prefix that runs a command on the node. It is empty if the node is this
+	// machine.
 	NodeCommand []string         `json:"nodeCommand"`
 	Components  []localComponent `json:"components"`
 }
 
 type localComponent struct {
 	Name string `json:"name"`
-	// PID is 0 if the component does not run.
+	// PID is 0 if the component is not running.
 	PID int `json:"pid"`
 }
 
-// cluster returns the cluster that the daemon is a component of.
+// cluster returns the status of the daemon's cluster.
 func (d *localDaemon) cluster(ctx context.Context) localCluster {
 	ginkgo.GinkgoHelper()
-	// It says so and fails when another daemon does not run.
+	// If any daemon is down, the script exits with an error but still prints the status.
 	status, err := exec.CommandContext(ctx, d.script, "status", "-o", "json").Output()
 	var cluster localCluster
 	framework.ExpectNoError(json.Unmarshal(status, &cluster), "decode the status of the cluster (%v): %s", err, status)
 	return cluster
 }
 
-// onNode runs a command on the node, and returns what it prints.
-func (c localCluster) onNode(ctx context.Context, command ...string) string {
+// runOnNode runs a command on the node and returns its combined output.
+func (c localCluster) runOnNode(ctx context.Context, command ...string) string {
 	ginkgo.GinkgoHelper()
 	command = append(slices.Clone(c.NodeCommand), command...)
 	output, err := exec.CommandContext(ctx, command[0], command[1:]...).CombinedOutput()
@@ -96,16 +99,17 @@ func (c localCluster) onNode(ctx context.Context, command ...string) string {
 	return string(output)
 }
 
-// pid returns the ID of the daemon's process.
+// pid returns the daemon's process ID.
 func (d *localDaemon) pid(ctx context.Context) int {
 	ginkgo.GinkgoHelper()
 	cluster := d.cluster(ctx)
 	i := slices.IndexFunc(cluster.Components, func(c localComponent) bool { return c.Name == d.name && c.PID != 0 })
-	gomega.Expect(i).To(gomega.BeNumerically(">=", 0), "daemon %s must run: %v", d.name, cluster.Components)
+	gomega.Expect(i).To(gomega.BeNumerically(">=", 0), "daemon %s must be running: %v", d.name, cluster.Components)
 	return cluster.Components[i].PID
 }
 
-// signal sends the daemon a signal, as kill(1) names it. After KILL it is gone, and nothing but start and restart starts it again.
+// signal sends a signal, named as in kill(1), to the daemon. After KILL, the daemon stays down
+// until start or restart is called.
 func (d *localDaemon) signal(ctx context.Context, signal string) {
 	ginkgo.GinkgoHelper()
 	pid := d.pid(ctx)
@@ -113,12 +117,12 @@ func (d *localDaemon) signal(ctx context.Context, signal string) {
 		d.run(ctx, "kill")
 		return
 	}
-	d.cluster(ctx).onNode(ctx, "kill", "-"+signal, strconv.Itoa(pid))
+	d.cluster(ctx).runOnNode(ctx, "kill", "-"+signal, strconv.Itoa(pid))
 }
 
-// restart ends the daemon and starts it with the variables, each name=value, in place of those that the
-// cluster was started with.
-func (d *localDaemon) restart(ctx context.Context, variables ...string) {
+// restart restarts the daemon. Each element of env has the form name=value and overrides the value
+// that the cluster was started with.
+func (d *localDaemon) restart(ctx context.Context, env ...string) {
 	ginkgo.GinkgoHelper()
-	d.run(ctx, "restart", variables...)
+	d.run(ctx, "restart", env...)
 }

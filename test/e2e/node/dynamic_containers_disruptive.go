@@ -37,7 +37,7 @@ import (
 	"k8s.io/utils/ptr"
 )
 
-var _ = SIGDescribe("Dynamic Containers of a node whose kubelet is killed", framework.WithFeatureGate(features.DynamicContainers), framework.WithDisruptive(), framework.WithSerial(), func() {
+var _ = SIGDescribe("Dynamic Containers when the kubelet restarts", framework.WithFeatureGate(features.DynamicContainers), framework.WithDisruptive(), framework.WithSerial(), func() {
 	f := framework.NewDefaultFramework("dynamic-containers-disruptive")
 	f.NamespacePodSecurityLevel = admissionapi.LevelBaseline
 
@@ -49,10 +49,10 @@ var _ = SIGDescribe("Dynamic Containers of a node whose kubelet is killed", fram
 		ginkgo.DeferCleanup(kubelet.start)
 	})
 
-	ginkgo.It("should start a container once that was allocated just before", func(ctx context.Context) {
+	ginkgo.It("should start a container exactly once if it was allocated just before the restart", func(ctx context.Context) {
 		pod := podClient.CreateSync(ctx, dynamicPod("main"))
 
-		ginkgo.By("allocating a container while the runtime does not answer")
+		ginkgo.By("allocating a container while the container runtime is unresponsive")
 		ginkgo.DeferCleanup(containerd.signal, "CONT")
 		var added string
 		for attempt := 0; added == ""; attempt++ {
@@ -60,11 +60,11 @@ var _ = SIGDescribe("Dynamic Containers of a node whose kubelet is killed", fram
 			name := fmt.Sprintf("w%d", attempt)
 			containerd.signal(ctx, "STOP")
 			patchDynamic(ctx, f, pod.Name, patchToAdd(sleepingContainer(name)))
-			// Every two seconds the kubelet itself waits for an answer of the runtime, and allocates
-			// nothing until it has one.
+			// An attempt can time out: every two seconds, the kubelet calls the container runtime and
+			// allocates nothing until the call returns.
 			err := wait.PollUntilContextTimeout(ctx, 50*time.Millisecond, time.Second, true, func(ctx context.Context) (bool, error) {
 				pod, err := f.ClientSet.CoreV1().Pods(pod.Namespace).GetAllocated(ctx, pod.Name, metav1.GetOptions{})
-				return err == nil && slices.Contains(namesOfContainers(pod), name), nil
+				return err == nil && slices.Contains(specContainerNames(pod), name), nil
 			})
 			if err == nil {
 				added = name
@@ -87,44 +87,45 @@ var _ = SIGDescribe("Dynamic Containers of a node whose kubelet is killed", fram
 		}))
 	})
 
-	ginkgo.It("should neither lose nor make a change that is pending", func(ctx context.Context) {
-		pod := deferChange(ctx, f, podClient)
+	ginkgo.It("should preserve a deferred update without allocating it", func(ctx context.Context) {
+		pod := createPodWithDeferredUpdate(ctx, f, podClient)
 		kubelet.signal(ctx, "KILL")
 		kubelet.start(ctx)
 		expectDeferred(ctx, f, pod, 0)
 		current, err := podClient.Get(ctx, pod.Name, metav1.GetOptions{})
 		framework.ExpectNoError(err)
 		expectUntouched(pod, current, "main", "old")
-		gomega.Expect(namesOfContainers(current)).To(gomega.Equal([]string{"main", "new"}), "containers of the spec")
+		gomega.Expect(specContainerNames(current)).To(gomega.Equal([]string{"main", "new"}), "containers in the desired spec")
 
-		// Only the new kubelet can have reported that.
-		endContainer(f, pod.Name, "main")
+		// Restart a container to ensure that the status comes from the restarted kubelet.
+		sendSIGTERM(f, pod.Name, "main")
 		restarted := waitForContainer(ctx, f, pod.Name, "main", func(s *v1.ContainerStatus) bool { return isRunning(s) && s.RestartCount == 1 })
 		_, condition := podutil.GetPodCondition(&restarted.Status, v1.PodResizePending)
 		gomega.Expect(condition).To(gomega.HaveField("Reason", v1.PodReasonDeferred), "condition PodResizePending")
 	})
 
-	ginkgo.It("should make at once what changed while the kubelet was down", func(ctx context.Context) {
+	ginkgo.It("should immediately allocate an update that was made while the kubelet was down", func(ctx context.Context) {
 		pod := podClient.CreateSync(ctx, dynamicPod("main", "old"))
 		kubelet.signal(ctx, "KILL")
 		updateDynamic(ctx, f, pod.Name, func(pod *v1.Pod) {
 			pod.Spec.Containers = []v1.Container{pod.Spec.Containers[0], sleepingContainer("new")}
 		})
-		// The kubelet learns of it with the change, and starts it afterwards.
-		witness := dynamicPod("main")
-		witness.Spec.NodeName = pod.Spec.NodeName
-		witness = podClient.Create(ctx, witness)
+		// The kubelet receives this pod together with the update and starts it afterward, so the update
+		// must be allocated by the time this pod is running.
+		sentinel := dynamicPod("main")
+		sentinel.Spec.NodeName = pod.Spec.NodeName
+		sentinel = podClient.Create(ctx, sentinel)
 		kubelet.start(ctx)
-		framework.ExpectNoError(e2epod.WaitForPodNameRunningInNamespace(ctx, f.ClientSet, witness.Name, witness.Namespace))
+		framework.ExpectNoError(e2epod.WaitForPodNameRunningInNamespace(ctx, f.ClientSet, sentinel.Name, sentinel.Namespace))
 		allocated, err := f.ClientSet.CoreV1().Pods(pod.Namespace).GetAllocated(ctx, pod.Name, metav1.GetOptions{})
 		framework.ExpectNoError(err)
-		gomega.Expect(namesOfContainers(allocated)).To(gomega.Equal([]string{"main", "new"}), "what is pending is tried again on its own after 30 s only")
+		gomega.Expect(specContainerNames(allocated)).To(gomega.Equal([]string{"main", "new"}), "the update must be allocated at startup, not by the periodic retry after 30s")
 		waitForContainer(ctx, f, pod.Name, "new", isRunning)
 		changed := waitForContainer(ctx, f, pod.Name, "old", isTerminated)
 		expectUntouched(pod, changed, "main")
 	})
 
-	ginkgo.It("should go on with the removal of a container, and not begin again", func(ctx context.Context) {
+	ginkgo.It("should resume terminating a removed container without resetting its grace period", func(ctx context.Context) {
 		const grace = time.Minute
 		pod := dynamicPod("main", "stubborn")
 		pod.Spec.TerminationGracePeriodSeconds = ptr.To(int64(grace.Seconds()))
@@ -146,19 +147,19 @@ var _ = SIGDescribe("Dynamic Containers of a node whose kubelet is killed", fram
 		kubelet.start(ctx)
 		restarted := time.Now()
 		removed := waitForContainer(ctx, f, pod.Name, "stubborn", isTerminated)
-		gomega.Expect(time.Since(start)).To(gomega.BeNumerically(">=", grace), "all of the grace period")
-		gomega.Expect(time.Since(restarted)).To(gomega.BeNumerically("<", grace-5*time.Second), "the rest of it, not another one")
-		gomega.Expect(e2epod.ExecCommandInContainer(f, pod.Name, "main", "cat", "/shared/hooks")).To(gomega.Equal("bye"), "what the preStop hook wrote")
+		gomega.Expect(time.Since(start)).To(gomega.BeNumerically(">=", grace), "the container must get its full grace period")
+		gomega.Expect(time.Since(restarted)).To(gomega.BeNumerically("<", grace-5*time.Second), "the grace period must not be reset")
+		gomega.Expect(e2epod.ExecCommandInContainer(f, pod.Name, "main", "cat", "/shared/hooks")).To(gomega.Equal("bye"), "the preStop hook must run exactly once")
 		expectUntouched(pod, removed, "main")
 		status, _ := podutil.GetContainerStatus(removed.Status.ContainerStatuses, "stubborn")
 		gomega.Expect(status.State.Terminated.ExitCode).To(gomega.Equal(int32(137)), "exit code of a container that was killed")
 		gomega.Expect(status.RestartCount).To(gomega.BeZero(), "a removed container must not be restarted")
 	})
 
-	ginkgo.It("should delete a pod with many containers that were being removed", func(ctx context.Context) {
+	ginkgo.It("should delete a pod with several terminating containers", func(ctx context.Context) {
 		stubborn := []string{"stubborn0", "stubborn1", "stubborn2", "stubborn3", "stubborn4"}
 		pod := dynamicPod(append([]string{"main"}, stubborn...)...)
-		// Longer than the deletion may take.
+		// The grace period is longer than the timeout for pod deletion.
 		pod.Spec.TerminationGracePeriodSeconds = ptr.To[int64](600)
 		for i := range stubborn {
 			pod.Spec.Containers[i+1].Command = ignoreSIGTERM
@@ -176,7 +177,8 @@ var _ = SIGDescribe("Dynamic Containers of a node whose kubelet is killed", fram
 	})
 
 	ginkgo.It("should keep the pod ready behind its Service", func(ctx context.Context) {
-		// It does not fail because the node is busy when the kubelet starts.
+		// The long timeout keeps the probe from failing while the node is busy with the kubelet's
+		// startup.
 		ready := &v1.Probe{ProbeHandler: v1.ProbeHandler{Exec: &v1.ExecAction{Command: []string{"true"}}}, PeriodSeconds: 1, TimeoutSeconds: 60}
 		pod := dynamicPod("main")
 		pod.Labels = map[string]string{"name": "dynamic"}
@@ -189,7 +191,7 @@ var _ = SIGDescribe("Dynamic Containers of a node whose kubelet is killed", fram
 		framework.ExpectNoError(err)
 		watchedPod, watchedEndpoint := watchTransitions(ctx, f, pod.Name), watchEndpoint(ctx, f, service.Name)
 
-		ginkgo.By("adding a container that is ready after a while, and killing the kubelet")
+		ginkgo.By("adding a container that becomes ready after a delay, and killing the kubelet")
 		added := sleepingContainer("w")
 		added.Command[2] = "(sleep 10; touch /tmp/ready) & " + added.Command[2]
 		added.ReadinessProbe = &v1.Probe{
@@ -212,27 +214,27 @@ var _ = SIGDescribe("Dynamic Containers of a node whose kubelet is killed", fram
 		patchDynamic(ctx, f, pod.Name, patchToRemove("absent"))
 		framework.ExpectNoError(e2epod.WaitTimeoutForPodReadyInNamespace(ctx, f.ClientSet, pod.Name, pod.Namespace, f.Timeouts.PodStart))
 
-		ginkgo.By("removing the other one")
+		ginkgo.By("removing the first added container")
 		patchDynamic(ctx, f, pod.Name, patchToRemove("w"))
 		removed := waitForContainer(ctx, f, pod.Name, "w", isTerminated)
 		expectUntouched(pod, removed, "main")
 
 		transitions, endpoint := watchedPod(), watchedEndpoint()
-		ginkgo.AddReportEntry("What a watcher saw of its endpoint", endpoint)
+		ginkgo.AddReportEntry("Observed endpoint states", endpoint)
 		gomega.Expect(transitions).To(gomega.Equal([]string{
 			"Running, Ready=True",
 			"Running, Ready=False", // w has been allocated and is not ready
-			"Running, Ready=True",  // w is ready; the kubelet is killed, and starts
+			"Running, Ready=True",  // w is ready; the kubelet is killed and restarted
 			"Running, Ready=False", // absent has been allocated
-			"Running, Ready=True",  // absent is removed, and then w
+			"Running, Ready=True",  // absent is removed, then w is removed
 		}))
-		// Endpoints are computed from the newest state, which may skip some of those.
+		// The EndpointSlice controller reads only the latest pod state, so it can skip transitions.
 		gomega.Expect(endpoint[len(endpoint)-1]).To(gomega.Equal("ready"))
 		gomega.Expect(len(endpoint)).To(gomega.BeNumerically("<=", len(transitions)))
 	})
 })
 
-func namesOfContainers(pod *v1.Pod) []string {
+func specContainerNames(pod *v1.Pod) []string {
 	if pod == nil {
 		return nil
 	}
@@ -243,8 +245,8 @@ func namesOfContainers(pod *v1.Pod) []string {
 	return names
 }
 
-// watchEndpoint watches the only endpoint of a service until the returned function is called, which
-// returns the states that it went through.
+// watchEndpoint watches the only endpoint of a service until the returned function is called. That
+// function returns the sequence of observed readiness states.
 func watchEndpoint(ctx context.Context, f *framework.Framework, service string) func() []string {
 	ginkgo.GinkgoHelper()
 	ctx, cancel := context.WithCancel(ctx)
@@ -270,7 +272,7 @@ func watchEndpoint(ctx context.Context, f *framework.Framework, service string) 
 		result <- states
 	}()
 	return func() []string {
-		// The last event is under way.
+		// Allow time for the last event to arrive.
 		time.Sleep(2 * time.Second)
 		watcher.Stop()
 		cancel()

@@ -36,11 +36,11 @@ import (
 	admissionapi "k8s.io/pod-security-admission/api"
 )
 
-var _ = SIGDescribe("Dynamic Containers and their events", framework.WithFeatureGate(features.DynamicContainers), func() {
+var _ = SIGDescribe("Dynamic Containers events", framework.WithFeatureGate(features.DynamicContainers), func() {
 	f := framework.NewDefaultFramework("dynamic-containers-events")
 	f.NamespacePodSecurityLevel = admissionapi.LevelBaseline
 
-	ginkgo.It("should announce each change of containers once, and a resize as ever", func(ctx context.Context) {
+	ginkgo.It("should emit one event per container update and the usual events for a resize", func(ctx context.Context) {
 		pod := dynamicPod("main")
 		pod.Spec.Containers[0].Resources.Requests = v1.ResourceList{v1.ResourceCPU: resource.MustParse("10m")}
 		pod = e2epod.NewPodClient(f).CreateSync(ctx, pod)
@@ -48,17 +48,18 @@ var _ = SIGDescribe("Dynamic Containers and their events", framework.WithFeature
 		waitForContainer(ctx, f, pod.Name, "w", isRunning)
 		patchDynamic(ctx, f, pod.Name, patchToRemove("w"))
 		waitForContainer(ctx, f, pod.Name, "w", isTerminated)
-		// A sync of the removal that is still under way would take the resize for done.
-		framework.ExpectNoError(e2epod.WaitForPodCondition(ctx, f.ClientSet, pod.Namespace, pod.Name, "done with the removal", f.Timeouts.PodStart, func(pod *v1.Pod) (bool, error) {
+		// Wait for the removal to complete. Otherwise, a sync that is still handling the removal could
+		// report the resize as completed.
+		framework.ExpectNoError(e2epod.WaitForPodCondition(ctx, f.ClientSet, pod.Namespace, pod.Name, "removal completed", f.Timeouts.PodStart, func(pod *v1.Pod) (bool, error) {
 			_, condition := podutil.GetPodCondition(&pod.Status, v1.PodResizeInProgress)
 			return condition == nil, nil
 		}))
-		// Its end is announced last: by then, all that there is about the other changes is there, too.
+		// ResizeCompleted is emitted last, so all events for the earlier updates exist once it appears.
 		_, err := f.ClientSet.CoreV1().Pods(pod.Namespace).Patch(ctx, pod.Name, types.StrategicMergePatchType,
 			[]byte(`{"spec": {"containers": [{"name": "main", "resources": {"requests": {"cpu": "11m"}}}]}}`), metav1.PatchOptions{}, "resize")
 		framework.ExpectNoError(err)
 
-		announced := func(ctx context.Context) ([]string, error) {
+		listEvents := func(ctx context.Context) ([]string, error) {
 			list, err := f.ClientSet.CoreV1().Events(pod.Namespace).List(ctx, metav1.ListOptions{
 				FieldSelector: fields.OneTermEqualSelector("involvedObject.uid", string(pod.UID)).String(),
 			})
@@ -76,8 +77,8 @@ var _ = SIGDescribe("Dynamic Containers and their events", framework.WithFeature
 			}
 			return messages, nil
 		}
-		gomega.Eventually(ctx, announced).WithTimeout(f.Timeouts.PodStart).Should(gomega.ContainElement("ResizeCompleted: Pod resize completed"))
-		gomega.Expect(announced(ctx)).To(gomega.ConsistOf(
+		gomega.Eventually(ctx, listEvents).WithTimeout(f.Timeouts.PodStart).Should(gomega.ContainElement("ResizeCompleted: Pod resize completed"))
+		gomega.Expect(listEvents(ctx)).To(gomega.ConsistOf(
 			`ContainersChanged: Added container "w"`, "1 Pulled", "1 Created", "1 Started",
 			`ContainersChanged: Removed container "w"`, "1 Killing",
 			"ResizeStarted: Pod resize started",

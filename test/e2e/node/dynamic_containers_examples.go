@@ -47,12 +47,12 @@ import (
 	"k8s.io/utils/ptr"
 )
 
-// They run the code of the examples in k8s.io/component-helpers/dynamiccontainers/examples.
-var _ = SIGDescribe("Dynamic Containers in examples", framework.WithFeatureGate(features.DynamicContainers), func() {
+// These specs run the examples in k8s.io/component-helpers/dynamiccontainers/examples.
+var _ = SIGDescribe("Dynamic Containers examples", framework.WithFeatureGate(features.DynamicContainers), func() {
 	f := framework.NewDefaultFramework("dynamic-containers-examples")
 	f.NamespacePodSecurityLevel = admissionapi.LevelBaseline
 
-	ginkgo.Context("steps of a job", func() {
+	ginkgo.Context("job steps", func() {
 		work := v1.VolumeMount{Name: "work", MountPath: "/work"}
 		step := func(name, script string) steps.Step {
 			return steps.Step{Container: v1.Container{
@@ -62,9 +62,9 @@ var _ = SIGDescribe("Dynamic Containers in examples", framework.WithFeatureGate(
 		}
 		var pod *v1.Pod
 		var results []steps.Result
-		newRunner := func(stages ...[]steps.Step) *steps.Runner {
+		newRunner := func(groups ...[]steps.Step) *steps.Runner {
 			results = nil
-			return &steps.Runner{Pods: f.ClientSet.CoreV1(), Pod: pod, Stages: stages, Report: func(result steps.Result) {
+			return &steps.Runner{Pods: f.ClientSet.CoreV1(), Pod: pod, Groups: groups, Report: func(result steps.Result) {
 				framework.Logf("step %s: exit code %d, log %q", result.Step, result.ExitCode, result.Log)
 				results = append(results, result)
 			}}
@@ -74,7 +74,7 @@ var _ = SIGDescribe("Dynamic Containers in examples", framework.WithFeatureGate(
 			framework.ExpectNoError(runner.CleanUp(ctx))
 			current, err := f.ClientSet.CoreV1().Pods(pod.Namespace).Get(ctx, pod.Name, metav1.GetOptions{})
 			framework.ExpectNoError(err)
-			gomega.Expect(namesOfContainers(current)).To(gomega.Equal([]string{"idle"}))
+			gomega.Expect(specContainerNames(current)).To(gomega.Equal([]string{"idle"}))
 		}
 		ginkgo.BeforeEach(func(ctx context.Context) {
 			pod = dynamicPod("idle")
@@ -85,23 +85,23 @@ var _ = SIGDescribe("Dynamic Containers in examples", framework.WithFeatureGate(
 			pod = e2epod.NewPodClient(f).CreateSync(ctx, pod)
 		})
 
-		ginkgo.It("should run once each, also if the runner crashes", func(ctx context.Context) {
-			stages := [][]steps.Step{
+		ginkgo.It("should run each step exactly once even if the runner crashes", func(ctx context.Context) {
+			groups := [][]steps.Step{
 				{step("first", "echo first >>runs; until [ -e go ]; do sleep 0.1; done")},
-				// Each needs the other one.
+				// These steps wait for each other, so they must run concurrently.
 				{step("ping", "touch ping; until [ -e pong ]; do sleep 0.1; done"), step("pong", "touch pong; until [ -e ping ]; do sleep 0.1; done")},
 				{step("last", "cat runs")},
 			}
 			crashing, crash := context.WithCancel(ctx)
 			crashed := make(chan error, 1)
-			go func() { crashed <- newRunner(stages...).Run(crashing) }()
+			go func() { crashed <- newRunner(groups...).Run(crashing) }()
 			waitForContainer(ctx, f, pod.Name, "first", isRunning)
 			crash()
 			gomega.Expect(<-crashed).To(gomega.MatchError(context.Canceled))
 			gomega.Expect(results).To(gomega.BeEmpty())
 			e2epod.ExecCommandInContainer(f, pod.Name, "idle", "touch", "/work/go")
 
-			runner := newRunner(stages...)
+			runner := newRunner(groups...)
 			framework.ExpectNoError(runner.Run(ctx))
 			gomega.Expect(results).To(gomega.HaveLen(4))
 			gomega.Expect(results[0].Step).To(gomega.Equal("first"))
@@ -109,20 +109,20 @@ var _ = SIGDescribe("Dynamic Containers in examples", framework.WithFeatureGate(
 			cleanUp(ctx, runner)
 		})
 
-		ginkgo.It("should end with the first failure", func(ctx context.Context) {
+		ginkgo.It("should stop at the first failed step", func(ctx context.Context) {
 			runner := newRunner(
 				[]steps.Step{step("endless", "touch started; while true; do sleep 0.1; done"), step("failing", "until [ -e started ]; do sleep 0.1; done; echo sorry; exit 7")},
 				[]steps.Step{step("never", "true")},
 			)
 			err := runner.Run(ctx)
 			var exit *steps.ExitError
-			gomega.Expect(errors.As(err, &exit)).To(gomega.BeTrueBecause("a step fails, but Run returned: %v", err))
+			gomega.Expect(errors.As(err, &exit)).To(gomega.BeTrueBecause("Run must return an ExitError for the failed step, got: %v", err))
 			gomega.Expect(*exit).To(gomega.Equal(steps.ExitError{Step: "failing", ExitCode: 7, Log: []byte("sorry\n")}))
 			cleanUp(ctx, runner)
 			stopped := waitForContainer(ctx, f, pod.Name, "endless", isTerminated)
 			gomega.Expect(podcontainers.FindStatus(stopped, "never")).To(gomega.BeNil())
 
-			ginkgo.By("running a step that takes too long")
+			ginkgo.By("running a step that exceeds its timeout")
 			late := step("late", "while true; do sleep 0.1; done")
 			late.Timeout.Duration = time.Second
 			runner = newRunner([]steps.Step{late})
@@ -132,9 +132,10 @@ var _ = SIGDescribe("Dynamic Containers in examples", framework.WithFeatureGate(
 		})
 	})
 
-	ginkgo.It("should upgrade a sidecar in one pod after another, and leave it where the new one fails", func(ctx context.Context) {
+	ginkgo.It("should upgrade a sidecar one pod at a time and roll back if the new sidecar fails", func(ctx context.Context) {
 		app := labels.Set{"app": "web"}
-		// sidecar returns one that is ready a while after its start, and stays so when the node is busy.
+		// sidecar returns a container that becomes ready shortly after it starts and stays ready on a
+		// busy node.
 		sidecar := func(name string) v1.Container {
 			c := sleepingContainer(name)
 			c.ReadinessProbe = &v1.Probe{
@@ -159,15 +160,16 @@ var _ = SIGDescribe("Dynamic Containers in examples", framework.WithFeatureGate(
 				Namespace: f.Namespace.Name, Selector: options.LabelSelector, Prefix: "proxy", Container: container, MaxUnavailable: 1, Timeout: f.Timeouts.PodStart,
 			})
 			ctx, cancel := context.WithCancel(ctx)
-			ended := make(chan error, 1)
-			go func() { ended <- controller.Run(ctx) }()
+			done := make(chan error, 1)
+			go func() { done <- controller.Run(ctx) }()
 			return func() {
 				ginkgo.GinkgoHelper()
 				cancel()
-				framework.ExpectNoError(<-ended)
+				framework.ExpectNoError(<-done)
 			}
 		}
-		// sidecars returns how many pods have which sidecars, and are ready, or marked as failed.
+		// sidecars counts the pods per set of sidecar names, the ready pods, and the pods that are
+		// annotated with a failed upgrade.
 		sidecars := func(ctx context.Context) (map[string]int, error) {
 			pods, err := f.ClientSet.CoreV1().Pods(f.Namespace.Name).List(ctx, options)
 			if err != nil {
@@ -176,7 +178,7 @@ var _ = SIGDescribe("Dynamic Containers in examples", framework.WithFeatureGate(
 			counts := map[string]int{}
 			for i := range pods.Items {
 				pod := &pods.Items[i]
-				counts[strings.Join(namesOfContainers(pod)[1:], " ")]++
+				counts[strings.Join(specContainerNames(pod)[1:], " ")]++
 				if podutil.IsPodReady(pod) {
 					counts["ready"]++
 				}
@@ -189,13 +191,13 @@ var _ = SIGDescribe("Dynamic Containers in examples", framework.WithFeatureGate(
 
 		stop := upgradeTo(sidecar("proxy-2"))
 		gomega.Eventually(ctx, sidecars).WithTimeout(f.Timeouts.PodStart).WithPolling(100 * time.Millisecond).Should(gomega.HaveKey(gomega.ContainSubstring("proxy-2")))
-		ginkgo.By("restarting the controller in the middle of it")
+		ginkgo.By("restarting the controller during the upgrade")
 		stop()
 		stop = upgradeTo(sidecar("proxy-2"))
 		gomega.Eventually(ctx, sidecars).WithTimeout(f.Timeouts.PodStart).Should(gomega.Equal(map[string]int{"proxy-2": 3, "ready": 3}))
 		stop()
 
-		ginkgo.By("upgrading to one that fails")
+		ginkgo.By("upgrading to a sidecar that fails")
 		failing := sidecar("proxy-3")
 		failing.Command = []string{"sh", "-c", "exit 1"}
 		stop = upgradeTo(failing)
@@ -214,7 +216,7 @@ var _ = SIGDescribe("Dynamic Containers in examples", framework.WithFeatureGate(
 		}
 	})
 
-	ginkgo.It("should claim pods of a warm pool, which is refilled", func(ctx context.Context) {
+	ginkgo.It("should claim pods from a warm pool and refill the pool", func(ctx context.Context) {
 		const size = 2
 		idle := labels.Set{warmpool.Label: warmpool.Idle}
 		deployment := e2edeployment.NewDeployment("warm", size, idle, "idle", imageutils.GetPauseImageName(), appsv1.RollingUpdateDeploymentStrategyType)
@@ -250,32 +252,32 @@ var _ = SIGDescribe("Dynamic Containers in examples", framework.WithFeatureGate(
 			gomega.Expect(pod).NotTo(gomega.BeNil())
 			claimed.Insert(pod.Name)
 		}
-		gomega.Expect(claimed).To(gomega.HaveLen(len(claims)), "each claim has a pod of its own")
+		gomega.Expect(claimed).To(gomega.HaveLen(len(claims)), "each claim must get a different pod")
 		_, err = e2epod.WaitForPodsWithLabelRunningReady(ctx, f.ClientSet, f.Namespace.Name, idle.AsSelector(), size, f.Timeouts.PodStart)
 		framework.ExpectNoError(err)
 		for i, pod := range claims {
 			expectUntouched(pod, waitForContainer(ctx, f, pod.Name, fmt.Sprintf("work-%d", i), isRunning), "idle")
 		}
 
-		ginkgo.By("claiming a pod for work that ends")
+		ginkgo.By("claiming a pod for a container that runs to completion")
 		container.Command = []string{"echo", "working"}
 		pod, err := pool.Claim(ctx, container)
 		framework.ExpectNoError(err)
 		_, err = pool.FirstOutput(ctx, pod, container.Name)
 		framework.ExpectNoError(err)
-		ended := waitForContainer(ctx, f, pod.Name, container.Name, isTerminated)
+		completed := waitForContainer(ctx, f, pod.Name, container.Name, isTerminated)
 		gomega.Consistently(ctx, framework.GetObject(f.ClientSet.CoreV1().Pods(f.Namespace.Name).Get, pod.Name, metav1.GetOptions{})).
 			WithTimeout(5 * time.Second).Should(gomega.Satisfy(func(pod *v1.Pod) bool {
-			expectUntouched(ended, pod, "idle", container.Name)
+			expectUntouched(completed, pod, "idle", container.Name)
 			return true
 		}))
 	})
 
-	// useAgain claims pods of a pool of that size at the interval, gives them back when the work has ended, and expects that no
-	// claim needs a new pod.
-	useAgain := func(ctx context.Context, size, claims int, interval time.Duration) {
+	// claimAndRelease claims a pod from the pool at each interval and releases the pod when its
+	// container completes. It verifies that no claim causes a new pod to be created.
+	claimAndRelease := func(ctx context.Context, size, claims int, interval time.Duration) {
 		ginkgo.GinkgoHelper()
-		ginkgo.By(fmt.Sprintf("claiming %d times one of %d pods, every %s", claims, size, interval))
+		ginkgo.By(fmt.Sprintf("making %d claims on a pool of %d pods, one every %s", claims, size, interval))
 		pool, err := warmpool.New(ctx, f.ClientSet, f.Namespace.Name)
 		framework.ExpectNoError(err)
 		before := listPods(ctx, f, labels.Set{"app": "warm"})
@@ -301,16 +303,16 @@ var _ = SIGDescribe("Dynamic Containers in examples", framework.WithFeatureGate(
 		wg.Wait()
 
 		slices.Sort(latencies)
-		framework.Logf("from the claim to the first output: median %s, 95th percentile %s, longest %s", latencies[claims/2], latencies[claims*95/100], latencies[claims-1])
+		framework.Logf("Latency from claim to first output: median %s, 95th percentile %s, maximum %s", latencies[claims/2], latencies[claims*95/100], latencies[claims-1])
 		after := listPods(ctx, f, labels.Set{"app": "warm"})
 		gomega.Expect(after).To(gomega.HaveLen(size))
 		for name, pod := range after {
-			gomega.Expect(before).To(gomega.HaveKey(name), "no pod is new")
+			gomega.Expect(before).To(gomega.HaveKey(name), "no new pod must be created")
 			expectUntouched(before[name], pod, "idle")
 		}
 	}
 
-	// createPool creates a Deployment that counts claimed pods, too.
+	// createPool creates a Deployment whose selector matches both idle and claimed pods.
 	createPool := func(ctx context.Context, size int) {
 		ginkgo.GinkgoHelper()
 		deployment := e2edeployment.NewDeployment("warm", int32(size), labels.Set{"app": "warm"}, "idle", imageutils.GetPauseImageName(), appsv1.RollingUpdateDeploymentStrategyType)
@@ -320,20 +322,20 @@ var _ = SIGDescribe("Dynamic Containers in examples", framework.WithFeatureGate(
 		framework.ExpectNoError(e2edeployment.WaitForDeploymentComplete(f.ClientSet, deployment))
 	}
 
-	ginkgo.It("should use the pods of a warm pool again", func(ctx context.Context) {
+	ginkgo.It("should reuse the pods of a warm pool", func(ctx context.Context) {
 		createPool(ctx, 2)
-		useAgain(ctx, 2, 6, 0)
+		claimAndRelease(ctx, 2, 6, 0)
 	})
 
-	f.It("should use the pods of a warm pool again under load", framework.WithSlow(), func(ctx context.Context) {
+	f.It("should reuse the pods of a warm pool under load", framework.WithSlow(), func(ctx context.Context) {
 		const size = 30
 		createPool(ctx, size)
-		useAgain(ctx, size, size, 0)
-		useAgain(ctx, size, 180, time.Second/3)
+		claimAndRelease(ctx, size, size, 0)
+		claimAndRelease(ctx, size, 180, time.Second/3)
 	})
 })
 
-// listPods returns the pods with these labels by name.
+// listPods returns the pods that have the given labels, keyed by name.
 func listPods(ctx context.Context, f *framework.Framework, set labels.Set) map[string]*v1.Pod {
 	ginkgo.GinkgoHelper()
 	list, err := f.ClientSet.CoreV1().Pods(f.Namespace.Name).List(ctx, metav1.ListOptions{LabelSelector: set.String()})
@@ -345,13 +347,14 @@ func listPods(ctx context.Context, f *framework.Framework, set labels.Set) map[s
 	return pods
 }
 
-// watchSidecars watches the pods until the returned function is called, which returns when more than one of them was not
-// ready, and when one had no sidecar that was ready. The names of sidecars begin with the prefix.
+// watchSidecars watches the pods until the returned function is called. That function returns every
+// observed state in which more than one pod was not ready or a pod had no ready sidecar. A sidecar
+// is a container whose name starts with prefix.
 func watchSidecars(ctx context.Context, f *framework.Framework, options metav1.ListOptions, prefix string) func() []string {
 	ginkgo.GinkgoHelper()
 	watcher, err := f.ClientSet.CoreV1().Pods(f.Namespace.Name).Watch(ctx, options)
 	framework.ExpectNoError(err)
-	var found []string
+	var violations []string
 	done := make(chan struct{})
 	go func() {
 		defer ginkgo.GinkgoRecover()
@@ -371,13 +374,13 @@ func watchSidecars(ctx context.Context, f *framework.Framework, options metav1.L
 				served = served || strings.HasPrefix(status.Name, prefix) && status.Ready
 			}
 			if !served || len(notReady) > 1 {
-				found = append(found, fmt.Sprintf("%s: %s; not ready: %v", pod.Name, describeStatus(pod), sets.List(notReady)))
+				violations = append(violations, fmt.Sprintf("%s: %s; not ready: %v", pod.Name, describeStatus(pod), sets.List(notReady)))
 			}
 		}
 	}()
 	return func() []string {
 		watcher.Stop()
 		<-done
-		return found
+		return violations
 	}
 }

@@ -35,20 +35,22 @@ import (
 	"k8s.io/utils/ptr"
 )
 
-// Serial: what is not allocated keeps the scheduler from placing other pods.
-var _ = SIGDescribe("Dynamic Containers and kubectl", framework.WithFeatureGate(features.DynamicContainers), framework.WithSerial(), func() {
+// This spec is serial because the requests of an unallocated container prevent the scheduler from
+// placing other pods on the node.
+var _ = SIGDescribe("Dynamic Containers with kubectl", framework.WithFeatureGate(features.DynamicContainers), framework.WithSerial(), func() {
 	f := framework.NewDefaultFramework("dynamic-containers-kubectl")
 	f.NamespacePodSecurityLevel = admissionapi.LevelBaseline
 
-	// talkingContainer goes on until it finds the file /tmp/stop, whatever signal it gets.
-	talkingContainer := func(name string, milliCPU int64) v1.Container {
+	// loggingContainer returns a container that ignores SIGTERM and logs its name until /tmp/stop
+	// exists.
+	loggingContainer := func(name string, milliCPU int64) v1.Container {
 		c := sleepingContainer(name)
 		c.Command = []string{"sh", "-c", "trap '' TERM; echo this is " + name + " >/tmp/name; until [ -e /tmp/stop ]; do cat /tmp/name; sleep 0.5; done"}
 		c.Resources.Requests = v1.ResourceList{v1.ResourceCPU: *resource.NewMilliQuantity(milliCPU, resource.DecimalSI)}
 		return c
 	}
 
-	ginkgo.It("should be shown and used as their state allows", func(ctx context.Context) {
+	ginkgo.It("should display and access containers according to their state", func(ctx context.Context) {
 		podClient := e2epod.NewPodClient(f)
 		createPod := func(nodeName string, containers ...v1.Container) *v1.Pod {
 			pod := dynamicPod()
@@ -59,16 +61,17 @@ var _ = SIGDescribe("Dynamic Containers and kubectl", framework.WithFeatureGate(
 			ginkgo.DeferCleanup(podClient.DeleteSync, pod.Name, *metav1.NewDeleteOptions(1), f.Timeouts.PodDelete)
 			return pod
 		}
-		pod := createPod("", talkingContainer("main", 10))
+		pod := createPod("", loggingContainer("main", 10))
 		node, err := f.ClientSet.CoreV1().Nodes().Get(ctx, pod.Spec.NodeName, metav1.GetOptions{})
 		framework.ExpectNoError(err)
-		// As much as the node has for the pod, so that another one is in the way.
-		tooMuch := node.Status.Allocatable.Cpu().MilliValue() - 100
-		createPod(pod.Spec.NodeName, talkingContainer("main", 200))
+		// This request fits the node's allocatable CPU, but not while the second pod is running, so the
+		// kubelet defers the update.
+		largeRequest := node.Status.Allocatable.Cpu().MilliValue() - 100
+		createPod(pod.Spec.NodeName, loggingContainer("main", 200))
 		kubectl := func(args ...string) (string, error) {
 			timeout := time.Minute
 			if args[0] == "attach" {
-				// It only ends with the container.
+				// kubectl attach does not return until the container exits.
 				timeout = 20 * time.Second
 			}
 			stdout, stderr, err := e2ekubectl.NewKubectlCommand(f.Namespace.Name, args...).WithTimeout(time.After(timeout)).ExecWithFullOutput()
@@ -78,28 +81,28 @@ var _ = SIGDescribe("Dynamic Containers and kubectl", framework.WithFeatureGate(
 			return stderr + stdout, nil
 		}
 
-		ginkgo.By("having a container in each state")
-		patchDynamic(ctx, f, pod.Name, patchToAdd(talkingContainer("removed", 10), talkingContainer("removing", 20), talkingContainer("running", 10)))
+		ginkgo.By("creating a container in each state")
+		patchDynamic(ctx, f, pod.Name, patchToAdd(loggingContainer("removed", 10), loggingContainer("removing", 20), loggingContainer("running", 10)))
 		for _, name := range []string{"removed", "removing", "running"} {
 			waitForContainer(ctx, f, pod.Name, name, isRunning)
 		}
 		patchDynamic(ctx, f, pod.Name, patchToRemove("removed"))
 		patchDynamic(ctx, f, pod.Name, patchToRemove("removing"))
-		endByFile(ctx, f, pod.Name, "removed", "/tmp/stop")
+		createExitFile(ctx, f, pod.Name, "removed", "/tmp/stop")
 		waitForContainer(ctx, f, pod.Name, "removed", isTerminated)
-		patchDynamic(ctx, f, pod.Name, patchToAdd(talkingContainer("unallocated", tooMuch)))
+		patchDynamic(ctx, f, pod.Name, patchToAdd(loggingContainer("unallocated", largeRequest)))
 		waitForContainer(ctx, f, pod.Name, "unallocated", func(s *v1.ContainerStatus) bool {
 			return s.State.Waiting != nil && s.State.Waiting.Reason == v1.ContainerReasonUnallocated
 		})
 
-		const refused = "refused: "
+		const failed = "command failed: "
 		local := ginkgo.GinkgoT().TempDir()
 		image := sleepingContainer("").Image
 		defaulted := `Defaulted container "main" out of: main, running, unallocated`
 		for _, tc := range []struct {
 			command string
-			// want are parts of the output, in which any white space counts as one blank. The first one begins
-			// with "refused: " if the command is to fail.
+			// want lists substrings of the output, after whitespace is collapsed to single spaces. If the
+			// command must fail, the first substring starts with "command failed: ".
 			want []string
 		}{
 			{"get pod POD", []string{"NAME READY STATUS RESTARTS AGE POD 2/3 Unallocated 0 "}},
@@ -110,47 +113,47 @@ var _ = SIGDescribe("Dynamic Containers and kubectl", framework.WithFeatureGate(
 			{"logs POD --tail=1", []string{defaulted, "this is main"}},
 			{"exec POD -- cat /tmp/name", []string{defaulted, "this is main"}},
 			{"cp POD:/tmp/name LOCAL/main", []string{defaulted}},
-			{"attach POD", []string{refused + "timed out", defaulted, "this is main"}},
+			{"attach POD", []string{failed + "timed out", defaulted, "this is main"}},
 			{"logs POD --tail=1 --all-containers", []string{"this is main", "this is running"}},
 			{"__complete logs POD r", []string{"running removed removing :"}},
 
 			{"logs POD --tail=1 -c running", []string{"this is running"}},
 			{"exec POD -c running -- cat /tmp/name", []string{"this is running"}},
 			{"cp POD:/tmp/name LOCAL/running -c running", nil},
-			{"attach POD -c running", []string{refused + "timed out", "this is running"}},
+			{"attach POD -c running", []string{failed + "timed out", "this is running"}},
 
 			{"logs POD --tail=1 -c removing", []string{"this is removing"}},
 			{"exec POD -c removing -- cat /tmp/name", []string{"this is removing"}},
 			{"cp POD:/tmp/name LOCAL/removing -c removing", nil},
-			{"attach POD -c removing", []string{refused + "timed out", "this is removing"}},
-			{"debug POD --image=" + image + " --target=removing", []string{refused, `Not found: "removing"`}},
+			{"attach POD -c removing", []string{failed + "timed out", "this is removing"}},
+			{"debug POD --image=" + image + " --target=removing", []string{failed, `Not found: "removing"`}},
 
 			{"logs POD --tail=1 -c removed", []string{"this is removed"}},
-			{"exec POD -c removed -- cat /tmp/name", []string{refused, "container removed was removed from pod POD and has terminated"}},
-			{"cp POD:/tmp/name LOCAL/removed -c removed", []string{refused, "container removed was removed from pod POD and has terminated"}},
-			{"attach POD -c removed", []string{refused, "container removed was removed from pod POD and has terminated"}},
-			{"debug POD --image=" + image + " --target=removed", []string{refused, `Not found: "removed"`}},
+			{"exec POD -c removed -- cat /tmp/name", []string{failed, "container removed was removed from pod POD and has terminated"}},
+			{"cp POD:/tmp/name LOCAL/removed -c removed", []string{failed, "container removed was removed from pod POD and has terminated"}},
+			{"attach POD -c removed", []string{failed, "container removed was removed from pod POD and has terminated"}},
+			{"debug POD --image=" + image + " --target=removed", []string{failed, `Not found: "removed"`}},
 
-			{"logs POD -c unallocated", []string{refused, "is waiting to start: Unallocated"}},
-			{"exec POD -c unallocated -- cat /tmp/name", []string{refused, `container not found ("unallocated")`}},
-			{"cp POD:/tmp/name LOCAL/unallocated -c unallocated", []string{refused, `container not found ("unallocated")`}},
-			{"attach POD -c unallocated", []string{refused, "container unallocated not found"}},
+			{"logs POD -c unallocated", []string{failed, "is waiting to start: Unallocated"}},
+			{"exec POD -c unallocated -- cat /tmp/name", []string{failed, `container not found ("unallocated")`}},
+			{"cp POD:/tmp/name LOCAL/unallocated -c unallocated", []string{failed, `container not found ("unallocated")`}},
+			{"attach POD -c unallocated", []string{failed, "container unallocated not found"}},
 		} {
 			ginkgo.By("kubectl " + tc.command)
 			replace := strings.NewReplacer("POD", pod.Name, "LOCAL", local)
 			out, err := kubectl(strings.Fields(replace.Replace(tc.command))...)
 			out = strings.Join(strings.Fields(out), " ")
 			if err != nil {
-				out = refused + out
+				out = failed + out
 			}
-			gomega.Expect(strings.HasPrefix(out, refused)).To(gomega.Equal(len(tc.want) > 0 && strings.HasPrefix(tc.want[0], refused)), "whether it is refused:\n%s", out)
+			gomega.Expect(strings.HasPrefix(out, failed)).To(gomega.Equal(len(tc.want) > 0 && strings.HasPrefix(tc.want[0], failed)), "unexpected success or failure of the command:\n%s", out)
 			for _, want := range tc.want {
 				gomega.Expect(out).To(gomega.ContainSubstring(replace.Replace(want)))
 			}
 		}
 		copied, err := filepath.Glob(filepath.Join(local, "*"))
 		framework.ExpectNoError(err)
-		gomega.Expect(copied).To(gomega.HaveLen(3), "files that kubectl cp has written")
+		gomega.Expect(copied).To(gomega.HaveLen(3), "files written by kubectl cp")
 
 		ginkgo.By("kubectl describe node")
 		out, err := kubectl("describe", "node", pod.Spec.NodeName)
@@ -159,7 +162,7 @@ var _ = SIGDescribe("Dynamic Containers and kubectl", framework.WithFeatureGate(
 		rows, totals, _ := strings.Cut(rows, "Allocated resources:")
 		sum, total := resource.Quantity{}, resource.Quantity{}
 		for _, line := range strings.Split(rows, "\n") {
-			// Namespace, name, and CPU requests with the percentage that they are of the node.
+			// The columns are namespace, name, CPU requests, and CPU requests as a percentage.
 			if fields := strings.Fields(line); len(fields) > 3 && strings.HasSuffix(fields[3], "%)") {
 				sum.Add(resource.MustParse(fields[2]))
 			}
@@ -169,7 +172,7 @@ var _ = SIGDescribe("Dynamic Containers and kubectl", framework.WithFeatureGate(
 				total = resource.MustParse(fields[1])
 			}
 		}
-		gomega.Expect(rows).To(gomega.MatchRegexp(`%s\s+%s `, pod.Name, resource.NewMilliQuantity(tooMuch+40, resource.DecimalSI)), "CPU requests of all containers but that which has stopped")
-		gomega.Expect(total.String()).To(gomega.Equal(sum.String()), "total of the CPU requests")
+		gomega.Expect(rows).To(gomega.MatchRegexp(`%s\s+%s `, pod.Name, resource.NewMilliQuantity(largeRequest+40, resource.DecimalSI)), "CPU requests must include all containers except the terminated container")
+		gomega.Expect(total.String()).To(gomega.Equal(sum.String()), "total CPU requests")
 	})
 })

@@ -36,7 +36,7 @@ import (
 	"k8s.io/utils/ptr"
 )
 
-var _ = SIGDescribe("Dynamic Containers that restart", framework.WithFeatureGate(features.DynamicContainers), func() {
+var _ = SIGDescribe("Dynamic Containers with container restarts", framework.WithFeatureGate(features.DynamicContainers), func() {
 	f := framework.NewDefaultFramework("dynamic-containers-restarts")
 	f.NamespacePodSecurityLevel = admissionapi.LevelBaseline
 
@@ -45,39 +45,39 @@ var _ = SIGDescribe("Dynamic Containers that restart", framework.WithFeatureGate
 		podClient = e2epod.NewPodClient(f)
 	})
 
-	ginkgo.It("should not hold up additions and removals until the old instance has stopped", func(ctx context.Context) {
+	ginkgo.It("should not block updates on a container that is terminating for a restart", func(ctx context.Context) {
 		const grace = 2 * time.Minute
 		pod := dynamicPod("main", "old", "stubborn")
 		pod.Spec.TerminationGracePeriodSeconds = ptr.To(int64(grace.Seconds()))
 		pod.Spec.Containers[2].Command = ignoreSIGTERM
 		pod = podClient.CreateSync(ctx, pod)
-		// The next serial spec would wait out another grace period.
+		// Delete the pod quickly. Otherwise, the next serial spec would wait for a full grace period.
 		ginkgo.DeferCleanup(podClient.DeleteSync, pod.Name, *metav1.NewDeleteOptions(1), f.Timeouts.PodDelete)
 
-		ginkgo.By("restarting a container that ignores SIGTERM, for a new image")
+		ginkgo.By("changing the image of a container that ignores SIGTERM")
 		restart := time.Now()
 		updateDynamic(ctx, f, pod.Name, func(pod *v1.Pod) {
 			pod.Spec.Containers[2].Image = imageutils.GetE2EImage(imageutils.Agnhost)
 		})
-		// The kubelet has begun to stop it.
+		// Give the kubelet time to begin terminating the container.
 		time.Sleep(2 * time.Second)
 
-		ginkgo.By("adding and removing others meanwhile")
+		ginkgo.By("adding and removing other containers during the grace period")
 		patchDynamic(ctx, f, pod.Name, patchToAdd(sleepingContainer("new")))
 		patchDynamic(ctx, f, pod.Name, patchToRemove("old"))
 		waitForContainer(ctx, f, pod.Name, "new", isRunning)
 		changed := waitForContainer(ctx, f, pod.Name, "old", isTerminated)
-		gomega.Expect(time.Since(restart)).To(gomega.BeNumerically("<", grace), "all of that must be in the grace period")
+		gomega.Expect(time.Since(restart)).To(gomega.BeNumerically("<", grace), "both updates must complete within the grace period")
 		expectUntouched(pod, changed, "main", "stubborn")
 
 		restarted := waitForContainer(ctx, f, pod.Name, "stubborn", func(s *v1.ContainerStatus) bool { return isRunning(s) && s.RestartCount > 0 })
-		gomega.Expect(time.Since(restart)).To(gomega.BeNumerically(">=", grace-time.Second), "the grace period is that of the pod")
+		gomega.Expect(time.Since(restart)).To(gomega.BeNumerically(">=", grace-time.Second), "the restarted container must get the pod's full grace period")
 		expectUntouched(pod, restarted, "main")
 		status, _ := podutil.GetContainerStatus(restarted.Status.ContainerStatuses, "stubborn")
 		gomega.Expect(status.RestartCount).To(gomega.Equal(int32(1)), "restart count")
 	})
 
-	ginkgo.It("should start again in a new sandbox after the old one was stopped", func(ctx context.Context) {
+	ginkgo.It("should restart all containers in a new sandbox after the sandbox is stopped", func(ctx context.Context) {
 		endpoint := newLocalDaemon("containerd").cluster(ctx).RuntimeEndpoint
 		runtime, err := remote.NewRemoteRuntimeService(ctx, endpoint, time.Minute, nil, false)
 		framework.ExpectNoError(err, "connect to %s", endpoint)
@@ -90,8 +90,8 @@ var _ = SIGDescribe("Dynamic Containers that restart", framework.WithFeatureGate
 		gomega.Expect(sandboxes).To(gomega.HaveLen(1), "sandboxes of the pod")
 
 		framework.ExpectNoError(runtime.StopPodSandbox(ctx, sandboxes[0].Id))
-		// Once, if the runtime needs less than a second for each container (see outliveSandboxStop in the kubelet), and twice on a node
-		// that is too busy for that.
+		// Accept any nonzero restart count. Each container restarts once if the container runtime stops
+		// it in less than a second, but can restart twice on a busy node.
 		gomega.Eventually(ctx, framework.GetObject(podClient.Get, pod.Name, metav1.GetOptions{})).WithTimeout(f.Timeouts.PodStart).
 			Should(gomega.Satisfy(func(pod *v1.Pod) bool {
 				return !slices.ContainsFunc(pod.Status.ContainerStatuses, func(s v1.ContainerStatus) bool { return !isRunning(&s) || s.RestartCount == 0 })

@@ -40,8 +40,8 @@ var _ = SIGDescribe("Dynamic Containers behind a Service", framework.WithFeature
 	f := framework.NewDefaultFramework("dynamic-containers-service")
 	f.NamespacePodSecurityLevel = admissionapi.LevelBaseline
 
-	// answering returns a container that serves its name at a port called http.
-	answering := func(name string, port int32) v1.Container {
+	// serverContainer returns a container that responds with its own name on a port named "http".
+	serverContainer := func(name string, port int32) v1.Container {
 		return v1.Container{
 			Name:  name,
 			Image: imageutils.GetE2EImage(imageutils.Agnhost),
@@ -50,12 +50,12 @@ var _ = SIGDescribe("Dynamic Containers behind a Service", framework.WithFeature
 		}
 	}
 
-	ginkgo.It("should get the traffic for a named port in the container that has it", func(ctx context.Context) {
+	ginkgo.It("should route traffic for a named port to the container that declares the port", func(ctx context.Context) {
 		podClient := e2epod.NewPodClient(f)
 		client := podClient.CreateSync(ctx, e2epod.NewAgnhostPod(f.Namespace.Name, "client", nil, nil, nil, "netexec", "--http-port=8080", "--udp-port=-1"))
 		pod := dynamicPod("main")
 		pod.Labels = map[string]string{"name": "dynamic"}
-		pod.Spec.Containers = append(pod.Spec.Containers, answering("blue", 8080))
+		pod.Spec.Containers = append(pod.Spec.Containers, serverContainer("blue", 8080))
 		pod = podClient.CreateSync(ctx, pod)
 		service, err := f.ClientSet.CoreV1().Services(f.Namespace.Name).Create(ctx, &v1.Service{
 			ObjectMeta: metav1.ObjectMeta{Name: "dynamic"},
@@ -63,8 +63,9 @@ var _ = SIGDescribe("Dynamic Containers behind a Service", framework.WithFeature
 		}, metav1.CreateOptions{})
 		framework.ExpectNoError(err)
 
-		// ask returns the ports in the EndpointSlices and who answers a request to the Service, which another pod sends.
-		ask := func(ctx context.Context) (string, error) {
+		// probeService returns the ports in the EndpointSlices, followed by the name of the container
+		// that responds to a request from the client pod.
+		probeService := func(ctx context.Context) (string, error) {
 			slices, err := f.ClientSet.DiscoveryV1().EndpointSlices(f.Namespace.Name).List(ctx, metav1.ListOptions{LabelSelector: discoveryv1.LabelServiceName + "=" + service.Name})
 			if err != nil {
 				return "", err
@@ -89,25 +90,26 @@ var _ = SIGDescribe("Dynamic Containers behind a Service", framework.WithFeature
 		}
 		expect := func(want string) {
 			ginkgo.GinkgoHelper()
-			gomega.Eventually(ctx, ask).WithTimeout(f.Timeouts.PodStart).Should(gomega.Equal(want))
-			// It stays so. A single request may get no answer in time.
+			gomega.Eventually(ctx, probeService).WithTimeout(f.Timeouts.PodStart).Should(gomega.Equal(want))
+			// Verify that the result is stable. gomega.Consistently would be flaky here, because a single
+			// request can time out.
 			time.Sleep(3 * time.Second)
-			gomega.Eventually(ctx, ask).WithTimeout(f.Timeouts.PodStart).Should(gomega.Equal(want))
+			gomega.Eventually(ctx, probeService).WithTimeout(f.Timeouts.PodStart).Should(gomega.Equal(want))
 		}
 		expect("8080 blue")
 
-		ginkgo.By("swapping the container")
+		ginkgo.By("replacing the container")
 		updateDynamic(ctx, f, pod.Name, func(pod *v1.Pod) {
-			pod.Spec.Containers = []v1.Container{answering("green", 8081), pod.Spec.Containers[0]}
+			pod.Spec.Containers = []v1.Container{serverContainer("green", 8081), pod.Spec.Containers[0]}
 		})
 		expect("8081 green")
 
-		ginkgo.By("removing it")
+		ginkgo.By("removing the container")
 		patchDynamic(ctx, f, pod.Name, patchToRemove("green"))
 		expect("")
 
-		ginkgo.By("adding another one")
-		patchDynamic(ctx, f, pod.Name, patchToAdd(answering("red", 8082)))
+		ginkgo.By("adding another container")
+		patchDynamic(ctx, f, pod.Name, patchToAdd(serverContainer("red", 8082)))
 		expect("8082 red")
 	})
 })

@@ -39,11 +39,11 @@ import (
 	"k8s.io/utils/ptr"
 )
 
-var _ = SIGDescribe("Dynamic Containers of which a pod has had thousands", framework.WithFeatureGate(features.DynamicContainers), framework.WithSlow(), framework.WithSerial(), func() {
+var _ = SIGDescribe("Dynamic Containers soak test", framework.WithFeatureGate(features.DynamicContainers), framework.WithSlow(), framework.WithSerial(), func() {
 	f := framework.NewDefaultFramework("dynamic-containers-soak")
 	f.NamespacePodSecurityLevel = admissionapi.LevelBaseline
 
-	ginkgo.It("should leave nothing behind but the newest ones", func(ctx context.Context) {
+	ginkgo.It("should not leak node resources after thousands of containers are added and removed", func(ctx context.Context) {
 		const warmUp, rounds, perRound = 10, 200, 10
 		kubelet := newLocalDaemon("kubelet")
 		podClient := e2epod.NewPodClient(f)
@@ -76,7 +76,8 @@ var _ = SIGDescribe("Dynamic Containers of which a pod has had thousands", frame
 				terminated := slices.DeleteFunc(pod.Status.ContainerStatuses, func(s v1.ContainerStatus) bool { return !isTerminated(&s) })
 				return len(terminated), nil
 			}).WithTimeout(f.Timeouts.PodStart).Should(gomega.Equal(maxRemovedContainerStatuses))
-			// What is kept in the runtime is deleted after the status says so, and idle connections end.
+			// Wait for runtime containers to be deleted, which happens after the status update, and for idle
+			// connections to close.
 			time.Sleep(45 * time.Second)
 		}
 
@@ -85,38 +86,38 @@ var _ = SIGDescribe("Dynamic Containers of which a pod has had thousands", frame
 		run(rounds)
 		after := countOnNode(ctx, f, kubelet, pod)
 		var table strings.Builder
-		for _, what := range slices.Sorted(maps.Keys(after)) {
-			fmt.Fprintf(&table, "%-45s %12.0f -> %12.0f\n", what, before[what], after[what])
+		for _, name := range slices.Sorted(maps.Keys(after)) {
+			fmt.Fprintf(&table, "%-45s %12.0f -> %12.0f\n", name, before[name], after[name])
 		}
 		ginkgo.AddReportEntry(fmt.Sprintf("Before and after %d containers", rounds*perRound), table.String())
 		var grown []string
-		for what, count := range after {
-			if count > before[what]*soakTolerance[what]+before[what] {
-				grown = append(grown, fmt.Sprintf("%s: %v -> %v", what, before[what], count))
+		for name, count := range after {
+			if count > before[name]*soakTolerance[name]+before[name] {
+				grown = append(grown, fmt.Sprintf("%s: %v -> %v", name, before[name], count))
 			}
 		}
-		gomega.Expect(grown).To(gomega.BeEmpty(), "what has grown after %d containers", rounds*perRound)
+		gomega.Expect(grown).To(gomega.BeEmpty(), "counts that grew after %d containers", rounds*perRound)
 		current, err := podClient.Get(ctx, pod.Name, metav1.GetOptions{})
 		framework.ExpectNoError(err)
 		expectUntouched(pod, current, "main")
 	})
 })
 
-// soakTolerance is how much, as a share, a count may be more after the soak than before it without
-// being taken for a leak. 2,000 leaked objects of any kind would be far more.
+// soakTolerance is the fraction by which each count may grow during the soak test before it is
+// considered a leak. Leaking one object for each of the 2,000 containers would far exceed it.
 var soakTolerance = map[string]float64{
-	"goroutines of the kubelet": 0.1,
-	"open files of the kubelet": 0.1,
-	"mounts":                    0.1,
-	"resident bytes":            0.2,
-	"samples of /metrics":       0.02,
+	"kubelet goroutines": 0.1,
+	"kubelet open files": 0.1,
+	"mounts":             0.1,
+	"resident bytes":     0.2,
+	"/metrics samples":   0.02,
 }
 
-// soakContainers is the number of containers so far: each has a name of its own.
+// soakContainers counts the containers created so far, so that each gets a unique name.
 var soakContainers int
 
-// soakContainer returns a container with a subpath of a volume and, if it is probed, with all probes.
-// Not all are: the probes of ten containers keep a small machine busy with nothing else.
+// soakContainer returns a container with a subPath mount and, if probed is true, all three probes.
+// Only some containers are probed, because probing ten containers saturates a small machine.
 func soakContainer(name string, probed bool) v1.Container {
 	container := sleepingContainer(name)
 	if probed {
@@ -129,7 +130,8 @@ func soakContainer(name string, probed bool) v1.Container {
 
 func isReady(s *v1.ContainerStatus) bool { return s.Ready && ptr.Deref(s.Started, false) }
 
-// countOnNode counts what the kubelet, the runtime and this machine, the node, hold for the pod.
+// countOnNode counts the resources that the kubelet, the container runtime and the node hold for
+// the pod. The node must be this machine.
 func countOnNode(ctx context.Context, f *framework.Framework, kubelet *localDaemon, pod *v1.Pod) map[string]float64 {
 	ginkgo.GinkgoHelper()
 	node, err := f.ClientSet.CoreV1().Nodes().Get(ctx, pod.Spec.NodeName, metav1.GetOptions{})
@@ -138,17 +140,17 @@ func countOnNode(ctx context.Context, f *framework.Framework, kubelet *localDaem
 
 	metrics := kubeletMetrics(ctx, f, node)
 	for metric, samples := range metrics {
-		counts["samples of /metrics"] += float64(len(samples))
+		counts["/metrics samples"] += float64(len(samples))
 		for _, sample := range samples {
 			switch metric {
 			case "kubelet_running_containers":
-				// Of a state in which there is no container now, the metric keeps the last number that was
-				// not zero. So it does not say how many were created and never started; those have logs.
+				// When no container is in a given state, the metric keeps its last nonzero value, so the value
+				// for "created" is unreliable. Such containers are counted through their logs.
 				if state := string(sample.Metric["container_state"]); state != "created" {
 					counts["runtime containers "+state] += float64(sample.Value)
 				}
 			case "go_goroutines":
-				counts["goroutines of the kubelet"] += float64(sample.Value)
+				counts["kubelet goroutines"] += float64(sample.Value)
 			case "process_resident_memory_bytes":
 				counts["resident bytes"] += float64(sample.Value)
 			}
@@ -161,29 +163,30 @@ func countOnNode(ctx context.Context, f *framework.Framework, kubelet *localDaem
 	counts["mounts"] = float64(bytes.Count(mounts, []byte("\n")))
 	descriptors, err := os.ReadDir(fmt.Sprintf("/proc/%d/fd", pid))
 	framework.ExpectNoError(err)
-	counts["open files of the kubelet"] = float64(len(descriptors))
+	counts["kubelet open files"] = float64(len(descriptors))
 	counts["log files and directories"] = countFiles(filepath.Join(cluster.PodLogsDir, fmt.Sprintf("%s_%s_%s", pod.Namespace, pod.Name, pod.UID)), nil)
-	counts["links to logs"] = countFiles("/var/log/containers", func(path string) bool { return strings.Contains(path, pod.Name+"_"+pod.Namespace) })
-	counts["files and directories of the pod"] = countFiles(filepath.Join(cluster.KubeletDir, "pods", string(pod.UID)), func(path string) bool {
+	counts["log symlinks"] = countFiles("/var/log/containers", func(path string) bool { return strings.Contains(path, pod.Name+"_"+pod.Namespace) })
+	counts["pod files and directories"] = countFiles(filepath.Join(cluster.KubeletDir, "pods", string(pod.UID)), func(path string) bool {
 		return !strings.Contains(path, "/volumes/")
 	})
-	counts["cgroups of the pod"] = countFiles("/sys/fs/cgroup", func(path string) bool {
+	counts["pod cgroups"] = countFiles("/sys/fs/cgroup", func(path string) bool {
 		info, err := os.Stat(path)
 		return err == nil && info.IsDir() && strings.Contains(strings.ReplaceAll(path, "_", "-"), string(pod.UID))
 	})
 	return counts
 }
 
-// countFiles counts the files and directories under a directory that are wanted, or all.
-func countFiles(root string, wanted func(path string) bool) float64 {
+// countFiles counts the files and directories under root that match filter. A nil filter matches
+// everything.
+func countFiles(root string, filter func(path string) bool) float64 {
 	ginkgo.GinkgoHelper()
 	count := 0.0
 	framework.ExpectNoError(filepath.WalkDir(root, func(path string, _ fs.DirEntry, err error) error {
 		switch {
-		case os.IsNotExist(err): // It has gone meanwhile.
+		case os.IsNotExist(err): // The file was deleted during the walk.
 		case err != nil:
 			return err
-		case wanted == nil || wanted(path):
+		case filter == nil || filter(path):
 			count++
 		}
 		return nil

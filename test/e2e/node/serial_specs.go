@@ -25,8 +25,9 @@ import (
 	"k8s.io/kubernetes/test/e2e/framework"
 )
 
-// A spec ends before its namespace is deleted. A serial one that fills the node, to see a resize deferred,
-// counts the pods that still end there, and fails when they are gone. So each serial spec waits for them.
+// A spec completes before its namespace is fully deleted. A serial spec that fills the node to
+// defer a resize would count the terminating pods of earlier specs, and then fail when those pods
+// release their resources. Each serial spec therefore waits for earlier namespaces to be deleted.
 func init() {
 	framework.NewFrameworkExtensions = append(framework.NewFrameworkExtensions, func(f *framework.Framework) {
 		ginkgo.BeforeEach(func(ctx context.Context) {
@@ -37,7 +38,7 @@ func init() {
 	})
 }
 
-// waitForEarlierSpecs waits until all namespaces are gone that are being deleted.
+// waitForEarlierSpecs waits until all terminating namespaces are deleted.
 func waitForEarlierSpecs(ctx context.Context, f *framework.Framework) {
 	namespaces, err := f.ClientSet.CoreV1().Namespaces().List(ctx, metav1.ListOptions{})
 	framework.ExpectNoError(err)

@@ -14,8 +14,8 @@ See the License for the specific language governing permissions and
 limitations under the License.
 */
 
-// Package dynamicnode plays a node that adds containers to running pods and removes them, for the tests of
-// what watches pods.
+// Package dynamicnode simulates a node that supports Dynamic Containers, for integration tests of
+// controllers that watch pods.
 package dynamicnode
 
 import (
@@ -57,7 +57,8 @@ func Create(tb testing.TB, client clientset.Interface) {
 	})
 }
 
-// SetContainers changes the main containers of the running pod and returns it.
+// SetContainers replaces the regular containers of a running pod through pods/dynamic and returns
+// the updated pod.
 func SetContainers(tb testing.TB, client clientset.Interface, pod *v1.Pod, containers ...v1.Container) *v1.Pod {
 	tb.Helper()
 	pod = pod.DeepCopy()
@@ -67,7 +68,7 @@ func SetContainers(tb testing.TB, client clientset.Interface, pod *v1.Pod, conta
 		var err error
 		updated, err = client.CoreV1().Pods(pod.Namespace).UpdateDynamic(ctx, pod.Name, pod, metav1.UpdateOptions{})
 		if err != nil && strings.Contains(err.Error(), fmt.Sprintf("node %q not found", Name)) {
-			return false, nil // Admission reads nodes from an informer, which has not seen it yet.
+			return false, nil // The admission plugin's informer has not seen the node yet.
 		}
 		return err == nil, err
 	}); err != nil {
@@ -76,8 +77,9 @@ func SetContainers(tb testing.TB, client clientset.Interface, pod *v1.Pod, conta
 	return updated
 }
 
-// Report writes the status of the pod as its kubelet would and returns the pod. The containers in the spec run
-// and are ready, save those of which a status is given. Removed containers are only reported if one is given.
+// Report updates the pod's status as the kubelet would and returns the updated pod. Containers in
+// the spec are reported as running and ready unless statuses has an entry for them. Removed
+// containers are reported only if statuses has an entry for them.
 func Report(tb testing.TB, client clientset.Interface, pod *v1.Pod, phase v1.PodPhase, statuses ...v1.ContainerStatus) *v1.Pod {
 	tb.Helper()
 	running := func(name string) v1.ContainerStatus {
@@ -114,12 +116,12 @@ func Report(tb testing.TB, client clientset.Interface, pod *v1.Pod, phase v1.Pod
 	return pod
 }
 
-// Unallocated returns the status of a container that was added and that the node has not accepted.
+// Unallocated returns the status of an added container that the kubelet has not allocated.
 func Unallocated(name string) v1.ContainerStatus {
 	return waiting(name, v1.ContainerReasonUnallocated)
 }
 
-// Creating returns the status of a container that the node has accepted and that has not started.
+// Creating returns the status of a container that is allocated but has not started.
 func Creating(name string) v1.ContainerStatus {
 	return waiting(name, "ContainerCreating")
 }

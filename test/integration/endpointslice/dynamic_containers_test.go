@@ -45,12 +45,13 @@ import (
 	"k8s.io/utils/ptr"
 )
 
-// endpointsControllers are both of them, beside an API server and a node with DynamicContainers.
+// endpointsControllers is a test fixture that runs the Endpoints and EndpointSlice controllers
+// against an API server with DynamicContainers enabled.
 type endpointsControllers struct {
 	client     clientset.Interface
-	pods       corelisters.PodLister // what the controllers see
-	writes     atomic.Int64          // of Endpoints and EndpointSlices
-	namespaces int                   // created
+	pods       corelisters.PodLister // the controllers' informer cache
+	writes     atomic.Int64          // number of Endpoints and EndpointSlice writes
+	namespaces int                   // number of namespaces created
 }
 
 type roundTripperFunc func(*http.Request) (*http.Response, error)
@@ -87,7 +88,7 @@ func startEndpointsControllers(t *testing.T) *endpointsControllers {
 	return c
 }
 
-// servedPod is a running pod and a Service that refers to its port by the name http.
+// servedPod is a running pod and a Service that targets the pod's port named "http".
 type servedPod struct {
 	*endpointsControllers
 	pod     *corev1.Pod
@@ -126,8 +127,8 @@ func (p *servedPod) report(t *testing.T, statuses ...corev1.ContainerStatus) {
 	p.pod = dynamicnode.Report(t, p.client, p.pod, corev1.PodRunning, statuses...)
 }
 
-// served returns where the Service leads according to its Endpoints and its EndpointSlices, and the label
-// step of both.
+// served returns the addresses in the Service's Endpoints and EndpointSlices, and the "step" label
+// of each of those objects.
 func (p *servedPod) served(ctx context.Context) (endpoints, endpointSlices, steps []string, err error) {
 	address := func(ip string, port int32, ready bool) string {
 		if !ready {
@@ -165,7 +166,7 @@ func (p *servedPod) served(ctx context.Context) (endpoints, endpointSlices, step
 	return endpoints, endpointSlices, steps, nil
 }
 
-func (p *servedPod) waitFor(t *testing.T, what string, done func(endpoints, endpointSlices, steps []string) bool) {
+func (p *servedPod) waitFor(t *testing.T, description string, done func(endpoints, endpointSlices, steps []string) bool) {
 	t.Helper()
 	var last string
 	if err := wait.PollUntilContextTimeout(t.Context(), 20*time.Millisecond, 2*time.Minute, true, func(ctx context.Context) (bool, error) {
@@ -173,12 +174,12 @@ func (p *servedPod) waitFor(t *testing.T, what string, done func(endpoints, endp
 		last = fmt.Sprintf("Endpoints %q, EndpointSlices %q, error %v", endpoints, endpointSlices, err)
 		return err == nil && done(endpoints, endpointSlices, steps), nil
 	}); err != nil {
-		t.Fatalf("%s: last seen: %s", what, last)
+		t.Fatalf("%s: last seen: %s", description, last)
 	}
 }
 
-// expect waits until the Service leads to these addresses because of what has become of the pod, and checks
-// that this is also what both controllers make of the pod as it is now.
+// expect waits until the pod update alone causes the Service to have the wanted addresses. It then
+// forces both controllers to resync the Service and verifies that the addresses do not change.
 func (p *servedPod) expect(t *testing.T, step string, want ...string) {
 	t.Helper()
 	p.waitFor(t, fmt.Sprintf("%s: want %q", step, want), func(endpoints, endpointSlices, _ []string) bool {
@@ -189,9 +190,9 @@ func (p *servedPod) expect(t *testing.T, step string, want ...string) {
 		pod, err := p.pods.Pods(p.pod.Namespace).Get(p.pod.Name)
 		return err == nil && pod.ResourceVersion == p.pod.ResourceVersion, nil
 	}); err != nil {
-		t.Fatalf("%s: the controllers do not see the pod: %v", step, err)
+		t.Fatalf("%s: the informer cache did not observe the pod update: %v", step, err)
 	}
-	// Labels of a Service are copied when it is synced.
+	// The controllers copy the Service's labels on each sync, so a new label shows that they synced.
 	p.service.Labels = map[string]string{"step": p.pod.ResourceVersion}
 	service, err := p.client.CoreV1().Services(p.service.Namespace).Update(t.Context(), p.service, metav1.UpdateOptions{})
 	if err != nil {
@@ -199,7 +200,7 @@ func (p *servedPod) expect(t *testing.T, step string, want ...string) {
 	}
 	p.service = service
 	var endpoints, endpointSlices []string
-	p.waitFor(t, step+": the Service is not synced", func(e, s, steps []string) bool {
+	p.waitFor(t, step+": the Service was not synced", func(e, s, steps []string) bool {
 		endpoints, endpointSlices = e, s
 		return !slices.ContainsFunc(steps, func(step string) bool { return step != p.service.Labels["step"] })
 	})
@@ -212,7 +213,8 @@ func containerWithPort(name string, port int32) corev1.Container {
 	return corev1.Container{Name: name, Image: "image", Ports: []corev1.ContainerPort{{Name: "http", ContainerPort: port}}}
 }
 
-// A Service that refers to a port by name leads to the container that has it, whatever becomes of the others.
+// A Service with a named target port routes to the container that declares the port, regardless of
+// changes to other containers.
 func TestServiceFollowsNamedPortOfDynamicContainers(t *testing.T) {
 	controllers := startEndpointsControllers(t)
 	const (
@@ -229,7 +231,7 @@ func TestServiceFollowsNamedPortOfDynamicContainers(t *testing.T) {
 		p.setContainers(t, other)
 		p.expect(t, "removed")
 		p.report(t, dynamicnode.Terminated("server", 137, 0))
-		p.expect(t, "stopped")
+		p.expect(t, "terminated")
 	})
 
 	t.Run("a port is added to a pod that is not ready", func(t *testing.T) {
@@ -243,32 +245,32 @@ func TestServiceFollowsNamedPortOfDynamicContainers(t *testing.T) {
 		p.expect(t, "ready", at8081)
 	})
 
-	t.Run("the container with the port is swapped", func(t *testing.T) {
+	t.Run("the container with the port is replaced", func(t *testing.T) {
 		p := controllers.createServedPod(t, corev1.PodSpec{Containers: []corev1.Container{server, other}})
 		p.report(t)
 		p.expect(t, "running", at8080)
 		p.setContainers(t, added, other)
-		p.expect(t, "asked for")
+		p.expect(t, "requested")
 		p.report(t, dynamicnode.Creating("added"), dynamicnode.Terminated("server", 137, 0))
 		p.expect(t, "allocated", at8081+", not ready")
 		p.report(t, dynamicnode.Terminated("server", 137, 0))
 		p.expect(t, "running again", at8081)
 	})
 
-	t.Run("a deferred container does not take the port over", func(t *testing.T) {
+	t.Run("a deferred container does not take over the port", func(t *testing.T) {
 		p := controllers.createServedPod(t, corev1.PodSpec{Containers: []corev1.Container{server, other}})
 		p.report(t)
 		p.expect(t, "running", at8080)
 		p.setContainers(t, added, server, other)
-		p.expect(t, "the node has not seen the added container", at8080)
+		p.expect(t, "the kubelet has not observed the added container", at8080)
 		p.report(t, dynamicnode.Unallocated("added"))
 		p.expect(t, "deferred", at8080)
 		p.setContainers(t, added, other)
 		p.expect(t, "the server is removed")
 		p.report(t, dynamicnode.Unallocated("added"), dynamicnode.Terminated("server", 137, 0))
-		p.expect(t, "the server has stopped")
+		p.expect(t, "the server has terminated")
 		p.report(t, dynamicnode.Terminated("server", 137, 0))
-		p.expect(t, "the added container runs", at8081)
+		p.expect(t, "the added container is running", at8081)
 	})
 
 	t.Run("a deferred container is removed", func(t *testing.T) {
@@ -280,28 +282,28 @@ func TestServiceFollowsNamedPortOfDynamicContainers(t *testing.T) {
 		p.setContainers(t, server, other)
 		p.expect(t, "removed", at8080)
 		p.report(t)
-		p.expect(t, "forgotten", at8080)
+		p.expect(t, "status dropped", at8080)
 	})
 
-	t.Run("the port of a sidecar", func(t *testing.T) {
+	t.Run("a sidecar declares the port", func(t *testing.T) {
 		sidecar := containerWithPort("sidecar", 8080)
 		sidecar.RestartPolicy = ptr.To(corev1.ContainerRestartPolicyAlways)
 		p := controllers.createServedPod(t, corev1.PodSpec{InitContainers: []corev1.Container{sidecar}, Containers: []corev1.Container{other}})
 		p.report(t)
 		p.expect(t, "running", at8080)
 		p.setContainers(t, added, other)
-		p.expect(t, "the node has not seen the added container", at8080)
+		p.expect(t, "the kubelet has not observed the added container", at8080)
 		p.report(t, dynamicnode.Unallocated("added"))
 		p.expect(t, "deferred", at8080)
 		p.report(t)
-		p.expect(t, "main containers come first", at8081)
+		p.expect(t, "regular containers take precedence", at8081)
 		p.setContainers(t, other)
 		p.expect(t, "removed", at8080)
 	})
 }
 
-// The start of a container makes a pod unready if it takes long enough to be reported, and that is written. The
-// rest of what comes and goes is none of the Services' business.
+// Adding and removing containers that do not declare the Service's port causes no Endpoints or
+// EndpointSlice writes, as long as the pod stays ready.
 func TestDynamicContainersWithoutPortsWriteNoEndpoints(t *testing.T) {
 	controllers := startEndpointsControllers(t)
 	server, other := containerWithPort("server", 8080), corev1.Container{Name: "other", Image: "image"}
@@ -318,10 +320,11 @@ func TestDynamicContainersWithoutPortsWriteNoEndpoints(t *testing.T) {
 		p.setContainers(t, server, other)
 		p.report(t, dynamicnode.Terminated(added.Name, 137, 0))
 	}
-	// Updates of a pod are handled in order: when the last one has been written, the others have been handled.
+	// Pod updates are handled in order, so all earlier updates have been handled once the last update
+	// causes a write.
 	p.setContainers(t, other)
 	p.waitFor(t, "removed", func(endpoints, endpointSlices, _ []string) bool { return len(endpoints)+len(endpointSlices) == 0 })
 	if got := p.writes.Load() - before; got != 2 {
-		t.Errorf("got %d writes of Endpoints and EndpointSlices, want one of each, for the removal of the server", got)
+		t.Errorf("got %d writes of Endpoints and EndpointSlices, want one of each for the removal of the server container", got)
 	}
 }

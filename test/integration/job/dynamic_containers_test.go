@@ -27,9 +27,9 @@ import (
 	"k8s.io/utils/ptr"
 )
 
-// A container that is removed from the pod of a Job is killed, and may have been restarted often. What is kept of
-// it decides nothing about the Job, whereas the same status of a container that the pod still has does.
-func TestRemovedContainersDecideNothingAboutJob(t *testing.T) {
+// A removed container is killed and may have a high restart count. Its retained status must not
+// affect the Job, although the same status does affect the Job for a container in the spec.
+func TestRemovedContainersDoNotAffectJob(t *testing.T) {
 	featurestesting.SetDynamicContainersDuringTest(t, true)
 	t.Cleanup(setDurationDuringTest(&jobcontroller.DefaultJobPodFailureBackOff, fastPodFailureBackoff))
 	closeFn, restConfig, clientSet, ns := setup(t, "dynamic-containers")
@@ -48,8 +48,8 @@ func TestRemovedContainersDecideNothingAboutJob(t *testing.T) {
 		restartPolicy v1.RestartPolicy
 		phase         v1.PodPhase
 		statuses      []v1.ContainerStatus
-		// The status of the Job if the container extra was removed from its pod, and if it was not.
-		wantWithout, wantWith batchv1.JobStatus
+		// The expected Job status if the container "extra" was removed from the pod, and if it was not.
+		wantIfRemoved, wantIfInSpec batchv1.JobStatus
 	}{
 		"exit code that fails the job": {
 			spec: batchv1.JobSpec{PodFailurePolicy: &batchv1.PodFailurePolicy{Rules: []batchv1.PodFailurePolicyRule{{
@@ -59,25 +59,25 @@ func TestRemovedContainersDecideNothingAboutJob(t *testing.T) {
 			restartPolicy: v1.RestartPolicyNever,
 			phase:         v1.PodFailed,
 			statuses:      []v1.ContainerStatus{dynamicnode.Terminated("main", 1, 0), dynamicnode.Terminated("extra", 137, 0)},
-			wantWithout:   batchv1.JobStatus{Active: 1, Failed: 1},
-			wantWith:      batchv1.JobStatus{Failed: 1, Conditions: conditions(batchv1.JobReasonPodFailurePolicy, batchv1.JobFailureTarget, batchv1.JobFailed)},
+			wantIfRemoved: batchv1.JobStatus{Active: 1, Failed: 1},
+			wantIfInSpec:  batchv1.JobStatus{Failed: 1, Conditions: conditions(batchv1.JobReasonPodFailurePolicy, batchv1.JobFailureTarget, batchv1.JobFailed)},
 		},
 		"restarts beyond the backoff limit": {
 			spec:          batchv1.JobSpec{BackoffLimit: ptr.To[int32](3)},
 			restartPolicy: v1.RestartPolicyOnFailure,
 			phase:         v1.PodRunning,
 			statuses:      []v1.ContainerStatus{dynamicnode.Terminated("extra", 137, 5)},
-			wantWithout:   batchv1.JobStatus{Active: 1, Ready: ptr.To[int32](1)},
-			// Its pod is deleted, and no kubelet ends it.
-			wantWith: batchv1.JobStatus{Failed: 1, Terminating: ptr.To[int32](1), Conditions: conditions(batchv1.JobReasonBackoffLimitExceeded, batchv1.JobFailureTarget)},
+			wantIfRemoved: batchv1.JobStatus{Active: 1, Ready: ptr.To[int32](1)},
+			// The pod is deleted but stays terminating, because no kubelet is running.
+			wantIfInSpec: batchv1.JobStatus{Failed: 1, Terminating: ptr.To[int32](1), Conditions: conditions(batchv1.JobReasonBackoffLimitExceeded, batchv1.JobFailureTarget)},
 		},
 	} {
-		for _, without := range []bool{true, false} {
-			want, container := tc.wantWith, "a container"
-			if without {
-				want, container = tc.wantWithout, "a removed container"
+		for _, removed := range []bool{true, false} {
+			want, container := tc.wantIfInSpec, "a container"
+			if removed {
+				want, container = tc.wantIfRemoved, "a removed container"
 			}
-			t.Run(name+" of "+container, func(t *testing.T) {
+			t.Run(name+" in "+container, func(t *testing.T) {
 				ctx, cancel := startJobControllerAndWaitForCaches(t, restConfig)
 				t.Cleanup(cancel)
 				job := &batchv1.Job{Spec: *tc.spec.DeepCopy()}
@@ -96,7 +96,7 @@ func TestRemovedContainersDecideNothingAboutJob(t *testing.T) {
 					t.Fatal(err)
 				}
 				pod := dynamicnode.Report(t, clientSet, pods[0], v1.PodRunning)
-				if without {
+				if removed {
 					pod = dynamicnode.SetContainers(t, clientSet, pod, pod.Spec.Containers[0])
 				}
 				dynamicnode.Report(t, clientSet, pod, tc.phase, tc.statuses...)

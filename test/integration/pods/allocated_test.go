@@ -48,7 +48,7 @@ import (
 	"k8s.io/kubernetes/test/integration/framework"
 )
 
-// fakeKubelet is what the API server finds at the address of a node.
+// fakeKubelet is an HTTPS server that stands in for the kubelet of a node.
 type fakeKubelet struct {
 	*httptest.Server
 	lock    sync.Mutex
@@ -56,7 +56,8 @@ type fakeKubelet struct {
 	path    string
 }
 
-// startFakeKubelet serves over TLS, and returns the flag that makes an API server trust it.
+// startFakeKubelet starts a fakeKubelet and returns it with the API server flag that trusts its
+// certificate.
 func startFakeKubelet(t *testing.T) (*fakeKubelet, string) {
 	t.Helper()
 	kubelet := &fakeKubelet{}
@@ -76,7 +77,7 @@ func startFakeKubelet(t *testing.T) (*fakeKubelet, string) {
 	return kubelet, "--kubelet-certificate-authority=" + caFile
 }
 
-// handle replaces what the kubelet answers.
+// handle sets the handler for subsequent requests.
 func (k *fakeKubelet) handle(handler http.HandlerFunc) {
 	k.lock.Lock()
 	defer k.lock.Unlock()
@@ -90,7 +91,7 @@ func (k *fakeKubelet) lastPath() string {
 	return k.path
 }
 
-// setNodeAddress makes the API server find the kubelet of the node at the address.
+// setNodeAddress sets the address at which the API server connects to the node's kubelet.
 func setNodeAddress(t *testing.T, client clientset.Interface, node string, address string) {
 	t.Helper()
 	host, portText, err := net.SplitHostPort(address)
@@ -113,9 +114,9 @@ func setNodeAddress(t *testing.T, client clientset.Interface, node string, addre
 	}
 }
 
-// allocated answers with the pod, as a kubelet does which has allocated the image "allocated" to
-// all containers, changed.
-func allocated(pod *v1.Pod, change func(*v1.Pod)) http.HandlerFunc {
+// serveAllocatedPod returns a handler that serves the pod as the kubelet would, with every
+// container's image set to "allocated". If change is not nil, it is applied to the response.
+func serveAllocatedPod(pod *v1.Pod, change func(*v1.Pod)) http.HandlerFunc {
 	pod = pod.DeepCopy()
 	pod.APIVersion, pod.Kind = "v1", "Pod"
 	pod.Status = v1.PodStatus{}
@@ -132,7 +133,7 @@ func allocated(pod *v1.Pod, change func(*v1.Pod)) http.HandlerFunc {
 	}
 }
 
-// The allocated pod comes from the kubelet, in every format that a client can ask for.
+// pods/allocated returns the pod from the kubelet, in every format that a client can request.
 func TestAllocated(t *testing.T) {
 	kubelet, trust := startFakeKubelet(t)
 	client, _ := startDynamicServer(t, true, trust)
@@ -141,7 +142,7 @@ func TestAllocated(t *testing.T) {
 	setNodeAddress(t, client, dynamicNode, kubelet.Listener.Addr().String())
 	pods := client.CoreV1().Pods(ns.Name)
 	pod := createRunningPod(t, client, ns.Name, dynamicNode)
-	kubelet.handle(allocated(pod, nil))
+	kubelet.handle(serveAllocatedPod(pod, nil))
 
 	want := pod.DeepCopy()
 	want.Status = v1.PodStatus{}
@@ -166,7 +167,7 @@ func TestAllocated(t *testing.T) {
 		}
 		compare(t, got)
 		if want, got := "/allocatedPods/"+ns.Name+"/"+pod.Name+"/"+string(pod.UID), kubelet.lastPath(); got != want {
-			t.Errorf("the kubelet was asked for %s, want %s", got, want)
+			t.Errorf("got kubelet request path %s, want %s", got, want)
 		}
 	})
 
@@ -237,7 +238,7 @@ func TestAllocated(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		kubelet.handle(allocated(mirror, func(pod *v1.Pod) {
+		kubelet.handle(serveAllocatedPod(mirror, func(pod *v1.Pod) {
 			pod.UID = "static-uid"
 			pod.ResourceVersion = ""
 		}))
@@ -249,7 +250,7 @@ func TestAllocated(t *testing.T) {
 			t.Errorf("unexpected pod: %v", got)
 		}
 		if want, got := "/allocatedPods/"+ns.Name+"/static", kubelet.lastPath(); got != want {
-			t.Errorf("the kubelet was asked for %s, want %s", got, want)
+			t.Errorf("got kubelet request path %s, want %s", got, want)
 		}
 	})
 
@@ -264,7 +265,7 @@ func TestAllocated(t *testing.T) {
 	})
 }
 
-// Whatever is wrong with the node ends in an API status, within the timeout of kubelet operations.
+// Every node failure results in an API status error within the kubelet timeout.
 func TestAllocatedErrors(t *testing.T) {
 	kubelet, trust := startFakeKubelet(t)
 	client, _ := startDynamicServer(t, true, trust, "--kubelet-timeout=5s")
@@ -279,9 +280,9 @@ func TestAllocatedErrors(t *testing.T) {
 			_, _ = w.Write([]byte(text))
 		}
 	}
-	elsewhere := httptest.NewServer(allocated(pod, nil))
-	defer elsewhere.Close()
-	// All servers of httptest have the same certificate, unless they are given another.
+	redirectTarget := httptest.NewServer(serveAllocatedPod(pod, nil))
+	defer redirectTarget.Close()
+	// All httptest servers share one certificate by default, so generate an untrusted certificate.
 	certificate, key, err := certutil.GenerateSelfSignedCertKey("kubelet", []net.IP{net.IPv4(127, 0, 0, 1)}, nil)
 	if err != nil {
 		t.Fatal(err)
@@ -290,7 +291,7 @@ func TestAllocatedErrors(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	untrusted := httptest.NewUnstartedServer(allocated(pod, nil))
+	untrusted := httptest.NewUnstartedServer(serveAllocatedPod(pod, nil))
 	untrusted.TLS = &tls.Config{Certificates: []tls.Certificate{pair}}
 	untrusted.StartTLS()
 	defer untrusted.Close()
@@ -302,19 +303,19 @@ func TestAllocatedErrors(t *testing.T) {
 		want    metav1.StatusReason
 		message string
 	}{
-		"absent pod":                      {pod: "absent", want: metav1.StatusReasonNotFound, message: `pods "absent" not found`},
-		"unscheduled pod":                 {pod: unscheduled.Name, want: metav1.StatusReasonNotFound, message: "not assigned to a node"},
-		"kubelet is down":                 {address: "127.0.0.1:1", want: metav1.StatusReasonServiceUnavailable, message: "connection refused"},
-		"kubelet without the endpoint":    {handler: status(http.StatusNotFound, "404: Page Not Found"), want: metav1.StatusReasonServiceUnavailable, message: "does not serve allocated pods"},
-		"pod is not admitted":             {handler: status(http.StatusNotFound, "pod not found"), want: metav1.StatusReasonNotFound, message: "has not admitted the pod"},
-		"API server is not allowed":       {handler: status(http.StatusUnauthorized, "Unauthorized"), want: metav1.StatusReasonInternalError, message: "401 Unauthorized"},
-		"pod of another namespace":        {handler: allocated(pod, func(pod *v1.Pod) { pod.Namespace = "other" }), want: metav1.StatusReasonInternalError, message: "it is the pod other/"},
-		"pod of another name":             {handler: allocated(pod, func(pod *v1.Pod) { pod.Name = "other" }), want: metav1.StatusReasonInternalError, message: "/other"},
-		"earlier pod of the same name":    {handler: allocated(pod, func(pod *v1.Pod) { pod.UID = "other" }), want: metav1.StatusReasonNotFound, message: "another pod of this name"},
-		"answer that is too large":        {handler: allocated(pod, func(pod *v1.Pod) { pod.Spec.Hostname = strings.Repeat("x", 9*1024*1024) }), want: metav1.StatusReasonInternalError, message: "larger than"},
-		"redirect":                        {handler: http.RedirectHandler(elsewhere.URL, http.StatusTemporaryRedirect).ServeHTTP, want: metav1.StatusReasonInternalError, message: "307 Temporary Redirect"},
-		"kubelet that hangs":              {handler: func(_ http.ResponseWriter, req *http.Request) { <-req.Context().Done() }, want: metav1.StatusReasonTimeout, message: "cannot get the allocated pod"},
-		"certificate that is not trusted": {address: untrusted.Listener.Addr().String(), want: metav1.StatusReasonServiceUnavailable, message: "x509: "},
+		"absent pod":                     {pod: "absent", want: metav1.StatusReasonNotFound, message: `pods "absent" not found`},
+		"unscheduled pod":                {pod: unscheduled.Name, want: metav1.StatusReasonNotFound, message: "not assigned to a node"},
+		"kubelet is down":                {address: "127.0.0.1:1", want: metav1.StatusReasonServiceUnavailable, message: "connection refused"},
+		"kubelet without the endpoint":   {handler: status(http.StatusNotFound, "404: Page Not Found"), want: metav1.StatusReasonServiceUnavailable, message: "does not serve allocated pods"},
+		"pod is not admitted":            {handler: status(http.StatusNotFound, "pod not found"), want: metav1.StatusReasonNotFound, message: "has not admitted the pod"},
+		"API server is unauthorized":     {handler: status(http.StatusUnauthorized, "Unauthorized"), want: metav1.StatusReasonInternalError, message: "401 Unauthorized"},
+		"pod in another namespace":       {handler: serveAllocatedPod(pod, func(pod *v1.Pod) { pod.Namespace = "other" }), want: metav1.StatusReasonInternalError, message: "got pod other/"},
+		"pod with another name":          {handler: serveAllocatedPod(pod, func(pod *v1.Pod) { pod.Name = "other" }), want: metav1.StatusReasonInternalError, message: "/other"},
+		"earlier pod with the same name": {handler: serveAllocatedPod(pod, func(pod *v1.Pod) { pod.UID = "other" }), want: metav1.StatusReasonNotFound, message: "a different pod with this name"},
+		"response is too large":          {handler: serveAllocatedPod(pod, func(pod *v1.Pod) { pod.Spec.Hostname = strings.Repeat("x", 9*1024*1024) }), want: metav1.StatusReasonInternalError, message: "larger than"},
+		"redirect":                       {handler: http.RedirectHandler(redirectTarget.URL, http.StatusTemporaryRedirect).ServeHTTP, want: metav1.StatusReasonInternalError, message: "307 Temporary Redirect"},
+		"kubelet hangs":                  {handler: func(_ http.ResponseWriter, req *http.Request) { <-req.Context().Done() }, want: metav1.StatusReasonTimeout, message: "cannot get the allocated pod"},
+		"untrusted certificate":          {address: untrusted.Listener.Addr().String(), want: metav1.StatusReasonServiceUnavailable, message: "x509: "},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -332,27 +333,28 @@ func TestAllocatedErrors(t *testing.T) {
 				t.Errorf("got pod %v and error %v, want reason %s and message %q", got, err, test.want, test.message)
 			}
 			if elapsed := time.Since(start); elapsed > 30*time.Second {
-				t.Errorf("the answer took %s", elapsed)
+				t.Errorf("the request took %s", elapsed)
 			}
 		})
 	}
 }
 
-// With the gate off there is no such subresource, neither to call nor to discover nor documented.
+// With the feature gate disabled, pods/allocated is not served and is absent from discovery and
+// OpenAPI.
 func TestAllocatedDisabled(t *testing.T) {
 	kubelet, trust := startFakeKubelet(t)
-	for name, enabled := range map[string]bool{"off": false, "on": true} {
+	for name, enabled := range map[string]bool{"disabled": false, "enabled": true} {
 		t.Run(name, func(t *testing.T) {
 			client, _ := startDynamicServer(t, enabled, trust)
 			ns := framework.CreateNamespaceOrDie(client, "allocated-disabled", t)
 			defer framework.DeleteNamespaceOrDie(client, ns, t)
 			setNodeAddress(t, client, dynamicNode, kubelet.Listener.Addr().String())
 			pod := createRunningPod(t, client, ns.Name, dynamicNode)
-			kubelet.handle(allocated(pod, nil))
+			kubelet.handle(serveAllocatedPod(pod, nil))
 
 			_, err := client.CoreV1().Pods(ns.Name).GetAllocated(t.Context(), pod.Name, metav1.GetOptions{})
 			if enabled && err != nil || !enabled && !apierrors.IsNotFound(err) {
-				t.Errorf("get of pods/allocated with the gate %s: %v", name, err)
+				t.Errorf("get pods/allocated with the feature gate %s: %v", name, err)
 			}
 			resources, err := client.Discovery().ServerResourcesForGroupVersion("v1")
 			if err != nil {
@@ -377,15 +379,15 @@ func TestAllocatedDisabled(t *testing.T) {
 			for _, subresource := range []string{"allocated", "dynamic"} {
 				path := `"/api/v1/namespaces/{namespace}/pods/{name}/` + subresource + `"`
 				if strings.Contains(string(openAPI), path) != enabled {
-					t.Errorf("with the gate %s, is %s in OpenAPI: %v", name, path, !enabled)
+					t.Errorf("feature gate %s: unexpected presence of %s in OpenAPI: %v", name, path, !enabled)
 				}
 			}
 		})
 	}
 }
 
-// Who may view a namespace may read what is allocated for its pods. Permission on pods alone, and
-// being the node of the pod, do not suffice.
+// The view role can read pods/allocated. Permission on pods alone is not sufficient, and the pod's
+// own node is denied.
 func TestAllocatedRBAC(t *testing.T) {
 	kubelet, trust := startFakeKubelet(t)
 	client, config := startDynamicServer(t, true, trust, "--authorization-mode=Node,RBAC")
@@ -393,7 +395,7 @@ func TestAllocatedRBAC(t *testing.T) {
 	defer framework.DeleteNamespaceOrDie(client, ns, t)
 	setNodeAddress(t, client, dynamicNode, kubelet.Listener.Addr().String())
 	pod := createRunningPod(t, client, ns.Name, dynamicNode)
-	kubelet.handle(allocated(pod, nil))
+	kubelet.handle(serveAllocatedPod(pod, nil))
 
 	check := func(t *testing.T, user rest.ImpersonationConfig, allow bool) {
 		t.Helper()
@@ -401,15 +403,15 @@ func TestAllocatedRBAC(t *testing.T) {
 		as.Impersonate = user
 		_, err := clientset.NewForConfigOrDie(as).CoreV1().Pods(ns.Name).GetAllocated(t.Context(), pod.Name, metav1.GetOptions{})
 		if allow && err != nil {
-			t.Errorf("get of pods/allocated: %v", err)
+			t.Errorf("get pods/allocated: %v", err)
 		}
 		if !allow && !apierrors.IsForbidden(err) {
-			t.Errorf("get of pods/allocated: got error %v, want forbidden", err)
+			t.Errorf("get pods/allocated: got error %v, want forbidden", err)
 		}
 	}
 	defaults := func(role string) []rbacv1.PolicyRule {
 		t.Helper()
-		// Aggregated roles get their rules from a controller, which does not run here; their sources do.
+		// The aggregation controller is not running, so read the rules from the source role.
 		source, err := client.RbacV1().ClusterRoles().Get(t.Context(), "system:aggregate-to-"+role, metav1.GetOptions{})
 		if err != nil {
 			t.Fatal(err)
@@ -423,13 +425,13 @@ func TestAllocatedRBAC(t *testing.T) {
 		rules []rbacv1.PolicyRule
 		allow bool
 	}{
-		"view":                   {rules: defaults("view"), allow: true},
-		"edit":                   {rules: append(defaults("edit"), defaults("view")...), allow: true},
-		"admin":                  {rules: append(append(defaults("admin"), defaults("edit")...), defaults("view")...), allow: true},
-		"only-pods":              {rules: rule("pods")},
-		"only-pods-dynamic":      {rules: rule("pods/dynamic")},
-		"only-pods-allocated":    {rules: rule("pods/allocated"), allow: true},
-		"any-subresource-of-all": {rules: rule("*/allocated"), allow: true},
+		"view":                {rules: defaults("view"), allow: true},
+		"edit":                {rules: append(defaults("edit"), defaults("view")...), allow: true},
+		"admin":               {rules: append(append(defaults("admin"), defaults("edit")...), defaults("view")...), allow: true},
+		"only-pods":           {rules: rule("pods")},
+		"only-pods-dynamic":   {rules: rule("pods/dynamic")},
+		"only-pods-allocated": {rules: rule("pods/allocated"), allow: true},
+		"wildcard-resource":   {rules: rule("*/allocated"), allow: true},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {

@@ -58,7 +58,7 @@ func podSubresources(t *testing.T, client clientset.Interface) sets.Set[string] 
 	return subresources
 }
 
-// openAPIPodSubresources returns the subresources of pods in a version of OpenAPI.
+// openAPIPodSubresources returns the subresources of pods in the OpenAPI document at url.
 func openAPIPodSubresources(t *testing.T, client clientset.Interface, url string) sets.Set[string] {
 	t.Helper()
 	data, err := client.Discovery().RESTClient().Get().AbsPath(url).SetHeader("Accept", "application/json").DoRaw(t.Context())
@@ -81,7 +81,8 @@ func openAPIPodSubresources(t *testing.T, client clientset.Interface, url string
 	return subresources
 }
 
-// A disabled subresource is as if it had never been there, for everyone; the others work.
+// A disabled subresource is not served to any user and is absent from discovery and OpenAPI. Other
+// subresources are unaffected.
 func TestDisablePodSubresources(t *testing.T) {
 	var all sets.Set[string]
 	t.Run("nothing is disabled by default", func(t *testing.T) {
@@ -110,7 +111,7 @@ func TestDisablePodSubresources(t *testing.T) {
 	pods := client.CoreV1().Pods(ns.Name)
 	pod := createRunningPod(t, client, ns.Name, dynamicNode)
 
-	t.Run("requests are answered with 404", func(t *testing.T) {
+	t.Run("requests return 404", func(t *testing.T) {
 		path := func(subresource string) string {
 			return "/api/v1/namespaces/" + ns.Name + "/pods/" + pod.Name + "/" + subresource
 		}
@@ -146,12 +147,12 @@ func TestDisablePodSubresources(t *testing.T) {
 			reported.Status.ContainerStatuses[i].Resources = &v1.ResourceRequirements{}
 		}
 		if reported, err := pods.UpdateStatus(t.Context(), reported, metav1.UpdateOptions{}); err != nil {
-			t.Errorf("update of pods/status: %v", err)
+			t.Errorf("update pods/status: %v", err)
 		} else if _, err := pods.UpdateResize(t.Context(), pod.Name, reported, metav1.UpdateOptions{}); err != nil {
-			t.Errorf("update of pods/resize: %v", err)
+			t.Errorf("update pods/resize: %v", err)
 		}
 		if err := client.CoreV1().RESTClient().Get().AbsPath("/api/v1/namespaces/"+ns.Name+"/pods/"+pod.Name+"/log").Param("container", "unknown").Do(t.Context()).Error(); err == nil || !strings.Contains(err.Error(), "container unknown is not valid for pod") {
-			t.Errorf("get of pods/log: %v", err)
+			t.Errorf("get pods/log: %v", err)
 		}
 		toBind, err := pods.Create(t.Context(), &v1.Pod{
 			ObjectMeta: metav1.ObjectMeta{GenerateName: "to-bind-"},
@@ -164,14 +165,14 @@ func TestDisablePodSubresources(t *testing.T) {
 		}
 		binding := &v1.Binding{ObjectMeta: metav1.ObjectMeta{Name: toBind.Name}, Target: v1.ObjectReference{Kind: "Node", Name: dynamicNode}}
 		if err := pods.Bind(t.Context(), binding, metav1.CreateOptions{}); err != nil {
-			t.Errorf("create of pods/binding: %v", err)
+			t.Errorf("create pods/binding: %v", err)
 		}
 		if err := pods.Delete(t.Context(), toBind.Name, *metav1.NewDeleteOptions(0)); err != nil {
 			t.Error(err)
 		}
 	})
 
-	t.Run("other resources keep theirs", func(t *testing.T) {
+	t.Run("subresources of other resources are unaffected", func(t *testing.T) {
 		resources, err := clientset.NewForConfigOrDie(config).Discovery().ServerResourcesForGroupVersion("v1")
 		if err != nil {
 			t.Fatal(err)
@@ -182,10 +183,10 @@ func TestDisablePodSubresources(t *testing.T) {
 	})
 }
 
-// A pod that was changed through a subresource can be used after the subresource was disabled.
+// A pod that was updated through a subresource remains usable after the subresource is disabled.
 func TestDisablePodSubresourcesAfterUse(t *testing.T) {
 	featurestesting.SetDynamicContainersDuringTest(t, true)
-	// Both servers have the same data, as one that is restarted with another flag.
+	// Both servers share storage, which simulates a restart with different flags.
 	storage := framework.SharedEtcd()
 	start := func(flags ...string) (*kubeapiservertesting.TestServer, *clientset.Clientset) {
 		server := kubeapiservertesting.StartTestServerOrDie(t, nil, append(framework.DefaultTestServerFlags(), flags...), storage)
@@ -213,7 +214,7 @@ func TestDisablePodSubresourcesAfterUse(t *testing.T) {
 	err = wait.PollUntilContextTimeout(t.Context(), 50*time.Millisecond, wait.ForeverTestTimeout, true, func(ctx context.Context) (bool, error) {
 		_, err := client.CoreV1().Pods(ns.Name).Patch(ctx, "pod", types.ApplyYAMLPatchType, apply, metav1.PatchOptions{FieldManager: "manager"}, "dynamic")
 		if err != nil && strings.Contains(err.Error(), fmt.Sprintf("node %q not found", dynamicNode)) {
-			return false, nil // Admission reads nodes from an informer, which may not have seen it yet.
+			return false, nil // The admission plugin's informer has not seen the node yet.
 		}
 		return err == nil, err
 	})
@@ -228,29 +229,29 @@ func TestDisablePodSubresourcesAfterUse(t *testing.T) {
 	labels := applyconfigurations.Pod("pod", ns.Name).WithLabels(map[string]string{"a": "b"})
 	pod, err := pods.Apply(t.Context(), labels, metav1.ApplyOptions{FieldManager: "manager"})
 	if err != nil {
-		t.Fatalf("apply of the pod: %v", err)
+		t.Fatalf("apply the pod: %v", err)
 	}
 	if diff := cmp.Diff(sets.New("a", "b"), sets.New(containerNames(pod)...)); diff != "" {
 		t.Errorf("unexpected containers (-want +got):\n%s", diff)
 	}
 	pod.Status.Message = "still reported"
 	if _, err := pods.UpdateStatus(t.Context(), pod, metav1.UpdateOptions{}); err != nil {
-		t.Errorf("update of the status: %v", err)
+		t.Errorf("update the status: %v", err)
 	}
 	if err := pods.Delete(t.Context(), pod.Name, *metav1.NewDeleteOptions(0)); err != nil {
 		t.Errorf("delete: %v", err)
 	}
 }
 
-// A server with a wrong list of subresources does not start.
-func TestDisablePodSubresourcesRefused(t *testing.T) {
+// The API server fails to start if --disable-pod-subresources is invalid.
+func TestDisablePodSubresourcesInvalid(t *testing.T) {
 	for list, want := range map[string]string{
 		"status":          `"status" cannot be disabled`,
 		"exec,binding":    `"binding" cannot be disabled`,
 		"eviction":        `"eviction" cannot be disabled`,
-		"dynamik,resize":  `"dynamik" is not the name of a subresource of pods`,
-		"pods/dynamic":    `"pods/dynamic" is not the name of a subresource of pods`,
-		"dynamic,proxy,*": `"*" is not the name of a subresource of pods`,
+		"dynamik,resize":  `"dynamik" is not a pod subresource`,
+		"pods/dynamic":    `"pods/dynamic" is not a pod subresource`,
+		"dynamic,proxy,*": `"*" is not a pod subresource`,
 	} {
 		t.Run(list, func(t *testing.T) {
 			server, err := kubeapiservertesting.StartTestServer(t, kubeapiservertesting.NewDefaultTestServerOptions(),
@@ -259,7 +260,7 @@ func TestDisablePodSubresourcesRefused(t *testing.T) {
 				server.TearDownFn()
 			}
 			if err == nil || !strings.Contains(err.Error(), want) {
-				t.Errorf("got error %v, want one with %q", err, want)
+				t.Errorf("got error %v, want an error containing %q", err, want)
 			}
 		})
 	}

@@ -37,15 +37,15 @@ import (
 	testutils "k8s.io/kubernetes/test/utils"
 )
 
-// imagePolicyConfig starts a backend for the ImagePolicyWebhook that denies the image "denied", and returns the
-// configuration file of the API server with which it is asked.
+// imagePolicyConfig starts an ImagePolicyWebhook backend that denies the image "denied". It returns
+// the path of an admission configuration file that uses the backend.
 func imagePolicyConfig(t *testing.T) string {
 	t.Helper()
 	url := serveWebhook(t, func(review *v1alpha1.ImageReview) {
 		review.Status.Allowed = true
 		for _, container := range review.Spec.Containers {
 			if container.Image == "denied" {
-				review.Status = v1alpha1.ImageReviewStatus{Reason: "the backend says no"}
+				review.Status = v1alpha1.ImageReviewStatus{Reason: "denied by the test backend"}
 			}
 		}
 	})
@@ -78,24 +78,26 @@ plugins:
 	return config
 }
 
-// pluginTest is an update of a running pod through pods/dynamic that concerns an admission plugin.
+// pluginTest is a test case for how an admission plugin handles an update through pods/dynamic.
 type pluginTest struct {
-	// namespace and account change the namespace and its default service account before they are created.
+	// namespace and account change the namespace and its default service account before they are
+	// created.
 	namespace func(*v1.Namespace)
 	account   func(*v1.ServiceAccount)
-	// before and after prepare the namespace before the pod is created, and once it runs.
+	// The before hook runs before the pod is created. The after hook runs once the pod is running.
 	before, after func(t *testing.T, client clientset.Interface, namespace string)
-	// node is where the pod runs, dynamicNode if empty.
+	// node is the pod's node. It defaults to dynamicNode.
 	node string
-	// createPod changes the pod before it is created, and update changes it then.
+	// createPod modifies the pod before it is created, and update modifies it for the update.
 	createPod, update func(*v1.Pod)
-	// want is in the error, empty if the update is allowed.
+	// want is a substring of the expected error, or empty if the update must be allowed.
 	want string
-	// check looks at the pod as it was updated.
+	// check verifies the updated pod.
 	check func(t *testing.T, client clientset.Interface, pod *v1.Pod)
 }
 
-// Every plugin of the API server that acts on what a pod contains acts on what is changed through pods/dynamic.
+// Every built-in admission plugin that acts on a pod's contents also acts on updates through
+// pods/dynamic.
 func TestDynamicAdmissionPlugins(t *testing.T) {
 	client, _ := startDynamicServerWithFlags(t, true, []string{
 		"--endpoint-reconciler-type=none",
@@ -104,7 +106,7 @@ func TestDynamicAdmissionPlugins(t *testing.T) {
 	})
 	for name, tc := range map[string]pluginTest{
 		"AlwaysPullImages": {
-			update: withW(func(w *v1.Container) { w.ImagePullPolicy = v1.PullNever }),
+			update: withAddedContainer(func(w *v1.Container) { w.ImagePullPolicy = v1.PullNever }),
 			check: func(t *testing.T, _ clientset.Interface, pod *v1.Pod) {
 				if got := pod.Spec.Containers[2].ImagePullPolicy; got != v1.PullAlways {
 					t.Errorf("the added container has pull policy %s", got)
@@ -112,10 +114,10 @@ func TestDynamicAdmissionPlugins(t *testing.T) {
 			},
 		},
 		"ImagePolicyWebhook": {
-			update: withW(func(w *v1.Container) { w.Image = "denied" }),
-			want:   "image policy webhook backend denied one or more images: the backend says no",
+			update: withAddedContainer(func(w *v1.Container) { w.Image = "denied" }),
+			want:   "image policy webhook backend denied one or more images: denied by the test backend",
 		},
-		"PodSecurity/privileges in place of a container with the same image": {
+		"PodSecurity/replacement with the same image and added capabilities": {
 			namespace: func(ns *v1.Namespace) {
 				ns.Labels = map[string]string{"pod-security.kubernetes.io/enforce": "baseline"}
 			},
@@ -127,26 +129,26 @@ func TestDynamicAdmissionPlugins(t *testing.T) {
 			want: `violates PodSecurity "baseline:latest"`,
 		},
 		"PodResizeValidator": {
-			createPod: containersRequest("2"),
-			update:    withW(func(w *v1.Container) { w.Resources = cpuRequests("100") }),
+			createPod: withCPURequests("2"),
+			update:    withAddedContainer(func(w *v1.Container) { w.Resources = cpuRequests("100") }),
 			want:      "node didn't have enough allocatable resources: cpu",
 		},
 		"NodeDeclaredFeatureValidator": {
 			node:   staticNode,
-			update: withW(),
+			update: withAddedContainer(),
 			want:   "DynamicContainers",
 		},
 		"LimitRanger/limit": {
 			before: limitContainers(v1.LimitRangeItem{Max: v1.ResourceList{v1.ResourceMemory: resource.MustParse("1Gi")}}),
-			update: withW(func(w *v1.Container) {
+			update: withAddedContainer(func(w *v1.Container) {
 				w.Resources.Limits = v1.ResourceList{v1.ResourceMemory: resource.MustParse("2Gi")}
 			}),
 			want: "maximum memory usage per Container is 1Gi, but limit is 2Gi",
 		},
 		"LimitRanger/defaults": {
-			createPod: containersRequest("2"),
+			createPod: withCPURequests("2"),
 			after:     limitContainers(v1.LimitRangeItem{DefaultRequest: v1.ResourceList{v1.ResourceCPU: resource.MustParse("250m")}}),
-			update:    withW(),
+			update:    withAddedContainer(),
 			check: func(t *testing.T, _ clientset.Interface, pod *v1.Pod) {
 				var got []string
 				for _, container := range pod.Spec.Containers {
@@ -158,45 +160,45 @@ func TestDynamicAdmissionPlugins(t *testing.T) {
 			},
 		},
 		"LimitRanger/removal from a pod above the maximum": {
-			createPod: containersRequest("2", "1"),
+			createPod: withCPURequests("2", "1"),
 			after:     limitPods("1"),
 			update:    func(pod *v1.Pod) { pod.Spec.Containers = pod.Spec.Containers[:1] },
 		},
 		"LimitRanger/addition to a pod above the maximum": {
-			createPod: containersRequest("2", "1"),
+			createPod: withCPURequests("2", "1"),
 			after:     limitPods("1"),
-			update:    withW(func(w *v1.Container) { w.Resources = cpuRequests("100m") }),
+			update:    withAddedContainer(func(w *v1.Container) { w.Resources = cpuRequests("100m") }),
 			want:      "maximum cpu usage per Pod is 1",
 		},
 		"LimitRanger/default that added containers cannot have": {
-			createPod: containersRequest("2"),
+			createPod: withCPURequests("2"),
 			after: limitContainers(v1.LimitRangeItem{DefaultRequest: v1.ResourceList{
 				v1.ResourceCPU: resource.MustParse("250m"), v1.ResourceEphemeralStorage: resource.MustParse("1Gi"),
 			}}),
-			update: withW(),
+			update: withAddedContainer(),
 			want:   `container "w" would get the default for ephemeral-storage of LimitRange "limits"`,
 		},
-		"LimitRanger/default that containers of BestEffort pods cannot have": {
+		"LimitRanger/default that containers in BestEffort pods cannot have": {
 			after:  limitContainers(v1.LimitRangeItem{DefaultRequest: v1.ResourceList{v1.ResourceCPU: resource.MustParse("250m")}}),
-			update: withW(),
-			want:   "if they are the defaults of a LimitRange, set limits of 0 to have none",
+			update: withAddedContainer(),
+			want:   "to override the defaults of a LimitRange, set the limits to 0",
 		},
-		"LimitRanger/default that is turned off for a container": {
+		"LimitRanger/default overridden by zero limits": {
 			after: limitContainers(v1.LimitRangeItem{DefaultRequest: v1.ResourceList{v1.ResourceCPU: resource.MustParse("250m")}}),
-			update: withW(func(w *v1.Container) {
+			update: withAddedContainer(func(w *v1.Container) {
 				w.Resources.Limits = v1.ResourceList{v1.ResourceCPU: resource.MustParse("0"), v1.ResourceMemory: resource.MustParse("0")}
 			}),
 		},
-		"ResourceQuota/beyond the quota": {
-			before:    quotaOfCPU("3"),
-			createPod: containersRequest("1", "1"),
-			update:    withW(func(w *v1.Container) { w.Resources = cpuRequests("1500m") }),
+		"ResourceQuota/quota exceeded": {
+			before:    cpuQuota("3"),
+			createPod: withCPURequests("1", "1"),
+			update:    withAddedContainer(func(w *v1.Container) { w.Resources = cpuRequests("1500m") }),
 			want:      "exceeded quota: quota, requested: requests.cpu=1500m, used: requests.cpu=2, limited: requests.cpu=3",
 		},
 		"ResourceQuota/charged": {
-			before:    quotaOfCPU("4"),
-			createPod: containersRequest("1", "1"),
-			update:    withW(func(w *v1.Container) { w.Resources = cpuRequests("1500m") }),
+			before:    cpuQuota("4"),
+			createPod: withCPURequests("1", "1"),
+			update:    withAddedContainer(func(w *v1.Container) { w.Resources = cpuRequests("1500m") }),
 			check: func(t *testing.T, client clientset.Interface, pod *v1.Pod) {
 				quota, err := client.CoreV1().ResourceQuotas(pod.Namespace).Get(t.Context(), "quota", metav1.GetOptions{})
 				if err != nil {
@@ -208,28 +210,28 @@ func TestDynamicAdmissionPlugins(t *testing.T) {
 				}
 			},
 		},
-		"ResourceQuota/in place of a container that still runs": {
-			before:    quotaOfCPU("2"),
-			createPod: containersRequest("1", "1"),
+		"ResourceQuota/replacement of a container that is still running": {
+			before:    cpuQuota("2"),
+			createPod: withCPURequests("1", "1"),
 			after:     reportResources,
 			update: func(pod *v1.Pod) {
 				pod.ResourceVersion = ""
 				pod.Spec.Containers[1] = v1.Container{Name: "w", Image: "image", Resources: cpuRequests("1")}
 			},
 			want: "exceeded quota: quota, requested: requests.cpu=1, used: requests.cpu=2, limited: requests.cpu=2; " +
-				"removed containers count until they have stopped (b): remove them first, and add others when that has happened",
+				"removed containers count against the quota until they terminate (b): remove them in a separate update and wait for them to terminate before adding containers",
 		},
 		"ServiceAccount/mountable secrets": {
 			account: func(account *v1.ServiceAccount) {
 				account.Annotations = map[string]string{"kubernetes.io/enforce-mountable-secrets": "true"}
 			},
-			update: withW(func(w *v1.Container) {
+			update: withAddedContainer(func(w *v1.Container) {
 				w.EnvFrom = []v1.EnvFromSource{{SecretRef: &v1.SecretEnvSource{LocalObjectReference: v1.LocalObjectReference{Name: "other"}}}}
 			}),
 			want: `container w with envFrom referencing secret.secretName="other" is not allowed`,
 		},
 		"ServiceAccount/token": {
-			update: withW(),
+			update: withAddedContainer(),
 			check: func(t *testing.T, _ clientset.Interface, pod *v1.Pod) {
 				if len(pod.Spec.Containers[0].VolumeMounts) != 1 {
 					t.Fatalf("the pod was created without the token")
@@ -251,23 +253,23 @@ func TestDynamicAdmissionPlugins(t *testing.T) {
 		"Priority/client that dropped the priority": {
 			update: func(pod *v1.Pod) {
 				pod.Spec.Priority, pod.Spec.PreemptionPolicy = nil, nil
-				withW()(pod)
+				withAddedContainer()(pod)
 			},
 		},
 		"DefaultTolerationSeconds/client that dropped the tolerations": {
 			update: func(pod *v1.Pod) {
 				pod.Spec.Tolerations = nil
-				withW()(pod)
+				withAddedContainer()(pod)
 			},
 		},
 		"OwnerReferencesPermissionEnforcement/owner references do not change": {
 			update: func(pod *v1.Pod) {
 				pod.OwnerReferences = []metav1.OwnerReference{{APIVersion: "v1", Kind: "ConfigMap", Name: "owner", UID: "uid"}}
-				withW()(pod)
+				withAddedContainer()(pod)
 			},
 			check: func(t *testing.T, _ clientset.Interface, pod *v1.Pod) {
 				if len(pod.OwnerReferences) > 0 {
-					t.Errorf("the pod got owners: %v", pod.OwnerReferences)
+					t.Errorf("unexpected owner references: %v", pod.OwnerReferences)
 				}
 			},
 		},
@@ -299,7 +301,7 @@ func (tc pluginTest) run(t *testing.T, client clientset.Interface) {
 	case tc.want == "" && err != nil:
 		t.Fatalf("unexpected error: %v", err)
 	case tc.want != "" && (err == nil || !strings.Contains(err.Error(), tc.want)):
-		t.Fatalf("want an error with %q, got: %v", tc.want, err)
+		t.Fatalf("want an error containing %q, got: %v", tc.want, err)
 	}
 	if tc.check != nil {
 		tc.check(t, client, updated)
@@ -327,8 +329,8 @@ func (tc pluginTest) prepareNamespace(t *testing.T, client clientset.Interface) 
 	return ns
 }
 
-// withW adds the container "w".
-func withW(with ...func(*v1.Container)) func(*v1.Pod) {
+// withAddedContainer returns a function that adds a container named "w" to a pod.
+func withAddedContainer(with ...func(*v1.Container)) func(*v1.Pod) {
 	return func(pod *v1.Pod) {
 		w := v1.Container{Name: "w", Image: "image"}
 		for _, change := range with {
@@ -338,8 +340,8 @@ func withW(with ...func(*v1.Container)) func(*v1.Pod) {
 	}
 }
 
-// containersRequest makes the first containers request that much cpu, each its own amount.
-func containersRequest(amounts ...string) func(*v1.Pod) {
+// withCPURequests returns a function that sets the CPU request of container i to amounts[i].
+func withCPURequests(amounts ...string) func(*v1.Pod) {
 	return func(pod *v1.Pod) {
 		for i, amount := range amounts {
 			pod.Spec.Containers[i].Resources = cpuRequests(amount)
@@ -347,14 +349,14 @@ func containersRequest(amounts ...string) func(*v1.Pod) {
 	}
 }
 
-func quotaOfCPU(hard string) func(*testing.T, clientset.Interface, string) {
+func cpuQuota(hard string) func(*testing.T, clientset.Interface, string) {
 	return func(t *testing.T, client clientset.Interface, namespace string) {
 		createQuota(t, client, namespace, hard)
 	}
 }
 
-// limitContainers creates a LimitRange for containers. If it has defaults, it returns when the plugin, which reads
-// LimitRanges from an informer, knows it.
+// limitContainers returns a function that creates a LimitRange for containers. If the LimitRange
+// has defaults, the function waits until the LimitRanger plugin has observed it.
 func limitContainers(limit v1.LimitRangeItem) func(*testing.T, clientset.Interface, string) {
 	limit.Type = v1.LimitTypeContainer
 	return func(t *testing.T, client clientset.Interface, namespace string) {
@@ -373,7 +375,8 @@ func limitContainers(limit v1.LimitRangeItem) func(*testing.T, clientset.Interfa
 	}
 }
 
-// limitPods creates a LimitRange for pods, and returns when the plugin knows it.
+// limitPods returns a function that creates a LimitRange for pods and waits until the LimitRanger
+// plugin has observed it.
 func limitPods(maxCPU string) func(*testing.T, clientset.Interface, string) {
 	return func(t *testing.T, client clientset.Interface, namespace string) {
 		createLimitRange(t, client, namespace, v1.LimitRangeItem{Type: v1.LimitTypePod, Max: v1.ResourceList{v1.ResourceCPU: resource.MustParse(maxCPU)}})
@@ -388,7 +391,8 @@ func limitPods(maxCPU string) func(*testing.T, clientset.Interface, string) {
 	}
 }
 
-// reportResources makes the status of the pods say that their containers have what they ask for.
+// reportResources updates the status of every pod in the namespace to report that its containers
+// have the resources in their spec.
 func reportResources(t *testing.T, client clientset.Interface, namespace string) {
 	pods, err := client.CoreV1().Pods(namespace).List(t.Context(), metav1.ListOptions{})
 	if err != nil {

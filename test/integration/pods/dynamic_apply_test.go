@@ -30,7 +30,7 @@ import (
 	"k8s.io/kubernetes/test/integration/framework"
 )
 
-// Two managers that each apply a container of their own do not touch that of the other.
+// Field managers that apply different containers do not affect each other's containers.
 func TestDynamicApplyByTwoManagers(t *testing.T) {
 	client, _ := startDynamicServer(t, true)
 	ns := framework.CreateNamespaceOrDie(client, "dynamic-apply", t)
@@ -54,11 +54,11 @@ func TestDynamicApplyByTwoManagers(t *testing.T) {
 		containers []string
 		want       []string
 	}{
-		{"ray adds its own", "ray", []string{"ray=image"}, []string{"a", "b", "ray"}},
-		{"slurm adds its own", "slurm", []string{"slurm=image"}, []string{"a", "b", "ray", "slurm"}},
-		{"ray changes the image of its own", "ray", []string{"ray=image:2"}, []string{"a", "b", "ray", "slurm"}},
-		{"ray swaps its own", "ray", []string{"ray2=image"}, []string{"a", "b", "slurm", "ray2"}},
-		{"slurm removes its own", "slurm", nil, []string{"a", "b", "ray2"}},
+		{"ray adds its container", "ray", []string{"ray=image"}, []string{"a", "b", "ray"}},
+		{"slurm adds its container", "slurm", []string{"slurm=image"}, []string{"a", "b", "ray", "slurm"}},
+		{"ray changes the image of its container", "ray", []string{"ray=image:2"}, []string{"a", "b", "ray", "slurm"}},
+		{"ray swaps its container", "ray", []string{"ray2=image"}, []string{"a", "b", "slurm", "ray2"}},
+		{"slurm removes its container", "slurm", nil, []string{"a", "b", "ray2"}},
 	}
 	for _, step := range steps {
 		got, err := apply(step.manager, step.containers...)
@@ -75,7 +75,7 @@ func TestDynamicApplyByTwoManagers(t *testing.T) {
 			if entry.Subresource != "dynamic" || entry.Operation != metav1.ManagedFieldsOperationApply {
 				t.Errorf("%s: fields are managed by %s of subresource %q, want Apply of dynamic", step.name, entry.Operation, entry.Subresource)
 			}
-			// The rest of the container is defaulted, and owned by nobody.
+			// The container's other fields are defaulted and have no owner.
 			for _, reset := range []string{"f:status", "f:ownerReferences", "f:finalizers"} {
 				if strings.Contains(entry.FieldsV1.GetRawString(), reset) {
 					t.Errorf("%s: manager owns %s", step.name, reset)
@@ -85,16 +85,16 @@ func TestDynamicApplyByTwoManagers(t *testing.T) {
 	}
 
 	if _, err := apply("slurm", "ray2=other"); !apierrors.IsConflict(err) || !strings.Contains(err.Error(), `conflict with "ray"`) {
-		t.Errorf("a container of another manager changed: got %v, want a conflict that names the manager", err)
+		t.Errorf("changing another manager's container: got %v, want a conflict that names the manager", err)
 	}
 	if _, err := apply("slurm", "ray2=image"); err != nil {
-		t.Errorf("a container shared as it is: %v", err)
+		t.Errorf("applying another manager's container unchanged: %v", err)
 	}
 	got, err := apply("ray")
 	if err != nil {
 		t.Fatal(err)
 	}
 	if diff := cmp.Diff([]string{"a", "b", "ray2"}, containerNames(got)); diff != "" {
-		t.Errorf("a container that another manager applies, too, was removed (-want +got):\n%s", diff)
+		t.Errorf("a container that another manager also owns was removed (-want +got):\n%s", diff)
 	}
 }

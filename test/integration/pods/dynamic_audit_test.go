@@ -32,7 +32,8 @@ import (
 	"k8s.io/kubernetes/test/integration/framework"
 )
 
-// The audit policy of docs/operations/admission.md shows what was asked of pods/dynamic, and the metadata of all else.
+// The audit policy in docs/operations/admission.md logs request bodies for pods/dynamic and only
+// metadata for other requests.
 func TestDynamicAuditPolicy(t *testing.T) {
 	auditLog := filepath.Join(t.TempDir(), "audit.log")
 	client, _ := startDynamicServer(t, true, "--audit-policy-file=testdata/audit-policy.yaml", "--audit-log-path="+auditLog, "--audit-log-mode=blocking")

@@ -26,8 +26,8 @@ import (
 	"k8s.io/kubernetes/test/integration/framework"
 )
 
-// BenchmarkDynamicUpdate measures dry runs of updates through pods/dynamic and pods/resize, on an API server with n webhooks
-// and policies of each kind that are for the pods of another namespace.
+// BenchmarkDynamicUpdate measures dry-run updates through pods/dynamic and pods/resize. The API
+// server has n webhooks and policies of each kind, all of which select other namespaces.
 func BenchmarkDynamicUpdate(b *testing.B) {
 	client, _ := startDynamicServer(b, true)
 	webhookURL := startDenyingWebhook(b)
@@ -47,13 +47,14 @@ func BenchmarkDynamicUpdate(b *testing.B) {
 				defer deleteObjects(b, client, objects)
 			}
 		}
-		// Once one that came last has had its effect, the others are known, too.
+		// Once the most recently created interceptor takes effect, the API server has also observed the
+		// earlier interceptors.
 		for _, kind := range interceptorKinds {
 			last := interceptor{kind: kind, name: ns.Name, namespaced: true, webhookURL: webhookURL, rules: []admissionregistrationv1.RuleWithOperations{createPods}}
 			replaceObjects(b, client, last.objects())
-			eventually(b, client, pod, last.refusal(pod))
+			waitForOutcome(b, client, pod, last.denialMessage(pod))
 			deleteObjects(b, client, last.objects())
-			eventually(b, client, pod, "allowed")
+			waitForOutcome(b, client, pod, "allowed")
 		}
 		for _, subresource := range []string{"dynamic", "resize"} {
 			b.Run(fmt.Sprintf("%s/%d", subresource, n), func(b *testing.B) {
@@ -67,7 +68,7 @@ func BenchmarkDynamicUpdate(b *testing.B) {
 	}
 }
 
-// BenchmarkDynamicContainers adds a container to pods that have few or many.
+// BenchmarkDynamicContainers measures adding a container to pods of different sizes.
 func BenchmarkDynamicContainers(b *testing.B) {
 	client, _ := startDynamicServer(b, true)
 	ns := framework.CreateNamespaceOrDie(client, "dynamic-benchmark", b)

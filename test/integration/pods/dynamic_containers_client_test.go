@@ -30,8 +30,8 @@ import (
 	"k8s.io/kubernetes/test/integration/framework"
 )
 
-// Many writers change one pod at the same time, some with a field manager for each container, some without, while the
-// node reports its status. Nobody undoes what another one does.
+// Concurrent writers do not overwrite each other's changes. Half of the writers use Apply and half
+// use Replace, while the pod's status is updated continuously.
 func TestDynamicContainersClientWithManyWriters(t *testing.T) {
 	client, _ := startDynamicServer(t, true)
 	ns := framework.CreateNamespaceOrDie(client, "dynamic-client", t)
@@ -94,8 +94,9 @@ func TestDynamicContainersClientWithManyWriters(t *testing.T) {
 	}
 }
 
-// A pod in which thousands of field managers have had a container is no larger than before.
-func TestDynamicContainersClientLeavesNothing(t *testing.T) {
+// A field manager leaves no managedFields entry after it removes its containers, so the pod does
+// not grow with the number of past managers.
+func TestDynamicContainersClientCleansUpManagedFields(t *testing.T) {
 	client, _ := startDynamicServer(t, true)
 	ns := framework.CreateNamespaceOrDie(client, "dynamic-client-managers", t)
 	defer framework.DeleteNamespaceOrDie(client, ns, t)
@@ -112,7 +113,7 @@ func TestDynamicContainersClientLeavesNothing(t *testing.T) {
 				t.Errorf("got containers %v, want %d", containerNames(got), want)
 			}
 			if hasFields := slices.ContainsFunc(got.ManagedFields, func(f metav1.ManagedFieldsEntry) bool { return f.Manager == writer.FieldManager }); hasFields != (len(containers) > 0) {
-				t.Errorf("%s has %d containers in the pod, and manages fields: %v", writer.FieldManager, len(containers), hasFields)
+				t.Errorf("manager %s has %d containers, but presence of its managedFields entry is %v", writer.FieldManager, len(containers), hasFields)
 			}
 		}
 	}
@@ -136,10 +137,10 @@ func TestDynamicContainersClientErrors(t *testing.T) {
 	}
 	for name, change := range changes {
 		if _, err := change(replaced); !apierrors.IsNotFound(err) {
-			t.Errorf("%s: another pod has the name: got %v, want NotFound", name, err)
+			t.Errorf("%s: pod with a different UID: got %v, want NotFound", name, err)
 		}
 		if _, err := change(missing); !apierrors.IsNotFound(err) {
-			t.Errorf("%s: no pod has the name: got %v, want NotFound", name, err)
+			t.Errorf("%s: pod does not exist: got %v, want NotFound", name, err)
 		}
 	}
 	got, err := client.CoreV1().Pods(ns.Name).Get(t.Context(), pod.Name, metav1.GetOptions{})
@@ -147,11 +148,11 @@ func TestDynamicContainersClientErrors(t *testing.T) {
 		t.Fatal(err)
 	}
 	if want := []string{"a", "b"}; !slices.Equal(containerNames(got), want) {
-		t.Errorf("the pod was changed: it has %v, want %v", containerNames(got), want)
+		t.Errorf("the pod was changed: got containers %v, want %v", containerNames(got), want)
 	}
 }
 
-func TestDynamicContainersClientWithFeatureOff(t *testing.T) {
+func TestDynamicContainersClientWithFeatureDisabled(t *testing.T) {
 	client, _ := startDynamicServer(t, false)
 	ns := framework.CreateNamespaceOrDie(client, "dynamic-client-off", t)
 	defer framework.DeleteNamespaceOrDie(client, ns, t)

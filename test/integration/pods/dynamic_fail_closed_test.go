@@ -41,15 +41,17 @@ import (
 	"k8s.io/utils/ptr"
 )
 
-// The four kinds of webhooks and policies.
+// interceptorKinds lists the kinds of admission webhook configurations and policies.
 var interceptorKinds = []string{
 	"ValidatingWebhookConfiguration", "MutatingWebhookConfiguration", "ValidatingAdmissionPolicy", "MutatingAdmissionPolicy",
 }
 
-// seen is how an interceptor shows that it was asked: in its denial, or as a label if it cannot deny.
+// seen marks a request that reached an interceptor. It appears in the denial message, or as an
+// annotation if the interceptor cannot deny requests.
 const seen = "seen-by-interceptor"
 
-// interceptor is a webhook or policy for pods with the label interceptor=<name>, or all pods of the namespace <name>.
+// interceptor is a webhook or policy that selects pods with the label interceptor=<name>. If
+// namespaced is true, it selects all pods in the namespace <name> instead.
 type interceptor struct {
 	kind, name, webhookURL string
 	namespaced             bool
@@ -68,7 +70,8 @@ var (
 	updateDynamic = ruleFor("pods/dynamic", admissionregistrationv1.Update)
 )
 
-// objects returns what makes up the interceptor. All of them have failurePolicy Ignore, which must not matter.
+// objects returns the API objects that define the interceptor. They use failurePolicy Ignore, which
+// must not bypass fail-closed admission.
 func (i interceptor) objects() []runtime.Object {
 	namespaceSelector, objectSelector := &metav1.LabelSelector{}, &metav1.LabelSelector{}
 	if i.namespaced {
@@ -104,7 +107,7 @@ func (i interceptor) objects() []runtime.Object {
 		return []runtime.Object{
 			&admissionregistrationv1.ValidatingAdmissionPolicy{TypeMeta: typeMeta, ObjectMeta: objectMeta, Spec: admissionregistrationv1.ValidatingAdmissionPolicySpec{
 				MatchConstraints: constraints, FailurePolicy: ptr.To(admissionregistrationv1.Ignore),
-				// The pod itself must get into the cluster.
+				// Allow creates so that the test can create its pod.
 				Validations: []admissionregistrationv1.Validation{{Expression: "oldObject == null", Message: seen}},
 			}},
 			&admissionregistrationv1.ValidatingAdmissionPolicyBinding{TypeMeta: bindingMeta, ObjectMeta: objectMeta, Spec: admissionregistrationv1.ValidatingAdmissionPolicyBindingSpec{
@@ -127,7 +130,7 @@ func (i interceptor) objects() []runtime.Object {
 	panic("unknown kind " + i.kind)
 }
 
-// replaceObjects creates the objects in place of those of that name, if there are any.
+// replaceObjects creates the objects, first deleting any existing objects with the same names.
 func replaceObjects(t testing.TB, client clientset.Interface, objects []runtime.Object) {
 	t.Helper()
 	deleteObjects(t, client, objects)
@@ -160,7 +163,7 @@ func deleteObjects(t testing.TB, client clientset.Interface, objects []runtime.O
 	t.Helper()
 	admission := client.AdmissionregistrationV1()
 	for _, object := range objects {
-		// What is not there needs no deletion; that it is gone shows in what follows.
+		// Ignore errors. The object may not exist, and a failed deletion makes later steps fail.
 		switch o := object.(type) {
 		case *admissionregistrationv1.ValidatingWebhookConfiguration:
 			_ = admission.ValidatingWebhookConfigurations().Delete(t.Context(), o.Name, metav1.DeleteOptions{})
@@ -178,7 +181,7 @@ func deleteObjects(t testing.TB, client clientset.Interface, objects []runtime.O
 	}
 }
 
-// startDenyingWebhook starts a webhook that denies everything but creates.
+// startDenyingWebhook starts a webhook that denies every operation except CREATE.
 func startDenyingWebhook(t testing.TB) string {
 	t.Helper()
 	return serveWebhook(t, func(review *admissionv1.AdmissionReview) {
@@ -189,7 +192,7 @@ func startDenyingWebhook(t testing.TB) string {
 	})
 }
 
-// addContainer adds a container and returns what came of it: "allowed", "seen", or the message of the error.
+// addContainer adds a container and returns the outcome: "allowed", "seen", or the error message.
 func addContainer(t testing.TB, client clientset.Interface, pod *v1.Pod, options metav1.PatchOptions) string {
 	t.Helper()
 	patched, err := patchPod(t, client, pod, addContainerW, options, "dynamic")
@@ -202,8 +205,8 @@ func addContainer(t testing.TB, client clientset.Interface, pod *v1.Pod, options
 	return "allowed"
 }
 
-// eventually waits until adding a container, without doing it, comes to what is wanted.
-func eventually(t testing.TB, client clientset.Interface, pod *v1.Pod, want string) {
+// waitForOutcome waits until a dry run of addContainer returns want.
+func waitForOutcome(t testing.TB, client clientset.Interface, pod *v1.Pod, want string) {
 	t.Helper()
 	waitFor(t, func() error {
 		if got := addContainer(t, client, pod, dryRun); got != want {
@@ -213,58 +216,58 @@ func eventually(t testing.TB, client clientset.Interface, pod *v1.Pod, want stri
 	})
 }
 
-// refusal is the error with which the interceptor must refuse.
-func (i interceptor) refusal(pod *v1.Pod) string {
+// denialMessage returns the error that fail-closed admission must return for the interceptor.
+func (i interceptor) denialMessage(pod *v1.Pod) string {
 	prefix := fmt.Sprintf(`pods %q is forbidden: `, pod.Name)
-	const rest = ` intercepts CREATE of pods but not UPDATE of pods/dynamic, which can have the same effect; to allow it, add to %s: ` +
+	const rest = ` intercepts CREATE of pods but not UPDATE of pods/dynamic, which can have the same effect; verify that it applies the same checks to this request, then add this rule to %s: ` +
 		`{apiGroups: [""], apiVersions: ["v1"], operations: ["UPDATE"], resources: ["pods/dynamic"]}`
 	if strings.HasSuffix(i.kind, "Policy") {
 		return prefix + fmt.Sprintf("%s %q with binding %q"+rest, i.kind, i.name, i.name, "spec.matchConstraints.resourceRules of the policy")
 	}
-	return prefix + fmt.Sprintf("webhook %q of %s %q"+rest, "interceptor.example.com", i.kind, i.name, "the rules of the webhook")
+	return prefix + fmt.Sprintf("webhook %q of %s %q"+rest, "interceptor.example.com", i.kind, i.name, "the webhook")
 }
 
 func TestDynamicFailClosed(t *testing.T) {
 	client, _ := startDynamicServer(t, true)
 	webhookURL := startDenyingWebhook(t)
-	elsewhere := framework.CreateNamespaceOrDie(client, "dynamic-elsewhere", t)
-	defer framework.DeleteNamespaceOrDie(client, elsewhere, t)
-	otherPod := createRunningPod(t, client, elsewhere.Name, dynamicNode)
+	otherNS := framework.CreateNamespaceOrDie(client, "dynamic-elsewhere", t)
+	defer framework.DeleteNamespaceOrDie(client, otherNS, t)
+	otherPod := createRunningPod(t, client, otherNS.Name, dynamicNode)
 
 	for _, kind := range interceptorKinds {
 		t.Run(kind, func(t *testing.T) {
 			ns := framework.CreateNamespaceOrDie(client, "dynamic-fail-closed-"+strings.ToLower(kind), t)
 			defer framework.DeleteNamespaceOrDie(client, ns, t)
 			pod := createRunningPod(t, client, ns.Name, dynamicNode)
-			eventually(t, client, pod, "allowed")
+			waitForOutcome(t, client, pod, "allowed")
 
 			i := interceptor{kind: kind, name: ns.Name, namespaced: true, webhookURL: webhookURL, rules: []admissionregistrationv1.RuleWithOperations{createPods}}
 			replaceObjects(t, client, i.objects())
 			defer deleteObjects(t, client, i.objects())
-			eventually(t, client, pod, i.refusal(pod))
-			if got := addContainer(t, client, pod, metav1.PatchOptions{}); got != i.refusal(pod) {
-				t.Errorf("without dry run: got %s, want %s", got, i.refusal(pod))
+			waitForOutcome(t, client, pod, i.denialMessage(pod))
+			if got := addContainer(t, client, pod, metav1.PatchOptions{}); got != i.denialMessage(pod) {
+				t.Errorf("without dry run: got %s, want %s", got, i.denialMessage(pod))
 			}
 			if _, err := patchPod(t, client, pod, `{"metadata":{"labels":{"some":"label"}}}`, metav1.PatchOptions{}); err != nil {
-				t.Errorf("an update of the pod is no concern of an interceptor of creates: %v", err)
+				t.Errorf("an interceptor for CREATE must not block an ordinary pod update: %v", err)
 			}
 			if got := addContainer(t, client, otherPod, dryRun); got != "allowed" {
-				t.Errorf("another namespace is no concern of the interceptor, got: %s", got)
+				t.Errorf("the interceptor must not affect other namespaces, got: %s", got)
 			}
 
 			i.rules = append(i.rules, updateDynamic)
 			replaceObjects(t, client, i.objects())
-			eventually(t, client, pod, "seen")
+			waitForOutcome(t, client, pod, "seen")
 
-			// What guards resizes alone is not walked around either.
+			// pods/dynamic must not bypass an interceptor that matches only pods/resize.
 			i.rules = []admissionregistrationv1.RuleWithOperations{ruleFor("pods/resize", admissionregistrationv1.Update)}
 			replaceObjects(t, client, i.objects())
-			eventually(t, client, pod, strings.Replace(i.refusal(pod), "CREATE of pods", "UPDATE of pods/resize", 1))
+			waitForOutcome(t, client, pod, strings.Replace(i.denialMessage(pod), "CREATE of pods", "UPDATE of pods/resize", 1))
 		})
 	}
 }
 
-// Webhooks and policies that are read from files on the server's disk.
+// Fail-closed admission also covers webhooks and policies that are loaded from static manifests.
 func TestDynamicFailClosedStaticManifests(t *testing.T) {
 	featuregatetesting.SetFeatureGateDuringTest(t, utilfeature.DefaultFeatureGate, genericfeatures.ManifestBasedAdmissionControlConfig, true)
 	webhookURL := startDenyingWebhook(t)
@@ -301,23 +304,24 @@ func TestDynamicFailClosedStaticManifests(t *testing.T) {
 	client, _ := startDynamicServer(t, true, "--admission-control-config-file="+configFile)
 	ns := framework.CreateNamespaceOrDie(client, "dynamic-static-manifests", t)
 	defer framework.DeleteNamespaceOrDie(client, ns, t)
-	eventually(t, client, createRunningPod(t, client, ns.Name, dynamicNode), "allowed")
+	waitForOutcome(t, client, createRunningPod(t, client, ns.Name, dynamicNode), "allowed")
 	for _, i := range interceptors {
 		t.Run(i.name, func(t *testing.T) {
 			pod := createRunningPodWith(t, client, ns.Name, dynamicNode, func(pod *v1.Pod) {
 				pod.Labels = map[string]string{"interceptor": i.name}
 			})
 			if len(i.rules) > 1 {
-				eventually(t, client, pod, "seen")
+				waitForOutcome(t, client, pod, "seen")
 			} else {
-				eventually(t, client, pod, i.refusal(pod))
+				waitForOutcome(t, client, pod, i.denialMessage(pod))
 			}
 		})
 	}
 }
 
-// With the gate off, webhooks and policies are asked, or not, by their rules alone.
-func TestDynamicFailClosedOff(t *testing.T) {
+// With the feature gate disabled, a webhook or policy applies only to requests that match its
+// rules.
+func TestDynamicFailClosedDisabled(t *testing.T) {
 	client, _ := startDynamicServer(t, false)
 	ns := framework.CreateNamespaceOrDie(client, "dynamic-fail-open", t)
 	defer framework.DeleteNamespaceOrDie(client, ns, t)
@@ -338,11 +342,11 @@ func TestDynamicFailClosedOff(t *testing.T) {
 		return nil
 	})
 	if _, err := patchPod(t, client, pod, `{"spec":{"containers":[{"name":"a","resources":{}}]}}`, metav1.PatchOptions{}, "resize"); err != nil {
-		t.Errorf("pods/resize amounts to nothing but itself: %v", err)
+		t.Errorf("fail-closed admission must not apply to pods/resize: %v", err)
 	}
 }
 
-// What mutating webhooks make of an update is held to the same rules as what users ask for.
+// Changes made by a mutating webhook are validated in the same way as changes made by the user.
 func TestDynamicMutatingWebhook(t *testing.T) {
 	client, _ := startDynamicServer(t, true)
 	url := serveWebhook(t, func(review *admissionv1.AdmissionReview) {
@@ -366,13 +370,13 @@ func TestDynamicMutatingWebhook(t *testing.T) {
 		patch string
 		want  string
 	}{
-		"sidecar that is not there yet":      {patch: `[{"op":"add","path":"/spec/containers/-","value":{"name":"sidecar","image":"image"}}]`, want: "allowed"},
-		"sidecar that is there":              {patch: `[{"op":"add","path":"/spec/containers/-","value":{"name":"a","image":"image"}}]`, want: `spec.containers[3].name: Duplicate value: "a"`},
-		"init container":                     {patch: `[{"op":"add","path":"/spec/initContainers","value":[{"name":"init","image":"image"}]}]`, want: "spec.initContainers"},
-		"volume":                             {patch: `[{"op":"add","path":"/spec/volumes","value":[{"name":"data","emptyDir":{}}]}]`, want: "spec.volumes"},
-		"privileged container":               {patch: `[{"op":"add","path":"/spec/containers/-","value":{"name":"sidecar","image":"image","securityContext":{"privileged":true}}}]`, want: "privileged"},
-		"environment of a container":         {patch: `[{"op":"add","path":"/spec/containers/0/env","value":[{"name":"E","value":"v"}]}]`, want: "spec.containers[0].env"},
-		"another name for the new container": {patch: `[{"op":"replace","path":"/spec/containers/2/name","value":"b"}]`, want: "Duplicate value"},
+		"new sidecar":                   {patch: `[{"op":"add","path":"/spec/containers/-","value":{"name":"sidecar","image":"image"}}]`, want: "allowed"},
+		"sidecar with an existing name": {patch: `[{"op":"add","path":"/spec/containers/-","value":{"name":"a","image":"image"}}]`, want: `spec.containers[3].name: Duplicate value: "a"`},
+		"init container":                {patch: `[{"op":"add","path":"/spec/initContainers","value":[{"name":"init","image":"image"}]}]`, want: "spec.initContainers"},
+		"volume":                        {patch: `[{"op":"add","path":"/spec/volumes","value":[{"name":"data","emptyDir":{}}]}]`, want: "spec.volumes"},
+		"privileged container":          {patch: `[{"op":"add","path":"/spec/containers/-","value":{"name":"sidecar","image":"image","securityContext":{"privileged":true}}}]`, want: "privileged"},
+		"env of an existing container":  {patch: `[{"op":"add","path":"/spec/containers/0/env","value":[{"name":"E","value":"v"}]}]`, want: "spec.containers[0].env"},
+		"renamed added container":       {patch: `[{"op":"replace","path":"/spec/containers/2/name","value":"b"}]`, want: "Duplicate value"},
 	}
 	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {

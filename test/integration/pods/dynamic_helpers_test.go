@@ -42,16 +42,17 @@ import (
 
 const (
 	dynamicNode = "dynamic-node" // declares DynamicContainers
-	staticNode  = "static-node"  // does not
+	staticNode  = "static-node"  // does not declare DynamicContainers
 )
 
-// startDynamicServer starts an API server with the gate on or off and with the two nodes.
+// startDynamicServer starts an API server with the feature gate enabled or disabled, and creates
+// dynamicNode and staticNode.
 func startDynamicServer(t testing.TB, enabled bool, flags ...string) (*clientset.Clientset, *rest.Config) {
 	t.Helper()
 	return startDynamicServerWithFlags(t, enabled, append(framework.DefaultTestServerFlags(), flags...))
 }
 
-// startDynamicServerWithFlags is startDynamicServer without the flags that integration tests usually have.
+// startDynamicServerWithFlags is like startDynamicServer, but omits the default test server flags.
 func startDynamicServerWithFlags(t testing.TB, enabled bool, flags []string) (*clientset.Clientset, *rest.Config) {
 	t.Helper()
 	featurestesting.SetDynamicContainersDuringTest(t, enabled)
@@ -76,13 +77,14 @@ func startDynamicServerWithFlags(t testing.TB, enabled bool, flags []string) (*c
 	return client, server.ClientConfig
 }
 
-// createRunningPod creates a pod with containers "a" and "b" on the node, as a kubelet reports it once it runs.
+// createRunningPod creates a pod with the containers "a" and "b" on the node and reports it as
+// Running.
 func createRunningPod(t testing.TB, client clientset.Interface, namespace, node string) *v1.Pod {
 	t.Helper()
 	return createRunningPodWith(t, client, namespace, node, func(*v1.Pod) {})
 }
 
-// createRunningPodWith is createRunningPod for a pod that is changed before it is created.
+// createRunningPodWith is like createRunningPod, but applies change to the pod before creating it.
 func createRunningPodWith(t testing.TB, client clientset.Interface, namespace, node string, change func(*v1.Pod)) *v1.Pod {
 	t.Helper()
 	pods := client.CoreV1().Pods(namespace)
@@ -140,7 +142,8 @@ func containerNames(pod *v1.Pod) []string {
 	return names
 }
 
-// createResizablePod is createRunningPod for a pod whose node reports the resources of containers, as one that can resize.
+// createResizablePod is like createRunningPod, but also reports container resources in the status,
+// as a kubelet that supports resize does.
 func createResizablePod(t testing.TB, client clientset.Interface, namespace, node string) *v1.Pod {
 	t.Helper()
 	pod := createRunningPod(t, client, namespace, node)
@@ -154,7 +157,7 @@ func createResizablePod(t testing.TB, client clientset.Interface, namespace, nod
 	return pod
 }
 
-// Patches of the containers of a pod.
+// Strategic merge patches that add and remove a container.
 const (
 	addContainerW    = `{"spec":{"containers":[{"name":"w","image":"image"}]}}`
 	removeContainerB = `{"spec":{"containers":[{"name":"b","$patch":"delete"}]}}`
@@ -162,18 +165,18 @@ const (
 
 var dryRun = metav1.PatchOptions{DryRun: []string{metav1.DryRunAll}}
 
-// patchPod sends a strategic merge patch of a pod, or of a subresource of it.
+// patchPod sends a strategic merge patch to a pod or one of its subresources.
 func patchPod(t testing.TB, client clientset.Interface, pod *v1.Pod, patch string, options metav1.PatchOptions, subresources ...string) (*v1.Pod, error) {
 	t.Helper()
 	return client.CoreV1().Pods(pod.Namespace).Patch(t.Context(), pod.Name, types.StrategicMergePatchType, []byte(patch), options, subresources...)
 }
 
-// cpuRequests makes requests of that much cpu.
+// cpuRequests returns resource requirements that request the given amount of CPU.
 func cpuRequests(amount string) v1.ResourceRequirements {
 	return v1.ResourceRequirements{Requests: v1.ResourceList{v1.ResourceCPU: resource.MustParse(amount)}}
 }
 
-// waitFor waits until there is no error, as informers see new objects after a while.
+// waitFor polls until check returns nil. Tests use it to wait for informers to observe new objects.
 func waitFor(t testing.TB, check func() error) {
 	t.Helper()
 	var last error
@@ -185,8 +188,9 @@ func waitFor(t testing.TB, check func() error) {
 	}
 }
 
-// serveWebhook starts a webhook and returns its URL. answer writes the response into the review.
-func serveWebhook[Review any](t testing.TB, answer func(*Review)) string {
+// serveWebhook starts a webhook server and returns its URL. respond must set the response in the
+// review.
+func serveWebhook[Review any](t testing.TB, respond func(*Review)) string {
 	t.Helper()
 	url, stop, err := testutils.NewAdmissionWebhookServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var review Review
@@ -194,7 +198,7 @@ func serveWebhook[Review any](t testing.TB, answer func(*Review)) string {
 			http.Error(w, err.Error(), http.StatusBadRequest)
 			return
 		}
-		answer(&review)
+		respond(&review)
 		w.Header().Set("Content-Type", "application/json")
 		if err := json.NewEncoder(w).Encode(review); err != nil {
 			t.Error(err)
@@ -217,7 +221,8 @@ func createLimitRange(t *testing.T, client clientset.Interface, namespace string
 	}
 }
 
-// createQuota creates a quota in the state in which the quota controller, which does not run, would leave it.
+// createQuota creates a ResourceQuota and initializes its status, because the quota controller is
+// not running.
 func createQuota(t *testing.T, client clientset.Interface, namespace, hard string) {
 	t.Helper()
 	quota, err := client.CoreV1().ResourceQuotas(namespace).Create(t.Context(), &v1.ResourceQuota{
@@ -235,7 +240,7 @@ func createQuota(t *testing.T, client clientset.Interface, namespace, hard strin
 		pod := &v1.Pod{ObjectMeta: metav1.ObjectMeta{Name: "beyond-the-quota"}, Spec: v1.PodSpec{Containers: []v1.Container{{Name: "a", Image: "image", Resources: cpuRequests("1000")}}}}
 		_, err := client.CoreV1().Pods(namespace).Create(t.Context(), pod, metav1.CreateOptions{DryRun: []string{metav1.DryRunAll}})
 		if err == nil || !strings.Contains(err.Error(), "exceeded quota") {
-			return fmt.Errorf("the quota is not known yet: got error %v for a pod beyond it", err)
+			return fmt.Errorf("the quota is not enforced yet: got error %v for a pod that exceeds it", err)
 		}
 		return nil
 	})

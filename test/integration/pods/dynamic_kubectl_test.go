@@ -40,8 +40,8 @@ import (
 	"k8s.io/kubernetes/test/utils/kubeconfig"
 )
 
-// kubectl runs kubectl in a namespace. It returns what kubectl writes to stdout
-// and to stderr, and an error with the message of a failure.
+// kubectl runs kubectl in-process in the namespace. It returns stdout, stderr, and an error if the
+// command fails.
 func kubectl(t *testing.T, config *rest.Config, namespace string, args ...string) (stdout, stderr string, err error) {
 	t.Helper()
 	return runCommand(t, config, namespace, func(streams genericiooptions.IOStreams) *cobra.Command {
@@ -49,11 +49,11 @@ func kubectl(t *testing.T, config *rest.Config, namespace string, args ...string
 	}, args...)
 }
 
-// runCommand is kubectl for any command that is built as its own are.
+// runCommand is like kubectl, but runs the kubectl-style command that newCommand returns.
 func runCommand(t *testing.T, config *rest.Config, namespace string, newCommand func(genericiooptions.IOStreams) *cobra.Command, args ...string) (stdout, stderr string, err error) {
 	t.Helper()
 	home := t.TempDir()
-	t.Setenv("HOME", home) // no files of the user who runs the test
+	t.Setenv("HOME", home) // Isolate the command from the user's configuration.
 	file := filepath.Join(home, "kubeconfig")
 	if err := clientcmd.WriteToFile(*kubeconfig.CreateKubeConfig(config), file); err != nil {
 		t.Fatal(err)
@@ -80,8 +80,8 @@ func runCommand(t *testing.T, config *rest.Config, namespace string, newCommand 
 	return "", "", cmd.Execute()
 }
 
-// Every verb of kubectl that can change a pod adds and removes containers with
-// --subresource=dynamic, and says so without it.
+// Every kubectl command that can update a pod can add and remove containers with
+// --subresource=dynamic. Without the flag, the error suggests it.
 func TestDynamicWithKubectl(t *testing.T) {
 	client, config := startDynamicServer(t, true)
 	ns := framework.CreateNamespaceOrDie(client, "dynamic-kubectl", t)
@@ -97,7 +97,7 @@ func TestDynamicWithKubectl(t *testing.T) {
 		return file
 	}
 	const withContainerC = `{"apiVersion":"v1","kind":"Pod","metadata":{"name":"NAME"},"spec":{"containers":[{"name":"c","image":"image"}]}}`
-	// edited collects what the editor shows.
+	// edited collects the contents that kubectl edit passes to the editor.
 	edited := filepath.Join(t.TempDir(), "edited")
 	tests := map[string]struct {
 		// args returns the arguments, without --subresource.
@@ -106,7 +106,7 @@ func TestDynamicWithKubectl(t *testing.T) {
 	}{
 		"edit": {
 			args: func(t *testing.T, pod *v1.Pod) []string {
-				// On the second call the file says why the first edit was refused.
+				// On the editor's second invocation, the file explains why the first edit was rejected.
 				script := "#!/bin/sh\ncat \"$1\" >>" + edited + "\nsed -i 's/^    name: b$/    name: c/' \"$1\"\n"
 				editor := filepath.Join(t.TempDir(), "editor")
 				if err := os.WriteFile(editor, []byte(script), 0o700); err != nil {
@@ -145,20 +145,20 @@ func TestDynamicWithKubectl(t *testing.T) {
 			pod := createRunningPod(t, client, ns.Name, dynamicNode)
 			_ = os.Remove(edited)
 			stdout, stderr, err := kubectl(t, config, ns.Name, tc.args(t, pod)...)
-			shown, _ := os.ReadFile(edited) // by edit only
-			said := stdout + stderr + string(shown)
+			shown, _ := os.ReadFile(edited) // Only kubectl edit writes this file.
+			output := stdout + stderr + string(shown)
 			if err != nil {
-				said += err.Error()
+				output += err.Error()
 			}
-			if err == nil || !strings.Contains(said, "pods/dynamic") || !strings.Contains(said, "--subresource=dynamic") {
-				t.Errorf("without --subresource: want an error that names pods/dynamic, got %v and\n%s", err, said)
+			if err == nil || !strings.Contains(output, "pods/dynamic") || !strings.Contains(output, "--subresource=dynamic") {
+				t.Errorf("without --subresource: want an error that names pods/dynamic, got %v and\n%s", err, output)
 			}
 			got, err := pods.Get(t.Context(), pod.Name, metav1.GetOptions{})
 			if err != nil {
 				t.Fatal(err)
 			}
 			if diff := cmp.Diff(pod.Spec, got.Spec); diff != "" {
-				t.Errorf("the refused change is stored (-want +got):\n%s", diff)
+				t.Errorf("the rejected update was stored (-want +got):\n%s", diff)
 			}
 
 			if stdout, stderr, err = kubectl(t, config, ns.Name, append(tc.args(t, pod), "--subresource=dynamic")...); err != nil {
@@ -184,7 +184,7 @@ func TestDynamicWithKubectl(t *testing.T) {
 		}
 	})
 
-	t.Run("apply of the pod's manifest after a container was added", func(t *testing.T) {
+	t.Run("reapplying the pod's manifest after a container was added", func(t *testing.T) {
 		for name, add := range map[string][]string{
 			"apply":   {"apply", "--server-side", "--subresource=dynamic"},
 			"replace": {"replace", "--subresource=dynamic"},
@@ -242,7 +242,7 @@ func TestDynamicWithKubectl(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			// Container b is in the status, but not in the spec any more.
+			// Container b has a retained status but is no longer in the spec.
 			lines := strings.Split(out, "\n")
 			if len(lines) < 2 || !strings.HasPrefix(strings.Join(strings.Fields(lines[1]), " "), pod.Name+" 1/1 Running 0 ") {
 				t.Errorf("%s: unexpected columns:\n%s", strings.Join(args, " "), out)

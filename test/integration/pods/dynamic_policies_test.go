@@ -35,7 +35,7 @@ import (
 	"k8s.io/kubernetes/test/integration/framework"
 )
 
-// readPolicy returns the objects of a file with a policy and its binding.
+// readPolicy returns the policy and the binding that are defined in a file.
 func readPolicy(t *testing.T, path string) []runtime.Object {
 	t.Helper()
 	file, err := os.Open(path)
@@ -60,7 +60,7 @@ func readPolicy(t *testing.T, path string) []runtime.Object {
 	}
 }
 
-// The policies that are offered to administrators do what they say.
+// Each sample policy in testdata/policies denies and allows the requests that it documents.
 func TestDynamicPolicies(t *testing.T) {
 	client, _ := startDynamicServer(t, true)
 	ns := framework.CreateNamespaceOrDie(client, "dynamic-policies", t)
@@ -91,9 +91,9 @@ func TestDynamicPolicies(t *testing.T) {
 	debug := func(image string) request {
 		return request{"add a debug container with image " + image, "ephemeralcontainers", fmt.Sprintf(`{"spec":{"ephemeralContainers":[{"name":"debug","image":%q}]}}`, image)}
 	}
-	takeLimits := func(subresource, name string) request {
+	removeLimits := func(subresource, name string) request {
 		none := `{"cpu":"0","memory":"0"}`
-		return request{"take the limits of " + name + " through pods/" + subresource, subresource, fmt.Sprintf(`{"spec":{"containers":[{"name":%q,"resources":{"limits":%s,"requests":%s}}]}}`, name, none, none)}
+		return request{"remove the limits of " + name + " through pods/" + subresource, subresource, fmt.Sprintf(`{"spec":{"containers":[{"name":%q,"resources":{"limits":%s,"requests":%s}}]}}`, name, none, none)}
 	}
 	label := func(subresource, value string) request {
 		return request{"label the pod " + value + " through pods/" + subresource, subresource, fmt.Sprintf(`{"metadata":{"labels":{"example.com/dynamic-containers":%q}}}`, value)}
@@ -109,19 +109,19 @@ func TestDynamicPolicies(t *testing.T) {
 
 	tests := map[string]struct {
 		pod     func(*v1.Pod)
-		refused []request
+		denied  []request
 		allowed []request
 		message string
-		// exempt is a pod on which the policy refuses nothing of the above.
+		// exempt modifies a pod so that the policy allows all of the denied requests.
 		exempt func(*v1.Pod)
 	}{
 		"disable-dynamic-containers.yaml": {
-			refused: []request{addW("image"), remove("b")},
+			denied:  []request{addW("image"), remove("b")},
 			allowed: []request{setImage("dynamic", "a", "other"), setImage("", "a", "other"), debug("image")},
 			message: "Dynamic Containers are disabled: adding or removing main containers is not allowed.",
 		},
 		"pod-intent-immutable.yaml": {
-			refused: []request{addW("image"), remove("b"), setImage("dynamic", "a", "other"), setImage("", "a", "other"), debug("image")},
+			denied: []request{addW("image"), remove("b"), setImage("dynamic", "a", "other"), setImage("", "a", "other"), debug("image")},
 			allowed: []request{
 				{"label the pod", "", `{"metadata":{"labels":{"some":"label"}}}`},
 				{"tolerate", "dynamic", `{"spec":{"tolerations":[{"key":"new","operator":"Exists"}]}}`},
@@ -129,42 +129,42 @@ func TestDynamicPolicies(t *testing.T) {
 			message: "immutable",
 		},
 		"allowed-images.yaml": {
-			refused: []request{addW("example.com/image"), addW("image"), setImage("dynamic", "a", "example.com/image"), setImage("", "a", "example.com/image"), debug("example.com/image")},
+			denied:  []request{addW("example.com/image"), addW("image"), setImage("dynamic", "a", "example.com/image"), setImage("", "a", "example.com/image"), debug("example.com/image")},
 			allowed: []request{addW("registry.example.com/image"), addW("registry.k8s.io/pause:3.10"), remove("b"), setImage("dynamic", "a", "registry.example.com/image"), debug("registry.k8s.io/image")},
-			message: "images from this place are not allowed: ",
+			message: "container images must come from an allowed registry: ",
 		},
 		"protected-container.yaml": {
 			pod:     withContainers("agent"),
-			refused: []request{remove("agent"), setImage("dynamic", "agent", "other"), setImage("", "agent", "other")},
+			denied:  []request{remove("agent"), setImage("dynamic", "agent", "other"), setImage("", "agent", "other")},
 			allowed: []request{addW("image"), remove("b"), setImage("dynamic", "a", "other"), {"reorder", "dynamic", `{"spec":{"$setElementOrder/containers":[{"name":"agent"},{"name":"b"},{"name":"a"}]}}`}},
-			message: "the container agent is protected: it cannot be added, removed or changed on an existing pod",
+			message: "container 'agent' is protected and cannot be added, removed, or changed in an existing pod",
 		},
 		"max-containers.yaml": {
 			pod:     withContainers("c", "d", "e"),
-			refused: []request{addW("image")},
+			denied:  []request{addW("image")},
 			allowed: []request{remove("b"), setImage("dynamic", "a", "other"), {"swap", "dynamic", `{"spec":{"containers":[{"name":"b","$patch":"delete"},{"name":"w","image":"image"}]}}`}},
-			message: "the pod would have 6 main containers; at most 5 are allowed",
+			message: "the pod would have 6 regular containers; at most 5 are allowed",
 		},
 		"limited-containers.yaml": {
 			pod: func(pod *v1.Pod) {
 				withRequests(pod)
 				pod.Spec.Containers[1].Resources.Limits = v1.ResourceList{v1.ResourceCPU: resource.MustParse("1"), v1.ResourceMemory: resource.MustParse("100Mi")}
 			},
-			refused: []request{takeLimits("dynamic", "b"), takeLimits("resize", "b"), addW("image"), addWith("resources", `{"requests":{"cpu":"100m","memory":"10Mi"}}`), addWith("resources", `{"limits":{"memory":"10Mi"}}`), addWith("resources", `{"limits":{"cpu":"0","memory":"0"}}`)},
+			denied:  []request{removeLimits("dynamic", "b"), removeLimits("resize", "b"), addW("image"), addWith("resources", `{"requests":{"cpu":"100m","memory":"10Mi"}}`), addWith("resources", `{"limits":{"memory":"10Mi"}}`), addWith("resources", `{"limits":{"cpu":"0","memory":"0"}}`)},
 			allowed: []request{addWith("resources", `{"limits":{"cpu":"100m","memory":"10Mi"}}`), remove("b"), setImage("dynamic", "a", "other")},
-			message: "containers need limits of cpu and memory: ",
+			message: "containers must have cpu and memory limits: ",
 			exempt: func(pod *v1.Pod) {
 				limits := v1.ResourceList{v1.ResourceCPU: resource.MustParse("1"), v1.ResourceMemory: resource.MustParse("100Mi")}
 				pod.Spec.Resources = &v1.ResourceRequirements{Limits: limits}
 			},
 		},
 		"unprivileged-containers.yaml": {
-			refused: []request{addW("image"), addWith("securityContext", `{"allowPrivilegeEscalation":true}`), addWith("securityContext", `{"allowPrivilegeEscalation":false,"capabilities":{"add":["NET_ADMIN"]}}`)},
+			denied:  []request{addW("image"), addWith("securityContext", `{"allowPrivilegeEscalation":true}`), addWith("securityContext", `{"allowPrivilegeEscalation":false,"capabilities":{"add":["NET_ADMIN"]}}`)},
 			allowed: []request{addWith("securityContext", `{"allowPrivilegeEscalation":false}`), addWith("securityContext", `{"allowPrivilegeEscalation":false,"capabilities":{"drop":["ALL"]}}`), remove("b"), setImage("dynamic", "a", "other")},
-			message: "added containers need allowPrivilegeEscalation: false and cannot add capabilities: w",
+			message: "added containers must set allowPrivilegeEscalation to false and must not add capabilities: w",
 		},
 		"labeled-pods-only.yaml": {
-			refused: []request{addW("image"), remove("b"), label("dynamic", "allowed"),
+			denied: []request{addW("image"), remove("b"), label("dynamic", "allowed"),
 				{"label the pod and add a container", "dynamic", `{"metadata":{"labels":{"example.com/dynamic-containers":"allowed"}},"spec":{"containers":[{"name":"w","image":"image"}]}}`}},
 			allowed: []request{label("", "allowed"), setImage("dynamic", "a", "other")},
 			message: "example.com/dynamic-containers",
@@ -179,7 +179,7 @@ func TestDynamicPolicies(t *testing.T) {
 		t.Run(file.Name(), func(t *testing.T) {
 			tc, found := tests[file.Name()]
 			if !found {
-				t.Fatalf("no test proves this policy")
+				t.Fatalf("this policy has no test case")
 			}
 			change := func(*v1.Pod) {}
 			if tc.pod != nil {
@@ -187,9 +187,9 @@ func TestDynamicPolicies(t *testing.T) {
 			}
 			pod := createRunningPodWith(t, client, ns.Name, dynamicNode, change)
 			reportResources(t, client, ns.Name)
-			for _, r := range append(append([]request{}, tc.refused...), tc.allowed...) {
+			for _, r := range append(append([]request{}, tc.denied...), tc.allowed...) {
 				if err := patch(t, pod, r.subresource, r.patch); err != nil {
-					t.Fatalf("%s: refused even without the policy: %v", r.name, err)
+					t.Fatalf("%s: denied even without the policy: %v", r.name, err)
 				}
 			}
 
@@ -197,19 +197,19 @@ func TestDynamicPolicies(t *testing.T) {
 			replaceObjects(t, client, objects)
 			defer func() {
 				deleteObjects(t, client, objects)
-				waitFor(t, func() error { return patch(t, pod, tc.refused[0].subresource, tc.refused[0].patch) })
+				waitFor(t, func() error { return patch(t, pod, tc.denied[0].subresource, tc.denied[0].patch) })
 			}()
 			waitFor(t, func() error {
-				if err := patch(t, pod, tc.refused[0].subresource, tc.refused[0].patch); err == nil {
-					return fmt.Errorf("%s: not refused", tc.refused[0].name)
+				if err := patch(t, pod, tc.denied[0].subresource, tc.denied[0].patch); err == nil {
+					return fmt.Errorf("%s: not denied", tc.denied[0].name)
 				}
 				return nil
 			})
 			policy := objects[0].(*admissionregistrationv1.ValidatingAdmissionPolicy)
-			for _, r := range tc.refused {
+			for _, r := range tc.denied {
 				err := patch(t, pod, r.subresource, r.patch)
 				if err == nil || !strings.Contains(err.Error(), fmt.Sprintf("ValidatingAdmissionPolicy '%s'", policy.Name)) || !strings.Contains(err.Error(), tc.message) {
-					t.Errorf("%s: want a refusal with %q, got: %v", r.name, tc.message, err)
+					t.Errorf("%s: want a denial containing %q, got: %v", r.name, tc.message, err)
 				}
 			}
 			for _, r := range tc.allowed {
@@ -220,15 +220,15 @@ func TestDynamicPolicies(t *testing.T) {
 			if tc.exempt != nil {
 				pod := createRunningPodWith(t, client, ns.Name, dynamicNode, tc.exempt)
 				reportResources(t, client, ns.Name)
-				for _, r := range tc.refused {
+				for _, r := range tc.denied {
 					if err := patch(t, pod, r.subresource, r.patch); err != nil {
-						t.Errorf("%s, of a pod that the policy exempts: %v", r.name, err)
+						t.Errorf("%s on an exempt pod: %v", r.name, err)
 					}
 				}
 			}
 		})
 	}
 	if len(files) != len(tests) {
-		t.Errorf("there are %d policies and %d tests of them", len(files), len(tests))
+		t.Errorf("got %d policies but %d test cases", len(files), len(tests))
 	}
 }

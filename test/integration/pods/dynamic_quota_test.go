@@ -36,8 +36,8 @@ import (
 	"k8s.io/kubernetes/test/utils/ktesting"
 )
 
-// startQuota starts the quota controller, which only recalculates when something changes, and creates a quota. It returns a
-// function that waits until that much of it is used.
+// startQuota starts the quota controller without periodic resyncs and creates a ResourceQuota. It
+// returns a function that waits until the quota's CPU usage equals want.
 func startQuota(t *testing.T, client clientset.Interface, namespace, hard string) (waitForUsed func(want string)) {
 	t.Helper()
 	ctx := ktesting.Init(t)
@@ -80,7 +80,7 @@ func startQuota(t *testing.T, client clientset.Interface, namespace, hard string
 				return err
 			}
 			if used, found := quota.Status.Used[v1.ResourceRequestsCPU]; !found || used.String() != want {
-				return fmt.Errorf("want %s cpu of the quota used, got %s (%v)", want, used.String(), found)
+				return fmt.Errorf("want CPU quota usage %s, got %s (found: %v)", want, used.String(), found)
 			}
 			return nil
 		})
@@ -89,7 +89,8 @@ func startQuota(t *testing.T, client clientset.Interface, namespace, hard string
 	return waitForUsed
 }
 
-// The quota controller releases what a removed container had once it has stopped, not with its next full resync.
+// The quota controller releases a removed container's quota as soon as the container terminates,
+// without waiting for a full resync.
 func TestDynamicQuotaIsReleased(t *testing.T) {
 	client, _ := startDynamicServer(t, true)
 	ns := framework.CreateNamespaceOrDie(client, "dynamic-quota", t)
@@ -122,29 +123,30 @@ func TestDynamicQuotaIsReleased(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, found := podutil.GetContainerStatus(pod.Status.ContainerStatuses, "b"); !found {
-		t.Fatal("the status of the removed container is not kept")
+		t.Fatal("the status of the removed container was not retained")
 	}
 	waitForUsed("1500m")
 }
 
-// Each attempt to write is charged, also if another writer was faster. What was charged too much is given back at once.
-func TestDynamicQuotaOfConcurrentWriters(t *testing.T) {
+// Admission charges every update to the quota, even if the update then fails with a conflict. The
+// quota controller releases the excess without waiting for a full resync.
+func TestDynamicQuotaWithConcurrentWriters(t *testing.T) {
 	client, _ := startDynamicServer(t, true)
 	ns := framework.CreateNamespaceOrDie(client, "dynamic-quota-writers", t)
 	defer framework.DeleteNamespaceOrDie(client, ns, t)
 	waitForUsed := startQuota(t, client, ns.Name, "1000")
 
-	pod := createRunningPodWith(t, client, ns.Name, dynamicNode, containersRequest("100m", "100m"))
+	pod := createRunningPodWith(t, client, ns.Name, dynamicNode, withCPURequests("100m", "100m"))
 	waitForUsed("200m")
 	for round := range 20 {
 		var writers sync.WaitGroup
 		for writer := range 4 {
 			changed := pod.DeepCopy()
-			withW(func(w *v1.Container) {
+			withAddedContainer(func(w *v1.Container) {
 				w.Name, w.Resources = fmt.Sprintf("w-%d-%d", round, writer), cpuRequests("100m")
 			})(changed)
 			writers.Go(func() {
-				// All but one are too late.
+				// All writers except one get a conflict.
 				if _, err := client.CoreV1().Pods(ns.Name).UpdateDynamic(t.Context(), pod.Name, changed, metav1.UpdateOptions{}); err != nil && !apierrors.IsConflict(err) {
 					t.Error(err)
 				}

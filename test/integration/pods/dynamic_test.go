@@ -36,7 +36,7 @@ import (
 	"k8s.io/kubernetes/test/integration/framework"
 )
 
-// A PUT, every kind of patch and server-side apply change the list of containers alike.
+// PUT, every patch type and server-side apply can all add and remove containers.
 func TestDynamicUpdates(t *testing.T) {
 	client, _ := startDynamicServer(t, true)
 	ns := framework.CreateNamespaceOrDie(client, "dynamic-updates", t)
@@ -45,7 +45,7 @@ func TestDynamicUpdates(t *testing.T) {
 
 	patch := func(kind types.PatchType, format string) func(*testing.T, *v1.Pod) (*v1.Pod, error) {
 		return func(t *testing.T, pod *v1.Pod) (*v1.Pod, error) {
-			// The containers as the server defaulted them: a merge patch and an apply name all of them.
+			// CONTAINERS in a patch expands to the pod's containers as defaulted by the server.
 			containers, err := json.Marshal(pod.Spec.Containers)
 			if err != nil {
 				t.Fatal(err)
@@ -97,15 +97,15 @@ func TestDynamicUpdates(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			for what, got := range map[string]*v1.Pod{"answered": got, "stored": stored} {
+			for source, got := range map[string]*v1.Pod{"response": got, "storage": stored} {
 				if diff := cmp.Diff(test.want, containerNames(got)); diff != "" {
-					t.Errorf("unexpected containers %s (-want +got):\n%s", what, diff)
+					t.Errorf("unexpected containers in %s (-want +got):\n%s", source, diff)
 				}
 				if got.Generation != pod.Generation+1 {
-					t.Errorf("generation %s: got %d, want %d", what, got.Generation, pod.Generation+1)
+					t.Errorf("generation in %s: got %d, want %d", source, got.Generation, pod.Generation+1)
 				}
 				if diff := cmp.Diff(pod.Status, got.Status); diff != "" {
-					t.Errorf("unexpected change of the status %s (-want +got):\n%s", what, diff)
+					t.Errorf("unexpected status change in %s (-want +got):\n%s", source, diff)
 				}
 			}
 			for _, container := range stored.Spec.Containers {
@@ -123,7 +123,7 @@ func TestDynamicUpdates(t *testing.T) {
 			t.Fatal(err)
 		}
 		if diff := cmp.Diff([]string{"a", "b", "w"}, containerNames(got)); diff != "" {
-			t.Errorf("unexpected containers answered (-want +got):\n%s", diff)
+			t.Errorf("unexpected containers in the response (-want +got):\n%s", diff)
 		}
 		stored, err := pods.Get(t.Context(), pod.Name, metav1.GetOptions{})
 		if err != nil {
@@ -135,10 +135,11 @@ func TestDynamicUpdates(t *testing.T) {
 	})
 }
 
-// What is refused is refused with a status and a message that tell why, and stores nothing.
-func TestDynamicUpdatesRefused(t *testing.T) {
+// A rejected update returns a reason and a message that explain the rejection, and does not change
+// the pod.
+func TestDynamicUpdatesRejected(t *testing.T) {
 	client, _ := startDynamicServer(t, true)
-	ns := framework.CreateNamespaceOrDie(client, "dynamic-refused", t)
+	ns := framework.CreateNamespaceOrDie(client, "dynamic-rejected", t)
 	defer framework.DeleteNamespaceOrDie(client, ns, t)
 	pods := client.CoreV1().Pods(ns.Name)
 
@@ -149,7 +150,7 @@ func TestDynamicUpdatesRefused(t *testing.T) {
 		wantReason metav1.StatusReason
 		wantError  string
 	}{
-		"change of a retained container": {
+		"change to an existing container": {
 			node:       dynamicNode,
 			update:     func(pod *v1.Pod) { pod.Spec.Containers[0].Env = []v1.EnvVar{{Name: "A", Value: "1"}} },
 			wantReason: metav1.StatusReasonInvalid,
@@ -173,7 +174,7 @@ func TestDynamicUpdatesRefused(t *testing.T) {
 			wantReason: metav1.StatusReasonInvalid,
 			wantError:  "spec.containers[2].securityContext.privileged",
 		},
-		"pod that does not run": {
+		"pod that is not running": {
 			node: dynamicNode,
 			prepare: func(t *testing.T, pod *v1.Pod) {
 				pod.Status.Phase = v1.PodPending
@@ -191,7 +192,7 @@ func TestDynamicUpdatesRefused(t *testing.T) {
 			wantReason: metav1.StatusReasonForbidden,
 			wantError:  "requires features DynamicContainers which are not available on node",
 		},
-		"old resource version": {
+		"stale resource version": {
 			node: dynamicNode,
 			prepare: func(t *testing.T, pod *v1.Pod) {
 				pod.Labels = map[string]string{"newer": ""}
@@ -230,30 +231,30 @@ func TestDynamicUpdatesRefused(t *testing.T) {
 				t.Fatal(err)
 			}
 			if diff := cmp.Diff(before, after); diff != "" {
-				t.Errorf("the refused update changed the pod (-before +after):\n%s", diff)
+				t.Errorf("the rejected update changed the pod (-before +after):\n%s", diff)
 			}
 		})
 	}
 
-	t.Run("pods/dynamic creates no pod", func(t *testing.T) {
+	t.Run("pods/dynamic cannot create a pod", func(t *testing.T) {
 		pod := &v1.Pod{ObjectMeta: metav1.ObjectMeta{Name: "absent"}, Spec: v1.PodSpec{Containers: []v1.Container{{Name: "a", Image: "image"}}}}
 		if _, err := pods.UpdateDynamic(t.Context(), pod.Name, pod, metav1.UpdateOptions{}); !apierrors.IsNotFound(err) {
 			t.Errorf("got error %v, want not found", err)
 		}
 	})
-	t.Run("the main resource and pods/resize add no container", func(t *testing.T) {
+	t.Run("the main resource and pods/resize cannot add a container", func(t *testing.T) {
 		pod := createRunningPod(t, client, ns.Name, dynamicNode)
 		for _, subresources := range [][]string{nil, {"resize"}} {
 			if _, err := patchPod(t, client, pod, addContainerW, metav1.PatchOptions{}, subresources...); !apierrors.IsInvalid(err) {
-				t.Errorf("patch of pods/%s: got error %v, want invalid", strings.Join(subresources, ""), err)
+				t.Errorf("patch pods/%s: got error %v, want invalid", strings.Join(subresources, ""), err)
 			}
 		}
 	})
 }
 
-// With the gate off there is no such subresource, neither to call nor to discover.
+// With the feature gate disabled, pods/dynamic is not served and is absent from discovery.
 func TestDynamicDisabled(t *testing.T) {
-	for name, enabled := range map[string]bool{"off": false, "on": true} {
+	for name, enabled := range map[string]bool{"disabled": false, "enabled": true} {
 		t.Run(name, func(t *testing.T) {
 			client, _ := startDynamicServer(t, enabled)
 			ns := framework.CreateNamespaceOrDie(client, "dynamic-disabled", t)
@@ -261,7 +262,7 @@ func TestDynamicDisabled(t *testing.T) {
 			pod := createRunningPod(t, client, ns.Name, dynamicNode)
 			_, err := client.CoreV1().Pods(ns.Name).UpdateDynamic(t.Context(), pod.Name, pod, metav1.UpdateOptions{})
 			if enabled && err != nil || !enabled && !apierrors.IsNotFound(err) {
-				t.Errorf("update of pods/dynamic with the gate %s: %v", name, err)
+				t.Errorf("update pods/dynamic with the feature gate %s: %v", name, err)
 			}
 
 			resources, err := client.Discovery().ServerResourcesForGroupVersion("v1")
@@ -285,16 +286,17 @@ func TestDynamicDisabled(t *testing.T) {
 	}
 }
 
-// Permission on pods/dynamic comes with no default role and with no permission on pods.
+// The default view, edit and admin roles do not grant access to pods/dynamic. Permissions on pods
+// do not imply it either.
 func TestDynamicRBAC(t *testing.T) {
 	client, config := startDynamicServer(t, true, "--authorization-mode=RBAC")
 	ns := framework.CreateNamespaceOrDie(client, "dynamic-rbac", t)
 	defer framework.DeleteNamespaceOrDie(client, ns, t)
 	pod := createRunningPod(t, client, ns.Name, dynamicNode)
 
-	rulesOf := func(role string) []rbacv1.PolicyRule {
+	aggregatedRules := func(role string) []rbacv1.PolicyRule {
 		t.Helper()
-		// Aggregated roles get their rules from a controller, which does not run here; its sources do.
+		// The aggregation controller is not running, so read the rules from the source role.
 		var rules []rbacv1.PolicyRule
 		roles, err := client.RbacV1().ClusterRoles().List(t.Context(), metav1.ListOptions{})
 		if err != nil {
@@ -317,13 +319,13 @@ func TestDynamicRBAC(t *testing.T) {
 		rules []rbacv1.PolicyRule
 		allow bool
 	}{
-		"view":                   {rules: rulesOf("view")},
-		"edit":                   {rules: append(rulesOf("edit"), rulesOf("view")...)},
-		"admin":                  {rules: append(append(rulesOf("admin"), rulesOf("edit")...), rulesOf("view")...)},
-		"only-pods":              {rules: rule("pods")},
-		"only-pods-resize":       {rules: rule("pods/resize")},
-		"only-pods-dynamic":      {rules: rule("pods/dynamic"), allow: true},
-		"any-subresource-of-all": {rules: rule("*/dynamic"), allow: true},
+		"view":              {rules: aggregatedRules("view")},
+		"edit":              {rules: append(aggregatedRules("edit"), aggregatedRules("view")...)},
+		"admin":             {rules: append(append(aggregatedRules("admin"), aggregatedRules("edit")...), aggregatedRules("view")...)},
+		"only-pods":         {rules: rule("pods")},
+		"only-pods-resize":  {rules: rule("pods/resize")},
+		"only-pods-dynamic": {rules: rule("pods/dynamic"), allow: true},
+		"wildcard-resource": {rules: rule("*/dynamic"), allow: true},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -332,16 +334,16 @@ func TestDynamicRBAC(t *testing.T) {
 			user.Impersonate.UserName = name
 			_, err := clientset.NewForConfigOrDie(user).CoreV1().Pods(ns.Name).UpdateDynamic(t.Context(), pod.Name, pod, metav1.UpdateOptions{DryRun: []string{metav1.DryRunAll}})
 			if test.allow && err != nil {
-				t.Errorf("update of pods/dynamic: %v", err)
+				t.Errorf("update pods/dynamic: %v", err)
 			}
 			if !test.allow && !apierrors.IsForbidden(err) {
-				t.Errorf("update of pods/dynamic: got error %v, want forbidden", err)
+				t.Errorf("update pods/dynamic: got error %v, want forbidden", err)
 			}
 		})
 	}
 }
 
-// grantInNamespace gives the rules to a user, and returns when the server knows it.
+// grantInNamespace grants the rules to a user and waits until the authorizer has observed them.
 func grantInNamespace(t *testing.T, client clientset.Interface, namespace, user string, rules []rbacv1.PolicyRule) {
 	t.Helper()
 	role, err := client.RbacV1().Roles(namespace).Create(t.Context(), &rbacv1.Role{ObjectMeta: metav1.ObjectMeta{Name: user}, Rules: rules}, metav1.CreateOptions{})

@@ -1,4 +1,5 @@
-# Which containers were added to running pods and removed from them, by whom. Everything else by its metadata alone.
+# Logs request bodies for pods/dynamic, which show who added or removed which containers. Logs only
+# metadata for all other requests.
 apiVersion: audit.k8s.io/v1
 kind: Policy
 omitStages: ["RequestReceived"]

@@ -1,5 +1,5 @@
-# Containers only run images from the listed places, no matter how they got into the pod. Images that the pod already
-# has are left alone, so that a pod which is older than the policy can still be changed.
+# Requires container images to come from the listed registries, regardless of how the container is
+# added. Unchanged images are exempt, so that you can still update Pods that predate the policy.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -25,15 +25,15 @@ spec:
         oldObject == null ? [] : oldObject.spec.containers +
         (has(oldObject.spec.initContainers) ? oldObject.spec.initContainers : []) +
         (has(oldObject.spec.ephemeralContainers) ? oldObject.spec.ephemeralContainers : [])
-    - name: refused
+    - name: denied
       expression: >-
         variables.containers.filter(c,
           !variables.oldContainers.exists(o, o.name == c.name && o.image == c.image) &&
           !variables.allowedPrefixes.exists(prefix, c.image.startsWith(prefix)))
   validations:
-    - expression: size(variables.refused) == 0
+    - expression: size(variables.denied) == 0
       messageExpression: >-
-        'images from this place are not allowed: ' + variables.refused.map(c, c.name + ' (' + c.image + ')').join(', ')
+        'container images must come from an allowed registry: ' + variables.denied.map(c, c.name + ' (' + c.image + ')').join(', ')
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

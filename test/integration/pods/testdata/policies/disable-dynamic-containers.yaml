@@ -1,5 +1,5 @@
-# Nobody adds or removes containers, whatever RBAC allows. Everything else that pods/dynamic can do stays possible.
-# From KEP-5972.
+# Denies adding, removing, and reordering containers, regardless of RBAC permissions. Other updates
+# through pods/dynamic are still allowed. This policy is from KEP-5972.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:

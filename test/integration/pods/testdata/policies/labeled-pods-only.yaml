@@ -1,5 +1,6 @@
-# Containers are only added to and removed from pods that were labeled for it before. The label cannot be set through
-# pods/dynamic itself; who may set it otherwise is decided by who may create and update pods.
+# Allows adding and removing containers only in Pods that already have the opt-in label. The label
+# cannot be changed through pods/dynamic, so setting it requires permission to create or update
+# Pods.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:

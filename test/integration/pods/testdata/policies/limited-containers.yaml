@@ -1,5 +1,6 @@
-# Containers are only added with limits of cpu and memory, their own or those of the pod, and keep them; 0 is none. Those that never had any
-# are left alone, so that pods which are older than the policy can still be changed.
+# Requires added containers to have CPU and memory limits, at either the container or the Pod level,
+# and denies removing those limits. A limit of 0 counts as no limit. Containers that already lack
+# limits are exempt, so that you can still update Pods that predate the policy.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -25,12 +26,12 @@ spec:
           !['cpu', 'memory'].all(r,
             [c.?resources.?limits, oldObject.spec.?resources.?limits].exists(limits,
               quantity(limits.orValue({})[?r].orValue('0')).isGreaterThan(quantity('0'))))).map(c, c.name)
-    - name: refused
+    - name: denied
       expression: variables.unlimited.filter(name, !(name in variables.unlimitedBefore))
   validations:
-    - expression: size(variables.refused) == 0
+    - expression: size(variables.denied) == 0
       messageExpression: >-
-        'containers need limits of cpu and memory: ' + variables.refused.join(', ')
+        'containers must have cpu and memory limits: ' + variables.denied.join(', ')
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

@@ -1,4 +1,5 @@
-# No pod grows beyond five main containers. One that was created with more can still lose some.
+# Denies updates that grow a Pod beyond five regular containers. You can still remove containers
+# from a Pod that was created with more than five.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -15,7 +16,7 @@ spec:
     - expression: >-
         size(object.spec.containers) <= 5 || size(object.spec.containers) <= size(oldObject.spec.containers)
       messageExpression: >-
-        'the pod would have ' + string(size(object.spec.containers)) + ' main containers; at most 5 are allowed'
+        'the pod would have ' + string(size(object.spec.containers)) + ' regular containers; at most 5 are allowed'
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

@@ -1,5 +1,6 @@
-# What a pod runs is fixed at its creation, except for the fields in the lists below: no image changes, no debug
-# containers, no added or removed containers, through any subresource. From KEP-5972.
+# Makes the Pod spec immutable after creation, except for the fields listed below. Denies image
+# changes, ephemeral containers, and adding or removing containers through any subresource. This
+# policy is from KEP-5972.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:

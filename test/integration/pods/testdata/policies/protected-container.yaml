@@ -1,5 +1,5 @@
-# The container "agent" of a pod that has one stays as it is: it is neither removed nor changed, and none is added later
-# under its name.
+# Protects the container named "agent". Denies adding, removing, or changing a container with that
+# name in an existing Pod.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -15,7 +15,7 @@ spec:
   validations:
     - expression: >-
         object.spec.containers.filter(c, c.name == 'agent') == oldObject.spec.containers.filter(c, c.name == 'agent')
-      message: "the container agent is protected: it cannot be added, removed or changed on an existing pod"
+      message: "container 'agent' is protected and cannot be added, removed, or changed in an existing pod"
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

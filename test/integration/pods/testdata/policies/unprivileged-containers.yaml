@@ -1,5 +1,5 @@
-# Containers are only added without privileges: no capabilities beyond the default, and no way to gain some. Privileged
-# ones cannot be added anyway. What the pod was created with is left alone.
+# Requires added containers to disable privilege escalation and to add no capabilities. API
+# validation already rejects adding privileged containers. Existing containers are exempt.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -13,16 +13,16 @@ spec:
         operations:  ["UPDATE"]
         resources:   ["pods/dynamic"]
   variables:
-    - name: refused
+    - name: denied
       expression: >-
         object.spec.containers.filter(c,
           !oldObject.spec.containers.exists(o, o.name == c.name) &&
           (c.?securityContext.?allowPrivilegeEscalation.orValue(true) ||
           size(c.?securityContext.?capabilities.?add.orValue([])) > 0))
   validations:
-    - expression: size(variables.refused) == 0
+    - expression: size(variables.denied) == 0
       messageExpression: >-
-        'added containers need allowPrivilegeEscalation: false and cannot add capabilities: ' + variables.refused.map(c, c.name).join(', ')
+        'added containers must set allowPrivilegeEscalation to false and must not add capabilities: ' + variables.denied.map(c, c.name).join(', ')
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

@@ -37,8 +37,8 @@ import (
 	"k8s.io/utils/ptr"
 )
 
-var _ = SIGDescribe("Dynamic Containers of a machine in trouble", framework.WithFeatureGate(features.DynamicContainers), framework.WithDisruptive(), framework.WithSerial(), func() {
-	f := framework.NewDefaultFramework("dynamic-containers-machine")
+var _ = SIGDescribe("Dynamic Containers with node failures", framework.WithFeatureGate(features.DynamicContainers), framework.WithDisruptive(), framework.WithSerial(), func() {
+	f := framework.NewDefaultFramework("dynamic-containers-node-failures")
 	f.NamespacePodSecurityLevel = admissionapi.LevelBaseline
 
 	var machine *localDaemon
@@ -47,23 +47,23 @@ var _ = SIGDescribe("Dynamic Containers of a machine in trouble", framework.With
 		machine = newLocalDaemon("machine")
 		node = machine.cluster(ctx)
 		if !slices.ContainsFunc(node.Components, func(c localComponent) bool { return c.Name == machine.name }) {
-			e2eskipper.Skipf("only for a cluster in a virtual machine, see hack/vm.sh")
+			e2eskipper.Skipf("requires a cluster in a virtual machine; see hack/vm.sh")
 		}
 		ginkgo.DeferCleanup(machine.start)
 	})
 
-	// expectAsInTheSpec waits until the containers of the spec are allocated and run, and no
-	// others, and checks for some seconds that it stays so.
-	expectAsInTheSpec := func(ctx context.Context, pod *v1.Pod) {
+	// expectConverged waits until exactly the containers in the desired spec are allocated and
+	// running, and verifies that this state is stable.
+	expectConverged := func(ctx context.Context, pod *v1.Pod) {
 		ginkgo.GinkgoHelper()
 		pods := f.ClientSet.CoreV1().Pods(f.Namespace.Name)
-		asInTheSpec := func(g gomega.Gomega, ctx context.Context) {
+		converged := func(g gomega.Gomega, ctx context.Context) {
 			current, err := pods.Get(ctx, pod.Name, metav1.GetOptions{})
 			g.Expect(err).To(gomega.Succeed())
 			g.Expect(current.UID).To(gomega.Equal(pod.UID))
 			allocated, err := pods.GetAllocated(ctx, pod.Name, metav1.GetOptions{})
 			g.Expect(err).To(gomega.Succeed())
-			g.Expect(namesOfContainers(allocated)).To(gomega.Equal(namesOfContainers(current)), "containers in pods/allocated")
+			g.Expect(specContainerNames(allocated)).To(gomega.Equal(specContainerNames(current)), "containers in pods/allocated")
 			var live []string
 			for i := range current.Status.ContainerStatuses {
 				if s := &current.Status.ContainerStatuses[i]; !isTerminated(s) {
@@ -71,51 +71,52 @@ var _ = SIGDescribe("Dynamic Containers of a machine in trouble", framework.With
 					live = append(live, s.Name)
 				}
 			}
-			g.Expect(live).To(gomega.ConsistOf(namesOfContainers(current)), "containers that run")
+			g.Expect(live).To(gomega.ConsistOf(specContainerNames(current)), "running containers")
 		}
-		gomega.Eventually(ctx, asInTheSpec).WithTimeout(f.Timeouts.PodStart).Should(gomega.Succeed())
-		gomega.Consistently(ctx, asInTheSpec).WithTimeout(15 * time.Second).WithPolling(time.Second).Should(gomega.Succeed())
+		gomega.Eventually(ctx, converged).WithTimeout(f.Timeouts.PodStart).Should(gomega.Succeed())
+		gomega.Consistently(ctx, converged).WithTimeout(15 * time.Second).WithPolling(time.Second).Should(gomega.Succeed())
 	}
 
 	for _, tc := range []struct {
-		trouble string
-		happen  func(ctx context.Context)
+		failure string
+		inject  func(ctx context.Context)
 		times   int
 	}{
-		{"loses its power", func(ctx context.Context) { machine.signal(ctx, "KILL") }, 3},
+		{"loses power", func(ctx context.Context) { machine.signal(ctx, "KILL") }, 3},
 		{"is shut down", func(ctx context.Context) { machine.run(ctx, "stop") }, 1},
 	} {
-		ginkgo.It("should be as the pod has them, and none that was removed, after it "+tc.trouble, func(ctx context.Context) {
+		ginkgo.It("should run exactly the containers in the desired spec after the node "+tc.failure, func(ctx context.Context) {
 			for i := range tc.times {
 				pod := dynamicPod("main")
-				// Some are removed before they heed SIGTERM.
+				// Use a short grace period, because some containers are removed before they install their
+				// SIGTERM handler.
 				pod.Spec.TerminationGracePeriodSeconds = ptr.To[int64](2)
-				// However long the machine takes to boot.
+				// Prevent taint-based eviction, regardless of how long the node takes to boot.
 				pod.Spec.Tolerations = []v1.Toleration{{Operator: v1.TolerationOpExists, Effect: v1.TaintEffectNoExecute}}
 				pod = e2epod.NewPodClient(f).CreateSync(ctx, pod)
 				stop, stopped := make(chan struct{}), make(chan string)
 				go func() {
 					defer ginkgo.GinkgoRecover()
 					defer close(stopped)
-					stopped <- replaceAgainAndAgain(ctx, f, pod.Name, stop)
+					stopped <- replaceContainerUntil(ctx, f, pod.Name, stop)
 				}()
-				// At another point of a replacement each time.
+				// Vary the delay to interrupt a different step of the replacement each time.
 				time.Sleep(8*time.Second + time.Duration(i)*150*time.Millisecond)
-				ginkgo.By("having a machine that " + tc.trouble)
-				tc.happen(ctx)
+				ginkgo.By("injecting a failure: the node " + tc.failure)
+				tc.inject(ctx)
 				close(stop)
 				<-stopped
 				machine.start(ctx)
-				expectAsInTheSpec(ctx, pod)
+				expectConverged(ctx, pod)
 			}
 		})
 	}
 
-	ginkgo.It("should change as asked while its clock jumps by an hour", func(ctx context.Context) {
+	ginkgo.It("should apply updates when the node's clock jumps by an hour", func(ctx context.Context) {
 		pod := e2epod.NewPodClient(f).CreateSync(ctx, dynamicPod("main", "w0"))
 		jump := func(ctx context.Context, seconds int) {
 			ginkgo.GinkgoHelper()
-			node.onNode(ctx, "sh", "-c", fmt.Sprintf("date --set=@$(($(date +%%s) + %d))", seconds))
+			node.runOnNode(ctx, "sh", "-c", fmt.Sprintf("date --set=@$(($(date +%%s) + %d))", seconds))
 		}
 		ahead := 0
 		ginkgo.DeferCleanup(func(ctx context.Context) { jump(ctx, -ahead) })
@@ -127,31 +128,31 @@ var _ = SIGDescribe("Dynamic Containers of a machine in trouble", framework.With
 			ahead += seconds
 			waitForContainer(ctx, f, pod.Name, added, isRunning)
 			expectUntouched(pod, waitForContainer(ctx, f, pod.Name, old, isTerminated), "main")
-			framework.Logf("Replaced in %s while the clock jumped by %d s", time.Since(start), seconds)
-			expectAsInTheSpec(ctx, pod)
+			framework.Logf("Replaced the container in %s while the clock jumped by %ds", time.Since(start), seconds)
+			expectConverged(ctx, pod)
 		}
 	})
 
 	for _, tc := range []struct {
-		trouble    string
+		failure    string
 		begin, end func(ctx context.Context)
 	}{
 		{
-			"what is allocated cannot be written down",
-			// The directory of the kubelet is a mount of its own.
-			func(ctx context.Context) { node.onNode(ctx, "mount", "-o", "remount,bind,ro", node.KubeletDir) },
-			func(ctx context.Context) { node.onNode(ctx, "mount", "-o", "remount,bind,rw", node.KubeletDir) },
+			"the allocation cannot be checkpointed",
+			// The kubelet's root directory is a separate mount.
+			func(ctx context.Context) { node.runOnNode(ctx, "mount", "-o", "remount,bind,ro", node.KubeletDir) },
+			func(ctx context.Context) { node.runOnNode(ctx, "mount", "-o", "remount,bind,rw", node.KubeletDir) },
 		}, {
-			"its disk is full",
+			"the node's disk is full",
 			func(ctx context.Context) {
-				// Or it would evict the pod for that.
+				// Remove the disk eviction thresholds so that the kubelet does not evict the pod.
 				newLocalDaemon("kubelet").restart(ctx, "EVICTION_HARD=memory.available<100Mi")
-				node.onNode(ctx, "sh", "-c", "fallocate --length=$(stat --file-system --format='%f * %S' /var | xargs expr) /var/filler; cat /dev/zero >>/var/filler 2>/dev/null || true")
+				node.runOnNode(ctx, "sh", "-c", "fallocate --length=$(stat --file-system --format='%f * %S' /var | xargs expr) /var/filler; cat /dev/zero >>/var/filler 2>/dev/null || true")
 			},
-			func(ctx context.Context) { node.onNode(ctx, "rm", "--force", "/var/filler") },
+			func(ctx context.Context) { node.runOnNode(ctx, "rm", "--force", "/var/filler") },
 		},
 	} {
-		ginkgo.It("should not change while "+tc.trouble+", and then change", func(ctx context.Context) {
+		ginkgo.It("should not apply an update while "+tc.failure+", and should apply it after recovery", func(ctx context.Context) {
 			ginkgo.DeferCleanup(newLocalDaemon("kubelet").run, "restart")
 			pod := e2epod.NewPodClient(f).CreateSync(ctx, dynamicPod("main", "old"))
 			ginkgo.DeferCleanup(tc.end)
@@ -162,38 +163,38 @@ var _ = SIGDescribe("Dynamic Containers of a machine in trouble", framework.With
 				g.Expect(err).To(gomega.Succeed())
 				expectUntouched(pod, current, "main", "old")
 				if s, ok := podutil.GetContainerStatus(current.Status.ContainerStatuses, "new"); ok {
-					g.Expect(s.State.Running).To(gomega.BeNil(), "a container that is not written down")
+					g.Expect(s.State.Running).To(gomega.BeNil(), "a container must not start before its allocation is checkpointed")
 				}
 			}).WithTimeout(15 * time.Second).WithPolling(time.Second).Should(gomega.Succeed())
 
 			tc.end(ctx)
 			waitForContainer(ctx, f, pod.Name, "new", isRunning)
 			expectUntouched(pod, waitForContainer(ctx, f, pod.Name, "old", isTerminated), "main")
-			expectAsInTheSpec(ctx, pod)
+			expectConverged(ctx, pod)
 		})
 	}
 
-	ginkgo.It("should end with their pod, and with no other one, when it runs out of memory", func(ctx context.Context) {
+	ginkgo.It("should evict only the pod whose added container causes memory pressure", func(ctx context.Context) {
 		podClient := e2epod.NewPodClient(f)
-		modest := podClient.CreateSync(ctx, dynamicPod("main"))
+		otherPod := podClient.CreateSync(ctx, dynamicPod("main"))
 		pod := dynamicPod("main", "removed")
 		pod.Spec.Volumes = []v1.Volume{{Name: "memory", VolumeSource: v1.VolumeSource{EmptyDir: &v1.EmptyDirVolumeSource{Medium: v1.StorageMediumMemory}}}}
 		pod = podClient.CreateSync(ctx, pod)
 		patchDynamic(ctx, f, pod.Name, patchToRemove("removed"))
 		waitForContainer(ctx, f, pod.Name, "removed", isTerminated)
 
-		ginkgo.By("adding a container that takes more than is left above the threshold")
+		ginkgo.By("adding a container whose memory usage crosses the eviction threshold")
 		kubelet := newLocalDaemon("kubelet")
 		ginkgo.DeferCleanup(kubelet.run, "restart")
 		machine, err := f.ClientSet.CoreV1().Nodes().Get(ctx, pod.Spec.NodeName, metav1.GetOptions{})
 		framework.ExpectNoError(err)
 		var summary statsapi.Summary
 		framework.ExpectNoError(json.Unmarshal(getFromKubelet(ctx, f, machine, "/stats/summary"), &summary))
-		const takes = 800 << 20
-		kubelet.restart(ctx, fmt.Sprintf("EVICTION_HARD=memory.available<%d", *summary.Node.Memory.AvailableBytes-takes/2))
+		const usageBytes = 800 << 20
+		kubelet.restart(ctx, fmt.Sprintf("EVICTION_HARD=memory.available<%d", *summary.Node.Memory.AvailableBytes-usageBytes/2))
 		greedy := sleepingContainer("greedy")
 		greedy.VolumeMounts = []v1.VolumeMount{{Name: "memory", MountPath: "/memory"}}
-		greedy.Command[2] = fmt.Sprintf("dd if=/dev/zero of=/memory/file bs=1M count=%d; %s", takes>>20, greedy.Command[2])
+		greedy.Command[2] = fmt.Sprintf("dd if=/dev/zero of=/memory/file bs=1M count=%d; %s", usageBytes>>20, greedy.Command[2])
 		patchDynamic(ctx, f, pod.Name, patchToAdd(greedy))
 		framework.ExpectNoError(e2epod.WaitForPodTerminatedInNamespace(ctx, f.ClientSet, pod.Name, "Evicted", f.Namespace.Name))
 		evicted, err := podClient.Get(ctx, pod.Name, metav1.GetOptions{})
@@ -203,13 +204,13 @@ var _ = SIGDescribe("Dynamic Containers of a machine in trouble", framework.With
 			gomega.Expect(s.State.Terminated).NotTo(gomega.BeNil(), "state of %s: %s", name, describeStatus(evicted))
 		}
 
-		ginkgo.By("adding one to a pod without requests, which the kubelet puts off for as long as it remembers the pressure")
-		patchDynamic(ctx, f, modest.Name, patchToAdd(sleepingContainer("later")))
-		deferred := waitForContainer(ctx, f, modest.Name, "later", func(s *v1.ContainerStatus) bool {
+		ginkgo.By("adding a container to a BestEffort pod, which the kubelet defers while the node reports memory pressure")
+		patchDynamic(ctx, f, otherPod.Name, patchToAdd(sleepingContainer("later")))
+		deferred := waitForContainer(ctx, f, otherPod.Name, "later", func(s *v1.ContainerStatus) bool {
 			return s.State.Waiting != nil && s.State.Waiting.Reason == v1.ContainerReasonUnallocated
 		})
 		_, condition := podutil.GetPodCondition(&deferred.Status, v1.PodResizePending)
 		gomega.Expect(condition).To(gomega.HaveField("Reason", v1.PodReasonDeferred), "condition PodResizePending")
-		expectUntouched(modest, waitForContainer(ctx, f, modest.Name, "later", isRunning), "main")
+		expectUntouched(otherPod, waitForContainer(ctx, f, otherPod.Name, "later", isRunning), "main")
 	})
 })

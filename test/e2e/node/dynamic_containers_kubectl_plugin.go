@@ -40,8 +40,8 @@ import (
 	admissionapi "k8s.io/pod-security-admission/api"
 )
 
-var _ = SIGDescribe("Dynamic Containers and kubectl dynamic", framework.WithFeatureGate(features.DynamicContainers), func() {
-	f := framework.NewDefaultFramework("dynamic-containers-verb")
+var _ = SIGDescribe("Dynamic Containers with the kubectl dynamic plugin", framework.WithFeatureGate(features.DynamicContainers), func() {
+	f := framework.NewDefaultFramework("dynamic-containers-plugin")
 	f.NamespacePodSecurityLevel = admissionapi.LevelBaseline
 	image := "--image=" + imageutils.GetE2EImage(imageutils.BusyBox)
 
@@ -54,7 +54,7 @@ var _ = SIGDescribe("Dynamic Containers and kubectl dynamic", framework.WithFeat
 	}
 	ginkgo.BeforeEach(func(ctx context.Context) {
 		if _, err := os.Stat(kubectlDynamicPath()); err != nil {
-			framework.Failf("the plugin is to be beside kubectl: %v", err)
+			framework.Failf("kubectl-dynamic must be in the same directory as kubectl: %v", err)
 		}
 		pod = e2epod.NewPodClient(f).CreateSync(ctx, dynamicPod("main"))
 	})
@@ -66,33 +66,33 @@ var _ = SIGDescribe("Dynamic Containers and kubectl dynamic", framework.WithFeat
 			wantOutput   string
 			wantExitCode int
 		}{
-			"it fails":               {args: []string{image, "--", "sh", "-c", "echo out; sleep 1; echo err >&2; exit 7"}, wantOutput: "out\nerr\n", wantExitCode: 7},
-			"it ends at once":        {args: []string{image, "--", "true"}},
-			"it takes a while":       {args: []string{image, "--", "sh", "-c", "for i in 1 2 3; do echo $i; sleep 1; done"}, wantOutput: "1\n2\n3\n"},
-			"it reads":               {args: []string{image, "-i", "--", "sh", "-c", "echo before; cat"}, stdin: "some\ninput\n", wantOutput: "before\nsome\ninput\n"},
-			"there is no terminal":   {args: []string{image, "-it", "--", "sh"}, stdin: "echo out\n", wantOutput: "out\n"},
-			"its command is missing": {args: []string{image, "--", "/no/such/command"}, wantExitCode: 1},
+			"running a command that fails":             {args: []string{image, "--", "sh", "-c", "echo out; sleep 1; echo err >&2; exit 7"}, wantOutput: "out\nerr\n", wantExitCode: 7},
+			"running a command that exits immediately": {args: []string{image, "--", "true"}},
+			"running a slow command":                   {args: []string{image, "--", "sh", "-c", "for i in 1 2 3; do echo $i; sleep 1; done"}, wantOutput: "1\n2\n3\n"},
+			"running a command that reads stdin":       {args: []string{image, "-i", "--", "sh", "-c", "echo before; cat"}, stdin: "some\ninput\n", wantOutput: "before\nsome\ninput\n"},
+			"running with -it but without a terminal":  {args: []string{image, "-it", "--", "sh"}, stdin: "echo out\n", wantOutput: "out\n"},
+			"running a command that does not exist":    {args: []string{image, "--", "/no/such/command"}, wantExitCode: 1},
 		} {
 			ginkgo.By(name)
 			stdout, stderr, exitCode := kubectlDynamic(ctx, f, tc.stdin, append([]string{"run", pod.Name}, tc.args...)...)
-			gomega.Expect(stdout).To(gomega.Equal(tc.wantOutput), "output; on stderr:\n%s", stderr)
-			gomega.Expect(exitCode).To(gomega.Equal(tc.wantExitCode), "exit code; on stderr:\n%s", stderr)
-			gomega.Expect(namesOfContainers(current(ctx))).To(gomega.Equal([]string{"main"}))
+			gomega.Expect(stdout).To(gomega.Equal(tc.wantOutput), "output; stderr:\n%s", stderr)
+			gomega.Expect(exitCode).To(gomega.Equal(tc.wantExitCode), "exit code; stderr:\n%s", stderr)
+			gomega.Expect(specContainerNames(current(ctx))).To(gomega.Equal([]string{"main"}))
 		}
 	})
 
-	ginkgo.It("should remove what it runs when it is interrupted", func(ctx context.Context) {
+	ginkgo.It("should remove the container when kubectl dynamic run is interrupted", func(ctx context.Context) {
 		command := kubectlDynamicCommand(f, "run", pod.Name, "w", image, "--", "sleep", "3600")
 		framework.ExpectNoError(command.Start())
 		waitForContainer(ctx, f, pod.Name, "w", isRunning)
 		framework.ExpectNoError(command.Process.Signal(os.Interrupt))
 		var exit *exec.ExitError
-		gomega.Expect(errors.As(command.Wait(), &exit)).To(gomega.BeTrueBecause("it was interrupted"))
+		gomega.Expect(errors.As(command.Wait(), &exit)).To(gomega.BeTrueBecause("the plugin must fail when it is interrupted"))
 		gomega.Expect(exit.ExitCode()).To(gomega.Equal(130))
-		gomega.Expect(namesOfContainers(current(ctx))).To(gomega.Equal([]string{"main"}))
+		gomega.Expect(specContainerNames(current(ctx))).To(gomega.Equal([]string{"main"}))
 	})
 
-	ginkgo.It("should remove what it runs when nobody reads its output any more", func(ctx context.Context) {
+	ginkgo.It("should remove the container when kubectl dynamic run cannot write to stdout", func(ctx context.Context) {
 		command := kubectlDynamicCommand(f, "run", pod.Name, image, "--", "sh", "-c", "while echo out; do sleep 1; done")
 		stdout, err := command.StdoutPipe()
 		framework.ExpectNoError(err)
@@ -101,23 +101,23 @@ var _ = SIGDescribe("Dynamic Containers and kubectl dynamic", framework.WithFeat
 		framework.ExpectNoError(err)
 		framework.ExpectNoError(stdout.Close())
 		var exit *exec.ExitError
-		gomega.Expect(errors.As(command.Wait(), &exit)).To(gomega.BeTrueBecause("its output cannot be written"))
+		gomega.Expect(errors.As(command.Wait(), &exit)).To(gomega.BeTrueBecause("the plugin must fail when it cannot write its output"))
 		gomega.Expect(exit.ExitCode()).To(gomega.Equal(1))
-		gomega.Expect(namesOfContainers(current(ctx))).To(gomega.Equal([]string{"main"}))
+		gomega.Expect(specContainerNames(current(ctx))).To(gomega.Equal([]string{"main"}))
 	})
 
-	ginkgo.It("should say why a container does not start, and remove it", func(ctx context.Context) {
+	ginkgo.It("should report why a container failed to start and remove the container", func(ctx context.Context) {
 		_, stderr, exitCode := kubectlDynamic(ctx, f, "", "run", pod.Name, "--image="+imageutils.GetE2EImage(imageutils.InvalidRegistryImage), "--", "true")
 		gomega.Expect(exitCode).To(gomega.Equal(1))
 		gomega.Expect(stderr).To(gomega.ContainSubstring("ErrImagePull"))
-		gomega.Expect(namesOfContainers(current(ctx))).To(gomega.Equal([]string{"main"}))
+		gomega.Expect(specContainerNames(current(ctx))).To(gomega.Equal([]string{"main"}))
 	})
 
 	ginkgo.It("should add, list, swap and remove containers", func(ctx context.Context) {
 		run := func(args ...string) string {
 			ginkgo.GinkgoHelper()
 			stdout, stderr, exitCode := kubectlDynamic(ctx, f, "", args...)
-			gomega.Expect(exitCode).To(gomega.Equal(0), "exit code of %v; on stderr:\n%s", args, stderr)
+			gomega.Expect(exitCode).To(gomega.Equal(0), "exit code of %v; stderr:\n%s", args, stderr)
 			return stdout
 		}
 		sleep := append([]string{"--"}, sleepingContainer("").Command...)
@@ -127,15 +127,15 @@ var _ = SIGDescribe("Dynamic Containers and kubectl dynamic", framework.WithFeat
 
 		gomega.Expect(run("swap", pod.Name, "blue", "green", "--env=COLOR=green")).To(gomega.Equal("pod/" + pod.Name + " container blue replaced by green\n"))
 		swapped := current(ctx)
-		gomega.Expect(namesOfContainers(swapped)).To(gomega.ConsistOf("main", "green"))
-		gomega.Expect(podcontainers.FindStatus(swapped, "green").Ready).To(gomega.BeTrueBecause("the old container goes when the new one is ready"))
+		gomega.Expect(specContainerNames(swapped)).To(gomega.ConsistOf("main", "green"))
+		gomega.Expect(podcontainers.FindStatus(swapped, "green").Ready).To(gomega.BeTrueBecause("swap must wait until the new container is ready"))
 		run("swap", pod.Name, "green", "red", "--in-place")
 
-		ginkgo.By("swapping for what fails")
+		ginkgo.By("swapping to a container that fails to start")
 		_, stderr, exitCode := kubectlDynamic(ctx, f, "", "swap", pod.Name, "red", "broken", "--", "/no/such/command")
 		gomega.Expect(exitCode).To(gomega.Equal(1))
-		gomega.Expect(stderr).To(gomega.ContainSubstring("container red goes on"))
-		gomega.Expect(namesOfContainers(current(ctx))).To(gomega.ConsistOf("main", "red"))
+		gomega.Expect(stderr).To(gomega.ContainSubstring("container red keeps running"))
+		gomega.Expect(specContainerNames(current(ctx))).To(gomega.ConsistOf("main", "red"))
 
 		run("remove", pod.Name, "red", "--wait")
 		rows := map[string]string{}
@@ -150,16 +150,17 @@ var _ = SIGDescribe("Dynamic Containers and kubectl dynamic", framework.WithFeat
 		_, stderr, exitCode = kubectlDynamic(ctx, f, "", "add", pod.Name, "red", image)
 		gomega.Expect(exitCode).To(gomega.Equal(1))
 		gomega.Expect(stderr).To(gomega.ContainSubstring("use another name"))
-		gomega.Expect(podutil.IsPodReady(current(ctx))).To(gomega.BeTrueBecause("nothing is left that is not ready"))
+		gomega.Expect(podutil.IsPodReady(current(ctx))).To(gomega.BeTrueBecause("all remaining containers are ready"))
 	})
 })
 
-// kubectlDynamicPath returns the path of the plugin, which is built beside kubectl.
+// kubectlDynamicPath returns the path of the plugin, which is in the same directory as kubectl.
 func kubectlDynamicPath() string {
 	return filepath.Join(filepath.Dir(framework.TestContext.KubectlPath), "kubectl-dynamic")
 }
 
-// kubectlDynamicCommand returns a command of the plugin in the namespace of the test. It waits for containers as long as other tests.
+// kubectlDynamicCommand returns a command that runs the plugin in the test namespace with the
+// framework's pod start timeout.
 func kubectlDynamicCommand(f *framework.Framework, args ...string) *exec.Cmd {
 	if args[0] != "list" {
 		args = slices.Insert(slices.Clone(args), 1, "--timeout="+f.Timeouts.PodStart.String())
@@ -169,7 +170,8 @@ func kubectlDynamicCommand(f *framework.Framework, args ...string) *exec.Cmd {
 	return config.KubectlCmd(args...)
 }
 
-// kubectlDynamic runs the plugin in the namespace of the test, and returns what it writes and its exit code.
+// kubectlDynamic runs the plugin in the test namespace and returns its stdout, stderr and exit
+// code.
 func kubectlDynamic(ctx context.Context, f *framework.Framework, stdin string, args ...string) (string, string, int) {
 	ginkgo.GinkgoHelper()
 	ctx, cancel := context.WithTimeout(ctx, 2*f.Timeouts.PodStart)

@@ -44,34 +44,36 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// fault lets something not work until mend is called.
-type fault struct {
-	name  string
-	begin func(m *machine) (mend func() error, err error)
-	// disturbs is true if the kubelet cannot do all that it tries to meanwhile.
+// failure is a failure that the test can inject. inject starts the failure and returns a function
+// that undoes it.
+type failure struct {
+	name   string
+	inject func(m *machine) (restore func() error, err error)
+	// disturbs is true if the kubelet's container operations can fail during the failure.
 	disturbs bool
-	// alone is true if no changes can be made meanwhile.
-	alone bool
-	// local is true if only hack/local-up-cluster.sh can do it.
-	local bool
+	// blocksUpdates is true if pods cannot be updated during the failure.
+	blocksUpdates bool
+	// localOnly is true if the failure requires hack/local-up-cluster.sh.
+	localOnly bool
 }
 
-var faults = []fault{
-	{name: "kubelet killed", begin: without("kill", "kubelet")},
-	{name: "kubelet killed", begin: without("kill", "kubelet")},
-	{name: "kubelet stopped", begin: without("stop", "kubelet")},
-	{name: "containerd killed", begin: without("kill", "containerd"), disturbs: true},
-	{name: "kube-apiserver killed", begin: without("kill", "kube-apiserver"), alone: true, local: true},
-	{name: "etcd killed", begin: without("kill", "etcd"), alone: true, local: true},
-	{name: "statuses refused", begin: (*machine).refuseStatuses},
-	{name: "checkpoints not written", begin: (*machine).lockCheckpoints, local: true},
-	{name: "the runtime fails", begin: (*machine).failRuntime, disturbs: true, local: true},
+var failures = []failure{
+	{name: "kubelet killed", inject: stopDaemon("kill", "kubelet")},
+	{name: "kubelet killed", inject: stopDaemon("kill", "kubelet")},
+	{name: "kubelet stopped", inject: stopDaemon("stop", "kubelet")},
+	{name: "containerd killed", inject: stopDaemon("kill", "containerd"), disturbs: true},
+	{name: "kube-apiserver killed", inject: stopDaemon("kill", "kube-apiserver"), blocksUpdates: true, localOnly: true},
+	{name: "etcd killed", inject: stopDaemon("kill", "etcd"), blocksUpdates: true, localOnly: true},
+	{name: "status updates rejected", inject: (*machine).rejectStatuses},
+	{name: "checkpoint writes fail", inject: (*machine).lockCheckpoints, localOnly: true},
+	{name: "CRI calls fail", inject: (*machine).failRuntime, disturbs: true, localOnly: true},
 }
 
-// fault lets something not work in the middle of a change, and makes others meanwhile.
-func (m *machine) fault(r *rand.Rand, p *pod) error {
-	f := faults[r.IntN(len(faults))]
-	if f.local && filepath.Base(m.script) != "local-up-cluster.sh" {
+// injectFailure changes the pod, injects a random failure while that change may be in progress, and
+// makes more changes during the failure.
+func (m *machine) injectFailure(r *rand.Rand, p *pod) error {
+	f := failures[r.IntN(len(failures))]
+	if f.localOnly && filepath.Base(m.script) != "local-up-cluster.sh" {
 		return nil
 	}
 	names := slices.Sorted(maps.Keys(changes))
@@ -83,14 +85,14 @@ func (m *machine) fault(r *rand.Rand, p *pod) error {
 	if err := change(4000); err != nil {
 		return err
 	}
-	m.log(p, "FAULT: %s", f.name)
+	m.log(p, "FAILURE INJECTED: %s", f.name)
 	start := time.Now()
-	mend, err := m.begin(f.begin)
-	if mend == nil {
+	restore, err := m.inject(f.inject)
+	if restore == nil {
 		return err
 	}
 	for range r.IntN(4) {
-		if f.alone {
+		if f.blocksUpdates {
 			time.Sleep(time.Second)
 		} else if err == nil {
 			err = change(1000)
@@ -99,51 +101,53 @@ func (m *machine) fault(r *rand.Rand, p *pod) error {
 	if f.disturbs {
 		m.disturbAll(start)
 	}
-	err = errors.Join(err, mend())
-	m.log(p, "MENDED: %s", f.name)
+	err = errors.Join(err, restore())
+	m.log(p, "RESTORED: %s", f.name)
 	return err
 }
 
-// restartInRemoval restarts the kubelet while a container that is removed stops: mostly when its preStop hook has run.
+// restartInRemoval restarts the kubelet while a removed container is terminating, usually after its
+// preStop hook has completed.
 func (m *machine) restartInRemoval(r *rand.Rand, p *pod) error {
-	inHook, behaviour := r.IntN(4) == 0, "deaf"
+	inHook, behavior := r.IntN(4) == 0, "hook-ignore-term"
 	if inHook {
-		behaviour = "hook"
+		behavior = "hook"
 	}
-	c, err := m.addStarted(p, behaviour)
+	c, err := m.addStarted(p, behavior)
 	if c == nil || err != nil {
 		return err
 	}
 	if err := m.apply(p, "dynamic", removal(c)); err != nil {
 		return err
 	}
-	if err := m.reaches(p, c, func(j journal) bool { return j.asked || inHook && j.hooks > 0 }); err != nil {
+	if err := m.waitForJournal(p, c, func(j journal) bool { return j.signaled || inHook && j.hooks > 0 }); err != nil {
 		return err
 	}
-	mend, err := m.begin(without("kill", "kubelet"))
-	return errors.Join(err, mend())
+	restore, err := m.inject(stopDaemon("kill", "kubelet"))
+	return errors.Join(err, restore())
 }
 
-// begin lets something not work until mend is called, or the test is interrupted.
-func (m *machine) begin(fault func(*machine) (func() error, error)) (mend func() error, err error) {
-	// What has begun when the test is interrupted is not known.
-	mendAll := func() error {
+// inject starts a failure that lasts until restore is called or the test is interrupted.
+func (m *machine) inject(start func(*machine) (func() error, error)) (restore func() error, err error) {
+	// If the test is interrupted during the injection, the state of the components is unknown, so all
+	// of them must be started.
+	restoreAll := func() error {
 		err := m.daemon("kill", "kubelet")
 		for _, daemon := range []string{"etcd", "kube-apiserver", "containerd", "kubelet"} {
 			err = errors.Join(err, m.daemon("start", daemon))
 		}
 		return err
 	}
-	m.mend.Store(&mendAll)
-	end, err := fault(m)
-	if end == nil {
-		m.mend.Store(nil)
+	m.restore.Store(&restoreAll)
+	undo, err := start(m)
+	if undo == nil {
+		m.restore.Store(nil)
 		return nil, err
 	}
-	m.mend.Store(&end)
+	m.restore.Store(&undo)
 	return func() error {
-		defer m.mend.Store(nil)
-		return end()
+		defer m.restore.Store(nil)
+		return undo()
 	}, err
 }
 
@@ -153,33 +157,36 @@ func (m *machine) disturbAll(since time.Time) {
 	}
 }
 
-// mendWhenInterrupted has a cluster that was there before work when somebody ends the test in the middle of a fault.
-func (c *cluster) mendWhenInterrupted() {
+// restoreOnInterrupt undoes any injected failure and cleans up if the test is interrupted, so that
+// a preexisting cluster stays usable.
+func (c *cluster) restoreOnInterrupt() {
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
 	go func() {
 		<-signals
-		if mend := c.mend.Load(); mend != nil {
-			fmt.Println("interrupted; mending the cluster:", (*mend)())
+		if restore := c.restore.Load(); restore != nil {
+			fmt.Println("Interrupted. Result of restoring the cluster:", (*restore)())
 		}
-		if err := c.leave(); err != nil {
-			fmt.Println("not all is deleted:", err)
+		if err := c.cleanup(); err != nil {
+			fmt.Println("Failed to clean up:", err)
 		}
 		os.Exit(1)
 	}()
 }
 
-// without ends a daemon, and starts it again.
-func without(command, daemon string) func(*machine) (func() error, error) {
+// stopDaemon returns a failure that stops or kills a component. Its restore function starts the
+// component again.
+func stopDaemon(command, daemon string) func(*machine) (func() error, error) {
 	return func(m *machine) (func() error, error) {
 		err := m.daemon(command, daemon)
 		m.disturbAll(time.Now())
-		return func() error { return errors.Join(m.daemon("start", daemon), eventually(m.answers)) }, err
+		return func() error { return errors.Join(m.daemon("start", daemon), eventually(m.checkHealthy)) }, err
 	}
 }
 
-// answers returns an error if the API server does not write, or the runtime does not answer.
-func (m *machine) answers() error {
+// checkHealthy returns an error if the container runtime does not respond or the API server does
+// not accept writes.
+func (m *machine) checkHealthy() error {
 	if _, err := m.runtime.Version(context.Background(), ""); err != nil {
 		return err
 	}
@@ -188,21 +195,22 @@ func (m *machine) answers() error {
 	return err
 }
 
-const refusalLabel = "dynamic-model-statuses"
+const rejectStatusLabel = "dynamic-model-statuses"
 
-// prepareRefusal lets the API server refuse the status of each pod in a namespace with the label.
-func (c *cluster) prepareRefusal() error {
+// createStatusRejectionPolicy creates an admission policy that rejects pod status updates in
+// namespaces with rejectStatusLabel.
+func (c *cluster) createStatusRejectionPolicy() error {
 	_, err := c.client.AdmissionregistrationV1().ValidatingAdmissionPolicies().Create(context.Background(), &admissionregistrationv1.ValidatingAdmissionPolicy{
 		ObjectMeta: metav1.ObjectMeta{Name: c.namespace},
 		Spec: admissionregistrationv1.ValidatingAdmissionPolicySpec{
 			MatchConstraints: &admissionregistrationv1.MatchResources{
-				NamespaceSelector: &metav1.LabelSelector{MatchLabels: map[string]string{refusalLabel: "refused"}},
+				NamespaceSelector: &metav1.LabelSelector{MatchLabels: map[string]string{rejectStatusLabel: "rejected"}},
 				ResourceRules: []admissionregistrationv1.NamedRuleWithOperations{{RuleWithOperations: admissionregistrationv1.RuleWithOperations{
 					Operations: []admissionregistrationv1.OperationType{admissionregistrationv1.Update},
 					Rule:       admissionregistrationv1.Rule{APIGroups: []string{""}, APIVersions: []string{"v1"}, Resources: []string{"pods/status"}},
 				}}},
 			},
-			Validations: []admissionregistrationv1.Validation{{Expression: "false", Message: "the test refuses statuses"}},
+			Validations: []admissionregistrationv1.Validation{{Expression: "false", Message: "status update rejected by the test"}},
 		},
 	}, metav1.CreateOptions{})
 	if err != nil {
@@ -217,26 +225,26 @@ func (c *cluster) prepareRefusal() error {
 	return err
 }
 
-// refuseStatuses lets all that the kubelet reports of the pods be refused.
-func (m *machine) refuseStatuses() (func() error, error) {
-	set := func(value string, refused bool) error {
-		patch := fmt.Sprintf(`{"metadata": {"labels": {%q: %q}}}`, refusalLabel, value)
+// rejectStatuses makes the API server reject all status updates for the test's pods.
+func (m *machine) rejectStatuses() (func() error, error) {
+	set := func(value string, rejected bool) error {
+		patch := fmt.Sprintf(`{"metadata": {"labels": {%q: %q}}}`, rejectStatusLabel, value)
 		if _, err := m.client.CoreV1().Namespaces().Patch(context.Background(), m.namespace, types.MergePatchType, []byte(patch), metav1.PatchOptions{}); err != nil {
 			return err
 		}
 		return eventually(func() error {
 			_, err := m.client.CoreV1().Pods(m.namespace).Patch(context.Background(), m.pods[0].name, types.MergePatchType, []byte(`{"status": {"message": "dry run"}}`),
 				metav1.PatchOptions{DryRun: []string{metav1.DryRunAll}}, "status")
-			if refused != (err != nil && strings.Contains(err.Error(), "the test refuses statuses")) {
-				return fmt.Errorf("statuses are not %s: %v", value, err)
+			if rejected != (err != nil && strings.Contains(err.Error(), "status update rejected by the test")) {
+				return fmt.Errorf("status updates are not %s yet: %v", value, err)
 			}
 			return nil
 		})
 	}
-	return func() error { return set("accepted", false) }, set("refused", true)
+	return func() error { return set("accepted", false) }, set("rejected", true)
 }
 
-// lockCheckpoints lets the kubelet write no checkpoint of what is allocated to a pod.
+// lockCheckpoints makes the kubelet's directory of allocation checkpoints read-only.
 func (m *machine) lockCheckpoints() (func() error, error) {
 	dir := m.checkpointsDir()
 	run := func(command string, args ...string) error {
@@ -252,8 +260,8 @@ func (m *machine) lockCheckpoints() (func() error, error) {
 	return func() error { return run("umount", "--lazy", dir) }, run("mount", "-o", "remount,bind,ro", dir)
 }
 
-// failRuntime lets the kubelet ask the runtime through a proxy that answers some requests late, and others with an
-// error, before or after they are done.
+// failRuntime restarts the kubelet behind a CRI proxy that randomly delays calls, or fails them
+// before or after forwarding them to the container runtime.
 func (m *machine) failRuntime() (func() error, error) {
 	dir, err := os.MkdirTemp("", "cri")
 	if err != nil {
@@ -274,35 +282,35 @@ func (m *machine) failRuntime() (func() error, error) {
 		if !fails.Load() {
 			chance = -1
 		}
-		// A message keeps the fields that it does not know.
+		// Protobuf preserves unknown fields, so an Empty message can carry any request.
 		request := &emptypb.Empty{}
 		if err := stream.RecvMsg(request); err != nil {
 			return err
 		}
 		switch chance {
 		case 0:
-			return status.Errorf(codes.Unknown, "%s was not done by the test", method)
+			return status.Errorf(codes.Unknown, "injected failure before forwarding %s", method)
 		case 1:
 			time.Sleep(time.Duration(rand.IntN(3000)) * time.Millisecond)
 		}
-		answers, err := runtime.NewStream(stream.Context(), &grpc.StreamDesc{ServerStreams: true}, method)
+		upstream, err := runtime.NewStream(stream.Context(), &grpc.StreamDesc{ServerStreams: true}, method)
 		if err != nil {
 			return err
 		}
-		if err := errors.Join(answers.SendMsg(request), answers.CloseSend()); err != nil {
+		if err := errors.Join(upstream.SendMsg(request), upstream.CloseSend()); err != nil {
 			return err
 		}
 		for {
-			answer := &emptypb.Empty{}
-			switch err := answers.RecvMsg(answer); {
+			response := &emptypb.Empty{}
+			switch err := upstream.RecvMsg(response); {
 			case errors.Is(err, io.EOF):
 				return nil
 			case err != nil:
 				return err
 			case chance == 2:
-				return status.Errorf(codes.Unknown, "%s was done, and the test says it was not", method)
+				return status.Errorf(codes.Unknown, "injected failure after %s succeeded", method)
 			}
-			if err := stream.SendMsg(answer); err != nil {
+			if err := stream.SendMsg(response); err != nil {
 				return err
 			}
 		}

@@ -38,23 +38,24 @@ import (
 	"k8s.io/utils/ptr"
 )
 
-// Serial: they need to know what is free on the node, and leave nothing of it to others.
-var _ = SIGDescribe("Dynamic Containers that are replaced on a full node", framework.WithFeatureGate(features.DynamicContainers), framework.WithSerial(), func() {
-	f := framework.NewDefaultFramework("dynamic-containers-swap")
+// These specs are serial because they measure the node's available capacity and then use all of it.
+var _ = SIGDescribe("Dynamic Containers on a full node", framework.WithFeatureGate(features.DynamicContainers), framework.WithSerial(), func() {
+	f := framework.NewDefaultFramework("dynamic-containers-replacement")
 	f.NamespacePodSecurityLevel = admissionapi.LevelBaseline
 
-	requesting := func(name string, milliCPU int64) v1.Container {
+	containerWithCPU := func(name string, milliCPU int64) v1.Container {
 		c := sleepingContainer(name)
 		c.Resources.Requests = v1.ResourceList{v1.ResourceCPU: *resource.NewMilliQuantity(milliCPU, resource.DecimalSI)}
 		return c
 	}
 
-	ginkgo.It("should start at once what there is room for, and the rest when the old one has stopped", func(ctx context.Context) {
+	ginkgo.It("should delay only the added containers that need the resources of a terminating container", func(ctx context.Context) {
 		node, err := e2enode.GetRandomReadySchedulableNode(ctx, f.ClientSet)
 		framework.ExpectNoError(err)
-		// The old one has three quarters of what is free, and each of the three new ones a quarter.
+		// The old container requests three quarters of the available CPU. Each of the three new
+		// containers requests one quarter.
 		quarter := freeMilliCPU(ctx, f, node) / 4
-		old := requesting("old", 3*quarter)
+		old := containerWithCPU("old", 3*quarter)
 		old.Command = []string{"sh", "-c", "trap '' TERM; until [ -e /tmp/end ]; do sleep 0.5; done"}
 		pod := dynamicPod("main")
 		pod.Spec.NodeName = node.Name
@@ -63,19 +64,19 @@ var _ = SIGDescribe("Dynamic Containers that are replaced on a full node", frame
 		pod = e2epod.NewPodClient(f).CreateSync(ctx, pod)
 
 		updateDynamic(ctx, f, pod.Name, func(pod *v1.Pod) {
-			pod.Spec.Containers = []v1.Container{pod.Spec.Containers[0], requesting("new0", quarter), requesting("new1", quarter), requesting("new2", quarter)}
+			pod.Spec.Containers = []v1.Container{pod.Spec.Containers[0], containerWithCPU("new0", quarter), containerWithCPU("new1", quarter), containerWithCPU("new2", quarter)}
 		})
-		meanwhile := waitForContainer(ctx, f, pod.Name, "new0", isRunning)
-		expectUntouched(pod, meanwhile, "main", "old")
+		duringUpdate := waitForContainer(ctx, f, pod.Name, "new0", isRunning)
+		expectUntouched(pod, duringUpdate, "main", "old")
 		for _, name := range []string{"new1", "new2"} {
-			s, _ := podutil.GetContainerStatus(meanwhile.Status.ContainerStatuses, name)
+			s, _ := podutil.GetContainerStatus(duringUpdate.Status.ContainerStatuses, name)
 			gomega.Expect(s.State.Waiting).To(gomega.HaveValue(gomega.And(
 				gomega.HaveField("Reason", kubecontainer.ContainerReasonWaitingForResources),
 				gomega.HaveField("Message", gomega.ContainSubstring(`"old"`)),
-			)), "container %s must wait while the old one runs", name)
+			)), "container %s must wait while the removed container is running", name)
 		}
 
-		endByFile(ctx, f, pod.Name, "old", "/tmp/end")
+		createExitFile(ctx, f, pod.Name, "old", "/tmp/end")
 		after := waitForContainer(ctx, f, pod.Name, "old", isTerminated)
 		s, _ := podutil.GetContainerStatus(after.Status.ContainerStatuses, "old")
 		stopped := s.State.Terminated.FinishedAt.Time
@@ -84,27 +85,27 @@ var _ = SIGDescribe("Dynamic Containers that are replaced on a full node", frame
 			s, _ := podutil.GetContainerStatus(after.Status.ContainerStatuses, name)
 			gomega.Expect(s.State.Running.StartedAt.Time).To(gomega.And(
 				gomega.BeTemporally(">=", stopped), gomega.BeTemporally("<=", stopped.Add(50*time.Second)),
-			), "container %s must start when the old one has stopped, not with the next periodic sync", name)
+			), "container %s must start when the removed container terminates, not at the next periodic sync", name)
 		}
-		expectUntouched(meanwhile, after, "main", "new0")
+		expectUntouched(duringUpdate, after, "main", "new0")
 	})
 
-	ginkgo.It("should not stop anything for what can never fit", func(ctx context.Context) {
+	ginkgo.It("should not terminate any container for an infeasible update", func(ctx context.Context) {
 		pod := dynamicPod("main")
-		pod.Spec.Containers = append(pod.Spec.Containers, requesting("old", 10))
+		pod.Spec.Containers = append(pod.Spec.Containers, containerWithCPU("old", 10))
 		pod = e2epod.NewPodClient(f).CreateSync(ctx, pod)
 		node, err := f.ClientSet.CoreV1().Nodes().Get(ctx, pod.Spec.NodeName, metav1.GetOptions{})
 		framework.ExpectNoError(err)
 
 		patch, err := json.Marshal(map[string]any{"spec": map[string]any{"containers": []any{
 			map[string]any{"name": "old", "$patch": "delete"},
-			requesting("new", node.Status.Allocatable.Cpu().MilliValue()+10),
+			containerWithCPU("new", node.Status.Allocatable.Cpu().MilliValue()+10),
 		}}})
 		framework.ExpectNoError(err)
 		pods := f.ClientSet.CoreV1().Pods(pod.Namespace)
 		_, err = pods.Patch(ctx, pod.Name, types.StrategicMergePatchType, patch, metav1.PatchOptions{}, "dynamic")
 		if err != nil {
-			// The admission plugin PodResizeValidator knows before the node is asked.
+			// The PodResizeValidator admission plugin can deny the update before it reaches the kubelet.
 			gomega.Expect(err).To(gomega.MatchError(apierrors.IsForbidden, "IsForbidden"))
 			gomega.Expect(err).To(gomega.MatchError(gomega.ContainSubstring("node didn't have enough allocatable resources: cpu")))
 		} else {
@@ -119,12 +120,13 @@ var _ = SIGDescribe("Dynamic Containers that are replaced on a full node", frame
 			current, err := pods.Get(ctx, pod.Name, metav1.GetOptions{})
 			g.Expect(err).To(gomega.Succeed())
 			s, _ := podutil.GetContainerStatus(current.Status.ContainerStatuses, "old")
-			g.Expect(s.State.Running).NotTo(gomega.BeNil(), "the old container must go on")
+			g.Expect(s.State.Running).NotTo(gomega.BeNil(), "the old container must keep running")
 		}).WithTimeout(3 * time.Second).Should(gomega.Succeed())
 	})
 })
 
-// freeMilliCPU returns what no pod on the node requests, when those that are being deleted are gone.
+// freeMilliCPU waits until no pod on the node is being deleted, and returns the node's unrequested
+// CPU in millicores.
 func freeMilliCPU(ctx context.Context, f *framework.Framework, node *v1.Node) int64 {
 	ginkgo.GinkgoHelper()
 	gomega.Eventually(ctx, func(ctx context.Context) (deleted []string, err error) {

@@ -34,49 +34,52 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// ends are what can end a pod, or happen when it is deleted.
-var ends = map[string]func(*machine, *pod) error{
+// terminations are the ways in which terminatePod terminates a pod. The pod is always deleted
+// afterward.
+var terminations = map[string]func(*machine, *pod) error{
 	"deletion":                       func(*machine, *pod) error { return nil },
 	"eviction":                       (*machine).evict,
-	"deadline":                       (*machine).passDeadline,
+	"deadline":                       (*machine).exceedDeadline,
 	"deletion, kubelet killed after": (*machine).killKubeletAfterDeletion,
 }
 
-// endPod ends the pod while containers of it are being stopped, and makes another one in its place.
-func (m *machine) endPod(r *rand.Rand, p *pod) error {
+// terminatePod terminates the pod while removed containers are terminating, and creates a
+// replacement pod.
+func (m *machine) terminatePod(r *rand.Rand, p *pod) error {
 	if err := m.remove(r, p); err != nil {
 		return err
 	}
 	time.Sleep(time.Duration(r.IntN(2000)) * time.Millisecond)
-	names := slices.Sorted(maps.Keys(ends))
+	names := slices.Sorted(maps.Keys(terminations))
 	name := names[r.IntN(len(names))]
-	m.log(p, "end by %s", name)
-	if err := ends[name](m, p); err != nil {
+	m.log(p, "terminate pod by %s", name)
+	if err := terminations[name](m, p); err != nil {
 		return err
 	}
-	if err := m.end(p); err != nil {
+	if err := m.deletePod(p); err != nil {
 		return err
 	}
-	another, err := m.newPod()
+	replacement, err := m.newPod()
 	if err != nil {
 		return err
 	}
-	m.pods[slices.Index(m.pods, p)] = another
-	return m.rest(nil, another)
+	m.pods[slices.Index(m.pods, p)] = replacement
+	return m.waitForConvergence(nil, replacement)
 }
 
 func (m *machine) evict(p *pod) error {
 	return m.client.PolicyV1().Evictions(m.namespace).Evict(context.Background(), &policyv1.Eviction{ObjectMeta: metav1.ObjectMeta{Namespace: m.namespace, Name: p.name}})
 }
 
-// passDeadline has the kubelet end the pod, as when it evicts one.
-func (m *machine) passDeadline(p *pod) error {
+// exceedDeadline sets activeDeadlineSeconds so that the kubelet fails the pod, as it does during a
+// node-pressure eviction.
+func (m *machine) exceedDeadline(p *pod) error {
 	if err := m.patch(p, map[string]any{"spec": map[string]any{"activeDeadlineSeconds": 1}}); err != nil {
 		return err
 	}
 	var violation error
 	err := eventually(func() error {
-		v, err := m.look(p)
+		v, err := m.takeSnapshot(p)
 		if err != nil {
 			return err
 		}
@@ -84,53 +87,56 @@ func (m *machine) passDeadline(p *pod) error {
 			return fmt.Errorf("the pod is %s after its deadline", v.pod.Status.Phase)
 		}
 		if i := slices.IndexFunc(v.containers, isRunning); i >= 0 {
-			violation = fmt.Errorf("the pod has failed, and container %s runs", v.containers[i].Metadata.Name)
+			violation = fmt.Errorf("the pod has failed, but container %s is running", v.containers[i].Metadata.Name)
 		}
 		return nil
 	})
 	return errors.Join(err, violation)
 }
 
-// killKubeletAfterDeletion lets another kubelet go on with the end of the pod, and of the containers that were removed from it.
+// killKubeletAfterDeletion deletes the pod and restarts the kubelet, which must resume terminating
+// the pod and its removed containers.
 func (m *machine) killKubeletAfterDeletion(p *pod) error {
-	if err := eventually(func() error { return m.checkRemovalsBegun(p) }); err != nil {
+	if err := eventually(func() error { return m.checkRemovalsStarted(p) }); err != nil {
 		return err
 	}
 	if err := m.client.CoreV1().Pods(m.namespace).Delete(context.Background(), p.name, metav1.DeleteOptions{}); err != nil {
 		return err
 	}
-	start, err := m.begin(without("kill", "kubelet"))
+	start, err := m.inject(stopDaemon("kill", "kubelet"))
 	for _, c := range p.containers {
-		// All are being stopped.
+		// The pod's deletion terminates all containers.
 		c.disturbed = true
 	}
 	return errors.Join(err, start())
 }
 
-// checkRemovalsBegun returns an error if a removed container is not being stopped yet, as far as its preStop hook tells. If the pod was
-// deleted now, the container would end with it as the others do, and another kubelet would not know that its hook has run.
-func (m *machine) checkRemovalsBegun(p *pod) error {
-	v, err := m.look(p)
+// checkRemovalsStarted returns an error if the preStop hook of a removed container has not started
+// yet. If the pod were deleted at that point, the container would terminate as part of the pod, and
+// a restarted kubelet would not know that its hook has run.
+func (m *machine) checkRemovalsStarted(p *pod) error {
+	v, err := m.takeSnapshot(p)
 	if err != nil {
 		return err
 	}
 	if err := p.checkAllAllocated(v); err != nil {
 		return err
 	}
-	for _, instance := range v.containers {
-		c := p.find(instance.Metadata.Name)
-		if !isRunning(instance) || !c.removed || behaviours[c.behaviour].preStop == "" {
+	for _, runtimeContainer := range v.containers {
+		c := p.find(runtimeContainer.Metadata.Name)
+		if !isRunning(runtimeContainer) || !c.removed || behaviors[c.behavior].preStop == "" {
 			continue
 		}
 		if j, err := m.journal(p, c); err != nil || j.hooks == 0 {
-			return fmt.Errorf("container %s was removed, and its preStop hook has not begun (%v)", c.name, err)
+			return fmt.Errorf("container %s was removed, but its preStop hook has not started (%v)", c.name, err)
 		}
 	}
 	return nil
 }
 
-// end deletes the pod, and waits until nothing is left of it but what the garbage collection of containers takes later.
-func (m *machine) end(p *pod) error {
+// deletePod deletes the pod and waits until it is fully cleaned up. Exited runtime containers may
+// remain, because garbage collection removes them later.
+func (m *machine) deletePod(p *pod) error {
 	pods := m.client.CoreV1().Pods(m.namespace)
 	if err := pods.Delete(context.Background(), p.name, metav1.DeleteOptions{}); err != nil && !apierrors.IsNotFound(err) {
 		return err
@@ -138,28 +144,28 @@ func (m *machine) end(p *pod) error {
 	start := time.Now()
 	var violation error
 	err := eventually(func() error {
-		if violation = errors.Join(m.reports.check(), m.checkJournals(p)); violation != nil {
+		if violation = errors.Join(m.history.check(), m.checkJournals(p)); violation != nil {
 			return nil
 		}
 		if _, err := pods.Get(context.Background(), p.name, metav1.GetOptions{}); !apierrors.IsNotFound(err) {
-			return fmt.Errorf("the deleted pod is still there (%v)", err)
+			return fmt.Errorf("the deleted pod still exists (%v)", err)
 		}
-		if !m.reports.isGone(p.uid) {
-			return errors.New("not all reports of the deleted pod were seen")
+		if !m.history.isDeleted(p.uid) {
+			return errors.New("the informer has not observed the pod's deletion")
 		}
 		containers, err := m.containers(p)
 		if err != nil {
 			return err
 		}
 		if i := slices.IndexFunc(containers, isRunning); i >= 0 {
-			return fmt.Errorf("container %s of the deleted pod runs", containers[i].Metadata.Name)
+			return fmt.Errorf("container %s of the deleted pod is still running", containers[i].Metadata.Name)
 		}
 		return m.checkFiles(p)
 	})
-	m.log(p, "gone after %.1f s", time.Since(start).Seconds())
+	m.log(p, "deleted after %.1f s", time.Since(start).Seconds())
 	if violation == nil {
-		// The last reports may have come meanwhile.
-		violation = errors.Join(m.reports.check(), m.checkJournals(p))
+		// The final status updates may have arrived since the last check.
+		violation = errors.Join(m.history.check(), m.checkJournals(p))
 	}
 	return errors.Join(violation, err)
 }
@@ -168,7 +174,7 @@ func (m *machine) checkpointsDir() string {
 	return filepath.Join(m.KubeletDir, "allocated_pods_state_by_pod")
 }
 
-// checkFiles returns an error if the kubelet or the kernel have anything of a pod that is gone.
+// checkFiles returns an error if a deleted pod still has kubelet files or cgroups.
 func (m *machine) checkFiles(p *pod) error {
 	uid := string(p.uid)
 	for _, pattern := range []string{
@@ -178,13 +184,13 @@ func (m *machine) checkFiles(p *pod) error {
 		"/sys/fs/cgroup/*" + m.CgroupRoot + "/kubepods/*/pod" + uid,
 	} {
 		if left, _ := filepath.Glob(pattern); len(left) > 0 {
-			return fmt.Errorf("of the deleted pod there is still %v", left)
+			return fmt.Errorf("the deleted pod left behind %v", left)
 		}
 	}
 	records, _ := filepath.Glob(filepath.Join(m.KubeletDir, "container_removals", "*"))
 	for _, record := range records {
 		if data, _ := os.ReadFile(record); strings.Contains(string(data), uid) {
-			return fmt.Errorf("of the deleted pod there is still %s: %s", record, data)
+			return fmt.Errorf("the deleted pod is still in checkpoint %s: %s", record, data)
 		}
 	}
 	return nil

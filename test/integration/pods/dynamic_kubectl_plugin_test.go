@@ -36,9 +36,10 @@ import (
 	"k8s.io/utils/ptr"
 )
 
-// playNode reports that the containers of the pod run and are ready, or that they have stopped when they were removed,
-// for as long as the test goes on. Those named "broken" fail.
-func playNode(t *testing.T, client clientset.Interface, pod *v1.Pod) {
+// simulateKubelet updates the pod's status until the test completes. It reports containers in the
+// spec as running and ready, and removed containers as terminated. Containers whose names start
+// with "broken" fail to pull their image.
+func simulateKubelet(t *testing.T, client clientset.Interface, pod *v1.Pod) {
 	t.Helper()
 	pods := client.CoreV1().Pods(pod.Namespace)
 	ctx, cancel := context.WithCancel(context.Background())
@@ -75,7 +76,7 @@ func playNode(t *testing.T, client clientset.Interface, pod *v1.Pod) {
 					status.Ready, status.Started, status.State = true, ptr.To(true), v1.ContainerState{Running: &v1.ContainerStateRunning{}}
 				}
 			}
-			// A conflict means that there is a newer version, which is reported next.
+			// Ignore conflicts: the watch delivers the newer version next.
 			_, _ = pods.UpdateStatus(ctx, pod, metav1.UpdateOptions{})
 		}
 	}()
@@ -91,9 +92,9 @@ func TestKubectlDynamic(t *testing.T) {
 	ns := framework.CreateNamespaceOrDie(client, "kubectl-dynamic", t)
 	defer framework.DeleteNamespaceOrDie(client, ns, t)
 	pod := createRunningPod(t, client, ns.Name, dynamicNode)
-	playNode(t, client, pod)
+	simulateKubelet(t, client, pod)
 
-	// Each step goes on with the pod of the one before.
+	// The steps run in order on the same pod.
 	for _, step := range []struct {
 		command string
 		// wantOutput and wantError are regular expressions.
@@ -106,12 +107,12 @@ func TestKubectlDynamic(t *testing.T) {
 		{command: "add POD w --image=image", wantError: `containers "w" already exists in pod POD; use another name`, want: "a b w"},
 		{command: "add pod/POD x --image=image --requests=cpu=1", wantError: `QOS|QoS`, want: "a b w"},
 		{command: "add POD broken --image=image --wait", wantError: `ErrImagePull: manifest unknown\n.*kubectl dynamic remove POD broken`, want: "a b w broken"},
-		{command: "remove POD broken x", wantError: `pod POD has no container "x"; it has: a, b, w, broken`, want: "a b w broken"},
+		{command: "remove POD broken x", wantError: `pod POD has no container "x"; valid names: a, b, w, broken`, want: "a b w broken"},
 		{command: "remove POD broken --wait", wantOutput: `^pod/POD container broken removed\n$`, want: "a b w"},
 		{command: "swap POD w w2 --image=image:2", wantOutput: `^pod/POD container w replaced by w2\n$`, want: "a b w2"},
 		{command: "swap POD w2 w3 --image=image:3 --in-place", wantOutput: `^pod/POD container w2 replaced by w3\n$`, want: "a b w3"},
-		{command: "swap POD w3 broken-again", wantError: `ErrImagePull: manifest unknown\n.*container w3 goes on`, want: "a b w3"},
-		{command: "swap POD w3 broken-in-place --in-place", wantError: `takes its place, which is like w3`, want: "a b w3-....."},
+		{command: "swap POD w3 broken-again", wantError: `ErrImagePull: manifest unknown\n.*container w3 keeps running`, want: "a b w3"},
+		{command: "swap POD w3 broken-in-place --in-place", wantError: `was added as a copy of w3`, want: "a b w3-....."},
 		{command: "add POD w --image=image", wantError: `use another name`, want: "a b w3-....."},
 		{command: "remove POD a b --dry-run=server -o name", wantOutput: `^pod/POD\n$`, want: "a b w3-....."},
 		{command: "list POD", wantOutput: `(?s)^NAME .*\na +Running +true .*\nw3-..... +Running +true .* image:3 .*\nw +Removed +false .* Completed`, want: "a b w3-....."},
@@ -125,7 +126,7 @@ func TestKubectlDynamic(t *testing.T) {
 			waitFor(t, func() error {
 				current, err := client.CoreV1().Pods(ns.Name).Get(t.Context(), pod.Name, metav1.GetOptions{})
 				if err == nil && current.Status.ObservedGeneration != current.Generation {
-					err = fmt.Errorf("the status is of generation %d, and the pod has %d", current.Status.ObservedGeneration, current.Generation)
+					err = fmt.Errorf("got observedGeneration %d, want %d", current.Status.ObservedGeneration, current.Generation)
 				}
 				return err
 			})
@@ -159,20 +160,20 @@ func TestKubectlDynamicWithoutPermission(t *testing.T) {
 	grantInNamespace(t, client, ns.Name, "writer", []rbacv1.PolicyRule{rule("pods"), rule("pods/dynamic")})
 
 	add := []string{"add", pod.Name, "w", "--image=image"}
-	if _, _, err := kubectlDynamic(t, config, ns.Name, append(add, "--as=reader")...); err == nil || !strings.Contains(err.Error(), "ask for one with the verb patch on pods/dynamic") {
-		t.Errorf("got error %v, want one that names the missing permission", err)
+	if _, _, err := kubectlDynamic(t, config, ns.Name, append(add, "--as=reader")...); err == nil || !strings.Contains(err.Error(), "grant the patch verb on pods/dynamic") {
+		t.Errorf("got error %v, want an error that names the missing permission", err)
 	}
 	if _, _, err := kubectlDynamic(t, config, ns.Name, append(add, "--as=writer")...); err != nil {
 		t.Error(err)
 	}
 }
 
-func TestKubectlDynamicWithFeatureOff(t *testing.T) {
+func TestKubectlDynamicWithFeatureDisabled(t *testing.T) {
 	client, config := startDynamicServer(t, false)
 	ns := framework.CreateNamespaceOrDie(client, "kubectl-dynamic-off", t)
 	defer framework.DeleteNamespaceOrDie(client, ns, t)
 	pod := createRunningPod(t, client, ns.Name, "")
-	if _, _, err := kubectlDynamic(t, config, ns.Name, "add", pod.Name, "w", "--image=image"); err == nil || !strings.Contains(err.Error(), "the feature gate DynamicContainers has to be on") {
-		t.Errorf("got error %v, want one that names the feature gate", err)
+	if _, _, err := kubectlDynamic(t, config, ns.Name, "add", pod.Name, "w", "--image=image"); err == nil || !strings.Contains(err.Error(), "enable the DynamicContainers feature gate") {
+		t.Errorf("got error %v, want an error that names the feature gate", err)
 	}
 }

@@ -34,19 +34,19 @@ import (
 	"k8s.io/utils/cpuset"
 )
 
-var _ = SIGDescribe("Dynamic Containers of a node with exclusive CPUs", framework.WithFeatureGate(features.DynamicContainers), framework.WithDisruptive(), framework.WithSerial(), func() {
+var _ = SIGDescribe("Dynamic Containers with the static CPU manager policy", framework.WithFeatureGate(features.DynamicContainers), framework.WithDisruptive(), framework.WithSerial(), func() {
 	f := framework.NewDefaultFramework("dynamic-containers-cpus")
 	f.NamespacePodSecurityLevel = admissionapi.LevelBaseline
 
-	ginkgo.It("should give one to a container that is added to a Guaranteed pod, and take it back", func(ctx context.Context) {
+	ginkgo.It("should assign an exclusive CPU to an added container and release it on removal", func(ctx context.Context) {
 		kubelet := newLocalDaemon("kubelet")
 		node := kubelet.cluster(ctx)
-		restartWithPolicy := func(ctx context.Context, variables ...string) {
-			// It may be dead already, if the spec fails between the two.
+		restartWithPolicy := func(ctx context.Context, env ...string) {
+			// The kubelet may already be down if the spec failed between a kill and a restart.
 			kubelet.run(ctx, "kill")
-			// A kubelet does not start with the state of another policy.
-			node.onNode(ctx, "rm", "--force", filepath.Join(node.KubeletDir, "cpu_manager_state"))
-			kubelet.restart(ctx, variables...)
+			// The kubelet fails to start if the checkpoint was written by a different policy.
+			node.runOnNode(ctx, "rm", "--force", filepath.Join(node.KubeletDir, "cpu_manager_state"))
+			kubelet.restart(ctx, env...)
 		}
 		ginkgo.DeferCleanup(restartWithPolicy)
 		static := []string{"CPUMANAGER_POLICY=static", "KUBELET_FLAGS=--kube-reserved=cpu=200m"}
@@ -61,17 +61,18 @@ var _ = SIGDescribe("Dynamic Containers of a node with exclusive CPUs", framewor
 		pod := dynamicPod()
 		pod.Spec.Containers = []v1.Container{guaranteed("main", "100m")}
 		pod = podClient.CreateSync(ctx, pod)
-		// expectCPUs waits until the container may run on such CPUs only, and returns them.
-		expectCPUs := func(container, which string, areThese func(cpuset.CPUSet) bool) (cpus cpuset.CPUSet) {
+		// expectCPUs waits until matches returns true for the container's cpuset, and returns the cpuset.
+		expectCPUs := func(container, description string, matches func(cpuset.CPUSet) bool) (cpus cpuset.CPUSet) {
 			ginkgo.GinkgoHelper()
-			// The kubelet takes CPUs from other containers every ten seconds, and answers only when it has started.
+			// Poll, because the CPU manager reconciles cpusets every ten seconds and exec fails until the
+			// kubelet has started.
 			gomega.Eventually(ctx, func() error {
 				list, _, err := e2epod.ExecCommandInContainerWithFullOutput(f, pod.Name, container, "sh", "-c", "grep Cpus_allowed_list /proc/self/status | cut -f 2")
 				if err == nil {
 					cpus, err = cpuset.Parse(strings.TrimSpace(list))
 				}
-				if err == nil && !areThese(cpus) {
-					err = fmt.Errorf("%s may run on CPUs %v, and not on %s", container, cpus, which)
+				if err == nil && !matches(cpus) {
+					err = fmt.Errorf("container %s has cpuset %v, expected %s", container, cpus, description)
 				}
 				return err
 			}).WithTimeout(f.Timeouts.PodStart).WithPolling(time.Second).Should(gomega.Succeed())
@@ -79,21 +80,21 @@ var _ = SIGDescribe("Dynamic Containers of a node with exclusive CPUs", framewor
 		}
 
 		for _, name := range []string{"w", "x"} {
-			ginkgo.By("adding " + name)
+			ginkgo.By("adding container " + name)
 			patchDynamic(ctx, f, pod.Name, patchToAdd(guaranteed(name, "1")))
 			waitForContainer(ctx, f, pod.Name, name, isRunning)
-			exclusive := expectCPUs(name, "a single one", func(cpus cpuset.CPUSet) bool { return cpus.Size() == 1 })
-			expectCPUs("main", "others", func(cpus cpuset.CPUSet) bool { return cpus.Intersection(exclusive).IsEmpty() })
+			exclusive := expectCPUs(name, "a single CPU", func(cpus cpuset.CPUSet) bool { return cpus.Size() == 1 })
+			expectCPUs("main", "a cpuset without the exclusive CPU", func(cpus cpuset.CPUSet) bool { return cpus.Intersection(exclusive).IsEmpty() })
 
-			ginkgo.By("killing the kubelet, and removing " + name)
+			ginkgo.By("killing the kubelet and removing container " + name)
 			kubelet.signal(ctx, "KILL")
 			kubelet.restart(ctx, static...)
-			// A kubelet that has forgotten them would give others within ten seconds.
+			// If the kubelet lost the assignment, it would change the cpuset within ten seconds.
 			time.Sleep(15 * time.Second)
-			expectCPUs(name, "the same as before", exclusive.Equals)
+			expectCPUs(name, "the same CPU as before the restart", exclusive.Equals)
 			patchDynamic(ctx, f, pod.Name, patchToRemove(name))
 			expectUntouched(pod, waitForContainer(ctx, f, pod.Name, name, isTerminated), "main")
-			expectCPUs("main", "that of "+name, exclusive.IsSubsetOf)
+			expectCPUs("main", "a cpuset that includes the CPU released by "+name, exclusive.IsSubsetOf)
 		}
 	})
 })

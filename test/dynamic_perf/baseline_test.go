@@ -31,25 +31,26 @@ import (
 	apitest "k8s.io/cri-api/pkg/apis/testing"
 )
 
-// fakeRuntime prints the time to the log of a container that it starts, as the program in it would.
+// fakeRuntime writes a timestamp to the log of each container that it starts, as the container's
+// command would.
 type fakeRuntime struct {
 	*apitest.FakeRuntimeService
 	logDirectory string
 	printed      string
-	// interruptions is the number of sandboxes that end as soon as their container has started.
+	// interruptions is the number of sandboxes that stop right after their container has started.
 	interruptions int
-	// deaths is the number of sandboxes that end while their container is started, and are reported to have
-	// ended from the second call of PodSandboxStatus on.
-	deaths int
-	dying  bool
-	// failedStops is the number of calls of StopPodSandbox that fail.
+	// startFailures is the number of sandboxes that stop while their container is starting.
+	// PodSandboxStatus reports such a sandbox as stopped only from the second call.
+	startFailures int
+	stopPending   bool
+	// failedStops is the number of StopPodSandbox calls that fail.
 	failedStops int
 }
 
 func (f *fakeRuntime) PodSandboxStatus(ctx context.Context, id string, verbose bool) (*runtimeapi.PodSandboxStatusResponse, error) {
 	response, err := f.FakeRuntimeService.PodSandboxStatus(ctx, id, verbose)
-	if f.dying {
-		f.dying = false
+	if f.stopPending {
+		f.stopPending = false
 		f.Lock()
 		defer f.Unlock()
 		f.Sandboxes[id].State = runtimeapi.PodSandboxState_SANDBOX_NOTREADY
@@ -71,9 +72,9 @@ func (f *fakeRuntime) RunPodSandbox(ctx context.Context, config *runtimeapi.PodS
 }
 
 func (f *fakeRuntime) StartContainer(ctx context.Context, id string) error {
-	if f.deaths > 0 {
-		f.deaths--
-		f.dying = true
+	if f.startFailures > 0 {
+		f.startFailures--
+		f.stopPending = true
 		return errors.New("no such file or directory")
 	}
 	if err := f.FakeRuntimeService.StartContainer(ctx, id); err != nil {
@@ -95,47 +96,47 @@ func (f *fakeRuntime) StartContainer(ctx context.Context, id string) error {
 	return os.WriteFile(container.LogPath, []byte("2026-11-30T08:17:11.5Z stdout F "+printed+"\n"), 0o600)
 }
 
-func newFloorBenchmark(t *testing.T, runtime *fakeRuntime) *benchmark {
+func newFakeRuntimeBenchmark(t *testing.T, runtime *fakeRuntime) *benchmark {
 	runtime.FakeRuntimeService = apitest.NewFakeRuntimeService()
 	return &benchmark{runtime: runtime, namespace: "dynamic-perf-x", scratch: t.TempDir(), options: options{image: "busybox", timeout: time.Minute}}
 }
 
-func TestFloorLeavesNoSandbox(t *testing.T) {
+func TestBaselineLeavesNoSandbox(t *testing.T) {
 	for name, tc := range map[string]struct {
 		runtime     fakeRuntime
 		wantRetries int
 		wantErr     string
 	}{
-		"a sample": {},
-		"the kubelet ends sandboxes during two samples": {runtime: fakeRuntime{interruptions: 2}, wantRetries: 2},
-		"the kubelet ends sandboxes before two starts":  {runtime: fakeRuntime{deaths: 2}, wantRetries: 2},
-		"the kubelet ends the sandbox after the sample": {runtime: fakeRuntime{failedStops: 1}},
-		"the program does not print the time":           {runtime: fakeRuntime{printed: "$EPOCHREALTIME"}, wantErr: "expected seconds and microseconds"},
-		"the program has another clock":                 {runtime: fakeRuntime{printed: "1000000000.000000"}, wantErr: "before the request"},
+		"successful sample":                            {},
+		"kubelet stops the sandbox during two samples": {runtime: fakeRuntime{interruptions: 2}, wantRetries: 2},
+		"kubelet stops the sandbox before two starts":  {runtime: fakeRuntime{startFailures: 2}, wantRetries: 2},
+		"kubelet stops the sandbox after the sample":   {runtime: fakeRuntime{failedStops: 1}},
+		"container does not print a timestamp":         {runtime: fakeRuntime{printed: "$EPOCHREALTIME"}, wantErr: "expected seconds and microseconds"},
+		"container uses a different clock":             {runtime: fakeRuntime{printed: "1000000000.000000"}, wantErr: "before the request"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			b := newFloorBenchmark(t, &tc.runtime)
-			err := b.floor(t.Context(), "plain", 1)
+			b := newFakeRuntimeBenchmark(t, &tc.runtime)
+			err := b.baseline(t.Context(), "plain", 1)
 			got := b.report.rows()
 			if tc.wantErr == "" && err != nil || tc.wantErr != "" && (err == nil || !strings.Contains(err.Error(), tc.wantErr)) {
 				t.Fatalf("got sample %v and error %v, want error %q", got, err, tc.wantErr)
 			}
-			if tc.wantErr == "" && len(got) != len(stagesOf[opFloor]) {
-				t.Errorf("got sample %v", got)
+			if tc.wantErr == "" && len(got) != len(milestonesOf[opBaseline]) {
+				t.Errorf("got rows %v, want one per baseline milestone", got)
 			}
-			if b.report.floorRetries != tc.wantRetries {
-				t.Errorf("%d samples were taken again, want %d", b.report.floorRetries, tc.wantRetries)
+			if b.report.baselineRetries != tc.wantRetries {
+				t.Errorf("got %d retries, want %d", b.report.baselineRetries, tc.wantRetries)
 			}
 			if len(tc.runtime.Sandboxes) > 0 {
-				t.Errorf("%d sandboxes are left", len(tc.runtime.Sandboxes))
+				t.Errorf("got %d leftover sandboxes, want none", len(tc.runtime.Sandboxes))
 			}
 		})
 	}
 }
 
-func TestRemoveSandboxesOnlyRemovesThoseOfThisRun(t *testing.T) {
+func TestRemoveSandboxesIgnoresOtherRuns(t *testing.T) {
 	runtime := &fakeRuntime{}
-	b := newFloorBenchmark(t, runtime)
+	b := newFakeRuntimeBenchmark(t, runtime)
 	for i, run := range []string{b.namespace, "dynamic-perf-other", b.namespace} {
 		config := &runtimeapi.PodSandboxConfig{
 			Metadata: &runtimeapi.PodSandboxMetadata{Name: fmt.Sprint(i), Namespace: run, Uid: fmt.Sprint(i)},
@@ -149,27 +150,27 @@ func TestRemoveSandboxesOnlyRemovesThoseOfThisRun(t *testing.T) {
 		t.Fatal(err)
 	}
 	if len(runtime.Sandboxes) != 1 {
-		t.Fatalf("%d sandboxes are left, want 1", len(runtime.Sandboxes))
+		t.Fatalf("got %d remaining sandboxes, want 1", len(runtime.Sandboxes))
 	}
 	for _, left := range runtime.Sandboxes {
 		if left.Metadata.Namespace != "dynamic-perf-other" {
-			t.Errorf("the sandbox of run %s is left", left.Metadata.Namespace)
+			t.Errorf("the sandbox of run %s was not removed", left.Metadata.Namespace)
 		}
 	}
 }
 
-func TestFloorOfRemovals(t *testing.T) {
+func TestRemovalBaseline(t *testing.T) {
 	kubelet := exec.Command("sleep", "60")
 	if err := kubelet.Start(); err != nil {
 		t.Fatal(err)
 	}
 	defer func() { _, _ = kubelet.Process.Kill(), kubelet.Wait() }()
-	b := newFloorBenchmark(t, &fakeRuntime{})
+	b := newFakeRuntimeBenchmark(t, &fakeRuntime{})
 	b.options.pids = map[string]int{"kubelet": kubelet.Process.Pid}
-	if err := b.floor(t.Context(), "batch", 3); err != nil {
+	if err := b.baseline(t.Context(), "batch", 3); err != nil {
 		t.Fatal(err)
 	}
-	if got := b.report.find("batch", opStopFloor); got == nil || len(got.samples) != 1 {
+	if got := b.report.find("batch", opStopBaseline); got == nil || len(got.samples) != 1 {
 		t.Errorf("got %+v, want one sample for all containers", got)
 	}
 }

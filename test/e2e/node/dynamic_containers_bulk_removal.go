@@ -32,17 +32,18 @@ import (
 	"k8s.io/utils/ptr"
 )
 
-// A runtime that is asked to stop many containers of a pod at the same time may not stop any for
-// minutes, see kuberuntime_paced_stops.go.
-var _ = SIGDescribe("Dynamic Containers of which many stop at once", framework.WithFeatureGate(features.DynamicContainers), framework.WithSerial(), func() {
-	f := framework.NewDefaultFramework("dynamic-containers-many")
+// If the kubelet stops many containers of a pod concurrently, the container runtime can stall for
+// minutes. These specs verify that the kubelet's concurrency limit prevents the stall.
+var _ = SIGDescribe("Dynamic Containers with many terminating containers", framework.WithFeatureGate(features.DynamicContainers), framework.WithSerial(), func() {
+	f := framework.NewDefaultFramework("dynamic-containers-bulk-removal")
 	f.NamespacePodSecurityLevel = admissionapi.LevelBaseline
 
-	// Neither of the two makes work while it runs.
+	// Neither command uses CPU while it is running.
 	exitOnSIGTERM := []string{"sh", "-c", "trap 'exit 0' TERM; sleep 3600 & wait"}
 	ignoreSIGTERM := []string{"sleep", "3600"}
-	// Unpaced, 50 took 5 minutes, whether they heed SIGTERM or not. Paced, they take about as long as the runtime
-	// needs, see docs/operations/runtimes.md: for 100 that is 5 s on one machine with two cores, and 25 s on another.
+	// Without the concurrency limit, removing 50 containers took 5 minutes, whether or not they
+	// handled SIGTERM. With the limit, the duration depends on the container runtime: removing 100
+	// containers took 5s on one two-core machine and 25s on another.
 	const grace, margin = 10 * time.Second, 3 * time.Minute
 
 	var podClient *e2epod.PodClient
@@ -61,16 +62,16 @@ var _ = SIGDescribe("Dynamic Containers of which many stop at once", framework.W
 	}
 
 	for _, tc := range []struct {
-		n         int
-		behaviour string
-		command   []string
-		limit     time.Duration
+		n        int
+		behavior string
+		command  []string
+		limit    time.Duration
 	}{
 		{50, "exit on SIGTERM", exitOnSIGTERM, margin},
 		{100, "exit on SIGTERM", exitOnSIGTERM, margin},
-		{50, "ignore it", ignoreSIGTERM, grace + margin},
+		{50, "ignore SIGTERM", ignoreSIGTERM, grace + margin},
 	} {
-		ginkgo.It(fmt.Sprintf("should remove %d that %s, and start another one meanwhile", tc.n, tc.behaviour), func(ctx context.Context) {
+		ginkgo.It(fmt.Sprintf("should remove %d containers that %s without blocking an added container", tc.n, tc.behavior), func(ctx context.Context) {
 			pod := createPod(ctx, tc.n, tc.command)
 
 			start := time.Now()
@@ -96,9 +97,9 @@ var _ = SIGDescribe("Dynamic Containers of which many stop at once", framework.W
 			}).WithTimeout(5 * time.Minute).WithPolling(100 * time.Millisecond).Should(gomega.Equal(2)))
 			removal := time.Since(start)
 
-			framework.Logf("all %d were gone after %v, the added one ran after %v", tc.n, removal, addition)
-			gomega.Expect(removal).To(gomega.BeNumerically("<", tc.limit), "until all are gone")
-			gomega.Expect(addition).To(gomega.BeNumerically("<", margin), "until the one that is added runs")
+			framework.Logf("All %d removed containers terminated after %v; the added container was running after %v", tc.n, removal, addition)
+			gomega.Expect(removal).To(gomega.BeNumerically("<", tc.limit), "time until all removed containers terminated")
+			gomega.Expect(addition).To(gomega.BeNumerically("<", margin), "time until the added container was running")
 			current, err := podClient.Get(ctx, pod.Name, metav1.GetOptions{})
 			framework.ExpectNoError(err)
 			expectUntouched(pod, current, "main")
@@ -106,13 +107,13 @@ var _ = SIGDescribe("Dynamic Containers of which many stop at once", framework.W
 	}
 
 	const n = 100
-	ginkgo.It(fmt.Sprintf("should delete a pod of %d", n), func(ctx context.Context) {
+	ginkgo.It(fmt.Sprintf("should delete a pod with %d containers", n), func(ctx context.Context) {
 		pod := createPod(ctx, n, exitOnSIGTERM)
 		start := time.Now()
 		framework.ExpectNoError(podClient.Delete(ctx, pod.Name, metav1.DeleteOptions{}))
 		framework.ExpectNoError(e2epod.WaitForPodNotFoundInNamespace(ctx, f.ClientSet, pod.Name, f.Namespace.Name, grace+margin))
 		duration := time.Since(start)
-		framework.Logf("the pod of %d was gone after %v", n, duration)
-		gomega.Expect(duration).To(gomega.BeNumerically("<", grace+margin), "until the pod is gone")
+		framework.Logf("The pod with %d containers was deleted after %v", n, duration)
+		gomega.Expect(duration).To(gomega.BeNumerically("<", grace+margin), "time until the pod was deleted")
 	})
 })

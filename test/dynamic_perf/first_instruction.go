@@ -28,22 +28,24 @@ import (
 	"time"
 )
 
-// The program in a container first prints the time. EPOCHREALTIME is a variable of busybox's shell (and
-// of bash), so that no other program has to be started for it; Debian's busybox has no "date +%N".
+// Each container prints the current time as its first instruction. The commands use the
+// EPOCHREALTIME variable of the busybox shell (and bash), which needs no extra process. Debian's
+// busybox does not support "date +%N".
 var (
-	// printTimeAndSleep ends at once on SIGTERM, so that a removal measures Kubernetes and not the program.
+	// printTimeAndSleep exits immediately on SIGTERM, so that a removal measures Kubernetes rather
+	// than the workload.
 	printTimeAndSleep = []string{"sh", "-c", "trap 'exit 0' TERM; echo $EPOCHREALTIME; sleep 86400 & wait"}
 	// printTimeAndIgnoreSIGTERM runs until the end of its grace period.
 	printTimeAndIgnoreSIGTERM = []string{"sh", "-c", "trap '' TERM; echo $EPOCHREALTIME; exec sleep 86400"}
 )
 
-// firstInstruction waits for what the program in a container printed to its log, and returns the time
-// that it printed.
+// firstInstruction waits for the first line of a container log, and returns the time that the
+// container printed.
 func firstInstruction(ctx context.Context, logPath string) (time.Time, error) {
 	for {
 		data, err := os.ReadFile(logPath)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return time.Time{}, fmt.Errorf("read the log of a container (this program must run on the node): %w", err)
+			return time.Time{}, fmt.Errorf("read container log (the benchmark must run on the node): %w", err)
 		}
 		if line, _, complete := bytes.Cut(data, []byte("\n")); complete {
 			at, err := parseLogLine(string(line))
@@ -55,16 +57,17 @@ func firstInstruction(ctx context.Context, logPath string) (time.Time, error) {
 		select {
 		case <-time.After(2 * time.Millisecond):
 		case <-ctx.Done():
-			return time.Time{}, fmt.Errorf("the program in the container printed no time to %s: %w", logPath, context.Cause(ctx))
+			return time.Time{}, fmt.Errorf("the container printed no timestamp to %s: %w", logPath, context.Cause(ctx))
 		}
 	}
 }
 
-// parseLogLine returns the time in a line of a CRI log: "<time of the line> stdout F <seconds>.<microseconds>".
+// parseLogLine returns the time that the container printed. The line is in the CRI log format:
+// "<log timestamp> stdout F <seconds>.<microseconds>".
 func parseLogLine(line string) (time.Time, error) {
 	fields := strings.Fields(line)
 	if len(fields) != 4 || fields[1] != "stdout" || fields[2] != "F" {
-		return time.Time{}, fmt.Errorf("expected one word on stdout, got %q; does the shell of the image know EPOCHREALTIME?", line)
+		return time.Time{}, fmt.Errorf("expected one word on stdout, got %q: use an image whose shell supports EPOCHREALTIME", line)
 	}
 	seconds, micros, _ := strings.Cut(fields[3], ".")
 	s, errS := strconv.ParseInt(seconds, 10, 64)

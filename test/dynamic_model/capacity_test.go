@@ -31,23 +31,24 @@ import (
 	"k8s.io/utils/ptr"
 )
 
-// checkRoom returns an error if more cpu is granted to the pods than the node has, or what runs asks for more.
-func (m *machine) checkRoom(p *pod, v *view) error {
+// checkCapacity returns an error if the allocated specs or the running containers request more CPU
+// than the node has.
+func (m *machine) checkCapacity(p *pod, v *snapshot) error {
 	p.runningCPU = 0
-	for _, instance := range v.containers {
-		if isRunning(instance) {
-			p.runningCPU += p.cpu[instance.Metadata.Name]
+	for _, runtimeContainer := range v.containers {
+		if isRunning(runtimeContainer) {
+			p.runningCPU += p.cpu[runtimeContainer.Metadata.Name]
 		}
 	}
 	if v.allocated != nil {
-		p.grantedCPU = milliCPU(v.allocated)
+		p.allocatedCPU = milliCPU(v.allocated)
 	}
-	running, granted := m.takenCPU, m.takenCPU
+	running, allocated := m.occupiedCPU, m.occupiedCPU
 	for _, other := range m.pods {
-		running, granted = running+other.runningCPU, granted+other.grantedCPU
+		running, allocated = running+other.runningCPU, allocated+other.allocatedCPU
 	}
-	if max(running, granted) > m.nodeCPU {
-		return fmt.Errorf("the node has %dm of cpu, the pods are granted %dm, and what runs asks for %dm", m.nodeCPU, granted, running)
+	if max(running, allocated) > m.nodeCPU {
+		return fmt.Errorf("the node is overcommitted: it has %dm of CPU, %dm is allocated, and running containers request %dm", m.nodeCPU, allocated, running)
 	}
 	return nil
 }
@@ -57,9 +58,10 @@ func milliCPU(pod *v1.Pod) int64 {
 	return requests.Cpu().MilliValue()
 }
 
-// freeCPU returns how much cpu no pod on the node asks for when all are at rest.
+// freeCPU waits until the test's pods have converged, and returns the node's unrequested CPU in
+// millicores.
 func (m *machine) freeCPU() (int64, error) {
-	if err := m.settle(); err != nil {
+	if err := m.waitForAllPods(); err != nil {
 		return 0, err
 	}
 	var free int64
@@ -82,15 +84,16 @@ func (m *machine) freeCPU() (int64, error) {
 	return free, err
 }
 
-// askForTooMuch adds a container that is larger than the node, and one that fits on the node, but not beside the other
-// pods, and takes that back.
-func (m *machine) askForTooMuch(_ *rand.Rand, p *pod) error {
+// exceedCapacity adds a container that is larger than the node, which must be rejected. It then
+// adds a container that would fit only without the other pods, which must be deferred, and removes
+// that container.
+func (m *machine) exceedCapacity(_ *rand.Rand, p *pod) error {
 	if len(m.pods) < 2 {
 		return nil
 	}
 	c := m.newContainer("", "quick")
 	if err := m.apply(p, "dynamic", p.addition(c, c.spec(m.nodeCPU+1))); err == nil || !strings.Contains(err.Error(), "enough allocatable resources") {
-		return fmt.Errorf("a container is larger than the node, and the answer to its addition is: %v", err)
+		return fmt.Errorf("adding a container larger than the node returned %v, want an insufficient resources error", err)
 	}
 	if err := m.apply(p, "dynamic", p.addition(c, c.spec(m.nodeCPU-milliCPU(&v1.Pod{Spec: p.spec})))); err != nil {
 		return err
@@ -101,20 +104,21 @@ func (m *machine) askForTooMuch(_ *rand.Rand, p *pod) error {
 	return m.apply(p, "dynamic", removal(c))
 }
 
-// takeRoom lets another pod take room before the pod asks for more than is left. It gets that when the other one is gone, with
-// what was changed meanwhile.
-func (m *machine) takeRoom(r *rand.Rand, p *pod) error {
+// competeForCapacity creates another pod that occupies CPU, and adds a container that needs more
+// than the remainder. The kubelet must defer the addition and a later image change, and allocate
+// both after the other pod is deleted.
+func (m *machine) competeForCapacity(r *rand.Rand, p *pod) error {
 	free, err := m.freeCPU()
 	if err != nil {
 		return err
 	}
-	leave, err := m.occupy(free / 2)
-	defer leave()
+	release, err := m.occupyCPU(free / 2)
+	defer release()
 	if err != nil {
 		return err
 	}
 	c := m.newContainer("", "quick")
-	c.port = 8000 + int32(m.tags)
+	c.port = 8000 + int32(m.lastTag)
 	if err := m.apply(p, "dynamic", p.addition(c, c.spec(free*3/4))); err != nil {
 		return err
 	}
@@ -127,15 +131,15 @@ func (m *machine) takeRoom(r *rand.Rand, p *pod) error {
 	if err := m.checkDeferred(p, c); err != nil {
 		return err
 	}
-	leave()
-	if err := m.rest(nil, p); err != nil {
+	release()
+	if err := m.waitForConvergence(nil, p); err != nil {
 		return err
 	}
 	return m.apply(p, "dynamic", removal(c))
 }
 
-// occupy lets another pod take that much cpu until leave is called.
-func (m *machine) occupy(milliCPU int64) (leave func(), err error) {
+// occupyCPU runs another pod that requests the given CPU until release is called.
+func (m *machine) occupyCPU(milliCPU int64) (release func(), err error) {
 	pods := m.client.CoreV1().Pods(m.namespace)
 	other, err := pods.Create(context.Background(), &v1.Pod{
 		ObjectMeta: metav1.ObjectMeta{GenerateName: "other-"},
@@ -147,27 +151,28 @@ func (m *machine) occupy(milliCPU int64) (leave func(), err error) {
 	if err != nil {
 		return func() {}, err
 	}
-	m.takenCPU = milliCPU
-	leave = func() {
-		m.takenCPU = 0
+	m.occupiedCPU = milliCPU
+	release = func() {
+		m.occupiedCPU = 0
 		_ = pods.Delete(context.Background(), other.Name, metav1.DeleteOptions{})
 	}
-	return leave, eventually(func() error {
+	return release, eventually(func() error {
 		current, err := pods.Get(context.Background(), other.Name, metav1.GetOptions{})
 		if err == nil && current.Status.Phase != v1.PodRunning {
-			err = fmt.Errorf("a pod for which there is room is %s: %v", current.Status.Phase, current.Status.Conditions)
+			err = fmt.Errorf("a pod that fits on the node is %s, want Running: %v", current.Status.Phase, current.Status.Conditions)
 		}
 		return err
 	})
 }
 
-// swapLarge swaps a container for one that has no room beside it.
+// swapLarge replaces a container with a new container in one update. The two containers do not fit
+// on the node together.
 func (m *machine) swapLarge(_ *rand.Rand, p *pod) error {
 	free, err := m.freeCPU()
 	if err != nil {
 		return err
 	}
-	before, after := m.newContainer("", "stubborn"), m.newContainer("", "quick")
+	before, after := m.newContainer("", "ignore-term"), m.newContainer("", "quick")
 	for _, edits := range [][]edit{
 		{p.addition(before, before.spec(free*9/10))},
 		{removal(before), p.addition(after, after.spec(free*9/10))},
@@ -176,31 +181,32 @@ func (m *machine) swapLarge(_ *rand.Rand, p *pod) error {
 		if err := m.apply(p, "dynamic", edits...); err != nil {
 			return err
 		}
-		if err := m.rest(nil, p); err != nil {
+		if err := m.waitForConvergence(nil, p); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// checkDeferred waits until the node says that there is no room for the newest spec, and returns an error if anything has come of
-// the container that was added.
+// checkDeferred waits until the kubelet defers the desired spec. It returns an error if the added
+// container has started or has been a Service endpoint.
 func (m *machine) checkDeferred(p *pod, added *container) error {
-	if err := eventually(func() error { return m.isDeferred(p) }); err != nil {
+	if err := eventually(func() error { return m.checkDeferredCondition(p) }); err != nil {
 		return err
 	}
 	j, err := m.journal(p, added)
 	if j.started {
-		return fmt.Errorf("container %s was started, and there is no room for it", added.name)
+		return fmt.Errorf("container %s was started, but its addition is deferred", added.name)
 	}
-	if added.port != 0 && m.reports.hasLedTo(p, added.port) {
-		return fmt.Errorf("a Service leads to container %s, and there is no room for it", added.name)
+	if added.port != 0 && m.history.wasEndpoint(p, added.port) {
+		return fmt.Errorf("container %s became a Service endpoint, but its addition is deferred", added.name)
 	}
 	return err
 }
 
-// isDeferred returns an error unless the newest spec waits for cpu.
-func (m *machine) isDeferred(p *pod) error {
+// checkDeferredCondition returns an error unless the desired spec is Deferred because of
+// insufficient CPU.
+func (m *machine) checkDeferredCondition(p *pod) error {
 	current, err := m.client.CoreV1().Pods(m.namespace).Get(context.Background(), p.name, metav1.GetOptions{})
 	if err != nil {
 		return err
@@ -210,8 +216,8 @@ func (m *machine) isDeferred(p *pod) error {
 			if condition.Reason == v1.PodReasonDeferred && strings.Contains(condition.Message, string(v1.ResourceCPU)) {
 				return nil
 			}
-			return fmt.Errorf("there is no room for what is asked for, and the condition is %+v", condition)
+			return fmt.Errorf("got condition %+v, want Deferred because of insufficient CPU", condition)
 		}
 	}
-	return fmt.Errorf("there is no room for what is asked for in generation %d, and no condition says so", p.generation)
+	return fmt.Errorf("generation %d does not fit on the node, but has no PodResizePending condition", p.generation)
 }

@@ -42,23 +42,25 @@ import (
 	admissionapi "k8s.io/pod-security-admission/api"
 )
 
-// How many calls an addition and a removal may make does not depend on how fast the machine is.
-var _ = SIGDescribe("Dynamic Containers and the calls that they make", framework.WithFeatureGate(features.DynamicContainers), framework.WithSerial(), func() {
-	f := framework.NewDefaultFramework("dynamic-containers-cost")
+// This spec guards against performance regressions by counting calls. Unlike latency, call counts
+// do not depend on the speed of the machine.
+var _ = SIGDescribe("Dynamic Containers call counts", framework.WithFeatureGate(features.DynamicContainers), framework.WithSerial(), func() {
+	f := framework.NewDefaultFramework("dynamic-containers-call-counts")
 	f.NamespacePodSecurityLevel = admissionapi.LevelBaseline
 
-	ginkgo.It("should add and remove a container with few of them, however many containers the pod has", func(ctx context.Context) {
+	ginkgo.It("should add and remove a container with a bounded number of calls regardless of the pod's size", func(ctx context.Context) {
 		var others []string
 		for i := range 8 {
 			others = append(others, fmt.Sprintf("other%d", i))
 		}
-		// Whatever else goes on in the cluster adds to some of the samples; what an addition itself does is in all of them.
-		// On a busy node the periodic relist may come during each of the first ones. The statuses of containers that were
-		// removed a moment ago are read as well, so more samples need another pod.
-		added, removed, fastest := calls{}, calls{}, time.Hour
+		// Use the minimum over several samples, because unrelated activity in the cluster inflates some
+		// of them. On a busy node, the periodic relist can inflate every sample from the first pod.
+		// Further samples need a new pod, because the kubelet also reads the statuses of recently removed
+		// containers.
+		added, removed, fastest := callCounts{}, callCounts{}, time.Hour
 		const pods, samples = 3, 5
 		for n := range pods {
-			if n > 0 && len(added.unlike(callsOfAddition))+len(removed.unlike(callsOfRemoval)) == 0 {
+			if n > 0 && len(added.violations(additionCallLimits))+len(removed.violations(removalCallLimits)) == 0 {
 				break
 			}
 			pod := e2epod.NewPodClient(f).CreateSync(ctx, dynamicPod(others...))
@@ -66,103 +68,104 @@ var _ = SIGDescribe("Dynamic Containers and the calls that they make", framework
 			framework.ExpectNoError(err)
 			for i := range samples {
 				name := fmt.Sprintf("w%d", i)
-				added.least(n+i == 0, countCalls(ctx, f, node, func() {
+				added.updateMin(n+i == 0, countCalls(ctx, f, node, func() {
 					start := time.Now()
 					patchDynamic(ctx, f, pod.Name, patchToAdd(sleepingContainer(name)))
 					waitForContainer(ctx, f, pod.Name, name, isRunning)
 					fastest = min(fastest, time.Since(start))
 				}))
-				removed.least(n+i == 0, countCalls(ctx, f, node, func() {
+				removed.updateMin(n+i == 0, countCalls(ctx, f, node, func() {
 					patchDynamic(ctx, f, pod.Name, patchToRemove(name))
 					waitForContainer(ctx, f, pod.Name, name, isTerminated)
 				}))
 			}
 		}
-		framework.Logf("calls of an addition: %v", added)
-		framework.Logf("calls of a removal: %v", removed)
-		if fastest > time.Second && len(added.unlike(callsOfAddition)) > 0 {
+		framework.Logf("calls for an addition: %v", added)
+		framework.Logf("calls for a removal: %v", removed)
+		if fastest > time.Second && len(added.violations(additionCallLimits)) > 0 {
 			e2eskipper.Skipf("the fastest start took %v; a sync does not wait that long for one, and another one follows", fastest)
 		}
-		gomega.Expect(added.unlike(callsOfAddition)).To(gomega.BeEmpty(), "calls of an addition: %v", added)
-		gomega.Expect(removed.unlike(callsOfRemoval)).To(gomega.BeEmpty(), "calls of a removal: %v", removed)
+		gomega.Expect(added.violations(additionCallLimits)).To(gomega.BeEmpty(), "calls for an addition: %v", added)
+		gomega.Expect(removed.violations(removalCallLimits)).To(gomega.BeEmpty(), "calls for a removal: %v", removed)
 	})
 })
 
-// calls is a number of calls by what is called.
-type calls map[string]float64
+// callCounts maps an operation to the number of times that it was called.
+type callCounts map[string]float64
 
-// What is known of a pod with eight other containers. A relist reads the statuses of those that have changed.
+// Maximum call counts for a pod with eight other containers. A relist reads only the statuses of
+// containers that changed.
 var (
-	callsOfAddition = calls{
+	additionCallLimits = callCounts{
 		"API PATCH pods/status":     2,
 		"checkpoint writes":         1,
-		"relists of a pod":          1,
+		"pod relists":               1,
 		"runtime container_status":  2,
 		"runtime create_container":  1,
 		"runtime image_status":      1,
 		"runtime podsandbox_status": 1,
 		"runtime start_container":   1,
-		"syncs of a pod":            2,
+		"pod syncs":                 2,
 	}
-	callsOfRemoval = calls{
+	removalCallLimits = callCounts{
 		"API PATCH pods/status":     2,
 		"checkpoint writes":         1,
-		"relists of a pod":          2,
+		"pod relists":               2,
 		"runtime container_status":  3,
 		"runtime podsandbox_status": 2,
 		"runtime stop_container":    1,
-		"syncs of a pod":            3,
+		"pod syncs":                 3,
 	}
 )
 
-// least makes c the least of c and other, or other if c is not set yet.
-func (c calls) least(first bool, other calls) {
+// updateMin sets each count in c to the minimum of that count and the count in other. If first is
+// true, it copies other into c.
+func (c callCounts) updateMin(first bool, other callCounts) {
 	if first {
 		maps.Copy(c, other)
 	}
-	for what := range c {
-		c[what] = min(c[what], other[what])
+	for operation := range c {
+		c[operation] = min(c[operation], other[operation])
 	}
 }
 
-// unlike returns what is called more often than limit says, and what should be called and is not: then
-// it is not counted any more, and the limit means nothing.
-func (c calls) unlike(limit calls) []string {
-	var unlike []string
-	for what, count := range c {
-		if count > limit[what] {
-			unlike = append(unlike, fmt.Sprintf("%s: %v, at most %v expected", what, count, limit[what]))
+// violations returns the operations that exceed their limit or were never observed. An operation
+// that is never observed is probably no longer counted, which would make its limit meaningless.
+func (c callCounts) violations(limit callCounts) []string {
+	var violations []string
+	for operation, count := range c {
+		if count > limit[operation] {
+			violations = append(violations, fmt.Sprintf("%s: got %v, want at most %v", operation, count, limit[operation]))
 		}
 	}
-	for what := range limit {
-		if c[what] == 0 {
-			unlike = append(unlike, what+": none seen")
+	for operation := range limit {
+		if c[operation] == 0 {
+			violations = append(violations, operation+": not observed")
 		}
 	}
-	slices.Sort(unlike)
-	return unlike
+	slices.Sort(violations)
+	return violations
 }
 
-// countCalls returns the calls that are made while f runs and until all is quiet again.
-func countCalls(ctx context.Context, f *framework.Framework, node *v1.Node, run func()) calls {
+// countCalls returns the calls that are made during run and a short settling period after it.
+func countCalls(ctx context.Context, f *framework.Framework, node *v1.Node, run func()) callCounts {
 	ginkgo.GinkgoHelper()
 	before := readCalls(ctx, f, node)
 	run()
 	time.Sleep(2 * time.Second)
 	after := readCalls(ctx, f, node)
-	for what, count := range before {
-		if after[what] -= count; after[what] == 0 {
-			delete(after, what)
+	for operation, count := range before {
+		if after[operation] -= count; after[operation] == 0 {
+			delete(after, operation)
 		}
 	}
 	return after
 }
 
-// readCalls returns the calls that the kubelet and the API server have counted, without those that
-// are made from time to time whether or not something changes.
-func readCalls(ctx context.Context, f *framework.Framework, node *v1.Node) calls {
+// readCalls returns the call counters of the kubelet and the API server, excluding periodic calls.
+func readCalls(ctx context.Context, f *framework.Framework, node *v1.Node) callCounts {
 	ginkgo.GinkgoHelper()
-	result := calls{}
+	result := callCounts{}
 	kubelet := kubeletMetrics(ctx, f, node)
 	for _, sample := range kubelet["kubelet_runtime_operations_total"] {
 		operation := string(sample.Metric["operation_type"])
@@ -170,13 +173,13 @@ func readCalls(ctx context.Context, f *framework.Framework, node *v1.Node) calls
 			result["runtime "+operation] += float64(sample.Value)
 		}
 	}
-	for metric, what := range map[string]string{
-		"kubelet_pod_worker_duration_seconds_count":            "syncs of a pod",
-		"kubelet_pleg_pod_relist_duration_seconds_count":       "relists of a pod",
+	for metric, operation := range map[string]string{
+		"kubelet_pod_worker_duration_seconds_count":            "pod syncs",
+		"kubelet_pleg_pod_relist_duration_seconds_count":       "pod relists",
 		"kubelet_allocation_checkpoint_duration_seconds_count": "checkpoint writes",
 	} {
 		for _, sample := range kubelet[metric] {
-			result[what] += float64(sample.Value)
+			result[operation] += float64(sample.Value)
 		}
 	}
 
@@ -184,7 +187,8 @@ func readCalls(ctx context.Context, f *framework.Framework, node *v1.Node) calls
 	framework.ExpectNoError(err)
 	for _, sample := range parseMetrics(data)["apiserver_request_total"] {
 		resource, subresource, verb := string(sample.Metric["resource"]), string(sample.Metric["subresource"]), string(sample.Metric["verb"])
-		// Events are counted in dynamic_containers_events.go: of a pod with so many containers, the kubelet drops them as spam.
+		// Events are not counted here, because the kubelet's spam filter drops them for a pod with this
+		// many containers. See dynamic_containers_events.go.
 		if resource == "pods" && subresource == "status" {
 			result[fmt.Sprintf("API %s pods/status", verb)] += float64(sample.Value)
 		}
@@ -197,7 +201,8 @@ func kubeletMetrics(ctx context.Context, f *framework.Framework, node *v1.Node) 
 	return parseMetrics(getFromKubelet(ctx, f, node, "/metrics"))
 }
 
-// getFromKubelet asks the kubelet itself: not every cluster can reach it through the API server's proxy.
+// getFromKubelet sends a GET request directly to the kubelet, because the API server's node proxy
+// does not work in every cluster.
 func getFromKubelet(ctx context.Context, f *framework.Framework, node *v1.Node, path string) []byte {
 	ginkgo.GinkgoHelper()
 	address := node.Name

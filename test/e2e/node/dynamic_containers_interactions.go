@@ -42,8 +42,8 @@ import (
 	"k8s.io/utils/ptr"
 )
 
-var _ = SIGDescribe("Dynamic Containers beside other features", framework.WithFeatureGate(features.DynamicContainers), func() {
-	f := framework.NewDefaultFramework("dynamic-containers-beside")
+var _ = SIGDescribe("Dynamic Containers with other pod features", framework.WithFeatureGate(features.DynamicContainers), func() {
+	f := framework.NewDefaultFramework("dynamic-containers-interactions")
 	f.NamespacePodSecurityLevel = admissionapi.LevelBaseline
 
 	var podClient *e2epod.PodClient
@@ -60,32 +60,32 @@ var _ = SIGDescribe("Dynamic Containers beside other features", framework.WithFe
 		{v1.RestartPolicyNever, 1, v1.PodFailed},
 		{v1.RestartPolicyOnFailure, 0, v1.PodSucceeded},
 	} {
-		ginkgo.It(fmt.Sprintf("should end a pod with restart policy %s as %s when all have stopped, removed or not", tc.policy, tc.phase), func(ctx context.Context) {
+		ginkgo.It(fmt.Sprintf("should move a pod with restartPolicy %s to %s only after removed containers have also exited", tc.policy, tc.phase), func(ctx context.Context) {
 			pod := dynamicPod("main", "stubborn")
 			pod.Spec.RestartPolicy = tc.policy
-			// It ends when it is told to, and not before.
+			// Use a long grace period so that the removed container runs until the test tells it to exit.
 			pod.Spec.TerminationGracePeriodSeconds = ptr.To[int64](600)
 			pod.Spec.Containers[0].Command[2] = fmt.Sprintf("trap 'exit %d' TERM; sleep 86400 & wait", tc.exitCode)
 			pod.Spec.Containers[1].Command[2] = "trap '' TERM; until [ -e /tmp/end ]; do sleep 0.5; done; exit 3"
 			pod = podClient.CreateSync(ctx, pod)
 
-			endContainer(f, pod.Name, "main")
+			sendSIGTERM(f, pod.Name, "main")
 			waitForContainer(ctx, f, pod.Name, "main", isTerminated)
 			patchDynamic(ctx, f, pod.Name, patchToAdd(sleepingContainer("short")))
 			running := waitForContainer(ctx, f, pod.Name, "short", isRunning)
 			gomega.Expect(running.Status.Phase).To(gomega.Equal(v1.PodRunning))
 
-			ginkgo.By("removing a container that goes on when all others have ended")
+			ginkgo.By("removing a container that keeps running after all other containers exit")
 			patchDynamic(ctx, f, pod.Name, patchToRemove("stubborn"))
-			endContainer(f, pod.Name, "short")
+			sendSIGTERM(f, pod.Name, "short")
 			running = waitForContainer(ctx, f, pod.Name, "short", isTerminated)
-			gomega.Expect(running.Status.Phase).To(gomega.Equal(v1.PodRunning), "a removed container still runs")
-			endByFile(ctx, f, pod.Name, "stubborn", "/tmp/end")
+			gomega.Expect(running.Status.Phase).To(gomega.Equal(v1.PodRunning), "a removed container is still running")
+			createExitFile(ctx, f, pod.Name, "stubborn", "/tmp/end")
 			framework.ExpectNoError(e2epod.WaitForPodNoLongerRunningInNamespace(ctx, f.ClientSet, pod.Name, pod.Namespace))
-			ended := waitForContainer(ctx, f, pod.Name, "stubborn", func(s *v1.ContainerStatus) bool {
+			finished := waitForContainer(ctx, f, pod.Name, "stubborn", func(s *v1.ContainerStatus) bool {
 				return isTerminated(s) && s.State.Terminated.ExitCode == 3
 			})
-			gomega.Expect(ended.Status.Phase).To(gomega.Equal(tc.phase), "how a removed container ends counts for nothing")
+			gomega.Expect(finished.Status.Phase).To(gomega.Equal(tc.phase), "the exit code of a removed container must not affect the phase")
 		})
 	}
 
@@ -101,10 +101,10 @@ var _ = SIGDescribe("Dynamic Containers beside other features", framework.WithFe
 		start := time.Now()
 		framework.ExpectNoError(f.ClientSet.PolicyV1().Evictions(pod.Namespace).Evict(ctx, &policyv1.Eviction{ObjectMeta: metav1.ObjectMeta{Name: pod.Name, Namespace: pod.Namespace}}))
 		framework.ExpectNoError(e2epod.WaitForPodNotFoundInNamespace(ctx, f.ClientSet, pod.Name, pod.Namespace, f.Timeouts.PodDelete))
-		gomega.Expect(time.Since(start)).To(gomega.BeNumerically("<", 2*grace-5*time.Second), "until the pod is gone: less than two grace periods")
+		gomega.Expect(time.Since(start)).To(gomega.BeNumerically("<", 2*grace-5*time.Second), "the eviction must take less than two grace periods")
 	})
 
-	ginkgo.It("should share the resources of the pod with an added container", func(ctx context.Context) {
+	ginkgo.It("should share pod-level resources with an added container", func(ctx context.Context) {
 		pod := dynamicPod("main", "old")
 		pod.Spec.Resources = &v1.ResourceRequirements{
 			Requests: v1.ResourceList{v1.ResourceCPU: resource.MustParse("20m"), v1.ResourceMemory: resource.MustParse("20Mi")},
@@ -112,11 +112,11 @@ var _ = SIGDescribe("Dynamic Containers beside other features", framework.WithFe
 		}
 		pod = podClient.CreateSync(ctx, pod)
 
-		ginkgo.By("asking for more than the pod has")
+		ginkgo.By("adding a container whose requests exceed the pod-level requests")
 		_, err := f.ClientSet.CoreV1().Pods(pod.Namespace).UpdateDynamic(ctx, pod.Name, withContainer(pod, "30m"), metav1.UpdateOptions{})
 		gomega.Expect(err).To(gomega.MatchError(apierrors.IsInvalid, "IsInvalid"))
 
-		ginkgo.By("asking for a part of it")
+		ginkgo.By("adding a container that fits within the pod-level requests")
 		updateDynamic(ctx, f, pod.Name, func(current *v1.Pod) {
 			current.Spec.Containers = withContainer(current, "10m").Spec.Containers
 		})
@@ -124,15 +124,15 @@ var _ = SIGDescribe("Dynamic Containers beside other features", framework.WithFe
 		patchDynamic(ctx, f, pod.Name, patchToRemove("old"))
 		changed := waitForContainer(ctx, f, pod.Name, "old", isTerminated)
 		expectUntouched(pod, changed, "main")
-		gomega.Expect(changed.Status.Resources).To(gomega.BeComparableTo(pod.Spec.Resources), "resources of the pod in its status")
+		gomega.Expect(changed.Status.Resources).To(gomega.BeComparableTo(pod.Spec.Resources), "pod-level resources in the status")
 	})
 
-	ginkgo.It("should be charged to the quota until it has stopped", func(ctx context.Context) {
+	ginkgo.It("should charge a removed container to the ResourceQuota until it terminates", func(ctx context.Context) {
 		quotas := f.ClientSet.CoreV1().ResourceQuotas(f.Namespace.Name)
 		hard := v1.ResourceList{v1.ResourceRequestsCPU: resource.MustParse("100m")}
 		quota, err := quotas.Create(ctx, &v1.ResourceQuota{ObjectMeta: metav1.ObjectMeta{Name: "cpu"}, Spec: v1.ResourceQuotaSpec{Hard: hard}}, metav1.CreateOptions{})
 		framework.ExpectNoError(err)
-		// No pod is admitted before what is there was counted.
+		// Quota admission denies pods until the quota controller has populated the status.
 		gomega.Eventually(ctx, framework.GetObject(quotas.Get, quota.Name, metav1.GetOptions{})).WithTimeout(f.Timeouts.PodStart).
 			Should(gomega.HaveField("Status.Hard", gomega.HaveLen(1)))
 		withCPU := func(name, cpu string) v1.Container {
@@ -154,7 +154,7 @@ var _ = SIGDescribe("Dynamic Containers beside other features", framework.WithFe
 		gomega.Eventually(ctx, add).WithTimeout(f.Timeouts.PodStart).Should(gomega.Succeed())
 		after := waitForContainer(ctx, f, pod.Name, "second", isRunning)
 		first, _ := podutil.GetContainerStatus(after.Status.ContainerStatuses, "first")
-		gomega.Expect(first.State.Terminated).NotTo(gomega.BeNil(), "the container that made room in the quota: %s", describeStatus(after))
+		gomega.Expect(first.State.Terminated).NotTo(gomega.BeNil(), "the removed container must terminate before its quota is released: %s", describeStatus(after))
 		expectUntouched(pod, after, "main")
 	})
 
@@ -165,43 +165,43 @@ var _ = SIGDescribe("Dynamic Containers beside other features", framework.WithFe
 			if !slices.ContainsFunc(node.Status.RuntimeHandlers, func(h v1.NodeRuntimeHandler) bool {
 				return h.Name == "" && h.Features != nil && ptr.Deref(h.Features.UserNamespaces, false)
 			}) {
-				e2eskipper.Skipf("the runtime of node %s has no user namespaces", node.Name)
+				e2eskipper.Skipf("the container runtime of node %s does not support user namespaces", node.Name)
 			}
 		}
 		pod := dynamicPod("main")
 		pod.Spec.HostUsers = ptr.To(false)
-		// It would be in a volume in memory, which kernels before 6.3 cannot map to other users.
+		// The token volume is a tmpfs, and kernels before 6.3 do not support ID-mapped tmpfs mounts.
 		pod.Spec.AutomountServiceAccountToken = ptr.To(false)
 		pod = podClient.CreateSync(ctx, pod)
 		patchDynamic(ctx, f, pod.Name, patchToAdd(sleepingContainer("w")))
 		waitForContainer(ctx, f, pod.Name, "w", isRunning)
 
 		users := e2epod.ExecCommandInContainer(f, pod.Name, "main", "cat", "/proc/self/uid_map")
-		gomega.Expect(strings.Fields(users)[:2]).NotTo(gomega.Equal([]string{"0", "0"}), "root of the pod must not be root of the node")
+		gomega.Expect(strings.Fields(users)[:2]).NotTo(gomega.Equal([]string{"0", "0"}), "root in the pod must not map to root on the node")
 		gomega.Expect(e2epod.ExecCommandInContainer(f, pod.Name, "w", "cat", "/proc/self/uid_map")).To(gomega.Equal(users))
 	})
 
-	ginkgo.It("should restart a sidecar beside additions and removals, and end it after what is removed", func(ctx context.Context) {
+	ginkgo.It("should restart a sidecar during an update and terminate it after removed containers", func(ctx context.Context) {
 		pod := dynamicPod("main", "old")
-		// All end by themselves.
+		// All containers exit on SIGTERM, so the grace period never expires.
 		pod.Spec.TerminationGracePeriodSeconds = ptr.To[int64](600)
 		pod.Spec.Volumes = []v1.Volume{{Name: "shared", VolumeSource: v1.VolumeSource{EmptyDir: &v1.EmptyDirVolumeSource{}}}}
 		mounts := []v1.VolumeMount{{Name: "shared", MountPath: "/shared"}}
 		sidecar := sleepingContainer("sidecar")
 		sidecar.RestartPolicy = ptr.To(v1.ContainerRestartPolicyAlways)
-		// When it is to end, it says whether the other one still writes.
-		sidecar.Command[2] = "trap 'cp /shared/log /tmp/log; sleep 1; cmp /shared/log /tmp/log && echo the other one has ended; exit 0' TERM; while true; do sleep 0.1; done"
+		// On SIGTERM, the sidecar reports whether the removed container has stopped writing.
+		sidecar.Command[2] = "trap 'cp /shared/log /tmp/log; sleep 1; cmp /shared/log /tmp/log && echo removed container exited; exit 0' TERM; while true; do sleep 0.1; done"
 		pod.Spec.InitContainers = []v1.Container{sidecar}
 		pod.Spec.InitContainers[0].VolumeMounts = mounts
 		pod.Spec.Containers[1].VolumeMounts = mounts
 		pod.Spec.Containers[1].Command = []string{"sh", "-c", "trap 'for i in $(seq 30); do echo old runs >>/shared/log; sleep 0.1; done; exit 0' TERM; while true; do sleep 0.1; done"}
 		pod = podClient.CreateSync(ctx, pod)
 
-		ginkgo.By("ending the sidecar while a container is added")
+		ginkgo.By("terminating the sidecar while a container is added")
 		added := sleepingContainer("new")
-		added.Command[2] = "trap 'exit 0' TERM; echo heeds SIGTERM; sleep 86400 & wait"
+		added.Command[2] = "trap 'exit 0' TERM; echo trap installed; sleep 86400 & wait"
 		patchDynamic(ctx, f, pod.Name, patchToAdd(added))
-		endContainer(f, pod.Name, "sidecar")
+		sendSIGTERM(f, pod.Name, "sidecar")
 		gomega.Eventually(ctx, func(ctx context.Context) (v1.ContainerStatus, error) {
 			current, err := podClient.Get(ctx, pod.Name, metav1.GetOptions{})
 			if err != nil {
@@ -210,9 +210,9 @@ var _ = SIGDescribe("Dynamic Containers beside other features", framework.WithFe
 			return current.Status.InitContainerStatuses[0], nil
 		}).WithTimeout(f.Timeouts.PodStart).Should(gomega.Satisfy(func(s v1.ContainerStatus) bool { return isRunning(&s) && s.RestartCount == 1 }))
 		expectUntouched(pod, waitForContainer(ctx, f, pod.Name, "new", isRunning), "main", "old")
-		waitForLog(ctx, f, pod.Name, "new", "heeds SIGTERM")
+		waitForLog(ctx, f, pod.Name, "new", "trap installed")
 
-		ginkgo.By("deleting the pod while a container is removed")
+		ginkgo.By("deleting the pod while a removed container is terminating")
 		stream, err := f.ClientSet.CoreV1().Pods(pod.Namespace).GetLogs(pod.Name, &v1.PodLogOptions{Container: "sidecar", Follow: true}).Stream(ctx)
 		framework.ExpectNoError(err)
 		defer stream.Close() //nolint:errcheck
@@ -220,14 +220,14 @@ var _ = SIGDescribe("Dynamic Containers beside other features", framework.WithFe
 		framework.ExpectNoError(podClient.Delete(ctx, pod.Name, metav1.DeleteOptions{}))
 		logs, err := io.ReadAll(stream)
 		framework.ExpectNoError(err)
-		// The kubelet may add that the container is gone.
+		// The kubelet may append an error to the stream if the container no longer exists.
 		output, _, _ := strings.Cut(string(logs), "rpc error: ")
-		gomega.Expect(output).To(gomega.Equal("the other one has ended\n"))
+		gomega.Expect(output).To(gomega.Equal("removed container exited\n"))
 	})
 })
 
-var _ = SIGDescribe("Dynamic Containers of a node whose daemons are killed under way", framework.WithFeatureGate(features.DynamicContainers), framework.WithDisruptive(), framework.WithSerial(), func() {
-	f := framework.NewDefaultFramework("dynamic-containers-under-way")
+var _ = SIGDescribe("Dynamic Containers when node daemons crash", framework.WithFeatureGate(features.DynamicContainers), framework.WithDisruptive(), framework.WithSerial(), func() {
+	f := framework.NewDefaultFramework("dynamic-containers-daemon-crash")
 	f.NamespacePodSecurityLevel = admissionapi.LevelBaseline
 
 	var podClient *e2epod.PodClient
@@ -243,20 +243,21 @@ var _ = SIGDescribe("Dynamic Containers of a node whose daemons are killed under
 		daemon string
 		kills  int
 	}{{"containerd", 3}, {"kubelet", 10}} {
-		ginkgo.It(fmt.Sprintf("should neither lose nor double a container while %s is killed again and again", tc.daemon), func(ctx context.Context) {
+		ginkgo.It(fmt.Sprintf("should not lose or duplicate containers when %s is killed repeatedly", tc.daemon), func(ctx context.Context) {
 			daemon := &localDaemon{kubelet.script, tc.daemon}
 			pod := dynamicPod("main")
-			// Some are removed before they heed SIGTERM.
+			// Use a short grace period, because some containers are removed before they install their
+			// SIGTERM handler.
 			pod.Spec.TerminationGracePeriodSeconds = ptr.To[int64](2)
 			pod = podClient.CreateSync(ctx, pod)
 			stop, stopped := make(chan struct{}), make(chan string)
 			go func() {
 				defer ginkgo.GinkgoRecover()
 				defer close(stopped)
-				stopped <- replaceAgainAndAgain(ctx, f, pod.Name, stop)
+				stopped <- replaceContainerUntil(ctx, f, pod.Name, stop)
 			}()
 			for i := range tc.kills {
-				// At another point of a replacement each time.
+				// Vary the delay to interrupt a different step of the replacement each time.
 				time.Sleep(time.Second + time.Duration(i)*50*time.Millisecond)
 				daemon.signal(ctx, "KILL")
 				daemon.start(ctx)
@@ -270,12 +271,12 @@ var _ = SIGDescribe("Dynamic Containers of a node whose daemons are killed under
 		})
 	}
 
-	ginkgo.It("should not wait for an image that is being pulled", func(ctx context.Context) {
-		// A registry that does not answer when it is asked for an image.
-		asked, done := make(chan struct{}, 100), make(chan struct{})
+	ginkgo.It("should not block updates on an image pull", func(ctx context.Context) {
+		// The registry hangs on every image request.
+		requested, done := make(chan struct{}, 100), make(chan struct{})
 		registry := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if r.URL.Path != "/v2/" {
-				asked <- struct{}{}
+				requested <- struct{}{}
 				<-done
 			}
 		}))
@@ -287,37 +288,37 @@ var _ = SIGDescribe("Dynamic Containers of a node whose daemons are killed under
 			pulled := sleepingContainer(name)
 			pulled.Image = registry.Listener.Addr().String() + "/slow:1"
 			patchDynamic(ctx, f, pod.Name, patchToAdd(pulled))
-			gomega.Eventually(ctx, asked).WithTimeout(f.Timeouts.PodStart).Should(gomega.Receive())
+			gomega.Eventually(ctx, requested).WithTimeout(f.Timeouts.PodStart).Should(gomega.Receive())
 			backOffs, err := f.ClientSet.CoreV1().Events(pod.Namespace).List(ctx, metav1.ListOptions{FieldSelector: "reason=BackOff,involvedObject.uid=" + string(pod.UID)})
 			framework.ExpectNoError(err)
-			gomega.Expect(backOffs.Items).To(gomega.BeEmpty(), "a pull that was abandoned has not failed")
+			gomega.Expect(backOffs.Items).To(gomega.BeEmpty(), "a canceled image pull must not cause a back-off")
 		}
 
 		startPull("first")
-		patchDynamic(ctx, f, pod.Name, patchToAdd(sleepingContainer("beside")))
-		waitForContainer(ctx, f, pod.Name, "beside", isRunning)
+		patchDynamic(ctx, f, pod.Name, patchToAdd(sleepingContainer("added")))
+		waitForContainer(ctx, f, pod.Name, "added", isRunning)
 		patchDynamic(ctx, f, pod.Name, patchToRemove("first"))
-		waitForLiveContainers(ctx, f, pod.Name, "beside", "main")
+		waitForLiveContainers(ctx, f, pod.Name, "added", "main")
 
-		ginkgo.By("removing a container while the kubelet that pulled its image is down")
+		ginkgo.By("removing a container with an interrupted image pull while the kubelet is down")
 		startPull("second")
 		kubelet.signal(ctx, "KILL")
 		patchDynamic(ctx, f, pod.Name, patchToRemove("second"))
 		kubelet.start(ctx)
-		waitForLiveContainers(ctx, f, pod.Name, "beside", "main")
+		waitForLiveContainers(ctx, f, pod.Name, "added", "main")
 
-		ginkgo.By("removing a container whose image is pulled again by the next kubelet")
+		ginkgo.By("removing a container after the restarted kubelet retries its image pull")
 		startPull("third")
 		kubelet.signal(ctx, "KILL")
 		kubelet.start(ctx)
-		gomega.Eventually(ctx, asked).WithTimeout(f.Timeouts.PodStart).Should(gomega.Receive())
+		gomega.Eventually(ctx, requested).WithTimeout(f.Timeouts.PodStart).Should(gomega.Receive())
 		patchDynamic(ctx, f, pod.Name, patchToRemove("third"))
-		expectUntouched(pod, waitForLiveContainers(ctx, f, pod.Name, "beside", "main"), "main")
+		expectUntouched(pod, waitForLiveContainers(ctx, f, pod.Name, "added", "main"), "main")
 	})
 })
 
-// waitForLiveContainers waits until these containers run, have never been restarted, and are the only
-// ones with a status that is not terminated, and returns the pod.
+// waitForLiveContainers waits until the given containers are running with no restarts and all other
+// containers are terminated. It returns the pod.
 func waitForLiveContainers(ctx context.Context, f *framework.Framework, podName string, containers ...string) *v1.Pod {
 	ginkgo.GinkgoHelper()
 	var found *v1.Pod
@@ -342,9 +343,9 @@ func waitForLiveContainers(ctx context.Context, f *framework.Framework, podName 
 	return found
 }
 
-// replaceAgainAndAgain replaces a container about twice a second until it is told to stop, and
-// returns the name of the last one.
-func replaceAgainAndAgain(ctx context.Context, f *framework.Framework, podName string, stop <-chan struct{}) string {
+// replaceContainerUntil replaces a container about twice per second until stop is closed. It
+// returns the name of the last container that it added.
+func replaceContainerUntil(ctx context.Context, f *framework.Framework, podName string, stop <-chan struct{}) string {
 	ginkgo.GinkgoHelper()
 	name := ""
 	for i := 0; ; i++ {
@@ -362,7 +363,7 @@ func replaceAgainAndAgain(ctx context.Context, f *framework.Framework, podName s
 
 func withContainer(pod *v1.Pod, cpu string) *v1.Pod {
 	pod = pod.DeepCopy()
-	// The kubelet may have written a status since.
+	// Avoid a conflict with status updates from the kubelet.
 	pod.ResourceVersion = ""
 	added := sleepingContainer("new")
 	added.Resources.Requests = v1.ResourceList{v1.ResourceCPU: resource.MustParse(cpu)}

@@ -35,35 +35,37 @@ import (
 	admissionapi "k8s.io/pod-security-admission/api"
 )
 
-var _ = SIGDescribe("Dynamic Containers of a node that runs out of disk space", framework.WithFeatureGate(features.DynamicContainers), framework.WithDisruptive(), framework.WithSerial(), func() {
-	f := framework.NewDefaultFramework("dynamic-containers-garbage")
+var _ = SIGDescribe("Dynamic Containers under disk pressure", framework.WithFeatureGate(features.DynamicContainers), framework.WithDisruptive(), framework.WithSerial(), func() {
+	f := framework.NewDefaultFramework("dynamic-containers-disk-pressure")
 	f.NamespacePodSecurityLevel = admissionapi.LevelBaseline
 
 	for _, tc := range []struct {
-		what, signal string
-		// A container that runs fill leaves this much: more than what anything else may take meanwhile.
+		resource, signal string
+		// size is the number of bytes or inodes that the fill command consumes. It must exceed what other
+		// processes consume during the spec.
 		size int64
 		fill string
-		// stat is the format in which stat(1) tells how much is free.
+		// stat is a stat(1) format that expands to an expression for the free amount.
 		stat string
 	}{
-		{"space", "nodefs.available", 512 << 20, "dd if=/dev/zero of=/large bs=1M count=512", "%a * %S"},
+		{"disk space", "nodefs.available", 512 << 20, "dd if=/dev/zero of=/large bs=1M count=512", "%a * %S"},
 		{"inodes", "nodefs.inodesFree", 20000, "mkdir /many && cd /many && seq 20000 | xargs touch", "%d * 1"},
 	} {
-		ginkgo.It("should make room by deleting removed containers, and leave the pod, when there are few "+tc.what, func(ctx context.Context) {
+		ginkgo.It("should garbage collect removed containers without evicting the pod when the node is low on "+tc.resource, func(ctx context.Context) {
 			kubelet := newLocalDaemon("kubelet")
 			cluster := kubelet.cluster(ctx)
 			podClient := e2epod.NewPodClient(f)
 			free := func(ctx context.Context) int64 {
 				ginkgo.GinkgoHelper()
-				output := cluster.onNode(ctx, "sh", "-c", fmt.Sprintf("stat --file-system --format='%s' '%s' | xargs expr", tc.stat, cluster.KubeletDir))
+				output := cluster.runOnNode(ctx, "sh", "-c", fmt.Sprintf("stat --file-system --format='%s' '%s' | xargs expr", tc.stat, cluster.KubeletDir))
 				n, err := strconv.ParseInt(strings.TrimSpace(output), 10, 64)
 				framework.ExpectNoError(err)
 				return n
 			}
 
 			pod := dynamicPod("main", "large", "small")
-			// The kubelet evicts any other pod if containerd has not made the room when it looks, see docs/operations/runtimes.md.
+			// The kubelet evicts a non-critical pod if containerd has not freed the space by the time the
+			// kubelet checks again. See docs/operations/runtimes.md.
 			pod.Spec.PriorityClassName = "system-node-critical"
 			large := &pod.Spec.Containers[1]
 			large.Command[2] = fmt.Sprintf("%s && touch /written; %s", tc.fill, large.Command[2])
@@ -73,18 +75,18 @@ var _ = SIGDescribe("Dynamic Containers of a node that runs out of disk space", 
 			}
 			pod = podClient.CreateSync(ctx, pod)
 
-			ginkgo.By("removing containers, whose statuses are kept")
+			ginkgo.By("removing containers so that their statuses are retained")
 			for _, name := range []string{"large", "small"} {
 				patchDynamic(ctx, f, pod.Name, patchToRemove(name))
 				waitForContainer(ctx, f, pod.Name, name, isTerminated)
 			}
 			threshold := free(ctx) + tc.size/2
 
-			ginkgo.By("restarting the kubelet with a threshold above what is free")
+			ginkgo.By("restarting the kubelet with an eviction threshold above the free amount")
 			ginkgo.DeferCleanup(func(ctx context.Context) {
 				kubelet.restart(ctx)
 				schedulable := e2enode.WaitForNodeSchedulable(ctx, f.ClientSet, pod.Spec.NodeName, 5*time.Minute, true)
-				gomega.Expect(schedulable).To(gomega.BeTrueBecause("the node has room, by the threshold that it had before"))
+				gomega.Expect(schedulable).To(gomega.BeTrueBecause("the node must be schedulable with its original eviction threshold"))
 			})
 			kubelet.restart(ctx, fmt.Sprintf("EVICTION_HARD=%s<%d", tc.signal, threshold))
 
@@ -94,17 +96,17 @@ var _ = SIGDescribe("Dynamic Containers of a node that runs out of disk space", 
 				if current = pod; len(pod.Status.ContainerStatuses) == 1 {
 					return nil, nil
 				}
-				return func() string { return "statuses of removed containers are left: " + describeStatus(pod) }, nil
+				return func() string { return "statuses of removed containers are still retained: " + describeStatus(pod) }, nil
 			})))
 			expectUntouched(pod, current, "main")
-			gomega.Eventually(ctx, free).WithTimeout(time.Minute).Should(gomega.BeNumerically(">", threshold), "what is free; other programs must not fill the disk of the node meanwhile")
-			gomega.Expect(cluster.onNode(ctx, "ls", filepath.Join(cluster.PodLogsDir, fmt.Sprintf("%s_%s_%s", pod.Namespace, pod.Name, pod.UID)))).
-				To(gomega.Equal("main\n"), "containers whose logs are left")
+			gomega.Eventually(ctx, free).WithTimeout(time.Minute).Should(gomega.BeNumerically(">", threshold), "the free amount must exceed the threshold; check that no other process is filling the node's disk")
+			gomega.Expect(cluster.runOnNode(ctx, "ls", filepath.Join(cluster.PodLogsDir, fmt.Sprintf("%s_%s_%s", pod.Namespace, pod.Name, pod.UID)))).
+				To(gomega.Equal("main\n"), "containers that still have logs")
 
-			ginkgo.By("adding a container under a name that is free again")
+			ginkgo.By("reusing the name of a garbage-collected container")
 			patchDynamic(ctx, f, pod.Name, patchToAdd(sleepingContainer("large")))
 			added := waitForContainer(ctx, f, pod.Name, "large", func(s *v1.ContainerStatus) bool { return isRunning(s) && s.RestartCount == 0 })
-			// The kubelet looks for pressure every ten seconds.
+			// The kubelet checks for node pressure every ten seconds.
 			gomega.Consistently(ctx, func(ctx context.Context) (*v1.Pod, error) {
 				return podClient.Get(ctx, pod.Name, metav1.GetOptions{})
 			}).WithTimeout(15 * time.Second).WithPolling(time.Second).Should(gomega.Satisfy(func(pod *v1.Pod) bool {

@@ -36,51 +36,54 @@ import (
 	"k8s.io/klog/v2"
 )
 
-// runLabel is on every sandbox of this program; its value is the namespace of the run.
+// runLabel marks the sandboxes that the benchmark creates. Its value is the namespace of the run.
 const runLabel = "dynamic-perf.k8s.io/run"
 
-// floor reports what the container runtime alone needs for so many containers at once in a sandbox
-// that exists, each stage until the last of them reached it: what nothing above it can be faster than.
+// baseline measures the runtime baseline, which is the time that the container runtime alone needs
+// to start count containers concurrently in an existing sandbox. Each milestone is measured until
+// the last container reaches it. The baseline is a lower bound for any kubelet.
 //
-// The kubelet ends every sandbox that it does not know, at its next housekeeping (2 s). So it is stopped
-// meanwhile, if its process is known. Otherwise each sample has a sandbox of its own, and is taken again if the
-// kubelet came in between, and there is no time for the floor of removals.
-func (b *benchmark) floor(ctx context.Context, scenario string, count int) error {
+// The kubelet's housekeeping kills unknown sandboxes every 2 seconds, so the kubelet is paused
+// during the sample if its PID is known. Otherwise the sample is retried if the kubelet interferes,
+// and the removal baseline is skipped because the sandbox does not live long enough.
+func (b *benchmark) baseline(ctx context.Context, scenario string, count int) error {
 	for {
-		interrupted, err := b.floorOnce(ctx, scenario, count)
+		interrupted, err := b.baselineOnce(ctx, scenario, count)
 		if !interrupted {
 			return err
 		}
-		klog.FromContext(ctx).Info("The kubelet ended the sandbox during a sample of the floor, taking it again", "err", err)
-		b.report.floorRetries++
+		klog.FromContext(ctx).Info("Kubelet stopped the sandbox during a baseline sample, retrying", "err", err)
+		b.report.baselineRetries++
 	}
 }
 
-func (b *benchmark) floorOnce(ctx context.Context, scenario string, count int) (interrupted bool, err error) {
-	defer b.stopKubelet()()
+func (b *benchmark) baselineOnce(ctx context.Context, scenario string, count int) (interrupted bool, err error) {
+	defer b.pauseKubelet()()
 	sandbox, sandboxConfig, err := b.newSandbox(ctx)
 	if err != nil {
 		return false, err
 	}
 	defer func() {
-		// What the kubelet has ended may be gone by now; what is left is found by its label at the end.
+		// The kubelet may have already removed the sandbox. The final cleanup finds leftover sandboxes by
+		// label.
 		if removeErr := b.removeSandbox(context.WithoutCancel(ctx), sandbox); removeErr != nil && err == nil && !interrupted {
 			err = removeErr
 		}
 	}()
 
-	_, stopped := b.options.pids["kubelet"]
-	if stopped {
-		// The pods to which containers are added are at rest, too. The node is taken for lost if its kubelet is stopped for long.
+	_, kubeletPaused := b.options.pids["kubelet"]
+	if kubeletPaused {
+		// Let the sandbox become idle, like the pods that containers are added to. Keep the wait short,
+		// because the node becomes NotReady if the kubelet is paused for too long.
 		if err := sleep(ctx, min(b.options.pause, time.Second)); err != nil {
 			return false, err
 		}
 	}
 	ids, samples := make([]string, count), make([]sample, count)
-	// The program in a container whose sandbox was ended never says when it began.
-	floorCtx, cancel := context.WithTimeout(ctx, 20*time.Second)
+	// Use a timeout, because a container in a stopped sandbox never prints its timestamp.
+	baselineCtx, cancel := context.WithTimeout(ctx, 20*time.Second)
 	defer cancel()
-	group, groupCtx := errgroup.WithContext(floorCtx)
+	group, groupCtx := errgroup.WithContext(baselineCtx)
 	start := time.Now()
 	for i := range samples {
 		group.Go(func() (err error) {
@@ -89,33 +92,34 @@ func (b *benchmark) floorOnce(ctx context.Context, scenario string, count int) (
 		})
 	}
 	err = group.Wait()
-	ended := b.hasEnded(ctx, sandbox)
-	if err != nil && !ended {
-		// Its process is gone a moment before the runtime says so.
+	sandboxStopped := b.isSandboxStopped(ctx, sandbox)
+	if err != nil && !sandboxStopped {
+		// The sandbox process exits shortly before the runtime reports the sandbox as stopped.
 		_ = wait.PollUntilContextTimeout(ctx, 100*time.Millisecond, 2*time.Second, false, func(ctx context.Context) (bool, error) {
-			ended = b.hasEnded(ctx, sandbox)
-			return ended, nil
+			sandboxStopped = b.isSandboxStopped(ctx, sandbox)
+			return sandboxStopped, nil
 		})
 	}
 	if ctx.Err() != nil {
 		return false, context.Cause(ctx)
 	}
-	if err != nil || ended {
-		return ended, err
+	if err != nil || sandboxStopped {
+		return sandboxStopped, err
 	}
-	b.report.add(scenario, opFloor, slowest(samples))
-	if !stopped {
+	b.report.add(scenario, opBaseline, slowest(samples))
+	if !kubeletPaused {
 		return false, nil
 	}
-	return false, b.stopFloor(ctx, scenario, ids)
+	return false, b.stopBaseline(ctx, scenario, ids)
 }
 
-// stopFloor lets containers come to rest, and reports what the container runtime alone needs to stop all of them at once.
-func (b *benchmark) stopFloor(ctx context.Context, scenario string, ids []string) error {
+// stopBaseline lets the containers become idle, and measures the time that the container runtime
+// alone needs to stop them concurrently.
+func (b *benchmark) stopBaseline(ctx context.Context, scenario string, ids []string) error {
 	if err := sleep(ctx, min(b.options.pause, time.Second)); err != nil {
 		return err
 	}
-	// The kubelet must not stay stopped for a whole grace period.
+	// Do not leave the kubelet paused for a whole grace period.
 	ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
 	defer cancel()
 	samples := make([]sample, len(ids))
@@ -123,36 +127,37 @@ func (b *benchmark) stopFloor(ctx context.Context, scenario string, ids []string
 	start := time.Now()
 	for i, id := range ids {
 		group.Go(func() error {
-			if err := b.runtime.StopContainer(ctx, id, stopSeconds); err != nil {
-				return fmt.Errorf("stop a container of the floor: %w", err)
+			if err := b.runtime.StopContainer(ctx, id, gracePeriodSeconds); err != nil {
+				return fmt.Errorf("stop baseline container: %w", err)
 			}
 			returned := time.Now()
 			status, err := b.containerStatus(ctx, id)
 			if err != nil {
 				return err
 			}
-			samples[i], err = newSample(opStopFloor, start, map[stage]time.Time{stageStopped: fromNanoseconds(status.FinishedAt), stageExited: returned})
+			samples[i], err = newSample(opStopBaseline, start, map[milestone]time.Time{milestoneExited: fromNanoseconds(status.FinishedAt), milestoneStopReturned: returned})
 			return err
 		})
 	}
 	if err := group.Wait(); err != nil {
 		return err
 	}
-	b.report.add(scenario, opStopFloor, slowest(samples))
+	b.report.add(scenario, opStopBaseline, slowest(samples))
 	return nil
 }
 
-// runtimeCycles measures how many containers per second the container runtime alone creates, starts, stops and removes, when
-// it never has to wait for the next one. No kubelet can do more on this machine. The process of the kubelet must be known.
+// runtimeCycles measures how many containers per second the container runtime alone can create,
+// start, stop and remove when it is saturated. The result is an upper bound for any kubelet on this
+// machine. The kubelet's PID must be known.
 func (b *benchmark) runtimeCycles(ctx context.Context) (rate float64, err error) {
-	defer b.stopKubelet()()
+	defer b.pauseKubelet()()
 	sandbox, sandboxConfig, err := b.newSandbox(ctx)
 	if err != nil {
 		return 0, err
 	}
 	defer func() { err = errors.Join(err, b.removeSandbox(context.WithoutCancel(ctx), sandbox)) }()
 
-	// The node is taken for lost if its kubelet is stopped for longer than 40 s.
+	// The node becomes NotReady if the kubelet is paused for more than 40 seconds.
 	const duration = 15 * time.Second
 	var cycles atomic.Int64
 	group, ctx := errgroup.WithContext(ctx)
@@ -164,11 +169,11 @@ func (b *benchmark) runtimeCycles(ctx context.Context) (rate float64, err error)
 				if err != nil {
 					return err
 				}
-				if err := b.runtime.StopContainer(ctx, id, stopSeconds); err != nil {
-					return fmt.Errorf("stop a container of the floor: %w", err)
+				if err := b.runtime.StopContainer(ctx, id, gracePeriodSeconds); err != nil {
+					return fmt.Errorf("stop baseline container: %w", err)
 				}
 				if err := b.runtime.RemoveContainer(ctx, id); err != nil {
-					return fmt.Errorf("remove a container of the floor: %w", err)
+					return fmt.Errorf("remove baseline container: %w", err)
 				}
 				cycles.Add(1)
 			}
@@ -179,9 +184,9 @@ func (b *benchmark) runtimeCycles(ctx context.Context) (rate float64, err error)
 	return float64(cycles.Load()) / time.Since(start).Seconds(), err
 }
 
-// newSandbox runs a sandbox that the kubelet does not know.
+// newSandbox runs a sandbox directly through the CRI, bypassing the kubelet.
 func (b *benchmark) newSandbox(ctx context.Context) (string, *runtimeapi.PodSandboxConfig, error) {
-	name := b.newName("floor")
+	name := b.newName("baseline")
 	logDirectory := filepath.Join(b.scratch, name)
 	if err := os.Mkdir(logDirectory, 0o755); err != nil {
 		return "", nil, err
@@ -194,15 +199,16 @@ func (b *benchmark) newSandbox(ctx context.Context) (string, *runtimeapi.PodSand
 	}
 	sandbox, err := b.runtime.RunPodSandbox(ctx, config, "")
 	if err != nil {
-		return "", nil, fmt.Errorf("run a sandbox for the floor: %w", err)
+		return "", nil, fmt.Errorf("run baseline sandbox: %w", err)
 	}
 	return sandbox, config, nil
 }
 
-// stopKubelet stops the process of the kubelet, if it is known, until resume is called.
-func (b *benchmark) stopKubelet() (resume func()) {
+// pauseKubelet suspends the kubelet process until resume is called. It does nothing if the
+// kubelet's PID is unknown.
+func (b *benchmark) pauseKubelet() (resume func()) {
 	pid, known := b.options.pids["kubelet"]
-	// Not by package syscall: upstream builds its tests for Windows, too.
+	// Avoid the syscall package, because upstream also builds its tests for Windows.
 	signal := func(name string) error { return exec.Command("kill", "-"+name, strconv.Itoa(pid)).Run() }
 	if !known || signal("STOP") != nil {
 		return func() {}
@@ -210,8 +216,8 @@ func (b *benchmark) stopKubelet() (resume func()) {
 	return func() { _ = signal("CONT") }
 }
 
-// hasEnded returns true if the sandbox does not run any more.
-func (b *benchmark) hasEnded(ctx context.Context, sandbox string) bool {
+// isSandboxStopped returns true if the sandbox is not ready or its status cannot be read.
+func (b *benchmark) isSandboxStopped(ctx context.Context, sandbox string) bool {
 	status, err := b.runtime.PodSandboxStatus(ctx, sandbox, false)
 	return err != nil || status.GetStatus().GetState() != runtimeapi.PodSandboxState_SANDBOX_READY
 }
@@ -233,21 +239,22 @@ func (b *benchmark) createAndStart(ctx context.Context, start time.Time, name, s
 	}
 	id, err = b.runtime.CreateContainer(ctx, sandbox, config, sandboxConfig)
 	if err != nil {
-		return "", nil, fmt.Errorf("create a container for the floor: %w", err)
+		return "", nil, fmt.Errorf("create baseline container: %w", err)
 	}
 	if err := b.runtime.StartContainer(ctx, id); err != nil {
-		return "", nil, fmt.Errorf("start the container for the floor: %w", err)
+		return "", nil, fmt.Errorf("start baseline container: %w", err)
 	}
-	reached, err := b.runtimeStages(ctx, id)
+	reached, err := b.runtimeMilestones(ctx, id)
 	if err != nil {
 		return "", nil, err
 	}
-	s, err = newSample(opFloor, start, reached)
+	s, err = newSample(opBaseline, start, reached)
 	return id, s, err
 }
 
-// runtimeStages returns the stages of a start that the container runtime and the program know.
-func (b *benchmark) runtimeStages(ctx context.Context, id string) (map[stage]time.Time, error) {
+// runtimeMilestones returns the start milestones that come from the container runtime and from the
+// container's log.
+func (b *benchmark) runtimeMilestones(ctx context.Context, id string) (map[milestone]time.Time, error) {
 	status, err := b.containerStatus(ctx, id)
 	if err != nil {
 		return nil, err
@@ -256,14 +263,15 @@ func (b *benchmark) runtimeStages(ctx context.Context, id string) (map[stage]tim
 	if err != nil {
 		return nil, err
 	}
-	return map[stage]time.Time{
-		stageCreated: fromNanoseconds(status.CreatedAt),
-		stageStarted: fromNanoseconds(status.StartedAt),
-		stageFirst:   first,
+	return map[milestone]time.Time{
+		milestoneCreated:          fromNanoseconds(status.CreatedAt),
+		milestoneStarted:          fromNanoseconds(status.StartedAt),
+		milestoneFirstInstruction: first,
 	}, nil
 }
 
-// containerStatus returns the runtime's status of a container, whose ID may have a prefix, as in the API.
+// containerStatus returns the CRI status of a container. The ID may have a runtime prefix, as in
+// the pod status.
 func (b *benchmark) containerStatus(ctx context.Context, id string) (*runtimeapi.ContainerStatus, error) {
 	if _, withoutPrefix, ok := strings.Cut(id, "://"); ok {
 		id = withoutPrefix
@@ -275,7 +283,7 @@ func (b *benchmark) containerStatus(ctx context.Context, id string) (*runtimeapi
 	return response.GetStatus(), nil
 }
 
-// fromNanoseconds converts a time of the CRI, where 0 means that it is not known.
+// fromNanoseconds converts a CRI timestamp, in which 0 means unknown.
 func fromNanoseconds(ns int64) time.Time {
 	if ns == 0 {
 		return time.Time{}
@@ -283,8 +291,8 @@ func fromNanoseconds(ns int64) time.Time {
 	return time.Unix(0, ns)
 }
 
-// removeSandbox removes the sandbox. If the kubelet ends it at the same time, one of the two fails, so
-// it is tried again.
+// removeSandbox stops and removes a sandbox. It retries, because the calls can fail if the kubelet
+// is stopping the same sandbox.
 func (b *benchmark) removeSandbox(ctx context.Context, id string) error {
 	ctx, cancel := b.withTimeout(ctx)
 	defer cancel()
@@ -313,8 +321,8 @@ func (b *benchmark) removeSandboxes(ctx context.Context) error {
 	return nil
 }
 
-// removeCgroups removes the parent cgroup of the sandboxes, which runtimes make but do not remove. It
-// removes only what is empty.
+// removeCgroups removes the parent cgroup of the baseline sandboxes if it is empty. Container
+// runtimes create this cgroup but do not remove it.
 func (b *benchmark) removeCgroups() {
 	if b.options.cgroupParent == "" {
 		return
