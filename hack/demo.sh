@@ -14,9 +14,14 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# Shows the main job: adds a container to a running pod, and removes it again, without
-# touching the rest of the pod. On the local cluster, or on that of the script which
-# LOCAL_UP_CLUSTER names: LOCAL_UP_CLUSTER=hack/kind.sh hack/demo.sh
+# Uses 'kubectl dynamic' to add containers to a running pod and remove them, then verifies that the
+# rest of the pod did not change. docs/demo.svg is the last frame of this recording:
+#
+#   termtosvg frames -s -g 130x23 -t window_frame -c "sh -c 'hack/demo.sh 2>/dev/null | head -n 22'"
+#
+# Environment:
+#   LOCAL_UP_CLUSTER   the script that manages the cluster, such as hack/kind.sh
+#                      (default: hack/local-up-cluster.sh)
 
 set -o errexit -o nounset -o pipefail
 
@@ -25,81 +30,63 @@ source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 
 export PATH="${GO_OUT:-${REPO_ROOT}/_output/bin}:${PATH}"
 LOCAL_UP_CLUSTER=${LOCAL_UP_CLUSTER:-${REPO_ROOT}/hack/local-up-cluster.sh}
-cluster=$("${LOCAL_UP_CLUSTER}" status -o json) || log::die "the cluster does not run; start it with: ${LOCAL_UP_CLUSTER} up"
-# Not the KUBECONFIG of the user, who may work with another cluster.
+cluster=$("${LOCAL_UP_CLUSTER}" status -o json) || log::die "the cluster is not running; start it with: ${LOCAL_UP_CLUSTER} up"
+# Override the user's KUBECONFIG, which might point to another cluster.
 KUBECONFIG=$(jq --raw-output .kubeconfig <<<"${cluster}")
 export KUBECONFIG
-POD=demo
 IMAGE=registry.k8s.io/e2e-test-images/busybox:1.37.0-2
 
-# demo::run prints a command as one would type it, and runs it.
+# demo::run prints the command line $1 and runs it.
 demo::run() {
-  local argument bold='' plain=''
   if [[ -t 1 ]]; then
-    bold=$'\033[1m' plain=$'\033[0m'
+    printf '\033[1m$ %s\033[0m\n' "$1"
+  else
+    printf '$ %s\n' "$1"
   fi
-  printf '\n%s$' "${bold}"
-  for argument in "$@"; do
-    if [[ ${argument} == *[[:space:]]* ]]; then
-      argument="'${argument//\'/\'\\\'\'}'"
-    fi
-    printf ' %s' "${argument}"
-  done
-  printf '%s\n' "${plain}"
-  "$@"
+  eval "$1"
 }
 
 demo::say() {
   printf '\n# %s\n' "$*"
 }
 
-# demo::status prints what must not change, and every container.
-demo::status() {
-  # shellcheck disable=SC2016 # The template's variable, not ours.
-  kubectl get pod "${POD}" -o go-template='
-{{- printf "pod %s  phase %s  IP %s\n" .metadata.name .status.phase .status.podIP -}}
-{{- range .status.containerStatuses -}}
-{{- printf "  %-8s" .name -}}
-{{- range $state, $_ := .state }}{{ printf " %-10s" $state }}{{ end -}}
-{{- printf " ready %-5t restarts %v  %.24s\n" .ready .restartCount (or .containerID "-") -}}
-{{- end -}}'
+# demo::identity prints the pod's IP, and the ID and restart count of its original container.
+demo::identity() {
+  kubectl get pod demo -o json |
+    jq --compact-output '.status | [.podIP, (.containerStatuses[] | select(.name == "demo") | .containerID, .restartCount)]'
 }
 
-# demo::container prints the JSON of a container that prints the time.
-demo::container() {
-  printf '{"name": "%s", "image": "%s", "command": ["sh", "-c", "while date; do sleep 1; done"]}' "$1" "${IMAGE}"
+kubectl delete pod demo --ignore-not-found --now >/dev/null 2>&1
+kubectl run demo --image="${IMAGE}" --overrides='{"spec": {"terminationGracePeriodSeconds": 1}}' -- sleep 3600 >/dev/null
+kubectl wait --for=condition=Ready pod/demo --timeout=60s >/dev/null
+before=$(demo::identity)
+
+# shellcheck disable=SC2016 # demo::run expands the variable after it prints the command.
+{
+  demo::say 'Add a web server to the running Pod "demo".'
+  demo::run 'kubectl dynamic add demo server --image=$IMAGE --wait -- httpd -f -p 8080 -h /etc'
+
+  demo::say "Run a one-off command in its own container, in the same Pod."
+  demo::run 'kubectl dynamic run demo --image=$IMAGE -- wget -qO- localhost:8080/hostname'
 }
 
-kubectl delete pod "${POD}" --ignore-not-found --now >/dev/null 2>&1
-demo::say "A pod with one container."
-kubectl create -f - >/dev/null <<END
-{"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "${POD}"}, "spec": {"terminationGracePeriodSeconds": 5, "containers": [$(demo::container main)]}}
-END
-kubectl wait --for=condition=Ready "pod/${POD}" --timeout=60s >/dev/null
-demo::status
-before=$(kubectl get pod "${POD}" -o jsonpath='{.status.podIP} {.status.containerStatuses[0].containerID} {.status.containerStatuses[0].restartCount}')
+demo::say "Show the containers that the kubelet has allocated."
+demo::run "kubectl get pod demo --subresource=allocated -o custom-columns='CONTAINERS:.spec.containers[*].name'"
 
-demo::say "Add a container to it."
-demo::run kubectl patch pod "${POD}" --subresource=dynamic --patch "{\"spec\": {\"containers\": [$(demo::container added)]}}"
-kubectl wait --for='jsonpath={.status.containerStatuses[?(@.name=="added")].state.running}' "pod/${POD}" --timeout=60s >/dev/null
-demo::status
-sleep 2
-demo::run kubectl logs "${POD}" -c added
+demo::say "Remove the web server. The statuses and logs of removed containers are retained."
+demo::run 'kubectl dynamic remove demo server --wait'
+demo::run 'kubectl dynamic list demo'
 
-demo::say "Remove it: it is terminated, and its status is kept."
-# shellcheck disable=SC2016 # A directive of strategic merge patches.
-demo::run kubectl patch pod "${POD}" --subresource=dynamic --patch '{"spec": {"containers": [{"name": "added", "$patch": "delete"}]}}'
-kubectl wait --for='jsonpath={.status.containerStatuses[?(@.name=="added")].state.terminated}' "pod/${POD}" --timeout=60s >/dev/null
-demo::status
-
-after=$(kubectl get pod "${POD}" -o jsonpath='{.status.podIP} {.status.containerStatuses[?(@.name=="main")].containerID} {.status.containerStatuses[?(@.name=="main")].restartCount}')
+after=$(demo::identity)
 if [[ ${before} != "${after}" ]]; then
-  log::die "the rest of the pod changed: was '${before}', is '${after}'"
+  log::die "the pod's IP or its original container changed from ${before} to ${after}"
 fi
-demo::say "The pod kept its IP, and the container main its ID and restart count. The cluster still runs:"
+demo::say "The Pod has the same IP address, and its original container was not restarted."
 cat <<END
 
-  export KUBECONFIG=${KUBECONFIG}
-  ${REPO_ROOT}/_output/bin/kubectl get pods
+The cluster is still running. To use it, and then to delete it, run:
+
+  export KUBECONFIG=${KUBECONFIG} PATH=${GO_OUT:-${REPO_ROOT}/_output/bin}:\$PATH
+  kubectl get pods
   ${LOCAL_UP_CLUSTER} down
 END

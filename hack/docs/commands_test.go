@@ -14,7 +14,7 @@ See the License for the specific language governing permissions and
 limitations under the License.
 */
 
-// Package docs tests the documentation: hack/test-docs.sh runs the commands of its pages on a cluster.
+// Package docs tests the documentation. hack/test-docs.sh runs these tests against a cluster.
 package docs
 
 import (
@@ -27,7 +27,7 @@ import (
 	"testing"
 )
 
-// web is the pod that pages speak of which do not create one.
+// web is the pod for pages that do not create their own.
 const web = `
 apiVersion: v1
 kind: Pod
@@ -43,70 +43,53 @@ spec:
   - {name: proxy, image: "registry.k8s.io/e2e-test-images/agnhost:2.66.1"}
 `
 
-// proxy is the container in the file that docs/tasks/upgrade-sidecar.md speaks of.
-const proxy = `
-image: registry.k8s.io/e2e-test-images/agnhost:2.66.1
-args: [netexec, --http-port=8082, --udp-port=-1]
-readinessProbe: {httpGet: {port: 8082}, periodSeconds: 1}
-`
-
-// examples are what the pages name and nobody has, and what is there.
-var examples = strings.NewReplacer(
-	"--image=busybox", "--image=registry.k8s.io/e2e-test-images/busybox:1.37.0-2",
-	"--image=worker:1.2", "--image=registry.k8s.io/e2e-test-images/agnhost:2.66.1",
-	"--image=proxy:v2", "--image=registry.k8s.io/e2e-test-images/agnhost:2.66.1",
-	"--image=proxy:2", "--image=registry.k8s.io/e2e-test-images/agnhost:2.66.1",
+// placeholders replaces the example values in the pages with values that work in the test.
+var placeholders = strings.NewReplacer(
 	"--namespace=team", "--namespace=$NAMESPACE",
-	"proxy=proxy:2", "proxy=registry.k8s.io/e2e-test-images/agnhost:2.66.1",
 	"/usr/local/bin/", ".",
-	"/path/to/this/repository", "$PWD",
 	"hack/local-up-cluster.sh", `"$LOCAL_UP_CLUSTER"`,
 	"kubectl apply --namespace=monitoring -f -", "kubectl label --local -f - a=b -o json | jq --exit-status .spec | promtool check rules",
 )
 
-// codeBlock matches the blocks that are run, and the manifests.
+// codeBlock matches the code blocks that the test runs.
 var codeBlock = regexp.MustCompile("(?ms)^( *)```(bash|yaml)\n(.*?)^ *```$")
 
-// TestCommands runs the code blocks of each page that are marked as bash, one after another, and applies those that are
-// marked as yaml. It passes if none of the commands fails.
+// TestCommands runs each page as one script: it runs the bash code blocks and applies the yaml code
+// blocks, in order. The test fails if any command fails.
 func TestCommands(t *testing.T) {
-	// Not KUBECONFIG, which is that of the user.
+	// KUBECONFIG might point to one of the user's own clusters.
 	if os.Getenv("DOCS_KUBECONFIG") == "" {
-		t.Skip("run by hack/test-docs.sh, on a cluster")
+		t.Skip("requires a cluster; run hack/test-docs.sh")
 	}
 	root, err := filepath.Abs("../..")
 	if err != nil {
 		t.Fatal(err)
 	}
-	pages, err := filepath.Glob(filepath.Join(root, "docs", "*.md"))
-	if err != nil {
-		t.Fatal(err)
+	pages, err := filepath.Glob(filepath.Join(root, "docs", "*", "*.md"))
+	if err != nil || len(pages) == 0 {
+		t.Fatalf("found no pages in the subdirectories of docs (error: %v)", err)
 	}
 	for _, page := range append(pages, filepath.Join(root, "README.md")) {
 		text, err := os.ReadFile(page)
 		if err != nil {
 			t.Fatal(err)
 		}
-		var blocks []string
+		var script string
 		for _, block := range codeBlock.FindAllStringSubmatch(string(text), -1) {
 			commands := strings.ReplaceAll("\n"+block[3], "\n"+block[1], "\n")
 			if block[2] == "yaml" {
 				commands = apply(commands)
 			}
-			blocks = append(blocks, examples.Replace(commands))
+			script += placeholders.Replace(commands)
 		}
-		name := strings.TrimSuffix(filepath.Base(page), ".md")
-		// That page has a way for each situation, and others go on where they were.
-		if name != "sidecar-upgrade" && len(blocks) > 0 {
-			blocks = []string{strings.Join(blocks, "\n")}
-		}
-		for i, commands := range blocks {
-			t.Run(fmt.Sprintf("%s-%d", strings.ToLower(name), i), func(t *testing.T) { run(t, root, commands) })
+		if script != "" {
+			name := strings.ToLower(strings.TrimSuffix(filepath.Base(page), ".md"))
+			t.Run(name, func(t *testing.T) { run(t, root, script) })
 		}
 	}
 }
 
-// apply returns the command that applies the manifest, and waits for its pods.
+// apply returns the commands that apply the manifest and wait for its pods.
 func apply(manifest string) string {
 	command := "kubectl apply -f - <<'MANIFEST'" + manifest + "MANIFEST\n"
 	switch {
@@ -118,13 +101,12 @@ func apply(manifest string) string {
 	return command
 }
 
-// run runs the commands in a namespace with the pod web, and in a folder with the files that the pages speak of.
+// run runs the commands in a new namespace that has the pod web. The working directory has links to
+// the parts of the repository that the pages use.
 func run(t *testing.T, root, commands string) {
 	dir, namespace := t.TempDir(), "docs-"+strings.ToLower(filepath.Base(t.Name()))
-	for name, content := range map[string]string{"web.yaml": web, "proxy.yaml": proxy, "proxy-2.yaml": "name: proxy-2" + proxy, "go.mod": "module controller\n"} {
-		if err := os.WriteFile(filepath.Join(dir, name), []byte(content), 0o600); err != nil {
-			t.Fatal(err)
-		}
+	if err := os.WriteFile(filepath.Join(dir, "web.yaml"), []byte(web), 0o600); err != nil {
+		t.Fatal(err)
 	}
 	for _, name := range []string{"_output", "docs", "test"} {
 		if err := os.Symlink(filepath.Join(root, name), filepath.Join(dir, name)); err != nil {
@@ -133,7 +115,7 @@ func run(t *testing.T, root, commands string) {
 	}
 	shell := func(script string) {
 		t.Helper()
-		// Unlike a context, timeout also ends what the shell has started.
+		// Unlike a context deadline, timeout also terminates the shell's child processes.
 		cmd := exec.CommandContext(t.Context(), "timeout", "--verbose", "--kill-after=5s", "6m", "bash", "-o", "errexit", "-o", "nounset", "-o", "pipefail", "-c", script)
 		cmd.Dir = dir
 		cmd.Env = append(os.Environ(), "KUBECONFIG="+filepath.Join(dir, "kubeconfig"), "NAMESPACE="+namespace)
@@ -141,7 +123,7 @@ func run(t *testing.T, root, commands string) {
 			t.Fatalf("%v\n%s\n%s", err, script, output)
 		}
 	}
-	// Also after a failure: its pods would take the room of the next page's.
+	// Clean up after a failure too, so that the next page's pods fit on the node.
 	defer shell(`kubectl delete namespace "$NAMESPACE" --wait=false --ignore-not-found`)
 	shell(fmt.Sprintf(`cp '%s' kubeconfig
 		kubectl create namespace "$NAMESPACE"

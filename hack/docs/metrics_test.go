@@ -27,17 +27,18 @@ import (
 )
 
 var (
-	// series matches a metric in a query, with what it selects.
+	// series matches a metric name and its optional label selector.
 	series = regexp.MustCompile(`\b((?:kubelet|apiserver)_\w+)(\{[^}]*\})?`)
-	// selected matches the label of a selector.
+	// selected matches a label name in a selector.
 	selected = regexp.MustCompile(`(\w+)(?:=|!=|=~|!~)"`)
-	// grouped matches the labels by which a query adds up.
+	// grouped matches the labels of a "by" clause.
 	grouped = regexp.MustCompile(`\bby \(([^)]*)\)`)
 )
 
-// happen has everything happen once that the metrics of the monitoring count, as far as that can be had without harm: most of them
-// are not there before. The policy is one that does not know of pods/dynamic.
-const happen = `
+// triggerMetrics is a script that triggers the events that the alerts and the dashboard count,
+// where that is safe, because most series do not exist until their first event. The admission
+// policy deliberately omits pods/dynamic so that fail-closed admission denies an update.
+const triggerMetrics = `
 kubelet=https://127.0.0.1:$(kubectl get nodes -o jsonpath='{.items[0].status.daemonEndpoints.kubeletEndpoint.Port}')
 metrics() { kubectl get --raw /metrics --server="$kubelet" --insecure-skip-tls-verify; }
 image=registry.k8s.io/e2e-test-images/busybox:1.37.0-2
@@ -46,7 +47,7 @@ kubectl dynamic add web broken --image="$image" -- /there-is-no-such-program
 until metrics | grep '^kubelet_pod_worker_errors_total{' >/dev/null; do sleep 1; done
 kubectl dynamic remove web broken
 
-# pod NAME CPU [NODE] creates a pod that requests so much.
+# pod NAME CPU [NODE] creates a pod with the given CPU request.
 pod() {
   kubectl apply -f - <<MANIFEST
 {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "$1"}, "spec": {"nodeName": "${3:-}", "terminationGracePeriodSeconds": 0, "containers": [
@@ -59,8 +60,8 @@ cpus=$(kubectl get nodes -o jsonpath='{.items[0].status.allocatable.cpu}')
 kubectl dynamic add web other --image="$image" --requests=cpu=$((cpus * 1000 - 500))m
 kubectl wait --for='jsonpath={.status.conditions[?(@.type=="PodResizePending")].reason}'=Deferred pod/web --timeout=1m
 
-pod refused 1000 "$(kubectl get nodes -o jsonpath='{.items[0].metadata.name}')"
-kubectl wait --for='jsonpath={.status.reason}'=OutOfcpu pod/refused --timeout=1m
+pod rejected 1000 "$(kubectl get nodes -o jsonpath='{.items[0].metadata.name}')"
+kubectl wait --for='jsonpath={.status.reason}'=OutOfcpu pod/rejected --timeout=1m
 
 kubectl apply -f - <<MANIFEST
 apiVersion: admissionregistration.k8s.io/v1
@@ -84,10 +85,11 @@ metrics >"$METRICS"
 kubectl get --raw /metrics >>"$METRICS"
 `
 
-// TestMetrics looks for the metrics of the alerts and of the dashboard, with the labels that these use, in what a cluster reports.
+// TestMetrics verifies that a running cluster reports every metric and label that the alerts and
+// the dashboard use.
 func TestMetrics(t *testing.T) {
 	if os.Getenv("DOCS_KUBECONFIG") == "" {
-		t.Skip("run by hack/test-docs.sh, on a cluster")
+		t.Skip("requires a cluster; run hack/test-docs.sh")
 	}
 	root, err := filepath.Abs("../..")
 	if err != nil {
@@ -95,14 +97,14 @@ func TestMetrics(t *testing.T) {
 	}
 	file := filepath.Join(t.TempDir(), "metrics")
 	t.Setenv("METRICS", file)
-	run(t, root, happen)
+	run(t, root, triggerMetrics)
 	metrics, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
 	}
 	queries := readQueries(t, filepath.Join(root, "docs", "operations", "monitoring"))
 	if len(queries) < 20 {
-		t.Errorf("only %d queries were found: %q", len(queries), queries)
+		t.Errorf("found %d queries, want at least 20: %q", len(queries), queries)
 	}
 	for _, query := range queries {
 		var groups []string
@@ -114,15 +116,16 @@ func TestMetrics(t *testing.T) {
 			for _, label := range selected.FindAllStringSubmatch(match[2], -1) {
 				labels = append(labels, label[1])
 			}
-			if !reports(string(metrics), match[1], labels) {
-				t.Errorf("the cluster has no metric %s with labels %v, for the query\n%s", match[1], labels, query)
+			if !hasSeries(string(metrics), match[1], labels) {
+				t.Errorf("the cluster does not report metric %s with labels %v, used by this query:\n%s", match[1], labels, query)
 			}
 		}
 	}
 }
 
-// reports returns whether a series of that name has all the labels. Prometheus adds the instance.
-func reports(metrics, name string, labels []string) bool {
+// hasSeries returns true if metrics contains a series with the given name and labels. It ignores
+// the instance label, which Prometheus adds at scrape time.
+func hasSeries(metrics, name string, labels []string) bool {
 next:
 	for line := range strings.Lines(metrics) {
 		rest, ok := strings.CutPrefix(line, name)
@@ -139,7 +142,7 @@ next:
 	return false
 }
 
-// readQueries returns the queries of all alerts and of all panels.
+// readQueries returns the PromQL queries of all alerts and dashboard panels.
 func readQueries(t *testing.T, directory string) []string {
 	var alerts struct {
 		Groups []struct {

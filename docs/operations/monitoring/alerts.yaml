@@ -1,8 +1,9 @@
-# Alerts for clusters with Dynamic Containers, as a rule file of Prometheus. ../monitoring.md says how to load it.
+# Prometheus alerting rules for Dynamic Containers. See ../monitoring.md for how to load them.
 #
-# A counter of errors has no series before the first one, so that 'increase' does not see that.
-# 'x unless x == last_over_time(x[1h] offset 1h)' does: it is what has changed in the last hour, or is new. A target that could
-# not be scraped an hour ago is not new.
+# An error counter has no series until the first error, so 'increase' misses that error. Several
+# rules therefore use 'x unless x == last_over_time(x[1h] offset 1h)', which selects the series that
+# appeared or changed within the offset. 'last_over_time' prevents a gap in scraping from making an
+# old series look new.
 groups:
 - name: dynamic-containers
   rules:
@@ -11,19 +12,20 @@ groups:
     for: 15m
     labels: {severity: warning}
     annotations:
-      summary: Changes of {{ $value }} running pods wait on {{ $labels.instance }}
-      runbook: docs/operations/troubleshooting.md#the-container-does-not-start
+      summary: Updates to {{ $value }} running pods are deferred on {{ $labels.instance }}
+      runbook: docs/operations/troubleshooting.md#an-added-container-does-not-start
 
   - alert: PodChangeInfeasible
     expr: sum by (instance) (kubelet_pod_pending_resizes{reason="infeasible"}) > 0
     for: 5m
     labels: {severity: warning}
     annotations:
-      summary: Changes of {{ $value }} running pods can never be made on {{ $labels.instance }}
-      runbook: docs/operations/troubleshooting.md#the-container-does-not-start
+      summary: Updates to {{ $value }} running pods are infeasible on {{ $labels.instance }}
+      runbook: docs/operations/troubleshooting.md#an-added-container-does-not-start
 
-  # The KEP's objectives: a median below 0.5 s and a 95th percentile below 5 s, without pulls of images. The metric includes
-  # these, so nodes that have pulled one are left out; and so are nodes with too few additions for a 95th percentile.
+  # The KEP's objectives are a median below 0.5 s and a 95th percentile below 5 s, excluding image
+  # pulls. The metric includes pulls, so the rule ignores nodes that recently pulled an image. It
+  # also ignores nodes with too few additions for a meaningful 95th percentile.
   - alert: AddedContainersStartSlowly
     expr: |
       (
@@ -40,26 +42,26 @@ groups:
     for: 5m
     labels: {severity: warning}
     annotations:
-      summary: Containers that are added to running pods start slowly on {{ $labels.instance }}
+      summary: Added containers are starting slowly on {{ $labels.instance }}
       runbook: docs/operations/troubleshooting.md#added-containers-start-slowly
 
-  - alert: RemovedContainerGoesOn
+  - alert: ContainerRemovalOverdue
     expr: increase(kubelet_overdue_container_removals_total[30m]) > 0
     labels: {severity: warning}
     annotations:
-      summary: The container runtime of {{ $labels.instance }} has not stopped a removed container in time
-      runbook: docs/operations/troubleshooting.md#a-removed-container-goes-on
+      summary: The container runtime on {{ $labels.instance }} did not stop a removed container within its grace period
+      runbook: docs/operations/troubleshooting.md#a-removed-container-keeps-running
 
-  # A single error is nothing: the kubelet gives up a stop when it has to stop the container sooner.
+  # Isolated errors are expected: the kubelet cancels a stop request to shorten the grace period.
   - alert: ContainersCannotBeStopped
     expr: increase(kubelet_runtime_operations_errors_total{operation_type="stop_container"}[10m]) > 0
     for: 15m
     labels: {severity: warning}
     annotations:
-      summary: The container runtime of {{ $labels.instance }} fails to stop containers
-      runbook: docs/operations/troubleshooting.md#a-removed-container-goes-on
+      summary: The container runtime on {{ $labels.instance }} is failing to stop containers
+      runbook: docs/operations/troubleshooting.md#a-removed-container-keeps-running
 
-  - alert: ContainerChangeRefused
+  - alert: ContainerChangeDenied
     expr: |
       group by (kind, name, operation, resource) (
         apiserver_admission_equivalent_expansion_rejections_total
@@ -68,26 +70,26 @@ groups:
       )
     labels: {severity: info}
     annotations:
-      summary: Changes of containers are refused because the {{ $labels.kind }} {{ $labels.name }} does not see {{ $labels.operation }} of {{ $labels.resource }}
-      runbook: docs/operations/troubleshooting.md#the-request-is-refused
+      summary: Updates are denied because {{ $labels.kind }} {{ $labels.name }} does not match {{ $labels.operation }} of {{ $labels.resource }}
+      runbook: docs/operations/troubleshooting.md#the-request-fails
 
-  # A container that was added meanwhile may have taken the room that the scheduler had given to a pod.
-  - alert: PodsRefusedForRoom
+  # An added container can consume capacity that the scheduler has just assigned to a new pod.
+  - alert: PodsRejectedForCapacity
     expr: |
       kubelet_admission_rejections_total{reason=~"OutOfcpu|OutOfmemory"}
       unless
       kubelet_admission_rejections_total == last_over_time(kubelet_admission_rejections_total[1h] offset 15m)
     labels: {severity: warning}
     annotations:
-      summary: New pods have failed on {{ $labels.instance }}, which had no room for them ({{ $labels.reason }})
+      summary: The kubelet on {{ $labels.instance }} rejected new pods for lack of capacity ({{ $labels.reason }})
       runbook: docs/operations/troubleshooting.md#new-pods-fail-with-outofcpu
 
-  - alert: AllocationNotSaved
+  - alert: AllocationCheckpointFailed
     expr: |
       kubelet_allocation_checkpoint_duration_seconds_count{result="error"}
       unless
       kubelet_allocation_checkpoint_duration_seconds_count == last_over_time(kubelet_allocation_checkpoint_duration_seconds_count[1h] offset 15m)
     labels: {severity: warning}
     annotations:
-      summary: The kubelet of {{ $labels.instance }} cannot write down what is allocated to pods
-      runbook: docs/operations/troubleshooting.md#the-node-cannot-save-changes
+      summary: The kubelet on {{ $labels.instance }} cannot checkpoint pod allocations
+      runbook: docs/operations/troubleshooting.md#the-kubelet-cannot-checkpoint-allocations

@@ -1,14 +1,14 @@
-# Tests of alerts.yaml, for 'promtool test rules'. Each has nodes that are to alert beside some that are not, and looks at all
-# alerts that fire.
+# Tests for alerts.yaml, run by 'promtool test rules'. Each test mixes series that must trigger an
+# alert with series that must not, and checks the complete set of firing alerts.
 rule_files: [alerts.yaml]
 evaluation_interval: 1m
 tests:
-- name: changes that wait
+- name: deferred and infeasible updates
   interval: 1m
   input_series:
   - {series: 'kubelet_pod_pending_resizes{instance="full", reason="deferred", priority_bucket="normal"}', values: '1x40'}
   - {series: 'kubelet_pod_pending_resizes{instance="full", reason="deferred", priority_bucket="high"}', values: '1x40'}
-  - {series: 'kubelet_pod_pending_resizes{instance="full for a while", reason="deferred", priority_bucket="normal"}', values: '1x10 stale'}
+  - {series: 'kubelet_pod_pending_resizes{instance="briefly full", reason="deferred", priority_bucket="normal"}', values: '1x10 stale'}
   - {series: 'kubelet_pod_pending_resizes{instance="too small", reason="infeasible", priority_bucket="normal"}', values: '1x40'}
   promql_expr_test:
   - expr: &firing sum without (alertstate, severity) (ALERTS{alertstate="firing"})
@@ -23,39 +23,39 @@ tests:
     - {labels: '{alertname="PodChangeDeferred", instance="full"}', value: 1}
     - {labels: '{alertname="PodChangeInfeasible", instance="too small"}', value: 1}
 
-- name: the time until an added container runs
+- name: start latency of added containers
   interval: 1m
   input_series:
-  # One a minute, each after 0.5 to 1 s. The last pull was long ago.
+  # One addition per minute, each taking 0.5 to 1 s. No recent image pull.
   - {series: 'kubelet_runtime_operations_total{instance="slow", operation_type="pull_image"}', values: '7x60'}
   - {series: 'kubelet_added_container_start_duration_seconds_bucket{instance="slow", le="0.5"}', values: '0x60'}
   - {series: 'kubelet_added_container_start_duration_seconds_bucket{instance="slow", le="1"}', values: '0+1x60'}
   - {series: 'kubelet_added_container_start_duration_seconds_bucket{instance="slow", le="+Inf"}', values: '0+1x60'}
   - {series: 'kubelet_added_container_start_duration_seconds_count{instance="slow"}', values: '0+1x60'}
-  # Ten a minute, one of them after 5 to 10 s.
-  - {series: 'kubelet_added_container_start_duration_seconds_bucket{instance="at times slow", le="0.25"}', values: '0+9x60'}
-  - {series: 'kubelet_added_container_start_duration_seconds_bucket{instance="at times slow", le="5"}', values: '0+9x60'}
-  - {series: 'kubelet_added_container_start_duration_seconds_bucket{instance="at times slow", le="10"}', values: '0+10x60'}
-  - {series: 'kubelet_added_container_start_duration_seconds_bucket{instance="at times slow", le="+Inf"}', values: '0+10x60'}
-  - {series: 'kubelet_added_container_start_duration_seconds_count{instance="at times slow"}', values: '0+10x60'}
-  # As the first, but with images that are pulled.
+  # Ten additions per minute, one of which takes 5 to 10 s.
+  - {series: 'kubelet_added_container_start_duration_seconds_bucket{instance="sometimes slow", le="0.25"}', values: '0+9x60'}
+  - {series: 'kubelet_added_container_start_duration_seconds_bucket{instance="sometimes slow", le="5"}', values: '0+9x60'}
+  - {series: 'kubelet_added_container_start_duration_seconds_bucket{instance="sometimes slow", le="10"}', values: '0+10x60'}
+  - {series: 'kubelet_added_container_start_duration_seconds_bucket{instance="sometimes slow", le="+Inf"}', values: '0+10x60'}
+  - {series: 'kubelet_added_container_start_duration_seconds_count{instance="sometimes slow"}', values: '0+10x60'}
+  # Like "slow", but the node pulls images.
   - {series: 'kubelet_added_container_start_duration_seconds_bucket{instance="pulls", le="0.5"}', values: '0x60'}
   - {series: 'kubelet_added_container_start_duration_seconds_bucket{instance="pulls", le="1"}', values: '0+1x60'}
   - {series: 'kubelet_added_container_start_duration_seconds_bucket{instance="pulls", le="+Inf"}', values: '0+1x60'}
   - {series: 'kubelet_added_container_start_duration_seconds_count{instance="pulls"}', values: '0+1x60'}
   - {series: 'kubelet_runtime_operations_total{instance="pulls", operation_type="pull_image"}', values: '0+1x60'}
-  # As the first, but with the first pull since the kubelet has started.
+  # Like "slow", but the node pulls its first image since the kubelet started.
   - {series: 'kubelet_added_container_start_duration_seconds_bucket{instance="pulls once", le="0.5"}', values: '0x60'}
   - {series: 'kubelet_added_container_start_duration_seconds_bucket{instance="pulls once", le="1"}', values: '0+1x60'}
   - {series: 'kubelet_added_container_start_duration_seconds_bucket{instance="pulls once", le="+Inf"}', values: '0+1x60'}
   - {series: 'kubelet_added_container_start_duration_seconds_count{instance="pulls once"}', values: '0+1x60'}
   - {series: 'kubelet_runtime_operations_total{instance="pulls once", operation_type="pull_image"}', values: '_x40 1x20'}
-  # As the first, but only ten in all.
+  # Like "slow", but with only ten additions in total.
   - {series: 'kubelet_added_container_start_duration_seconds_bucket{instance="idle", le="0.5"}', values: '0x60'}
   - {series: 'kubelet_added_container_start_duration_seconds_bucket{instance="idle", le="1"}', values: '0x40 1+1x9 10x10'}
   - {series: 'kubelet_added_container_start_duration_seconds_bucket{instance="idle", le="+Inf"}', values: '0x40 1+1x9 10x10'}
   - {series: 'kubelet_added_container_start_duration_seconds_count{instance="idle"}', values: '0x40 1+1x9 10x10'}
-  # One a minute, each within 0.25 s.
+  # One addition per minute, each taking at most 0.25 s.
   - {series: 'kubelet_added_container_start_duration_seconds_bucket{instance="fast", le="0.25"}', values: '0+1x60'}
   - {series: 'kubelet_added_container_start_duration_seconds_bucket{instance="fast", le="+Inf"}', values: '0+1x60'}
   - {series: 'kubelet_added_container_start_duration_seconds_count{instance="fast"}', values: '0+1x60'}
@@ -63,7 +63,7 @@ tests:
   - expr: *firing
     eval_time: 60m
     exp_samples:
-    - {labels: '{alertname="AddedContainersStartSlowly", instance="at times slow"}', value: 1}
+    - {labels: '{alertname="AddedContainersStartSlowly", instance="sometimes slow"}', value: 1}
     - {labels: '{alertname="AddedContainersStartSlowly", instance="slow"}', value: 1}
 
 - name: containers that cannot be stopped
@@ -91,36 +91,36 @@ tests:
   - expr: *firing
     eval_time: 15m
     exp_samples:
-    - {labels: '{alertname="RemovedContainerGoesOn", instance="one"}', value: 1}
+    - {labels: '{alertname="ContainerRemovalOverdue", instance="one"}', value: 1}
   - expr: *firing
     eval_time: 50m
 
-- name: refusals by webhooks and policies that do not see a change
+- name: denials by fail-closed admission
   interval: 1m
   input_series:
-  # The first one since the API server started, and one of long ago.
+  # A first denial and a repeated denial trigger the alert. Old denials do not.
   - {series: 'apiserver_admission_equivalent_expansion_rejections_total{instance="a", kind="webhook", name="new", type="validate", operation="UPDATE", resource="pods/dynamic"}', values: '_x90 1x90'}
   - {series: 'apiserver_admission_equivalent_expansion_rejections_total{instance="b", kind="policy", name="again", type="validate", operation="UPDATE", resource="pods/dynamic"}', values: '1x90 2x90'}
-  - {series: 'apiserver_admission_equivalent_expansion_rejections_total{instance="a", kind="policy", name="mended", type="validate", operation="UPDATE", resource="pods/dynamic"}', values: '3x180'}
-  - {series: 'apiserver_admission_equivalent_expansion_rejections_total{instance="away for a while", kind="policy", name="mended too", type="validate", operation="UPDATE", resource="pods/dynamic"}', values: '3x25 _x20 3x135'}
+  - {series: 'apiserver_admission_equivalent_expansion_rejections_total{instance="a", kind="policy", name="fixed", type="validate", operation="UPDATE", resource="pods/dynamic"}', values: '3x180'}
+  - {series: 'apiserver_admission_equivalent_expansion_rejections_total{instance="scrape gap", kind="policy", name="also fixed", type="validate", operation="UPDATE", resource="pods/dynamic"}', values: '3x25 _x20 3x135'}
   promql_expr_test:
   - expr: *firing
     eval_time: 89m
   - expr: *firing
     eval_time: 95m
     exp_samples:
-    - {labels: '{alertname="ContainerChangeRefused", kind="policy", name="again", operation="UPDATE", resource="pods/dynamic"}', value: 1}
-    - {labels: '{alertname="ContainerChangeRefused", kind="webhook", name="new", operation="UPDATE", resource="pods/dynamic"}', value: 1}
+    - {labels: '{alertname="ContainerChangeDenied", kind="policy", name="again", operation="UPDATE", resource="pods/dynamic"}', value: 1}
+    - {labels: '{alertname="ContainerChangeDenied", kind="webhook", name="new", operation="UPDATE", resource="pods/dynamic"}', value: 1}
   - expr: *firing
     eval_time: 170m
 
-- name: allocations that cannot be saved
+- name: allocation checkpoint failures
   interval: 1m
   input_series:
   - {series: 'kubelet_allocation_checkpoint_duration_seconds_count{instance="disk full", result="error"}', values: '_x30 1x30'}
   - {series: 'kubelet_allocation_checkpoint_duration_seconds_count{instance="disk full", result="success"}', values: '0+1x60'}
-  - {series: 'kubelet_allocation_checkpoint_duration_seconds_count{instance="mended", result="error"}', values: '4x60'}
-  - {series: 'kubelet_allocation_checkpoint_duration_seconds_count{instance="away for a while", result="error"}', values: '4x10 _x15 4x40'}
+  - {series: 'kubelet_allocation_checkpoint_duration_seconds_count{instance="fixed", result="error"}', values: '4x60'}
+  - {series: 'kubelet_allocation_checkpoint_duration_seconds_count{instance="scrape gap", result="error"}', values: '4x10 _x15 4x40'}
   - {series: 'kubelet_allocation_checkpoint_duration_seconds_count{instance="healthy", result="success"}', values: '0+1x60'}
   promql_expr_test:
   - expr: *firing
@@ -128,11 +128,11 @@ tests:
   - expr: *firing
     eval_time: 35m
     exp_samples:
-    - {labels: '{alertname="AllocationNotSaved", instance="disk full", result="error"}', value: 1}
+    - {labels: '{alertname="AllocationCheckpointFailed", instance="disk full", result="error"}', value: 1}
   - expr: *firing
     eval_time: 55m
 
-- name: new pods for which there is no room
+- name: new pods rejected for lack of capacity
   interval: 1m
   input_series:
   - {series: 'kubelet_admission_rejections_total{instance="full", reason="OutOfcpu"}', values: '_x30 1x30'}
@@ -144,6 +144,6 @@ tests:
   - expr: *firing
     eval_time: 35m
     exp_samples:
-    - {labels: '{alertname="PodsRefusedForRoom", instance="full", reason="OutOfcpu"}', value: 1}
+    - {labels: '{alertname="PodsRejectedForCapacity", instance="full", reason="OutOfcpu"}', value: 1}
   - expr: *firing
     eval_time: 55m

@@ -14,7 +14,7 @@ See the License for the specific language governing permissions and
 limitations under the License.
 */
 
-// Package monitoring has the alerts and the dashboard, and this test of them.
+// Package monitoring tests the alerting rules and the dashboard in this directory.
 package monitoring
 
 import (
@@ -33,7 +33,8 @@ import (
 
 const tree = "../../../_output/tree"
 
-// TestMetricsExist looks for all metrics that the files name, with their labels, in the sources that define them.
+// TestMetricsExist verifies that the source code defines every metric and label that the alerts and
+// the dashboard use.
 func TestMetricsExist(t *testing.T) {
 	defined := map[string][]string{}
 	for _, dir := range []string{
@@ -56,13 +57,13 @@ func TestMetricsExist(t *testing.T) {
 			for metric, labels := range used {
 				known, ok := defined[metric]
 				if !ok {
-					t.Errorf("there is no metric %s", metric)
+					t.Errorf("metric %s is not defined", metric)
 					continue
 				}
 				for _, label := range labels {
-					// Prometheus adds the instance.
+					// Prometheus adds the instance label at scrape time.
 					if label != "instance" && !slices.Contains(known, label) {
-						t.Errorf("%s has no label %s; it has %q", metric, label, known)
+						t.Errorf("metric %s has no label %s; its labels are %q", metric, label, known)
 					}
 				}
 			}
@@ -77,7 +78,7 @@ var (
 	word     = regexp.MustCompile(`\w+`)
 )
 
-// usedMetrics returns the labels by which PromQL in the text selects and groups metrics, by metric.
+// usedMetrics maps each metric in the PromQL text to the labels that select or group it.
 func usedMetrics(text string) map[string][]string {
 	used := map[string][]string{}
 	for _, s := range selector.FindAllStringSubmatch(text, -1) {
@@ -88,7 +89,7 @@ func usedMetrics(text string) map[string][]string {
 		used[s[1]] = labels
 	}
 	for _, at := range grouping.FindAllStringSubmatchIndex(text, -1) {
-		// What is grouped follows.
+		// A grouping clause applies to the next metric in the text.
 		if s := selector.FindStringSubmatch(text[at[1]:]); s != nil {
 			used[s[1]] = append(used[s[1]], word.FindAllString(text[at[2]:at[3]], -1)...)
 		}
@@ -98,12 +99,12 @@ func usedMetrics(text string) map[string][]string {
 
 var constructor = regexp.MustCompile(`^New(Counter|Gauge|Histogram)(Vec)?$`)
 
-// definedMetrics returns the labels of the metrics that the Go package in a folder defines, by the names of their series.
+// definedMetrics maps each series name that the Go package in dir defines to its labels.
 func definedMetrics(t *testing.T, dir string) map[string][]string {
 	t.Helper()
 	files, err := filepath.Glob(filepath.Join(dir, "*.go"))
 	if err != nil || len(files) == 0 {
-		t.Fatalf("there are no sources in %s (%v); run: make tree", dir, err)
+		t.Fatalf("no Go files found in %s (%v); run: make tree", dir, err)
 	}
 	constants := map[string]string{}
 	var calls []*ast.CallExpr
@@ -116,7 +117,7 @@ func definedMetrics(t *testing.T, dir string) map[string][]string {
 			switch n := n.(type) {
 			case *ast.ValueSpec:
 				for i, value := range n.Values {
-					constants[n.Names[i].Name] = text(value, nil)
+					constants[n.Names[i].Name] = stringValue(value, nil)
 				}
 			case *ast.CallExpr:
 				if f, ok := n.Fun.(*ast.SelectorExpr); ok && constructor.MatchString(f.Sel.Name) {
@@ -136,13 +137,13 @@ func definedMetrics(t *testing.T, dir string) map[string][]string {
 		parts := map[string]string{}
 		for _, field := range options.X.(*ast.CompositeLit).Elts {
 			field := field.(*ast.KeyValueExpr)
-			parts[field.Key.(*ast.Ident).Name] = text(field.Value, constants)
+			parts[field.Key.(*ast.Ident).Name] = stringValue(field.Value, constants)
 		}
 		name := strings.TrimLeft(parts["Namespace"]+"_"+parts["Subsystem"]+"_"+parts["Name"], "_")
 		labels := []string{}
 		if len(call.Args) > 1 {
 			for _, label := range call.Args[1].(*ast.CompositeLit).Elts {
-				labels = append(labels, text(label, constants))
+				labels = append(labels, stringValue(label, constants))
 			}
 		}
 		if strings.HasPrefix(call.Fun.(*ast.SelectorExpr).Sel.Name, "NewHistogram") {
@@ -156,8 +157,9 @@ func definedMetrics(t *testing.T, dir string) map[string][]string {
 	return defined
 }
 
-// text returns the value of a string, or of a constant that is one.
-func text(e ast.Expr, constants map[string]string) string {
+// stringValue returns the value of a string literal or string constant, or "" for other
+// expressions.
+func stringValue(e ast.Expr, constants map[string]string) string {
 	switch e := e.(type) {
 	case *ast.BasicLit:
 		s, _ := strconv.Unquote(e.Value)
