@@ -12,7 +12,7 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# Each target calls one tool or script; what it does and which variables it reads is documented there.
+# Each target calls a tool or script. See that tool or script for details and variables.
 
 SHELL := bash
 .SHELLFLAGS := -euo pipefail -c
@@ -24,46 +24,46 @@ TREE := go run ./hack/tree
 ##@ Sources
 
 .PHONY: tree
-tree: ## Compose _output/tree: upstream with our changes, as a git repository
+tree: ## Compose upstream and the overlay into the git repository _output/tree
 	@$(TREE) compose
 
 .PHONY: save
-save: ## Write edits made in _output/tree back into this repository
+save: ## Save edits from _output/tree to this repository
 	@$(TREE) save
 
 .PHONY: series
-series: tree ## Write our changes as commits that upstream could get, into _output/series
+series: tree ## Export the overlay as a series of upstream commits to _output/series
 	@$(TREE) series
 
 .PHONY: verify-series
-verify-series: tree ## Check that each of these commits applies and builds
+verify-series: tree ## Verify that each commit of the series applies and builds
 	@hack/verify-series.sh
 
 ##@ Binaries and cluster
 
 .PHONY: build
-build: tree ## Build all binaries into _output/bin and the images into _output/images
+build: tree ## Build binaries into _output/bin and images into _output/images
 	@hack/build.sh
 
 .PHONY: up
-up: tree ## Start a real single-node cluster; kubeconfig in _output/cluster/kubeconfig
+up: tree ## Start the local single-node cluster (_output/cluster/kubeconfig)
 	@hack/build.sh cluster
 	@hack/local-up-cluster.sh up
 
 .PHONY: down
-down: ## End the cluster and remove all that it put on this machine
+down: ## Stop the local cluster and revert its changes to the host
 	@hack/local-up-cluster.sh down
 
 .PHONY: demo
-demo: up ## Add a container to a running pod, see it run, remove it, see what is kept
+demo: up ## Add a container to a running pod, then remove the container
 	@hack/demo.sh
 
 .PHONY: kind-image
-kind-image: build ## Build a node image for kind: kindest/node:dynamic
+kind-image: build ## Build the kind node image kindest/node:dynamic
 	@hack/kind-image.sh
 
 .PHONY: kind-up
-kind-up: kind-image ## Create a kind cluster of NODES=<n> nodes; kubeconfig in _output/kind/kubeconfig
+kind-up: kind-image ## Create a kind cluster with NODES=<n> nodes (_output/kind/kubeconfig)
 	@hack/kind.sh up
 
 .PHONY: kind-down
@@ -71,107 +71,111 @@ kind-down: ## Delete the kind cluster
 	@hack/kind.sh down
 
 .PHONY: vm-up
-vm-up: build ## Start the cluster in a virtual machine with cgroup v2 and systemd; kubeconfig in _output/vm/cluster/kubeconfig
+vm-up: build ## Start a cluster with a cgroup v2 VM as its node (_output/vm/cluster/kubeconfig)
 	@hack/vm.sh up
 
 .PHONY: vm-down
-vm-down: ## End the virtual machine
+vm-down: ## Delete the VM cluster
 	@hack/vm.sh down
 
 .PHONY: release
-release: tree ## Build archives as upstream publishes them, for KUBE_BUILD_PLATFORMS, into _output/release
+release: tree ## Build release archives for KUBE_BUILD_PLATFORMS into _output/release
 	@hack/release.sh
 
 ##@ Tests
 
 .PHONY: test
-test: verify build ## All tests, the quick ones first; ends with a table of what ran
+test: verify build ## Run the checks and tests that CI runs, and print a summary
 	@hack/test.sh
 
 .PHONY: test-unit
-test-unit: tree ## Unit tests, upstream's and ours, of every package that we change
+test-unit: tree ## Run the unit tests of every package that the overlay changes
 	@hack/build.sh gotestsum
 	@hack/test-unit.sh
 
 .PHONY: test-integration
-test-integration: tree ## Integration tests with a real etcd and kube-apiserver
+test-integration: tree ## Run integration tests against etcd and kube-apiserver
 	@hack/build.sh gotestsum etcd
 	@hack/test-integration.sh
 
 .PHONY: test-e2e
-test-e2e: build ## E2e specs on the local cluster; FOCUS=<regexp> selects them
+test-e2e: build ## Run e2e specs on the local cluster (FOCUS=<regexp>)
 	@hack/test-e2e.sh $(if $(FOCUS),'$(FOCUS)')
 
 .PHONY: test-e2e-kind
-test-e2e-kind: build ## Those of Dynamic Containers on a kind cluster; FOCUS=<regexp> selects others
+test-e2e-kind: build ## Run e2e specs on a kind cluster (FOCUS=<regexp>)
 	@hack/test-e2e-kind.sh $(if $(FOCUS),'$(FOCUS)')
 
 .PHONY: test-docs
-test-docs: build ## The commands of the documentation, on the local cluster
+test-docs: build ## Run the commands in the documentation on the local cluster
 	@hack/test-docs.sh
 
 .PHONY: test-model
-test-model: build ## Random sequences of changes and faults on the local cluster; FLAGS=<flags>
+test-model: build ## Run model-based tests with failure injection on the local cluster (FLAGS=<flags>)
 	@hack/test-model.sh $(FLAGS)
 
 .PHONY: test-e2e-vm
-test-e2e-vm: build ## E2e specs in a virtual machine with cgroup v2 and systemd; FOCUS=<regexp> selects them
+test-e2e-vm: build ## Run e2e specs on the VM cluster (FOCUS=<regexp>)
 	@hack/test-e2e-vm.sh $(if $(FOCUS),'$(FOCUS)')
 
 .PHONY: test-skew
-test-skew: build ## Components with and without our changes beside each other, on a kind cluster
+test-skew: build ## Test version skew between patched and unpatched components on kind
 	@hack/test-skew.sh
 
 .PHONY: test-conformance
-test-conformance: build ## Upstream's conformance specs with and without our changes, on kind clusters; FOCUS=<regexp>
+test-conformance: build ## Compare conformance results of patched and unpatched clusters (FOCUS=<regexp>)
 	@hack/test-conformance.sh $(if $(FOCUS),'$(FOCUS)')
 
 .PHONY: bench
-bench: build ## Measure additions and removals of containers next to the runtime alone; FLAGS=<flags>
+bench: build ## Benchmark adding and removing containers against the runtime baseline (FLAGS=<flags>)
 	@hack/bench.sh $(FLAGS)
 
 .PHONY: verify
-verify: ## All checks that take less than a minute; ends with their times and all that failed
+verify: ## Run the quick checks and print a summary
 	@hack/verify.sh
 
 .PHONY: verify-all
-verify-all: build ## All checks: those above, and those below
+verify-all: build ## Run all checks, including the slow ones
 	@hack/verify.sh all
 
+.PHONY: verify-prose
+verify-prose: ## Check the vocabulary and line length of docs, comments and messages
+	@hack/verify-prose.sh
+
 .PHONY: verify-lint
-verify-lint: tree ## golangci-lint with upstream's configuration on what we add
+verify-lint: tree ## Run golangci-lint with upstream's configuration on the added code
 	@hack/verify-lint.sh
 
 .PHONY: update-lint
-update-lint: tree ## Mend what golangci-lint can mend, and save it
+update-lint: tree ## Apply golangci-lint's automatic fixes and save them
 	@FIX=true hack/verify-lint.sh
 	@$(TREE) save
 
 .PHONY: verify-upstream
-verify-upstream: tree ## Upstream's own checks that take long
+verify-upstream: tree ## Run upstream's slow verify scripts
 	@hack/verify.sh upstream
 
 .PHONY: verify-codegen
-verify-codegen: build ## Check that generated files are what upstream's generators write
+verify-codegen: build ## Verify that generated files are up to date
 	@hack/verify-codegen.sh
 
 .PHONY: update-codegen
-update-codegen: build ## Run these generators, and save what they write
+update-codegen: build ## Update generated files and save them
 	@FIX=true hack/verify-codegen.sh
 	@$(TREE) save
 
 .PHONY: verify-alerts
-verify-alerts: ## Test the alerts, and check the queries of the dashboard, with promtool
+verify-alerts: ## Test the alerting rules and dashboard queries with promtool
 	@hack/verify-alerts.sh
 
 .PHONY: verify-vulnerabilities
-verify-vulnerabilities: tree ## Compare the programs with Go's vulnerability database
+verify-vulnerabilities: tree ## Scan the binaries for known vulnerabilities
 	@hack/verify-vulnerabilities.sh
 
 ##@ Other
 
 .PHONY: help
-help: ## Print this list
+help: ## Print this help
 	@awk 'BEGIN { FS = ":.*## " } \
 		/^##@ / { printf "\n\033[1m%s\033[0m\n", substr($$0, 5) } \
 		/^[a-z0-9-]+:.*## / { printf "  \033[36mmake %-26s\033[0m %s\n", $$1, $$2 }' $(MAKEFILE_LIST)

@@ -2,8 +2,8 @@ module dynamic-containers
 
 go 1.26.0
 
-// The tools of this repository (hack/, build/) are all that ./... means here. The overlay folders hold parts of
-// packages, which build only in the composed tree.
+// The overlay directories contain partial packages that build only in the composed tree. Ignore
+// them so that ./... matches only the tools in hack/ and build/.
 ignore (
 	./_output
 	./api
@@ -28,8 +28,9 @@ require (
 	go.yaml.in/yaml/v2 v2.4.2 // indirect
 )
 
-// Upstream: the modules that hack/tree composes _output/tree from, verified by go.sum. Nothing here imports them, so
-// 'go mod tidy' would drop them; see docs/development/bump.md before changing them.
+// The upstream modules from which hack/tree composes _output/tree, verified by go.sum. Nothing in
+// this module imports them, so 'go mod tidy' would drop them. See docs/development/bump.md before
+// you change them.
 require (
 	k8s.io/kubernetes v1.37.2
 	k8s.io/api v0.37.2

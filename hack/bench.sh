@@ -14,15 +14,16 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# Measures on the local cluster how long it takes until an added container runs, and
-# until a removed one is gone, next to the floor: the container runtime alone.
-# Starts the cluster if it does not run, and ends it then. Its components log at level 2, as in
-# production: what the local cluster logs at its level 3 takes as long as the kubelet's part of an addition.
-# A cluster that runs already is measured as it is.
+# Measures how long the local cluster takes to add and remove containers, compared with the runtime
+# baseline (the container runtime alone).
 #
-# Usage: hack/bench.sh [flag of test/dynamic_perf...]
+# If the cluster is not running, the script starts it at log level 2, as in production, and stops it
+# afterward. At the default level 3, logging takes as long as the kubelet's own work to add a
+# container. A cluster that is already running keeps its settings.
 #
-# The report goes to _output/bench, into a folder for each run: dynamic_perf.txt, .json (PerfData) and .svg.
+# Usage: hack/bench.sh [test/dynamic_perf flag...]
+#
+# Writes dynamic_perf.txt, .json (PerfData) and .svg to _output/bench/<run>.
 
 set -o errexit -o nounset -o pipefail
 
@@ -33,51 +34,52 @@ GO_OUT=${GO_OUT:-${REPO_ROOT}/_output/bin}
 OUT=${REPO_ROOT}/_output/bench/$(date +%Y%m%d-%H%M%S)
 
 if [[ ! -x ${GO_OUT}/dynamic_perf ]]; then
-  log::die "there is no dynamic_perf in ${GO_OUT}; run: hack/build.sh dynamic_perf"
+  log::die "dynamic_perf not found in ${GO_OUT}; run: hack/build.sh dynamic_perf"
 fi
 [[ " $* " != *" --help "* && " $* " != *" -h "* ]] || exec "${GO_OUT}/dynamic_perf" --help
-(( EUID == 0 )) || log::die "must be root: it asks the container runtime itself, and stops the kubelet for moments"
+(( EUID == 0 )) || log::die "must run as root: the benchmark calls the container runtime directly and briefly suspends the kubelet"
 "${GO_OUT}/dynamic_perf" --check-flags "$@"
 
-started_cluster='' cluster='{}' program=''
+started_cluster='' cluster='{}' child_pid=''
 cleanup() {
-  # The benchmark stops the kubelet for moments, and may have been killed in one.
+  # The benchmark may have been killed while the kubelet was suspended.
   jq '.components[]? | select(.name == "kubelet").pid' <<<"${cluster}" | xargs --no-run-if-empty kill -CONT || true
   [[ -z ${started_cluster} ]] || "${REPO_ROOT}/hack/local-up-cluster.sh" down
 }
-# interrupt lets the program remove what it has made, whichever of the two got the signal.
+# interrupt forwards the signal to the running command and waits for the command to clean up.
 interrupt() {
   trap '' INT TERM HUP
-  if [[ -n ${program} ]]; then
-    kill -TERM "${program}" 2>/dev/null || true
-    wait "${program}" || true
+  if [[ -n ${child_pid} ]]; then
+    kill -TERM "${child_pid}" 2>/dev/null || true
+    wait "${child_pid}" || true
   fi
   exit 130
 }
-# run runs a program that a signal to this script ends. It has a process group of its own: Ctrl-C in a terminal would reach it a second time.
+# run runs a command that interrupt can terminate. The command gets its own process group so that
+# Ctrl-C does not signal it twice.
 run() {
   set -o monitor
   "$@" &
-  program=$!
-  wait "${program}"
-  program=''
+  child_pid=$!
+  wait "${child_pid}"
+  child_pid=''
 }
 trap cleanup EXIT
 trap interrupt INT TERM
-# Nothing can be written to a terminal that is gone.
+# After a hangup, discard all output, because writes to the closed terminal would fail.
 trap 'exec >/dev/null 2>&1; interrupt' HUP
 cluster::exists "${REPO_ROOT}/hack/local-up-cluster.sh" || started_cluster=true
 if [[ -n ${started_cluster} ]]; then
   export LOG_LEVEL=${LOG_LEVEL:-2}
 else
   for setting in RUNTIME LOG_LEVEL FEATURE_GATES RUNTIME_CONFIG KUBELET_FLAGS APISERVER_FLAGS CONTAINERD_FLAGS; do
-    [[ -z ${!setting:-} ]] || log::die "a cluster runs already, and is measured as it is; unset ${setting}, or end it first: make down"
+    [[ -z ${!setting:-} ]] || log::die "${setting} has no effect on a cluster that is already running; unset it, or run: make down"
   done
 fi
-# Also if it runs: with what was built since.
+# If the cluster is already running, this restarts components that were rebuilt.
 "${REPO_ROOT}/hack/local-up-cluster.sh" up
 cluster=$("${REPO_ROOT}/hack/local-up-cluster.sh" status -o json)
-# In their first minute, components are busy with themselves.
+# Startup work during the first minute would skew the results.
 age=$(jq --raw-output '.components[].pid' <<<"${cluster}" | xargs ps -o etimes= -p | sort --numeric-sort | head --lines=1)
 if (( age < 60 )); then
   log::step "waiting until the cluster has run for a minute"
@@ -89,6 +91,6 @@ mapfile -t flags < <(jq --raw-output '
   "--cgroup-parent=\(.cgroupRoot)/bench",
   "--kubelet-dir=\(.kubeletDir)",
   (.components[] | "--pid=\(.name)=\(.pid)")' <<<"${cluster}")
-# Scenario controlplane looks for kwok there.
+# The controlplane scenario looks up kwok in PATH.
 export PATH=${GO_OUT}:${PATH}
 run "${GO_OUT}/dynamic_perf" "${flags[@]}" --output-dir="${OUT}" "$@"

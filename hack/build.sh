@@ -16,11 +16,12 @@
 
 # Builds binaries and images from the composed tree and from hack/tools.
 #
-# Usage: hack/build.sh [what...]
+# Usage: hack/build.sh [target...]
 #
-# Each "what" is a group or the name of a binary; without any, everything is
-# built. Groups:
-#   cluster     what hack/local-up-cluster.sh runs, and the images
+# A target is a group or the name of a binary. The default is: tools kubernetes e2e images.
+#
+# Groups:
+#   cluster     the binaries that hack/local-up-cluster.sh runs, and the images
 #   kubernetes  kube-apiserver kubelet kube-controller-manager kube-scheduler
 #               kube-proxy kubectl kubectl-dynamic kubeadm
 #   e2e         e2e.test ginkgo dynamic_perf dynamic_model
@@ -28,18 +29,19 @@
 #               metrics-server and the CNI plugins (hack/tools/<name>/go.mod pins
 #               the versions), and crun with RUNTIME=crun
 #   images      pause, busybox and agnhost as docker-archives
-#   kind        for hack/kind.sh; not built unless asked for
-#   kwok        for scenario controlplane of hack/bench.sh; not built unless asked for
-#   addons      coredns, kindnetd and local-path-provisioner, for a node image that is
-#               built where no registry is reached; not built unless asked for
+#   kind        for hack/kind.sh (optional)
+#   kwok        for the controlplane scenario of hack/bench.sh (optional)
+#   addons      coredns, kindnetd and local-path-provisioner, for building a node image
+#               without a registry (optional)
 #
 # Environment:
-#   TREE         the composed tree (_output/tree)
-#   GO_OUT       where the binaries go (_output/bin)
-#   IMAGES_OUT   where the images go (_output/images)
-#   STRIP        false to leave symbols in what comes from the tree, and with GOGCFLAGS debugging information
-#   GOTAGS       more build tags, with commas between them
-#   GOGCFLAGS    flags for the compiler, as upstream's; '<packages>=-N -l' leaves out optimizations, for a debugger
+#   TREE         the composed tree (default: _output/tree)
+#   GO_OUT       output directory for binaries (default: _output/bin)
+#   IMAGES_OUT   output directory for images (default: _output/images)
+#   STRIP        false keeps symbols in binaries built from the tree; also set GOGCFLAGS to
+#                keep debug information
+#   GOTAGS       additional comma-separated build tags
+#   GOGCFLAGS    compiler flags, as in upstream; '<packages>=-N -l' disables optimizations
 #   KUBE_GIT_VERSION, KUBE_GIT_COMMIT, SOURCE_DATE_EPOCH   version stamp
 
 set -o errexit -o nounset -o pipefail
@@ -47,7 +49,7 @@ set -o errexit -o nounset -o pipefail
 # shellcheck source=hack/lib/common.sh
 source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 
-# Go runs in other directories.
+# Use absolute paths because go runs in other directories.
 TREE=$(realpath -m "${TREE:-${REPO_ROOT}/_output/tree}")
 GO_OUT=$(realpath -m "${GO_OUT:-${REPO_ROOT}/_output/bin}")
 IMAGES_OUT=$(realpath -m "${IMAGES_OUT:-${REPO_ROOT}/_output/images}")
@@ -58,15 +60,15 @@ E2E=(ginkgo e2e.test dynamic_perf dynamic_model)
 CONTAINERD=(containerd containerd-shim-runc-v2 ctr)
 CLUSTER_TOOLS=(etcd "${CONTAINERD[@]}" runc crictl cni)
 TOOLS=("${CLUSTER_TOOLS[@]}" gotestsum metrics-server)
-# Not built unless asked for.
-OPTIONAL=(crun kind kwok addons golangci-lint govulncheck promtool)
+# Built only when requested by name.
+OPTIONAL=(crun kind kwok addons golangci-lint govulncheck promtool vale)
 
-# For large programs whose speed nobody depends on: without inlining they compile in three quarters of the time. The standard
-# library stays that of all others, which is in the cache.
-QUICKLY=('-gcflags=all=-dwarf=false -l' -gcflags=std=-dwarf=false)
+# Disabling inlining cuts compile time by a quarter. Use these flags for large binaries whose
+# performance does not matter. The standard library keeps the usual flags to stay cached.
+FAST_COMPILE_FLAGS=('-gcflags=all=-dwarf=false -l' -gcflags=std=-dwarf=false)
 
-# build::go runs 'go $2' in the folder $3 with the other arguments. If that takes long, it shows under the name $1 how
-# many packages are left.
+# build::go runs 'go $2' in directory $3 with the remaining arguments. During a long build, it
+# prints the number of remaining packages, labeled $1.
 build::go() {
   local name=$1 go=(go "$2" -C "$3") line compiled=0 total='' shown=${SECONDS}
   shift 3
@@ -78,16 +80,16 @@ build::go() {
       printf '%s\n' "${line}"
     fi
     if (( compiled > 0 && SECONDS - shown >= 20 )); then
-      # Not before: it takes a second, and most builds have little to do.
+      # Count lazily: counting takes a second, and most builds are incremental.
       total=${total:-$((compiled + $("${go[@]}" -n "$@" 2>&1 | grep --count '/compile ' || true)))}
-      log::step "  ${name}: about $((total > compiled ? total - compiled : 1)) of ${total} packages left"
+      log::step "  ${name}: about $((total > compiled ? total - compiled : 1)) of ${total} packages remaining"
       shown=${SECONDS}
     fi
   done
 }
 
-# build::ldflags prints upstream's version stamp. The build date is the date of
-# the commit, so that building a commit twice gives the same bytes.
+# build::ldflags prints the linker flags for upstream's version stamp. The build date is the commit
+# date, which makes builds reproducible.
 build::ldflags() {
   local version=${KUBE_GIT_VERSION:-$(version::default)} commit=${KUBE_GIT_COMMIT:-} state=clean epoch
   commit=${commit:-$(git -C "${REPO_ROOT}" rev-parse -q --verify HEAD || true)}
@@ -119,8 +121,8 @@ build::version() {
   go list -C "${REPO_ROOT}/hack/tools/$1" -m -f '{{.Version}}' "$2"
 }
 
-# build::tool builds package $2 of hack/tools/$1 as $3; more arguments go to
-# 'go build'.
+# build::tool builds package $2 of hack/tools/$1 into $3. Remaining arguments are passed to 'go
+# build'.
 build::tool() {
   local module=$1 package=$2 output=$3
   shift 3
@@ -139,8 +141,8 @@ build::tools() {
           -ldflags "-s -w -X=${repo}/version.Version=$(build::version containerd "${repo}")" ;;
       runc)
         deps::require gcc libc6-dev pkg-config libseccomp-dev
-        # cgo: runc enters namespaces in C before Go starts. Static, so that it
-        # also runs in images.
+        # runc needs cgo to enter namespaces before the Go runtime starts. Link statically so that
+        # the binary also runs in images.
         CGO_ENABLED=1 build::tool runc github.com/opencontainers/runc "${GO_OUT}/runc" \
           -tags seccomp,netgo,osusergo -ldflags "-s -w -extldflags=-static" ;;
       crun)
@@ -148,12 +150,12 @@ build::tools() {
         "${REPO_ROOT}/hack/tools/crun/build.sh" "${GO_OUT}/crun" ;;
       crictl)
         repo=sigs.k8s.io/cri-tools
-        build::tool cri-tools "${repo}/cmd/crictl" "${GO_OUT}/crictl" "${QUICKLY[@]}" \
+        build::tool cri-tools "${repo}/cmd/crictl" "${GO_OUT}/crictl" "${FAST_COMPILE_FLAGS[@]}" \
           -ldflags "-s -w -X=${repo}/pkg/version.Version=$(build::version cri-tools "${repo}")" ;;
       gotestsum)
         build::tool gotestsum gotest.tools/gotestsum "${GO_OUT}/gotestsum" ;;
       metrics-server)
-        build::tool metrics-server sigs.k8s.io/metrics-server/cmd/metrics-server "${GO_OUT}/metrics-server" "${QUICKLY[@]}" -ldflags "-s -w" ;;
+        build::tool metrics-server sigs.k8s.io/metrics-server/cmd/metrics-server "${GO_OUT}/metrics-server" "${FAST_COMPILE_FLAGS[@]}" -ldflags "-s -w" ;;
       cni)
         mkdir -p "${GO_OUT}/cni"
         repo=github.com/containernetworking/plugins
@@ -164,27 +166,32 @@ build::tools() {
       govulncheck)
         build::tool govulncheck golang.org/x/vuln/cmd/govulncheck "${GO_OUT}/govulncheck" ;;
       promtool)
-        # Without the service discovery of all clouds, which rules do not need and which takes minutes to build.
-        build::tool prometheus github.com/prometheus/prometheus/cmd/promtool "${GO_OUT}/promtool" "${QUICKLY[@]}" -tags remove_all_sd -ldflags "-s -w" ;;
+        # Omit cloud service discovery, which takes minutes to build and is not needed for rules.
+        build::tool prometheus github.com/prometheus/prometheus/cmd/promtool "${GO_OUT}/promtool" "${FAST_COMPILE_FLAGS[@]}" -tags remove_all_sd -ldflags "-s -w" ;;
+      vale)
+        deps::require gcc g++ libc6-dev
+        # Vale links parsers that are written in C. hack/verify-prose.sh does not use them, so skip
+        # their slow optimization.
+        CGO_ENABLED=1 CGO_CFLAGS=-O0 CGO_CXXFLAGS=-O0 build::tool vale github.com/vale-cli/vale/v3/cmd/vale "${GO_OUT}/vale" -ldflags "-s -w" ;;
       kind)
         build::tool kind sigs.k8s.io/kind "${GO_OUT}/kind" -ldflags "-s -w" ;;
       kwok)
         build::tool kwok sigs.k8s.io/kwok/cmd/kwok "${GO_OUT}/kwok" -ldflags "-s -w" ;;
       addons)
         mkdir -p "${GO_OUT}/addons"
-        build::tool addons github.com/rancher/local-path-provisioner "${GO_OUT}/addons/" "${QUICKLY[@]}" -ldflags "-s -w" ./coredns ./kindnetd ;;
+        build::tool addons github.com/rancher/local-path-provisioner "${GO_OUT}/addons/" "${FAST_COMPILE_FLAGS[@]}" -ldflags "-s -w" ./coredns ./kindnetd ;;
     esac
   done
 }
 
-# build::test builds the tests of package $2 of the tree as $1.
+# build::test compiles the tests of package $2 in the tree into the binary $1.
 build::test() {
   build::require_tree
-  # Cold, vetting all that upstream's specs import takes minutes.
+  # With a cold cache, vetting the dependencies of upstream's specs takes minutes.
   build::go "$1" test "${TREE}" -vet=off -ldflags "all=$(build::ldflags)" -c -o "${GO_OUT}/$1" "$2"
 }
 
-# build::tree builds the named programs of the tree.
+# build::tree builds the named binaries from the tree.
 build::tree() {
   local name packages=()
   for name in "$@"; do
@@ -194,7 +201,7 @@ build::tree() {
       kube*) packages+=("./cmd/${name}") ;;
     esac
   done
-  # One 'go build' for all: packages in common are compiled once, and linking overlaps with compiling.
+  # A single 'go build' compiles shared packages once and overlaps linking with compiling.
   if (( ${#packages[@]} > 0 )); then
     build::require_tree
     build::go Kubernetes build "${TREE}" ${GOGCFLAGS:+"-gcflags=${GOGCFLAGS}"} -ldflags "all=$(build::ldflags)" -o "${GO_OUT}/" "${packages[@]}"
@@ -210,31 +217,31 @@ build::tree() {
 
 build::require_tree() {
   if [[ ! -f ${TREE}/go.work ]]; then
-    log::die "there is no composed tree in ${TREE}; run: make tree"
+    log::die "composed tree not found in ${TREE}; run: make tree"
   fi
 }
 
 build::main() {
-  local what kubernetes=() e2e=() tools=() images=
+  local target kubernetes=() e2e=() tools=() images=
   if (( $# == 0 )); then
     set -- tools kubernetes e2e images
   fi
-  for what in "$@"; do
-    case "${what}" in
+  for target in "$@"; do
+    case "${target}" in
       cluster) kubernetes+=("${CLUSTER[@]}") tools+=("${CLUSTER_TOOLS[@]}") images=yes ;;
       kubernetes) kubernetes+=("${KUBERNETES[@]}") ;;
       e2e) e2e+=("${E2E[@]}") ;;
       tools) tools+=("${TOOLS[@]}") ;;
       images) images=yes ;;
       *)
-        if [[ " ${KUBERNETES[*]} kubectl-convert " == *" ${what} "* ]]; then
-          kubernetes+=("${what}")
-        elif [[ " ${E2E[*]} " == *" ${what} "* ]]; then
-          e2e+=("${what}")
-        elif [[ " ${TOOLS[*]} ${OPTIONAL[*]} " == *" ${what} "* ]]; then
-          tools+=("${what}")
+        if [[ " ${KUBERNETES[*]} kubectl-convert " == *" ${target} "* ]]; then
+          kubernetes+=("${target}")
+        elif [[ " ${E2E[*]} " == *" ${target} "* ]]; then
+          e2e+=("${target}")
+        elif [[ " ${TOOLS[*]} ${OPTIONAL[*]} " == *" ${target} "* ]]; then
+          tools+=("${target}")
         else
-          log::die "nothing is named '${what}'; groups: cluster kubernetes e2e tools images; binaries: ${KUBERNETES[*]} ${E2E[*]} ${TOOLS[*]} ${OPTIONAL[*]}"
+          log::die "unknown target '${target}'; groups: cluster kubernetes e2e tools images; binaries: ${KUBERNETES[*]} ${E2E[*]} ${TOOLS[*]} ${OPTIONAL[*]}"
         fi ;;
     esac
   done
@@ -242,10 +249,11 @@ build::main() {
   if [[ ${RUNTIME:-} == crun && " ${tools[*]} " == *" runc "* ]]; then
     tools+=(crun)
   fi
-  command -v go >/dev/null || log::die "go is not in PATH; get it from https://go.dev/dl/"
+  command -v go >/dev/null || log::die "go not found in PATH; install it from https://go.dev/dl/"
   mkdir -p "${GO_OUT}" "${IMAGES_OUT}"
 
-  # Side by side: while one downloads or links, the other has the cores. Unlike jobs in the background, both ends of a pipe get Ctrl-C.
+  # Build concurrently, so that one build uses the CPU while the other downloads or links. Use a
+  # pipeline because background jobs do not receive Ctrl-C.
   { build::tools "${tools[@]}" >&3 | build::tree "${kubernetes[@]}" "${e2e[@]}"; } 3>&1
 
   if [[ -n ${images} ]]; then

@@ -14,9 +14,10 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# Writes an archive of images that upstream's conformance specs run, and that the nodes of hack/kind.sh do not have:
-# agnhost with all of its tools, which nodes have without; where no registry is reached, also those that nodes would
-# pull, from packages of Debian and upstream's Dockerfiles.
+# Writes an archive of the images that upstream's conformance specs need and that the nodes of
+# hack/kind.sh lack. The archive always contains the full agnhost image, because the preloaded one
+# has no tools. If the registry is unreachable, the archive also contains the images that nodes
+# would otherwise pull, built from Debian packages and upstream's Dockerfiles.
 #
 # Usage: hack/conformance-images.sh <archive>
 
@@ -30,19 +31,19 @@ source "${REPO_ROOT}/hack/lib/kind.sh"
 TREE=${REPO_ROOT}/_output/tree
 IMAGES_OUT=${IMAGES_OUT:-${REPO_ROOT}/_output/images}
 DEBIAN_IMAGE=kindest/e2e:debian
-# Of Alpine's, those that specs run; nginx for the image of that name.
+# Debian equivalents of the Alpine packages that the specs use, plus nginx for the nginx image.
 PACKAGES=(bash bind9-dnsutils busybox-static ca-certificates curl iproute2 netcat-openbsd nginx-light)
 
-# images::refs prints the full names of the image $1 of the specs; of some there are two versions.
+# images::refs prints the full references of the e2e image $1. Some images have two versions.
 images::refs() {
   "${GO_OUT}/e2e.test" --list-images | grep "/e2e-test-images/$1:"
 }
 
-# images::build builds the image $1, in all its versions. The other arguments are for 'docker build'.
+# images::build builds every version of image $1. Remaining arguments are passed to 'docker build'.
 images::build() {
   local ref
   for ref in $(images::refs "$1"); do
-    # Two names of the same image would be one to the runtime.
+    # Without a distinct label, the container runtime would treat both versions as one image.
     docker build --tag="${ref}" --label="ref=${ref}" "${@:2}" >>"${log}" 2>&1 ||
       log::die "docker build failed, see ${log}: $(tail -n 1 "${log}")"
     built+=("${ref}")
@@ -52,9 +53,9 @@ images::build() {
 images::build_all() {
   local work agnhost name
   work=$(mktemp --directory)
-  log::step "  Debian"
+  log::step "  building the Debian base image"
   kind::debian "${DEBIAN_IMAGE}" "${PACKAGES[@]}"
-  log::step "  upstream's images"
+  log::step "  building upstream's images"
   cp "${IMAGES_OUT}/agnhost" "${TREE}"/test/images/agnhost/porter/localhost.{crt,key} "${REPO_ROOT}/build/conformance/Dockerfile" "${work}/"
   images::build agnhost "${work}"
   agnhost=${built[0]}
@@ -81,14 +82,15 @@ main() {
   log=${archive%.tar}.log
   mkdir -p "$(dirname "${archive}")"
   : >"${log}"
-  log::step "images for the conformance specs"
+  log::step "preparing images for the conformance specs"
   mapfile -t built < <(images::refs agnhost)
   if ! printf '%s\n' "${built[@]}" | xargs --max-args=1 docker pull >>"${log}" 2>&1; then
     built=()
     images::build_all
   fi
   if [[ $(docker info --format='{{.DriverStatus}}') == *io.containerd.snapshotter* ]]; then
-    # The archive would name all platforms of a pulled image, and have only this one, which nodes refuse.
+    # By default, the archive lists every platform of a pulled image but contains only one. Nodes
+    # reject such an archive.
     platform=(--platform="linux/$(go env GOARCH)")
   fi
   docker save "${platform[@]}" --output="${archive}" "${built[@]}"

@@ -14,16 +14,16 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# Builds a node image for kind, kindest/node:dynamic, from what 'make build' made. It can be
-# used like any other: kind create cluster --image kindest/node:dynamic
+# Builds the kind node image kindest/node:dynamic from the output of 'make build'. Use it like any
+# other node image: kind create cluster --image kindest/node:dynamic
 #
 # Usage: hack/kind-image.sh [upstream]
 #
-# With 'upstream' it builds kindest/node:upstream: Kubernetes as it was released, without our changes, from the same
-# tree with the same flags; all else in it is the same.
+# With 'upstream', builds kindest/node:upstream instead. That image contains unpatched Kubernetes,
+# built with the same flags, and is otherwise identical.
 #
-# kind does it, from its own base image, and pulls the images of its network, of DNS and of
-# storage. Where no registry is reached, all of these are built here; that needs root.
+# kind pulls its base image and the networking, DNS and storage images. If the registry is
+# unreachable, this script builds those images locally, which requires root.
 
 set -o errexit -o nounset -o pipefail
 
@@ -35,14 +35,15 @@ source "${REPO_ROOT}/hack/lib/kind.sh"
 source "${REPO_ROOT}/hack/lib/iptables.sh"
 
 IMAGES_OUT=${IMAGES_OUT:-${REPO_ROOT}/_output/images}
-# Those of kind's images/base/Dockerfile, without what only its storage tests use. crun reaches systemd only through dbus.
+# The packages from kind's images/base/Dockerfile, except those that only storage tests use. crun
+# needs dbus to talk to systemd.
 PACKAGES=(systemd systemd-sysv conntrack ipset iptables nftables iproute2 ethtool util-linux mount kmod libseccomp2
   dbus e2fsprogs bash ca-certificates curl jq procps)
 
-# image::base makes kindest/base:dynamic.
+# image::base builds kindest/base:dynamic.
 image::base() {
   local pause
-  log::step "  kind's base image"
+  log::step "  building kind's base image"
   pause=$(tar --extract --to-stdout --file="${IMAGES_OUT}/pause.tar" manifest.json | jq --raw-output '.[0].RepoTags[0]')
   tar --create --directory="${REPO_ROOT}/build/kind" Dockerfile --directory="${KIND_SOURCE}/images/base" files \
       --directory="${GO_OUT}" containerd containerd-shim-runc-v2 ctr crictl runc cni |
@@ -50,32 +51,32 @@ image::base() {
     log::die "docker build failed, see ${KIND_DIR}/base.log: $(tail -n 1 "${KIND_DIR}/base.log")"
 }
 
-# image::iptables prints a tar of what kube-proxy runs from the base image $1.
+# image::iptables prints a tar archive of kube-proxy's dependencies, taken from base image $1.
 image::iptables() {
   docker run --rm --entrypoint=bash "$1" -c "$(declare -f iptables::files)
     iptables::files | sed 's|^/||' | tar --create --dereference --ignore-failed-read --directory=/ --files-from=-"
 }
 
-# image::inputs prints a checksum of all that the node image is made from. Its argument is the base image.
+# image::inputs prints a checksum of all inputs of the node image. $1 is the base image.
 image::inputs() {
   (
     cd "${REPO_ROOT}"
     echo "$1"
     cat hack/kind-image.sh hack/tools/kind/go.mod build/kind/* build/images/*.go "${IMAGES_OUT}"/*.tar \
       "${KUBERNETES_OUT}"/{kubeadm,kubelet,kubectl,kube-*} "${GO_OUT}"/{etcd,containerd*,ctr,crictl,runc,cni/*}
-    # There are none where all can be pulled.
+    # The add-ons are built only if their images cannot be pulled.
     (( ${#addons[@]} == 0 )) || cat "${GO_OUT}"/addons/*
   ) | b2sum
 }
 
-# image::upstream builds Kubernetes from the first commit of the tree, which is what was released.
+# image::upstream builds unpatched Kubernetes from the first commit of the composed tree.
 image::upstream() {
   local tree=${KIND_DIR}/tree commit
   commit=$(git -C "${REPO_ROOT}/_output/tree" rev-parse upstream)
   if [[ -f ${KUBERNETES_OUT}/commit && $(<"${KUBERNETES_OUT}/commit") == "${commit}" ]]; then
     return 0
   fi
-  log::step "Kubernetes without our changes"
+  log::step "building unpatched Kubernetes"
   rm -rf "${tree}" "${KUBERNETES_OUT}"
   mkdir -p "${tree}"
   git -C "${REPO_ROOT}/_output/tree" archive upstream | tar --extract --directory="${tree}"
@@ -92,7 +93,7 @@ image::id() {
 }
 
 main() {
-  local base what=(kind) addons=() debian='' inputs old server why
+  local base targets=(kind) addons=() debian='' inputs old server pull_error
   kind::require_docker
   deps::require jq pigz
   case "$*" in
@@ -102,24 +103,24 @@ main() {
       KIND_DIR=${REPO_ROOT}/_output/upstream
       KUBERNETES_OUT=${KIND_DIR}/bin
       image::upstream ;;
-    *) log::die "the node image is built with our changes, or 'upstream', not '$*'" ;;
+    *) log::die "invalid argument '$*'; usage: hack/kind-image.sh [upstream]" ;;
   esac
   server=${KIND_DIR}/server
   mkdir -p "${KIND_DIR}"
   KIND_SOURCE=$(go mod download -C "${REPO_ROOT}/hack/tools/kind" -json sigs.k8s.io/kind | jq --raw-output .Dir) ||
-    log::die "Go cannot download kind; see: go mod download -C hack/tools/kind sigs.k8s.io/kind"
+    log::die "failed to download kind; for details, run: go mod download -C hack/tools/kind sigs.k8s.io/kind"
   base=$(sed -n 's/^const DefaultBaseImage = "\(.*\)"/\1/p' "${KIND_SOURCE}/pkg/build/nodeimage/defaults.go")
-  if ! docker image inspect "${base}" >/dev/null 2>&1 && ! why=$(docker pull "${base}" 2>&1); then
-    log::step "${base} cannot be pulled (${why##*$'\n'}); all that kind would pull is built here"
+  if ! docker image inspect "${base}" >/dev/null 2>&1 && ! pull_error=$(docker pull "${base}" 2>&1); then
+    log::step "failed to pull ${base} (${pull_error##*$'\n'}); building kind's images locally"
     base=kindest/base:dynamic
-    what+=(addons)
+    targets+=(addons)
     addons=(-addons "${GO_OUT}/addons" -kind "${KIND_SOURCE}")
-    # Beside the build: it spends much of its time on the network and the disk.
+    # Run concurrently with the Go build, because debootstrap mostly waits for I/O.
     kind::debian kindest/base:debian "${PACKAGES[@]}" &
     debian=$!
   fi
-  "${REPO_ROOT}/hack/build.sh" "${what[@]}"
-  [[ -z ${debian} ]] || wait "${debian}" || log::die "kindest/base:debian was not built; the reason is above"
+  "${REPO_ROOT}/hack/build.sh" "${targets[@]}"
+  [[ -z ${debian} ]] || wait "${debian}" || log::die "failed to build kindest/base:debian; see the error above"
 
   inputs=$(image::inputs "${base}")
   if [[ -f ${KIND_DIR}/image && $(<"${KIND_DIR}/image") == "${inputs} $(image::id)" ]]; then
@@ -131,22 +132,22 @@ main() {
     image::base
   fi
 
-  log::step "the images of the control plane and of kube-proxy"
+  log::step "building the control plane and kube-proxy images"
   rm -rf "${server}"
   mkdir -p "${server}"
   image::iptables "${base}" >"${server}/iptables.tar"
   "${IMAGES_OUT}/assemble" -out "${IMAGES_OUT}" -server "${server}" -bin "${KUBERNETES_OUT}" -iptables "${server}/iptables.tar" "${addons[@]}"
-  # Not compressed: kind unpacks it again at once.
+  # Skip compression because kind extracts the archive immediately.
   tar --create --directory="${server}" kubernetes | pigz -0 >"${server}/server.tar.gz"
-  log::step "the node image"
-  # Of a build that was interrupted.
+  log::step "building the node image"
+  # Remove the build container that an interrupted run may have left behind.
   sed -n 's/^Building in container: //p' "${KIND_DIR}/image.log" 2>/dev/null | xargs --no-run-if-empty docker rm --force --volumes >/dev/null 2>&1 || true
-  # kind leaves there what it unpacks.
+  # Set TMPDIR because kind does not delete the files that it extracts.
   TMPDIR=${server} kind::run build node-image --type=file --base-image="${base}" --image="${KIND_IMAGE}" "${server}/server.tar.gz" >"${KIND_DIR}/image.log" 2>&1 ||
     log::die "kind build node-image failed, see ${KIND_DIR}/image.log: $(tail -n 1 "${KIND_DIR}/image.log")"
   rm -rf "${server}"
   echo "${inputs} $(image::id)" >"${KIND_DIR}/image"
-  # Each takes a gigabyte. One that a cluster still runs stays.
+  # Remove the replaced images (about 1 GB each) unless a cluster still uses them.
   docker images --quiet --no-trunc --filter=dangling=true | grep --fixed-strings "${old:-none}" | xargs --no-run-if-empty docker rmi >/dev/null 2>&1 || true
   log::step "built ${KIND_IMAGE}"
 }

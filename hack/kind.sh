@@ -14,8 +14,7 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# Runs a Kubernetes cluster from the image that hack/kind-image.sh built. Each node is a
-# Docker container that kind makes.
+# Manages a kind cluster that runs the node image from hack/kind-image.sh.
 
 set -o errexit -o nounset -o pipefail
 
@@ -24,8 +23,9 @@ source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 # shellcheck source=hack/lib/kind.sh
 source "${REPO_ROOT}/hack/lib/kind.sh"
 
-# kind takes the name of the cluster from it, and its users do so as well: what they have there is a cluster of theirs. Others
-# of ours can run beside this one, if they have a KIND_DIR of their own.
+# Always override KIND_CLUSTER_NAME, because an inherited value names one of the user's own
+# clusters. To run several clusters concurrently, give each its own DYNAMIC_CLUSTER_NAME and
+# KIND_DIR.
 export KIND_CLUSTER_NAME=${DYNAMIC_CLUSTER_NAME:-dynamic}
 KUBECONFIG_FILE=${KIND_DIR}/kubeconfig
 COMPONENTS=(containerd kubelet)
@@ -36,40 +36,42 @@ usage() {
 Usage: hack/kind.sh <command>
 
 Commands:
-  up                      create the cluster, or start what of it does not run
-  down                    delete it
-  status [-o json]        show what runs; fails if anything does not; for programs the
-                          same as hack/local-up-cluster.sh
-  start <component>...    start components of the node on which pods run
-  stop <component>...     end them
-  kill <component>...     end them with SIGKILL
-  restart <component>...  end and start them; for 'start', too: these variables hold for
-                          as long as the kubelet runs, with the meaning that they have for
-                          hack/local-up-cluster.sh: KUBELET_FLAGS CPUMANAGER_POLICY EVICTION_HARD
+  up                      create the cluster, or start its stopped nodes and components
+  down                    delete the cluster
+  status [-o json]        show the cluster's status, and fail if it is not running; the JSON
+                          format is the same as for hack/local-up-cluster.sh
+  start <component>...    start components on the node that runs the pods
+  stop <component>...     stop components
+  kill <component>...     stop components with SIGKILL
+  restart <component>...  stop and start components
 
-Components: ${COMPONENTS[*]}; their logs: docker exec <node> journalctl --unit=<component>
+'start' and 'restart' apply KUBELET_FLAGS, CPUMANAGER_POLICY and EVICTION_HARD until the kubelet
+next starts. See hack/local-up-cluster.sh for these variables.
+
+Components: ${COMPONENTS[*]}
+Logs: docker exec <node> journalctl --unit=<component>
 
 Environment:
-  NODES          the number of nodes (1); the first one has the control plane
-  KIND_CONFIG    a configuration of kind, in place of that which 'up' writes for this
-                 machine to _output/kind/config.yaml
-  FEATURE_GATES  DynamicContainers=true,KubeletAllocatedPodsEndpoint=true; may be empty
-  NODE_IMAGES    the images of the nodes, in their order, in place of ${KIND_IMAGE}
-  RUNTIME        runc, or crun, which is built for the libraries of this machine
+  NODES          number of nodes, including the control plane node (default: 1)
+  KIND_CONFIG    kind configuration file (default: generated into _output/kind/config.yaml)
+  FEATURE_GATES  feature gates; may be empty
+                 (default: DynamicContainers=true,KubeletAllocatedPodsEndpoint=true)
+  NODE_IMAGES    space-separated images, one per node (default: ${KIND_IMAGE})
+  RUNTIME        runc (default) or crun; crun is linked against the host's libraries
 END
 }
 
-# kind::nodes prints the names of the nodes' containers, that of the control plane first.
+# kind::nodes prints the names of the node containers, starting with the control plane.
 kind::nodes() {
   docker ps --all --filter="label=io.x-k8s.kind.cluster=${KIND_CLUSTER_NAME}" --format='{{.Names}}' | sort
 }
 
-# kind::is_complete returns true if some clone of this repository has completed the cluster that is there.
+# kind::is_complete succeeds if any clone of this repository finished creating the cluster.
 kind::is_complete() {
   docker cp "${KIND_CLUSTER_NAME}-control-plane:/kind/complete" - >/dev/null 2>&1
 }
 
-# kind::config prints a configuration for this machine: kind's defaults, if it lacks nothing.
+# kind::config prints a kind configuration with the workarounds that this host needs.
 kind::config() {
   local node gate gates images containerd=() kubelet=() proxy=() init=()
   cat <<'END'
@@ -94,14 +96,15 @@ END
   done
   if [[ ${RUNTIME} == crun ]]; then
     containerd+=('containerd.runtimes.runc.options.BinaryName = "/opt/crun"')
-    # kind's has a hook that writes the node's UUID into each container. crun runs it when a read-only one cannot be written any more.
+    # kind's base spec has a hook that writes the node's UUID into each container. crun runs the
+    # hook after the root filesystem has become read-only, so the write would fail.
     containerd+=('containerd.runtimes.runc.base_runtime_spec = ""')
   fi
   if [[ $(host::cgroup_version) == 1 ]]; then
     kubelet+=("failCgroupV1: false")
   fi
   if ! host::has_cap_sys_resource; then
-    # Nobody may lower OOM scores.
+    # Lowering an OOM score requires CAP_SYS_RESOURCE.
     kubelet+=("oomScoreAdj: 0")
     proxy+=("oomScoreAdj: 0")
     containerd+=("restrict_oom_score_adj = true")
@@ -110,7 +113,7 @@ END
     printf '%s\n' "containerdConfigPatches:" "- |-" '  [plugins."io.containerd.grpc.v1.cri"]' "${containerd[@]/#/    }"
   fi
   if (( $(nproc) < 4 )); then
-    # While these are busy, components may take longer to start than the minutes that kubeadm gives them.
+    # On a busy host with few CPUs, startup can exceed kubeadm's default timeouts.
     init+=("timeouts: {kubernetesAPICall: 5m, controlPlaneComponentHealthCheck: 15m, kubeletHealthCheck: 15m}")
   fi
   if (( ${#kubelet[@]} + ${#proxy[@]} + ${#init[@]} > 0 )); then
@@ -121,7 +124,8 @@ END
   fi
 }
 
-# kind::patch prints a patch of the kubeadm configuration $1: the lines that follow, if there are any.
+# kind::patch prints a patch for the kubeadm configuration of kind $1. The remaining arguments are
+# the lines of the patch. If there are none, it prints nothing.
 kind::patch() {
   local kind=$1
   shift
@@ -136,39 +140,40 @@ kind::create() {
   local image=()
   log::step "creating a cluster of ${NODES:-1} node(s)"
   if [[ -n ${KIND_CONFIG:-} ]]; then
-    # Of nodes without one, kind would pull its own.
+    # If the configuration names no image, kind would pull its default node image.
     grep -q '^[^#]*image:' "${KIND_CONFIG}" || image=(--image="${KIND_IMAGE}")
   else
     case "${RUNTIME}" in
       runc) ;;
       crun) "${REPO_ROOT}/hack/tools/crun/build.sh" "${KIND_DIR}/crun" systemd ;;
-      *) log::die "RUNTIME is runc or crun, not '${RUNTIME}'" ;;
+      *) log::die "RUNTIME must be runc or crun, not '${RUNTIME}'" ;;
     esac
     KIND_CONFIG=${KIND_DIR}/config.yaml
     kind::config >"${KIND_CONFIG}"
   fi
   if [[ $(docker info --format='{{.Driver}}') == fuse-overlayfs ]]; then
-    # That is what kind sees, but what pods run from is on a volume.
+    # kind would select the fuse-overlayfs snapshotter, but containerd's data is on a volume, where
+    # overlayfs works.
     export KIND_EXPERIMENTAL_CONTAINERD_SNAPSHOTTER=overlayfs
   fi
   docker network inspect kind >/dev/null 2>&1 || touch "${KIND_DIR}/network"
-  # Only root can restore them.
-  (( EUID != 0 )) || sysctls::remember "kind/${KIND_CLUSTER_NAME}"
+  # Only root can restore sysctls.
+  (( EUID != 0 )) || sysctls::save "kind/${KIND_CLUSTER_NAME}"
   if ! kind::run create cluster --config="${KIND_CONFIG}" "${image[@]}" --kubeconfig="${KUBECONFIG_FILE}" --retain >"${KIND_DIR}/up.log" 2>&1; then
     rm -rf "${KIND_DIR}/logs"
     kind::run export logs "${KIND_DIR}/logs" >/dev/null 2>&1 || true
     grep -i '^error' "${KIND_DIR}/up.log" >&2 || true
     kind::down >/dev/null
-    log::die "kind could not create the cluster; see ${KIND_DIR}/up.log and the logs of the nodes in ${KIND_DIR}/logs"
+    log::die "failed to create the cluster; see ${KIND_DIR}/up.log and the node logs in ${KIND_DIR}/logs"
   fi
 }
 
 kind::up() {
   local nodes node deadline
   kind::require_docker
-  [[ -x ${GO_OUT}/kind && -n $(docker images --quiet "${KIND_IMAGE}") ]] || log::die "there is no image ${KIND_IMAGE}; run: make kind-image"
+  [[ -x ${GO_OUT}/kind && -n $(docker images --quiet "${KIND_IMAGE}") ]] || log::die "kind or image ${KIND_IMAGE} not found; run: make kind-image"
   if [[ -f ${KIND_DIR}/creating ]] && ! kind::is_complete; then
-    log::step "removing a cluster that was not completed"
+    log::step "deleting a partially created cluster"
     kind::down >/dev/null
   fi
   rm -f "${KIND_DIR}/creating"
@@ -180,26 +185,26 @@ kind::up() {
     docker exec "${KIND_CLUSTER_NAME}-control-plane" touch /kind/complete
     rm "${KIND_DIR}/creating"
   else
-    [[ ${NODES:-${#nodes[@]}} == "${#nodes[@]}" ]] || log::warn "the cluster has ${#nodes[@]} node(s), not ${NODES}; for another one: make kind-down"
+    [[ ${NODES:-${#nodes[@]}} == "${#nodes[@]}" ]] || log::warn "the cluster has ${#nodes[@]} node(s), not ${NODES}; to change the number, first run: make kind-down"
     docker start "${nodes[@]}" >/dev/null
     for node in "${nodes[@]}"; do
-      kind::booted "${node}"
+      kind::wait_for_boot "${node}"
     done
-    # Another clone of this repository may have made the cluster.
-    kind::is_complete || log::die "the cluster ${KIND_CLUSTER_NAME} is not complete; unless another clone is creating it, delete it: make kind-down"
-    kind::run export kubeconfig --kubeconfig="${KUBECONFIG_FILE}" >/dev/null 2>&1 || log::die "kind cannot write ${KUBECONFIG_FILE}"
+    # Another clone of this repository may have created the cluster.
+    kind::is_complete || log::die "cluster ${KIND_CLUSTER_NAME} is only partially created; unless another clone is still creating it, run: make kind-down"
+    kind::run export kubeconfig --kubeconfig="${KUBECONFIG_FILE}" >/dev/null 2>&1 || log::die "failed to write ${KUBECONFIG_FILE}"
     if [[ $(docker inspect --format='{{.Image}}' "${nodes[0]}") != $(docker image inspect --format='{{.Id}}' "${KIND_IMAGE}") ]]; then
-      log::warn "the cluster runs an older ${KIND_IMAGE}; for the new one: make kind-down kind-up"
+      log::warn "the cluster runs an older ${KIND_IMAGE}; to update it, run: make kind-down kind-up"
     fi
     kind::start "${COMPONENTS[@]}"
   fi
-  log::step "waiting for the nodes"
-  # kubectl catches Ctrl-C, and the loop would go on.
+  log::step "waiting for the nodes to be Ready"
+  # kubectl handles Ctrl-C itself, so the loop would otherwise continue.
   trap 'exit 130' INT
-  # At first there may be no answer, if they were stopped.
+  # Retry because the API server may still be starting if the nodes were stopped.
   deadline=$((SECONDS + 600))
   until kind::kubectl wait --for=condition=Ready node --all --timeout=60s >/dev/null 2>&1; do
-    (( SECONDS < deadline )) || log::die "the nodes are not ready: $(kind::kubectl get nodes 2>&1)"
+    (( SECONDS < deadline )) || log::die "timed out waiting for the nodes to be Ready: $(kind::kubectl get nodes 2>&1)"
     sleep 1
   done
   cat <<END
@@ -218,12 +223,13 @@ kind::down() {
   if [[ -n $(kind::nodes) ]]; then
     log::step "deleting the cluster"
     images=$(kind::nodes | xargs docker inspect --format='{{.Image}}' | sort --unique)
-    # As 'kind delete cluster' does, which may not be built any more.
-    kind::nodes | xargs docker rm --force --volumes >/dev/null || log::die "the nodes cannot be deleted"
-    # Each takes a gigabyte, and has no name any more if it was built again since.
+    # Equivalent to 'kind delete cluster', but also works if the kind binary was deleted.
+    kind::nodes | xargs docker rm --force --volumes >/dev/null || log::die "failed to delete the nodes"
+    # Remove node images (about 1 GB each) that a later build has left untagged.
     docker images --quiet --no-trunc --filter=dangling=true | grep --fixed-strings "${images}" | xargs --no-run-if-empty docker rmi >/dev/null 2>&1 || true
   fi
-  # Another cluster may have begun to use it since. Docker would remove it under one that is stopped, which could not start again.
+  # Keep the network if another cluster uses it. Docker allows removing the network of a stopped
+  # cluster, which then cannot start again.
   if [[ -f ${KIND_DIR}/network && -z $(docker ps --all --quiet --filter=network=kind) ]]; then
     docker network rm kind >/dev/null 2>&1 || true
   fi
@@ -232,11 +238,12 @@ kind::down() {
   log::step "down"
 }
 
-# kind::node prints the node on which pods run: with one worker, that is where all of them are.
+# kind::node prints the name of the last node. With at most one worker, that node runs the test
+# pods.
 kind::node() {
   local node
   node=$(kind::nodes | sed -n '$p')
-  [[ -n ${node} ]] || log::die "the cluster is not up"
+  [[ -n ${node} ]] || log::die "the cluster is not running"
   echo "${node}"
 }
 
@@ -247,8 +254,8 @@ kind::start() {
   [[ -z ${EVICTION_HARD:-} ]] || flags+=("--eviction-hard=${EVICTION_HARD}")
   for name in "$@"; do
     if [[ ${name} == kubelet ]]; then
-      # What is given now wins over the node's own flags, until the next start.
-      # shellcheck disable=SC2016 # For the node's shell.
+      # These flags override the node's own flags until the next start.
+      # shellcheck disable=SC2016 # Expanded by the node's shell.
       docker exec "${node}" bash -o errexit -c '
         mkdir -p /run/systemd/system/kubelet.service.d
         printf "[Service]\nEnvironmentFile=/run/kubelet.env\n" >/run/systemd/system/kubelet.service.d/20-flags.conf
@@ -257,10 +264,10 @@ kind::start() {
     fi
     docker exec "${node}" systemctl start "${name}"
   done
-  # containerd says itself when it has started.
+  # Only the kubelet needs polling, because containerd notifies systemd when it is ready.
   if [[ $* == *kubelet* ]]; then
     docker exec "${node}" timeout 600 bash -c 'until curl --noproxy 127.0.0.1 --silent --fail --output /dev/null http://127.0.0.1:10248/healthz; do sleep 0.1; done' ||
-      log::die "the kubelet of ${node} does not answer; its log: docker exec ${node} journalctl --unit=kubelet"
+      log::die "the kubelet on ${node} did not become healthy; see: docker exec ${node} journalctl --unit=kubelet"
   fi
 }
 
@@ -269,7 +276,7 @@ kind::stop() {
 }
 
 kind::kill() {
-  # Without the second command, systemd would start them again.
+  # 'systemctl stop' prevents systemd from restarting the killed units.
   docker exec "$(kind::node)" bash -c 'systemctl kill --kill-who=main --signal=KILL "$@"; systemctl stop "$@"' bash "$@"
 }
 
@@ -277,17 +284,18 @@ kind::status() {
   case "$*" in
     "") kind::node >/dev/null; kind::kubectl get nodes --request-timeout=5s ;;
     "-o json") kind::status_json ;;
-    *) log::die "status can be followed by '-o json' and nothing else, not by '$*'" ;;
+    *) log::die "invalid arguments '$*'; usage: status [-o json]" ;;
   esac
 }
 
-# kind::status_json prints what hack/local-up-cluster.sh prints, with paths that lead into the node.
+# kind::status_json prints the status in the format of hack/local-up-cluster.sh. The paths point
+# into the node's filesystem.
 kind::status_json() {
   local node init name
   node=$(kind::node)
   init=$(docker inspect --format='{{.State.Pid}}' "${node}")
   for name in "${COMPONENTS[@]}"; do
-    # Not pgrep --ns: to all but root, the namespaces of root's processes look the same.
+    # 'pgrep --ns' would require root to read the namespaces of root's processes.
     echo "${name} $(docker top "${node}" -eo pid,comm | awk -v name="${name}" '$2 == name && !found++ { print $1 }')"
   done | jq --raw-input --null-input --arg kubeconfig "${KUBECONFIG_FILE}" --arg root "/proc/${init}/root" --argjson workers "$(kind::nodes | grep -vc control-plane || true)" '
     {
@@ -311,14 +319,14 @@ main() {
   (( $# == 0 )) || shift
   case "${command}" in
     start|stop|kill|restart)
-      (( $# > 0 )) || log::die "name one or more of: ${COMPONENTS[*]}"
+      (( $# > 0 )) || log::die "specify at least one component: ${COMPONENTS[*]}"
       for name in "$@"; do
-        [[ " ${COMPONENTS[*]} " == *" ${name} "* ]] || log::die "no component '${name}' here; there are: ${COMPONENTS[*]}"
+        [[ " ${COMPONENTS[*]} " == *" ${name} "* ]] || log::die "unknown component '${name}'; valid components: ${COMPONENTS[*]}"
       done ;;&
     up|down)
       mkdir -p "${KIND_DIR}"
       exec 9>"${KIND_DIR}/lock"
-      flock -w 1200 9 || log::die "another hack/kind.sh is at work on ${KIND_DIR}" ;;&
+      flock -w 1200 9 || log::die "another hack/kind.sh process holds the lock on ${KIND_DIR}" ;;&
     restart) kind::stop "$@"; kind::start "$@" ;;
     up|down|status|start|stop|kill) "kind::${command}" "$@" ;;
     -h|--help) usage ;;

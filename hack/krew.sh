@@ -14,18 +14,18 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# Packs kubectl dynamic for krew, the package manager for plugins of kubectl: an archive for
-# each platform, and the manifest dynamic.yaml, in _output/krew.
+# Packages kubectl dynamic for krew, the kubectl plugin manager. Writes one archive per platform and
+# the manifest dynamic.yaml to _output/krew.
 #
 # Usage: hack/krew.sh [url]
 #
-# The URL is that of the directory from which the archives will be served. Without one, the
-# manifest is for a local installation:
+# The URL is the directory that will serve the archives. Omit it to install locally:
 #
-#   kubectl krew install --manifest=_output/krew/dynamic.yaml --archive=_output/krew/kubectl-dynamic-linux-amd64.tar.gz
+#   kubectl krew install --manifest=_output/krew/dynamic.yaml \
+#     --archive=_output/krew/kubectl-dynamic-linux-amd64.tar.gz
 #
 # Environment:
-#   PLATFORMS   such as "linux/amd64 darwin/arm64" (that of this machine)
+#   PLATFORMS   for example, "linux/amd64 darwin/arm64" (default: the host platform)
 
 set -o errexit -o nounset -o pipefail
 
@@ -36,7 +36,7 @@ KREW_OUT=${REPO_ROOT}/_output/krew
 URL=${1:-file://${KREW_OUT}}
 PLATFORMS=${PLATFORMS:-$(go env GOOS)/$(go env GOARCH)}
 VERSION=$(version::default)
-# Krew does not count what is after a plus sign, and would never upgrade to the next one.
+# krew ignores build metadata after a plus sign, so it would never detect an upgrade.
 VERSION=${VERSION/+/-}
 
 cd "${REPO_ROOT}"
@@ -51,12 +51,12 @@ metadata:
 spec:
   version: ${VERSION}
   homepage: https://kep.k8s.io/5972
-  shortDescription: Add containers to running pods, and remove them
+  shortDescription: Add and remove containers in running pods
   description: |
-    Runs commands in containers of their own in running pods, adds, lists,
-    replaces and removes containers. The rest of the pod goes on as it is.
+    Adds, lists, replaces and removes containers in running pods, and runs commands
+    in temporary containers. The pod's other containers keep running.
   caveats: |
-    The cluster needs the feature gate DynamicContainers.
+    The DynamicContainers feature gate must be enabled in the cluster.
   platforms:
 END
 for platform in ${PLATFORMS}; do
@@ -65,7 +65,7 @@ for platform in ${PLATFORMS}; do
   archive=kubectl-dynamic-${os}-${arch}.tar.gz
   GO_OUT=${KREW_OUT}/${os}-${arch} GOTAGS=notest GOOS=${os} GOARCH=${arch} "${REPO_ROOT}/hack/build.sh" kubectl-dynamic
   cp "${REPO_ROOT}/LICENSE" "${KREW_OUT}/${os}-${arch}"
-  # The same commit and the same Go give the same bytes: krew refuses archives with another checksum.
+  # The archive must be reproducible, because krew rejects it if the checksum differs.
   tar --create --directory="${KREW_OUT}/${os}-${arch}" --format=gnu --mtime=@0 --owner=0 --group=0 --numeric-owner --mode='u=rwX,go=rX' "${bin}" LICENSE |
     gzip --no-name >"${KREW_OUT}/${archive}"
   cat >>"${KREW_OUT}/dynamic.yaml" <<END
@@ -78,4 +78,4 @@ for platform in ${PLATFORMS}; do
     bin: ${bin}
 END
 done
-log::step "packed into ${KREW_OUT}"
+log::step "wrote the archives and the manifest to ${KREW_OUT}"

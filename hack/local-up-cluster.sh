@@ -14,16 +14,16 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# Runs a real single-node Kubernetes cluster on this machine: etcd, the control
-# plane, containerd with runc and CNI, kubelet and kube-proxy. There is no DNS
-# for services, because there is no CoreDNS image.
+# Runs a single-node Kubernetes cluster on the host: etcd, the control plane, containerd with runc
+# and CNI, the kubelet and kube-proxy. The cluster has no DNS, because no CoreDNS image is
+# available.
 
 set -o errexit -o nounset -o pipefail
 
 # shellcheck source=hack/lib/common.sh
 source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
-# A component's file has its name: start::<name> starts it, ready::<name> tells when it
-# works. The other files are named for what they do.
+# Each component has a file that defines start::<name> and the readiness check ready::<name>. The
+# other files contain shared helpers.
 for file in "${REPO_ROOT}"/hack/lib/cluster/*.sh; do
   # shellcheck source=/dev/null
   source "${file}"
@@ -34,30 +34,31 @@ usage() {
 Usage: hack/local-up-cluster.sh [-o <dir with binaries>] [command]
 
 Commands:
-  (none)                  start the cluster and stay in the foreground; Ctrl-C ends it
-                          (with ENABLE_DAEMON=true: start it and return)
-  up                      start the cluster and return; starts again what is not running,
-                          or was built again since
-  down                    end the cluster and remove all that it put on this machine
-  status [-o json]        show what runs; fails if anything does not. For programs: where
-                          kubeconfig, runtime and kubelet are, and name, state ("running"
-                          or "stopped"), pid (or null) and log of each component
-  restart <component>...  end and start components, with new binaries; variables given
-                          now (FEATURE_GATES, KUBELET_FLAGS, ...) win over those of 'up'
-                          for as long as this component runs
-  stop <component>...     end components
-  kill <component>...     end components with SIGKILL
-  start <component>...    start components again; with all of them, a cluster goes on after
-                          a reboot of the machine
+  (none)                  start the cluster in the foreground, and stop it on Ctrl-C
+                          (with ENABLE_DAEMON=true, the same as 'up')
+  up                      start the cluster in the background; if it already exists, restart
+                          the components that have stopped or were rebuilt
+  down                    stop the cluster and revert its changes to the host
+  status [-o json]        show the status of each component, and fail if any is not running;
+                          JSON includes the kubeconfig, runtime and kubelet paths, and each
+                          component's name, state ("running" or "stopped"), pid (or null)
+                          and log
+  restart <component>...  restart components with the current binaries; environment
+                          variables (FEATURE_GATES, KUBELET_FLAGS, ...) override the values
+                          from 'up' until the component next starts
+  stop <component>...     stop components
+  kill <component>...     stop components with SIGKILL
+  start <component>...    start stopped components; after a host reboot, start all of them
+                          to resume the cluster
 
 Components: ${COMPONENTS[*]}
 
-Environment, with the meaning it has for upstream's script. These and more are in
-hack/lib/cluster/settings.sh:
+Environment variables have the same meaning as in upstream's script. For the full list, see
+hack/lib/cluster/settings.sh.
   FEATURE_GATES RUNTIME_CONFIG LOG_LEVEL KUBELET_FLAGS CONTAINER_RUNTIME_ENDPOINT
   API_SECURE_PORT SERVICE_CLUSTER_IP_RANGE ALLOW_PRIVILEGED ENABLE_ADMISSION_PLUGINS
   KUBE_CONTROLLERS START_MODE ENABLE_DAEMON GO_OUT CERT_DIR LOG_DIR ...
-and for more flags:
+To pass additional flags to a component:
   ETCD_FLAGS CONTAINERD_FLAGS APISERVER_FLAGS CONTROLLER_MANAGER_FLAGS SCHEDULER_FLAGS
   KUBELET_FLAGS PROXY_FLAGS
 END
@@ -65,19 +66,19 @@ END
 
 cluster::lock() {
   exec 9>"${CLUSTER_DIR}/lock"
-  flock -w 300 9 || log::die "another hack/local-up-cluster.sh is at work on ${CLUSTER_DIR}"
+  flock -w 300 9 || log::die "another hack/local-up-cluster.sh process holds the lock on ${CLUSTER_DIR}"
 }
 
 cluster::require_up() {
-  [[ -f ${SETTINGS_FILE} ]] || log::die "the cluster is not up"
+  [[ -f ${SETTINGS_FILE} ]] || log::die "the cluster is not running"
   local name
-  (( $# > 0 )) || log::die "name one or more of: ${COMPONENTS[*]}"
+  (( $# > 0 )) || log::die "specify at least one component: ${COMPONENTS[*]}"
   for name in "$@"; do
-    wanted "${name}" || log::die "no component '${name}' here; there are: $(components | paste -sd ' ')"
+    component_enabled "${name}" || log::die "component '${name}' is not part of this cluster; valid components: $(components | paste -sd ' ')"
   done
 }
 
-# cluster::foreground watches the cluster until Ctrl-C, then ends it.
+# cluster::foreground starts the cluster, monitors it, and stops it on Ctrl-C.
 cluster::foreground() {
   local name reported=" "
   trap 'echo; cluster::lock; cluster::down; trap - EXIT; exit 0' INT TERM
@@ -87,13 +88,13 @@ cluster::foreground() {
   flock -u 9
   echo "Press Ctrl-C to shut it down."
   while :; do
-    # 'wait' lets the trap run at once.
+    # Unlike a foreground sleep, 'wait' lets the trap run immediately.
     sleep 1 9>&- & wait $! || true
     for name in $(components); do
       if [[ ${reported} != *" ${name} "* ]] && ! daemon::pid "${name}" >/dev/null; then
-        # Somebody may be restarting it.
+        # Check again under the lock, because another process may be restarting the component.
         flock 9
-        daemon::pid "${name}" >/dev/null || { log::warn "${name} ended unexpectedly, see ${LOG_DIR}/${name}.log"; reported+="${name} "; }
+        daemon::pid "${name}" >/dev/null || { log::warn "${name} exited unexpectedly, see ${LOG_DIR}/${name}.log"; reported+="${name} "; }
         flock -u 9
       fi
     done
@@ -114,7 +115,7 @@ main() {
   command=${1:-}
   (( $# == 0 )) || shift
   if (( EUID != 0 )); then
-    command -v sudo >/dev/null || log::die "must run as root: it makes containers, networks and cgroups"
+    command -v sudo >/dev/null || log::die "must run as root to create containers, networks and cgroups"
     exec sudo --preserve-env PATH="${PATH}" "${REPO_ROOT}/hack/local-up-cluster.sh" ${GO_OUT:+-o "${GO_OUT}"} ${command:+"${command}"} "$@"
   fi
   if [[ -z ${command} && ${ENABLE_DAEMON:-false} == true ]]; then
@@ -129,7 +130,7 @@ main() {
     restart) cluster::require_up "$@"; cluster::lock; daemon::stop "$@"; cluster::start "$@" ;;
     kill) cluster::require_up "$@"; cluster::lock; daemon::kill "$@" ;;
     stop) cluster::require_up "$@"; cluster::lock; daemon::stop "$@" ;;
-    start) cluster::require_up "$@"; cluster::lock; host::prepare_again; cluster::start "$@" ;;
+    start) cluster::require_up "$@"; cluster::lock; host::prepare_after_reboot; cluster::start "$@" ;;
     *) usage >&2; exit 2 ;;
   esac
 }

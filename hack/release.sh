@@ -14,21 +14,23 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# Builds a release: what upstream publishes under the same names, in the same layout, with our changes.
+# Builds patched release archives with the same names and layout as upstream's, in _output/release:
 #
-#   _output/release/kubernetes-server-<platform>.tar.gz   the programs, and images of the control plane and kube-proxy, as
-#                                                         'kind build node-image --type file' takes them
-#   _output/release/kubernetes-client-<platform>.tar.gz   kubectl, kubectl-convert and kubectl-dynamic
-#   _output/release/kubernetes-<platform>.spdx.json       what the programs and images are made of
-#   _output/release/SHA256SUMS
+#   kubernetes-server-<platform>.tar.gz   binaries, and the control plane and kube-proxy images;
+#                                         usable with 'kind build node-image --type file'
+#   kubernetes-client-<platform>.tar.gz   kubectl, kubectl-convert and kubectl-dynamic
+#   kubernetes-<platform>.spdx.json       software bill of materials
+#   SHA256SUMS
 #
-# The same commit gives the same bytes with the same Go, pigz and (for the image of kube-proxy) Debian packages.
+# The output is reproducible for the same commit and the same versions of Go, pigz and (for the
+# kube-proxy image) the Debian packages.
 #
 # Environment:
-#   KUBE_BUILD_PLATFORMS   "linux/amd64 linux/arm64 darwin/arm64" (that of this machine). The server archive of another
-#                          platform has no images: iptables cannot be built here for it. Make that one on such a machine
-#   GOTOOLCHAIN            such as go1.26.10 (the Go with which upstream builds that release, which the module proxy has)
-#   KUBE_GIT_VERSION       (v1.37.2+dynamic.N; docs/CHANGELOG.md says what it means, and must have an entry for it)
+#   KUBE_BUILD_PLATFORMS   for example, "linux/amd64 darwin/arm64" (default: the host platform).
+#                          Only the host platform's server archive includes images, because
+#                          iptables is copied from the host.
+#   GOTOOLCHAIN            for example, go1.26.10 (default: the Go version of the upstream release)
+#   KUBE_GIT_VERSION       must have an entry in docs/CHANGELOG.md (default: v1.37.2+dynamic.N)
 
 set -o errexit -o nounset -o pipefail
 
@@ -45,23 +47,24 @@ export GOTOOLCHAIN
 HOST=$(go env GOHOSTOS)/$(go env GOHOSTARCH)
 export KUBE_GIT_VERSION=${KUBE_GIT_VERSION:-$(version::default)}
 SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git -C "${REPO_ROOT}" log -1 --format=%ct)}
-# The order of sorted files must not depend on the user's language.
+# File sort order must not depend on the user's locale.
 export SOURCE_DATE_EPOCH LC_ALL=C
 
-# release::compress compresses so that neither the number of cores nor the time shows.
+# release::compress compresses stdin. The output does not depend on the CPU count or the time.
 release::compress() {
   pigz --no-name --no-time --processes 2
 }
 
-# release::archive packs the folder 'kubernetes' in $2 as $1.tar.gz.
+# release::archive archives the directory $2/kubernetes as $1.tar.gz.
 release::archive() {
   log::step "  $1.tar.gz"
   tar --create --sort=name --format=gnu --mtime="@${SOURCE_DATE_EPOCH}" --owner=0 --group=0 --numeric-owner --mode='u=rwX,go=rX' \
     --directory="$2" kubernetes | release::compress >"${RELEASE_OUT}/$1.tar.gz"
 }
 
-# release::source packs the sources as upstream does. Git writes the names of tags and branches into hack/lib/version.sh, from which a
-# build of these sources has its version. So it is asked in a repository that has the tag of the release, and nothing else.
+# release::source archives the sources as upstream does. 'git archive' writes tag and branch names
+# into hack/lib/version.sh, which determines the version of a build from these sources. The function
+# therefore uses a temporary repository that contains only the release tag.
 release::source() {
   local repository=${WORK}/src.git archive=${WORK}/kubernetes-src.tar.gz
   git init --quiet --bare --template= "${repository}"
@@ -70,15 +73,16 @@ release::source() {
   git -C "${repository}" update-ref "refs/tags/${KUBE_GIT_VERSION}" "$(git -C "${TREE}" rev-parse "composed^{commit}")"
   git -C "${repository}" archive "refs/tags/${KUBE_GIT_VERSION}" | release::compress >"${archive}"
   tar --extract --to-stdout --file="${archive}" hack/lib/version.sh | grep --fixed-strings "'tag: ${KUBE_GIT_VERSION}'" >/dev/null ||
-    log::die "the sources do not say that they are ${KUBE_GIT_VERSION}"
+    log::die "hack/lib/version.sh in the source archive does not contain the tag ${KUBE_GIT_VERSION}"
 }
 
-# release::images adds the images of the control plane and of kube-proxy to the server archive in $2, from the programs in $1.
+# release::images builds the control plane and kube-proxy images from the binaries in $1 and adds
+# them to the server archive directory $2.
 release::images() {
   iptables::files | sed 's|^/||' | tar --create --sort=name --format=gnu --mtime=@0 --owner=0 --group=0 --numeric-owner --dereference \
     --directory=/ --files-from=- >"${WORK}/iptables.tar"
   go build -C "${REPO_ROOT}/build/images" -o "${WORK}/assemble" .
-  # Nothing is in -out: what is there would become part of the image of kube-proxy, for nodes that run e2e tests.
+  # Pass an empty -out directory. Any e2e images in it would be bundled with the kube-proxy image.
   mkdir -p "${WORK}/none"
   "${WORK}/assemble" -server "$2" -bin "$1" -iptables "${WORK}/iptables.tar" -out "${WORK}/none"
   local image
@@ -88,25 +92,25 @@ release::images() {
   iptables::licenses "$2/kubernetes/LICENSES/debian"
 }
 
-# release::platform makes the archives of one platform, such as linux/arm64.
+# release::platform builds the archives for one platform, such as linux/arm64.
 release::platform() {
   local platform=$1 tag=${1/\//-}
-  local bin=${WORK}/bin/${tag} client=${WORK}/client/${tag} server=${WORK}/server/${tag} what=(kubectl kubectl-convert kubectl-dynamic) programs debian=''
+  local bin=${WORK}/bin/${tag} client=${WORK}/client/${tag} server=${WORK}/server/${tag} targets=(kubectl kubectl-convert kubectl-dynamic) binaries debian=''
   if [[ ${platform} == linux/* ]]; then
-    what+=(kubernetes)
+    targets+=(kubernetes)
     if [[ ${platform} == "${HOST}" ]]; then
       deps::require iptables nftables ipset kmod
-      # shellcheck disable=SC2016 # Variables of dpkg-query.
+      # shellcheck disable=SC2016 # Expanded by dpkg-query.
       debian=$(iptables::packages | xargs dpkg-query --show --showformat='${Package}=${Version} ')
     fi
   fi
   log::step "${platform}"
-  GOTAGS=notest GOOS=${platform%/*} GOARCH=${platform#*/} GO_OUT=${bin} "${REPO_ROOT}/hack/build.sh" "${what[@]}"
+  GOTAGS=notest GOOS=${platform%/*} GOARCH=${platform#*/} GO_OUT=${bin} "${REPO_ROOT}/hack/build.sh" "${targets[@]}"
   mkdir -p "${client}/kubernetes/client/bin" "${server}/kubernetes/server/bin"
-  # The script for completion is no program.
-  mapfile -t programs < <(printf '%s\n' "${bin}"/kube* | grep --invert-match _complete-)
+  # Exclude the shell completion script, which is not a Go binary.
+  mapfile -t binaries < <(printf '%s\n' "${bin}"/kube* | grep --invert-match _complete-)
   "${WORK}/sbom" -version "${KUBE_GIT_VERSION}" -epoch "${SOURCE_DATE_EPOCH}" -licenses "${client}/kubernetes/LICENSES/vendor" \
-    -debian "${debian}" "${programs[@]}" >"${RELEASE_OUT}/kubernetes-${tag}.spdx.json"
+    -debian "${debian}" "${binaries[@]}" >"${RELEASE_OUT}/kubernetes-${tag}.spdx.json"
   cp "${REPO_ROOT}/LICENSE" "${client}/kubernetes/LICENSES/"
   cp -r "${TREE}/LICENSES/third_party" "${client}/kubernetes/LICENSES/"
   cp --link "${bin}"/kubectl* "${client}/kubernetes/client/bin/"
@@ -117,7 +121,7 @@ release::platform() {
     if [[ ${platform} == "${HOST}" ]]; then
       release::images "${bin}" "${server}"
     else
-      log::warn "kubernetes-server-${tag}.tar.gz has no images; make it on a machine of that platform"
+      log::warn "kubernetes-server-${tag}.tar.gz has no images; to include them, build on a ${platform} host"
     fi
     cp --link --force "${bin}"/kube* "${server}/kubernetes/server/bin/"
     echo "${KUBE_GIT_VERSION}" >"${server}/kubernetes/version"
@@ -130,13 +134,13 @@ main() {
   local platform platforms
   read -ra platforms <<<"${KUBE_BUILD_PLATFORMS:-${HOST}}"
   if ! grep --quiet --line-regexp --fixed-strings "## ${KUBE_GIT_VERSION}" "${REPO_ROOT}/docs/CHANGELOG.md"; then
-    log::die "docs/CHANGELOG.md has no entry '## ${KUBE_GIT_VERSION}': say what is new in it"
+    log::die "docs/CHANGELOG.md has no entry '## ${KUBE_GIT_VERSION}'; add the release notes"
   fi
   if [[ -n $(git -C "${REPO_ROOT}" status --porcelain) ]]; then
-    log::warn "not everything is committed: nobody else can build this again"
+    log::warn "the working tree has uncommitted changes, so this release is not reproducible"
   fi
   deps::require pigz
-  log::step "${KUBE_GIT_VERSION}, with $(go env GOVERSION)"
+  log::step "building ${KUBE_GIT_VERSION} with $(go env GOVERSION)"
   rm -rf "${RELEASE_OUT}" "${WORK}"
   mkdir -p "${RELEASE_OUT}" "${WORK}"
   go build -C "${REPO_ROOT}/build/sbom" -o "${WORK}/sbom" .
@@ -148,7 +152,7 @@ main() {
   cd "${RELEASE_OUT}"
   sha256sum -- * >"${WORK}.sums"
   mv "${WORK}.sums" SHA256SUMS
-  log::step "${KUBE_GIT_VERSION} is in ${RELEASE_OUT}"
+  log::step "wrote ${KUBE_GIT_VERSION} to ${RELEASE_OUT}"
   ls -l
 }
 

@@ -15,24 +15,24 @@
 # limitations under the License.
 
 
-# Runs upstream's conformance specs on three kind clusters beside each other, and compares what came out:
-#   upstream   Kubernetes as it was released, without our changes
-#   off        with our changes, the feature gates off
-#   on         the feature gates on
+# Runs upstream's conformance specs on three kind clusters concurrently and compares the results:
+#   upstream   unpatched Kubernetes
+#   off        patched, with the feature gates disabled
+#   on         patched, with the feature gates enabled
 #
 # Usage: hack/test-conformance.sh [focus]
 #
-# The focus is a regular expression for the names of the specs; without one: [Conformance], and [NodeConformance]
-# of sig-node but for [Slow], as upstream's own jobs run them.
+# The focus is a regular expression for spec names. By default, the script runs the same specs as
+# upstream's jobs: [Conformance], and sig-node's [NodeConformance] except [Slow].
 #
-# What has a result is not run again, so a run that was interrupted (Ctrl-C) goes on where it was. To begin anew, delete
-# _output/test/conformance. A spec that fails on one cluster and passes on another gets a second try.
+# Specs that already have a result are skipped, so an interrupted run resumes. To start over, delete
+# _output/test/conformance. A spec that fails on one cluster and passes on another is retried once.
 #
 # Environment:
-#   PROCS    how many specs run at a time on each cluster (4)
-#   TIMEOUT  after which specs are interrupted, per cluster (3h); there is no result of those that did not run by then
+#   PROCS    number of parallel specs per cluster (default: 4)
+#   TIMEOUT  timeout per cluster (default: 3h); specs that have not run by then have no result
 #
-# Fails if a spec passes without our changes, and does not with them.
+# Fails if a spec passes on the unpatched cluster but not on a patched cluster.
 
 set -o errexit -o nounset -o pipefail
 
@@ -45,7 +45,7 @@ OUT=${REPO_ROOT}/_output/test/conformance
 SELECTION=--label-filter='Conformance || sig-node && NodeConformance && !Slow'
 (( $# == 0 )) || SELECTION=--focus=$1
 
-# conformance::results prints a JSON object for every spec in a report of ginkgo that has a result.
+# conformance::results prints a JSON object for each completed spec in the ginkgo report $1.
 conformance::results() {
   jq --compact-output '.[].SpecReports[] | select(.LeafNodeType == "It" and (.State | IN("skipped", "pending", "interrupted", "aborted") | not) and
       (.Failure.Message // "" | startswith("A suite timeout") | not)) | {
@@ -56,16 +56,17 @@ conformance::results() {
     }' "$1"
 }
 
-# conformance::select lists the specs that are to run, without those that hack/test-e2e.sh does not run.
+# conformance::select writes the specs to run to selected.json, excluding known failures.
 conformance::select() {
   local skips
   mapfile -t skips < <(e2e::known_failures kind | cut -f 1)
   "${GO_OUT}/ginkgo" run --dry-run --silence-skips "${SELECTION}" "${skips[@]/#/--skip=}" --output-dir="${OUT}" --json-report=report.json \
-    "${GO_OUT}/e2e.test" -- --provider=local >"${OUT}/selected.log" 2>&1 || log::die "ginkgo cannot list the specs; see ${OUT}/selected.log"
+    "${GO_OUT}/e2e.test" -- --provider=local >"${OUT}/selected.log" 2>&1 || log::die "failed to list the specs; see ${OUT}/selected.log"
   conformance::results "${OUT}/report.json" >"${OUT}/selected.json"
 }
 
-# conformance::compare runs a jq program on the selected specs: each has its last result of every cluster on which it ran.
+# conformance::compare runs the jq program $1 on the selected specs. Each spec includes its latest
+# result from every cluster that ran it.
 conformance::compare() {
   jq --null-input --raw-output --slurpfile selected "${OUT}/selected.json" \
     --slurpfile upstream "${OUT}/upstream.json" --slurpfile off "${OUT}/off.json" --slurpfile on "${OUT}/on.json" "
@@ -74,7 +75,7 @@ conformance::compare() {
     [\$selected[].name | {name: ., results: (. as \$name | \$results | map_values(.[\$name] // empty))}] | $1"
 }
 
-# conformance::run runs on the cluster $1 the specs that standard input names, and keeps the results.
+# conformance::run reads spec names from stdin, runs them on cluster $1, and saves the results.
 conformance::run() {
   local cluster=$1 names focus
   mapfile -t names
@@ -86,23 +87,24 @@ conformance::run() {
   rm -f "${OUT}/${cluster}/report.json"
   (
     export LOCAL_UP_CLUSTER=${REPO_ROOT}/hack/kind.sh DYNAMIC_CLUSTER_NAME=conformance-${cluster} KIND_DIR=${OUT}/${cluster} TEST_OUT=${OUT}/${cluster}
-    # Some specs need two on which pods run.
+    # Some specs need two schedulable nodes.
     export NODES=3
     [[ ${cluster} == on ]] || export FEATURE_GATES=
     [[ ${cluster} != upstream ]] || export NODE_IMAGES="${KIND_UPSTREAM_IMAGE} ${KIND_UPSTREAM_IMAGE} ${KIND_UPSTREAM_IMAGE}"
-    # Another one may be left of a run that was interrupted.
+    # An interrupted run may have left a cluster behind.
     "${LOCAL_UP_CLUSTER}" down
     trap '"${LOCAL_UP_CLUSTER}" down' EXIT
     "${LOCAL_UP_CLUSTER}" up && kind::run load image-archive --name="${DYNAMIC_CLUSTER_NAME}" "${OUT}/images.tar" || exit 1
-    # The same seed is the same order: a run that is interrupted has results of the same specs on all clusters.
+    # A fixed seed gives all clusters the same spec order, so partial results are comparable.
     "${REPO_ROOT}/hack/test-e2e.sh" "${focus[0]#--focus=}" "${focus[@]:1}" --seed=1 --procs="${PROCS:-4}" --timeout="${TIMEOUT:-3h}" --json-report=report.json
   ) >"${OUT}/${cluster}.log" 2>&1 || true
   [[ -f ${OUT}/${cluster}/report.json ]] || log::die "the specs did not run; see ${OUT}/${cluster}.log: $(tail -n 1 "${OUT}/${cluster}.log")"
   conformance::results "${OUT}/${cluster}/report.json" >>"${OUT}/${cluster}.json"
 }
 
-# conformance::run_all runs on every cluster the specs that the jq program $1 selects for it, given its results as $own.
-# The clusters run beside each other: many specs wait most of the time, and some must have a cluster for themselves.
+# conformance::run_all runs specs on all clusters. The jq filter $1 selects the specs for each
+# cluster, with that cluster's previous result in $own. The clusters run concurrently, because many
+# specs are mostly idle and serial specs occupy an entire cluster.
 conformance::run_all() {
   local cluster run failed=0
   runs=()
@@ -117,11 +119,11 @@ conformance::run_all() {
   return "${failed}"
 }
 
-# conformance::interrupt ends what runs. What has a result by then is kept.
+# conformance::interrupt stops all runs and preserves the results of completed specs.
 conformance::interrupt() {
   local run
   trap '' INT TERM HUP
-  log::warn "interrupted; keeping the results, and deleting the clusters"
+  log::warn "interrupted; saving the results and deleting the clusters"
   for run in "${runs[@]}"; do
     kill -INT -- "-${run}" 2>/dev/null || true
   done
@@ -136,35 +138,35 @@ main() {
     log::die "the nodes need more inotify instances; run: sudo sysctl fs.inotify.max_user_instances=1024 fs.inotify.max_user_watches=524288"
   mkdir -p "${OUT}"
   exec {lock}>"${OUT}/lock"
-  flock --nonblock "${lock}" || log::die "the conformance specs run already, or what an earlier run left has not ended"
+  flock --nonblock "${lock}" || log::die "another conformance run is in progress, or processes from an earlier run have not exited"
   "${REPO_ROOT}/hack/kind-image.sh"
   "${REPO_ROOT}/hack/kind-image.sh" upstream
   "${REPO_ROOT}/hack/conformance-images.sh" "${OUT}/images.tar"
   touch "${OUT}"/{upstream,off,on}.json
   conformance::select
 
-  # Each run in a process group of its own, which can be interrupted.
+  # Give each run its own process group so that it can be interrupted.
   set -o monitor
   trap conformance::interrupt INT TERM HUP
-  # shellcheck disable=SC2016 # For jq.
+  # shellcheck disable=SC2016 # Expanded by jq.
   {
     conformance::run_all '$own == null'
-    # A second try for what may have failed by chance.
+    # Retry possible flakes.
     conformance::run_all '$own.state == "failed" and any(.results[]; .state == "passed")'
   }
 
   echo
-  # shellcheck disable=SC2016 # For jq.
+  # shellcheck disable=SC2016 # Expanded by jq.
   conformance::compare '
     def count($cluster; $state): map(select((.results[$cluster].state // "not run") == $state)) | length;
     . as $specs | (["cluster", "passed", "failed", "not run"], ("upstream", "off", "on" | . as $cluster | [., ($specs | count($cluster; "passed", "failed", "not run"))])
       | @tsv),
-    "", "Not the same on all:",
+    "", "Results that differ between clusters:",
     (map(select([.results[].state] | unique | length > 1) | "  \(.name)\n      \(.results | map_values(.state + " " + .why) | tojson)") | .[], if . == [] then "  none" else empty end),
-    "", "Fail on all:", (.[] | select(.results != {} and all(.results[]; .state == "failed")) | "  \(.name)\n      \(.results | map(.why) | first)")' | tee "${OUT}/report.txt"
-  # Those that have no result with our changes are no success either.
+    "", "Failed on all clusters:", (.[] | select(.results != {} and all(.results[]; .state == "failed")) | "  \(.name)\n      \(.results | map(.why) | first)")' | tee "${OUT}/report.txt"
+  # A missing result on a patched cluster also counts as a failure.
   if [[ -n $(conformance::compare '.[] | select(.results.upstream.state == "passed" and (.results.off.state, .results.on.state) != "passed").name') ]]; then
-    log::die "specs pass without our changes, and do not with them"
+    log::die "some specs passed on the unpatched cluster but not on a patched cluster"
   fi
 }
 

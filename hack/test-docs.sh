@@ -14,13 +14,13 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# Runs the commands of the documentation on the local cluster: those in code blocks that are marked as
-# bash (hack/docs). Before that, it tests the alerts, whose metrics are looked for in that cluster, too.
-# Starts the cluster if it does not run, and ends it then.
+# Tests the alerting rules, then runs the tests in hack/docs on the local cluster. Those tests run
+# the documentation's bash code blocks and check that the metrics used by the alerts exist. If the
+# cluster is not running, the script starts it and stops it afterward.
 #
-# Usage: hack/test-docs.sh [flag of 'go test'...]
+# Usage: hack/test-docs.sh [go test flag...]
 #
-# The results go to _output/test/docs.xml (JUnit).
+# Writes a JUnit report to _output/test/docs.xml.
 
 set -o errexit -o nounset -o pipefail
 
@@ -30,14 +30,14 @@ source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 source "${REPO_ROOT}/hack/lib/gotest.sh"
 
 LOCAL_UP_CLUSTER=$(realpath "${LOCAL_UP_CLUSTER:-${REPO_ROOT}/hack/local-up-cluster.sh}")
-[[ -x ${GO_OUT}/gotestsum ]] || log::die "there is no gotestsum in ${GO_OUT}; run: make build"
+[[ -x ${GO_OUT}/gotestsum ]] || log::die "gotestsum not found in ${GO_OUT}; run: make build"
 "${REPO_ROOT}/hack/verify-alerts.sh"
 cluster::exists "${LOCAL_UP_CLUSTER}" || trap '"${LOCAL_UP_CLUSTER}" down' EXIT
-# Also if it runs: with what was built since.
+# If the cluster is already running, this restarts components that were rebuilt.
 "${LOCAL_UP_CLUSTER}" up
 DOCS_KUBECONFIG=$("${LOCAL_UP_CLUSTER}" status -o json | jq --raw-output .kubeconfig)
 export DOCS_KUBECONFIG LOCAL_UP_CLUSTER PATH="${GO_OUT}:${PATH}"
 mkdir -p "${TEST_OUT}"
 cd "${REPO_ROOT}"
-log::step "the commands of the documentation"
+log::step "running the commands in the documentation"
 "${GO_OUT}/gotestsum" --format=testname --junitfile="${TEST_OUT}/docs.xml" -- -count=1 "$@" ./hack/docs

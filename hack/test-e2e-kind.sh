@@ -14,8 +14,8 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# Runs e2e specs on a kind cluster: ours that are not slow, or those that hack/test-e2e.sh
-# selects with the same arguments.
+# Runs e2e specs on a kind cluster. Accepts the same arguments as hack/test-e2e.sh. By default, runs
+# the Dynamic Containers specs except [Slow].
 
 set -o errexit -o nounset -o pipefail
 
@@ -25,7 +25,7 @@ source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 if (( $# == 0 )); then
   set -- '\[sig-node\] Dynamic Containers' '--skip=\[Slow\]'
 fi
-# One for the pods of the specs: on a machine with two CPUs, the control plane takes one.
+# Add a worker for the test pods, because the control plane uses one CPU of a two-CPU host.
 export NODES=${NODES:-2}
 "${REPO_ROOT}/hack/kind-image.sh"
 LOCAL_UP_CLUSTER=${REPO_ROOT}/hack/kind.sh "${REPO_ROOT}/hack/test-e2e.sh" "$@"

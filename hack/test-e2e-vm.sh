@@ -14,8 +14,7 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# Runs e2e specs on the cluster in a virtual machine: those that hack/test-e2e.sh selects
-# with the same arguments.
+# Runs e2e specs on the VM cluster. Accepts the same arguments as hack/test-e2e.sh.
 
 set -o errexit -o nounset -o pipefail
 

@@ -14,20 +14,20 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# Runs e2e specs on a cluster: ours, and upstream's of the features that ours builds on.
-# Starts the cluster if it does not run, and ends it then.
+# Runs the Dynamic Containers e2e specs and upstream's specs for related features. If the cluster is
+# not running, the script starts it and stops it afterward.
 #
-# Usage: hack/test-e2e.sh [focus [flag of ginkgo...]]
+# Usage: hack/test-e2e.sh [focus [ginkgo flag...]]
 #
-# The focus is a regular expression for the names of the specs ('' is the usual one); without arguments, slow specs
-# are left out. Specs that also fail on unpatched binaries are in
-# hack/e2e-known-failures.txt, with the reason; they are not run, and named at the end.
+# The focus is a regular expression for spec names; '' selects the default focus. Without arguments,
+# the script skips [Slow] specs. It always skips the specs in hack/e2e-known-failures.txt and lists
+# them at the end.
 #
 # Environment:
-#   LOCAL_UP_CLUSTER   the script of the cluster: hack/local-up-cluster.sh, hack/kind.sh or hack/vm.sh.
-#                      Specs that stop daemons of the node use it, too.
+#   LOCAL_UP_CLUSTER   the script that manages the cluster: hack/local-up-cluster.sh (default),
+#                      hack/kind.sh or hack/vm.sh. Specs also use it to stop node components.
 #
-# The results go to _output/test/e2e.xml (JUnit), e2e-kind.xml or e2e-vm.xml.
+# Writes a JUnit report to _output/test: e2e.xml, e2e-kind.xml or e2e-vm.xml.
 
 set -o errexit -o nounset -o pipefail
 
@@ -36,7 +36,7 @@ source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 
 GO_OUT=${GO_OUT:-${REPO_ROOT}/_output/bin}
 TEST_OUT=${TEST_OUT:-${REPO_ROOT}/_output/test}
-# The specs run it from another folder.
+# Use an absolute path because the specs run in another directory.
 SCRIPT=$(realpath "${LOCAL_UP_CLUSTER:-${REPO_ROOT}/hack/local-up-cluster.sh}")
 export LOCAL_UP_CLUSTER=${SCRIPT}
 PROCESSES=4 TIMEOUT=3h
@@ -49,23 +49,23 @@ FOCUS=${1:-'\[sig-node\] (Dynamic Containers|Pod InPlace Resize|Ephemeral Contai
 
 for binary in e2e.test ginkgo kubectl; do
   if [[ ! -x ${GO_OUT}/${binary} ]]; then
-    log::die "there is no ${binary} in ${GO_OUT}; run: make build"
+    log::die "${binary} not found in ${GO_OUT}; run: make build"
   fi
 done
 
 cluster::exists "${SCRIPT}" || trap '"${SCRIPT}" down' EXIT
-# Also if it runs: with what was built since.
+# If the cluster is already running, this restarts components that were rebuilt.
 "${SCRIPT}" up
 
 status=$("${SCRIPT}" status -o json)
-# Not the KUBECONFIG of the user, who may work with another cluster.
+# Ignore the user's KUBECONFIG, which may point to another cluster.
 KUBECONFIG=$(jq --raw-output .kubeconfig <<<"${status}")
 NODES=$(jq .nodes <<<"${status}")
 if (( NODES > 1 )); then
-  log::warn "specs that stop daemons are skipped: with ${NODES} nodes, their pods may run on another one"
+  log::warn "skipping specs that stop node components: they require a single worker node, but the cluster has ${NODES}"
   export LOCAL_UP_CLUSTER=
 elif [[ ${CLUSTER} == kind ]] && (( EUID != 0 )); then
-  log::warn "specs that stop daemons are skipped: only root reaches the processes and the files of the node"
+  log::warn "skipping specs that stop node components: they require root to access the node's processes and files"
   export LOCAL_UP_CLUSTER=
 fi
 mkdir -p "${TEST_OUT}"
@@ -75,11 +75,11 @@ if (( $# == 0 )); then
 fi
 known=$(e2e::known_failures "${CLUSTER}")
 while IFS=$'\t' read -r spec _; do
-  # An empty one would skip all.
+  # An empty pattern would skip every spec.
   [[ -z ${spec} ]] || skips+=("--skip=${spec}")
 done <<<"${known}"
 
-log::step "e2e specs on the ${CLUSTER} cluster: ${FOCUS}"
+log::step "running e2e specs on the ${CLUSTER} cluster: ${FOCUS}"
 status=0
 "${GO_OUT}/ginkgo" run --procs="${PROCESSES}" --timeout="${TIMEOUT}" --no-color --silence-skips --fail-on-empty --focus="${FOCUS}" "${skips[@]}" \
   --output-dir="${TEST_OUT}" --junit-report="${REPORT}.xml" "${GO_OUT}/e2e.test" -- \
@@ -88,11 +88,11 @@ status=0
 grep -E '^(Ran |FAIL!|SUCCESS!|  \[FAIL\]|\[FAIL\])' "${TEST_OUT}/${REPORT}.log" | sort -u || tail -n 50 "${TEST_OUT}/${REPORT}.log"
 
 if [[ -n ${known} ]]; then
-  echo "Not run, because they fail on unpatched binaries too (hack/e2e-known-failures.txt):"
+  echo "Skipped known failures (hack/e2e-known-failures.txt):"
   sed 's/\t[^\t]*\t/\n      /; s/^/  /' <<<"${known}"
 fi
 if (( status != 0 )); then
-  # The messages of the failures; in the log each stands among the lines of its spec.
+  # Extract the failure messages, which are scattered throughout the log.
   sed -n '/^  \[FAILED\]/,/^  In \[/p' "${TEST_OUT}/${REPORT}.log" | cut -c 1-300 | head -n 200
   log::die "e2e specs failed; see ${TEST_OUT}/${REPORT}.log"
 fi

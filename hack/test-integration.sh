@@ -14,12 +14,12 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# Runs our integration tests against a real etcd and kube-apiserver, with upstream's
-# tests of the packages that they are in.
+# Runs this project's integration tests against etcd and kube-apiserver, along with upstream's tests
+# in test/integration/pods.
 #
 # Usage: hack/test-integration.sh [package...]
 #
-# The results go to _output/test/integration*.xml (JUnit).
+# Writes JUnit reports to _output/test/integration*.xml.
 
 set -o errexit -o nounset -o pipefail
 
@@ -29,7 +29,7 @@ source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 source "${REPO_ROOT}/hack/lib/gotest.sh"
 
 if [[ ! -x ${GO_OUT}/etcd ]]; then
-  log::die "there is no etcd in ${GO_OUT}; run: hack/build.sh etcd"
+  log::die "etcd not found in ${GO_OUT}; run: hack/build.sh etcd"
 fi
 export PATH="${GO_OUT}:${PATH}"
 
@@ -40,6 +40,6 @@ fi
 trap 'exit 130' INT
 status=0
 gotest::run integration ./test/integration/pods || status=$?
-# Upstream's own tests in these packages take many minutes.
+# Skip upstream's tests in these packages, which take many minutes.
 GOFLAGS+=" -run=DynamicContainers|RemovedContainers" gotest::run integration-controllers ./test/integration/endpointslice ./test/integration/job || status=$?
 exit "${status}"

@@ -14,38 +14,41 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# Takes random sequences of changes and faults on the local cluster, and compares what comes of them
-# with a model of the feature: test/dynamic_model. Starts the cluster if it does not run, and ends it then.
+# Runs the model-based tests in test/dynamic_model. They apply random sequences of updates and
+# injected failures to the local cluster and compare the outcome with a model of the feature. If the
+# cluster is not running, the script starts it and stops it afterward.
 #
 # Usage: hack/test-model.sh [flag...]
 #
-#   -duration=3m   how long new sequences begin
-#   -seed=1        the first sequence; the next one has the next number
-#   -steps=15      the number of steps in a sequence
-#   -pods=2        the number of pods in a sequence
-#   -replay=FILE   take the steps in FILE, and no others
-#   -shrink=0      how long a shorter sequence is looked for that fails as well
+#   -duration=3m   how long to keep starting new sequences
+#   -seed=1        seed of the first sequence; incremented for each later sequence
+#   -steps=15      number of steps per sequence
+#   -pods=2        number of pods per sequence
+#   -replay=FILE   run only the steps in FILE
+#   -shrink=0      how long to search for a shorter failing sequence
 #
-# A sequence that ends with a violation is the last one. Its steps are then in _output/test/model, in a file for
-# -replay, with all that was done (model.log) and the logs of the components. The results go to _output/test/model.xml (JUnit).
+# The run stops at the first sequence that violates the model. _output/test/model then contains a
+# file for -replay, the test log (model.log) and the component logs.
+#
+# Writes a JUnit report to _output/test/model.xml.
 
 set -o errexit -o nounset -o pipefail
 
 # shellcheck source=hack/lib/common.sh
 source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 
-# The test runs in a folder of its own.
+# Use absolute paths because the test runs in another directory.
 GO_OUT=$(realpath "${GO_OUT:-${REPO_ROOT}/_output/bin}")
 TEST_OUT=$(realpath --canonicalize-missing "${TEST_OUT:-${REPO_ROOT}/_output/test}")
 LOCAL_UP_CLUSTER=$(realpath "${LOCAL_UP_CLUSTER:-${REPO_ROOT}/hack/local-up-cluster.sh}")
 export LOCAL_UP_CLUSTER
 
 for binary in dynamic_model.test gotestsum; do
-  [[ -x ${GO_OUT}/${binary} ]] || log::die "there is no ${binary} in ${GO_OUT}; run: make build"
+  [[ -x ${GO_OUT}/${binary} ]] || log::die "${binary} not found in ${GO_OUT}; run: make build"
 done
 flags=()
 for flag in "$@"; do
-  # The name of a file can follow -replay, too.
+  # Handle both '-replay=FILE' and '-replay FILE'.
   case "${flags[*]: -1}:${flag}" in
     *:-replay=*|*:--replay=*) flag=-replay=$(realpath "${flag#*=}") ;;
     -replay:*|--replay:*) flag=$(realpath "${flag}") ;;
@@ -53,16 +56,16 @@ for flag in "$@"; do
   flags+=("${flag}")
 done
 cluster::exists "${LOCAL_UP_CLUSTER}" || trap '"${LOCAL_UP_CLUSTER}" down' EXIT
-# Also if it runs: with what was built since.
+# If the cluster is already running, this restarts components that were rebuilt.
 "${LOCAL_UP_CLUSTER}" up
 MODEL_OUT=${TEST_OUT}/model
 mkdir -p "${MODEL_OUT}"
 cd "${MODEL_OUT}"
-log::step "random sequences of changes and faults"
+log::step "running random sequences of updates and injected failures"
 if ! "${GO_OUT}/gotestsum" --format=standard-verbose --junitfile="${TEST_OUT}/model.xml" --raw-command -- \
   go tool test2json -t -p test/dynamic_model "${GO_OUT}/dynamic_model.test" -test.v=test2json -test.timeout=0 "${flags[@]}" >model.log 2>&1; then
   "${LOCAL_UP_CLUSTER}" status -o json | jq --raw-output '.components[].log // empty' | xargs --no-run-if-empty --delimiter='\n' cp --target-directory=. || true
   grep -E '_test\.go:[0-9]+: ' model.log | awk '!seen[$0]++' | cut -c 1-1000 >&2 || tail -n 20 model.log >&2
-  log::die "a sequence ended with a violation; what was done, and the logs of the components, are in ${MODEL_OUT}"
+  log::die "a sequence violated the model; see its steps and the component logs in ${MODEL_OUT}"
 fi
 grep -h ' sequences, ' model.log || true

@@ -14,11 +14,12 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# Tests every component that has Dynamic Containers beside every one that has not: the control plane and the kubelets
-# without our changes (upstream), with them and the feature gates off, and with the gates on.
+# Tests version skew between the control plane and the kubelet. Each can be unpatched ("upstream"),
+# patched with the feature gates disabled ("off"), or patched with the feature gates enabled ("on").
 #
-# It creates a kind cluster for that, and deletes it at the end. One node of it is truly unpatched, made from
-# kindest/node:upstream. Then one component after the other is replaced under the pods that run.
+# The script creates a kind cluster and deletes it afterward. One node starts from the unpatched
+# image kindest/node:upstream. The script then replaces one component at a time while pods keep
+# running.
 
 set -o errexit -o nounset -o pipefail
 
@@ -38,23 +39,23 @@ IMAGE=registry.k8s.io/e2e-test-images/busybox:1.37.0-2 OTHER_IMAGE=registry.k8s.
 skew::until() {
   local deadline=$((SECONDS + 120))
   until "$@" >/dev/null 2>&1; do
-    (( SECONDS < deadline )) || log::die "in vain waited for: $*"
+    (( SECONDS < deadline )) || log::die "timed out waiting for: $*"
     sleep 0.5
   done
 }
 
-# skew::tag prints the tag of the images of a control plane.
+# skew::tag prints the image tag for variant $1: upstream, off or on.
 skew::tag() {
   local bin=${GO_OUT}
   [[ $1 != upstream ]] || bin=${UPSTREAM_OUT}
   "${bin}/kubeadm" version --output=short | tr + _
 }
 
-# skew::control_plane replaces the control plane: upstream, off or on.
+# skew::control_plane replaces the control plane with variant $1: upstream, off or on.
 skew::control_plane() {
   log::step "control plane: $1"
-  # Not edited in place: the kubelet reads every file that is there.
-  # shellcheck disable=SC2016 # For the node's shell.
+  # Avoid 'sed -i', because the kubelet would read its temporary file as a static pod manifest.
+  # shellcheck disable=SC2016 # Expanded by the node's shell.
   docker exec "${CONTROL_PLANE}" bash -o errexit -c '
     cd /etc/kubernetes
     for name in kube-controller-manager kube-scheduler kube-apiserver; do
@@ -76,14 +77,14 @@ skew::control_plane_is() {
   [[ ${state} == "$1" ]]
 }
 
-# skew::kubelet replaces the kubelet of node $1: upstream, off or on.
+# skew::kubelet replaces the kubelet on node $1 with variant $2: upstream, off or on.
 skew::kubelet() {
   local bin=${GO_OUT} gates=
-  log::step "kubelet of $1: $2"
+  log::step "kubelet on $1: $2"
   [[ $2 != upstream ]] || bin=${UPSTREAM_OUT}
   [[ $2 != on ]] || gates="--feature-gates=${GATES}"
   docker cp "${bin}/kubelet" "$1:/usr/bin/next" >/dev/null
-  # shellcheck disable=SC2016 # For the node's shell.
+  # shellcheck disable=SC2016 # Expanded by the node's shell.
   docker exec "$1" bash -o errexit -c '
     systemctl stop kubelet
     mv /usr/bin/next /usr/bin/kubelet
@@ -100,12 +101,12 @@ skew::kubelet_is() {
     .nodeInfo.kubeletVersion == $version and (.declaredFeatures // [] | contains(["DynamicContainers"])) == $declared' <<<"${node}"
 }
 
-# skew::container prints the JSON of a container that prints the time.
+# skew::container prints the JSON for a container named $1 that logs the time every second.
 skew::container() {
   printf '{"name": "%s", "image": "%s", "command": ["sh", "-c", "trap exit TERM; while date; do sleep 1; done"], "resources": {"requests": {"cpu": "10m"}}}' "$1" "${IMAGE}"
 }
 
-# skew::pod creates the pod $1 on the node $2.
+# skew::pod creates pod $1 on node $2.
 skew::pod() {
   kubectl create -f - >/dev/null <<END
 {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "$1"}, "spec": {"nodeName": "$2", "containers": [$(skew::container main)]}}
@@ -118,34 +119,36 @@ skew::add() {
 }
 
 skew::remove() {
-  # shellcheck disable=SC2016 # A directive of strategic merge patches.
+  # shellcheck disable=SC2016 # $patch is a strategic merge patch directive.
   kubectl patch pod "$1" --subresource=dynamic --patch "{\"spec\": {\"containers\": [{\"name\": \"$2\", \"\$patch\": \"delete\"}]}}"
 }
 
-# skew::is succeeds if the jq expression $3 is true of the status of the container $2 in the pod $1.
-skew::is() {
+# skew::status_matches succeeds if the status of container $2 in pod $1 matches jq expression $3.
+skew::status_matches() {
   kubectl get pod "$1" -o json | jq --exit-status --arg name "$2" ".status |
     .containerStatuses + (.ephemeralContainerStatuses // []) | any(.name == \$name and ($3))"
 }
 
-# skew::containers prints the containers of a pod that run: name, restarts, ID.
+# skew::containers prints the name, restart count and ID of each running container in pod $1.
 skew::containers() {
   kubectl get pod "$1" -o json | jq --compact-output '[.status.containerStatuses[] | select(.state.running) | [.name, .restartCount, .containerID]]'
 }
 
-# skew::use does with the container $2 of the pod $1 what works without Dynamic Containers, and changes no other.
-skew::use() {
+# skew::use_upstream_features tests exec, logs and resize on container $2 of pod $1, and adds an
+# ephemeral container. None of these operations requires Dynamic Containers.
+skew::use_upstream_features() {
   local cpu=$((RANDOM % 50 + 11))m debugger=debugger-${RANDOM}
   kubectl exec "$1" --container="$2" -- true
   kubectl logs "$1" --container="$2" --tail=1 | grep --quiet .
   kubectl patch pod "$1" --subresource=resize --patch "{\"spec\": {\"containers\": [{\"name\": \"$2\", \"resources\": {\"requests\": {\"cpu\": \"${cpu}\"}}}]}}" >/dev/null
-  skew::until skew::is "$1" "$2" ".resources.requests.cpu == \"${cpu}\""
+  skew::until skew::status_matches "$1" "$2" ".resources.requests.cpu == \"${cpu}\""
   kubectl patch pod "$1" --subresource=ephemeralcontainers --patch "{\"spec\": {\"ephemeralContainers\": [{\"name\": \"${debugger}\", \"image\": \"${IMAGE}\", \"command\": [\"true\"]}]}}" >/dev/null
-  skew::until skew::is "$1" "${debugger}" .state.terminated
+  skew::until skew::status_matches "$1" "${debugger}" .state.terminated
 }
 
-# skew::check does on the node $3 all that pods can do, and sees whether their containers can change: only if the
-# control plane ($1) and the kubelet ($2) have the feature. Prints a row of the table.
+# skew::check tests pod operations on node $3. Adding a container must succeed only if both the
+# control plane (variant $1) and the kubelet (variant $2) enable the feature. The function appends
+# the result to table.md.
 skew::check() {
   local message expected
   case "$1 $2" in
@@ -154,17 +157,17 @@ skew::check() {
     *) expected="the server could not find the requested resource" ;;
   esac
   skew::pod new "$3"
-  skew::use new main
+  skew::use_upstream_features new main
   if message=$(skew::add new added 2>&1); then
-    skew::until skew::is new added .state.running
+    skew::until skew::status_matches new added .state.running
     skew::remove new added >/dev/null
-    skew::until skew::is new added .state.terminated
+    skew::until skew::status_matches new added .state.terminated
     message=yes
   fi
-  [[ ${message} == *"${expected}" ]] || log::die "control plane $1, kubelet $2: containers change: '${message}', expected '${expected}'"
-  skew::is new main ".restartCount == 0" >/dev/null || log::die "control plane $1, kubelet $2: a container was restarted"
+  [[ ${message} == *"${expected}" ]] || log::die "control plane $1, kubelet $2: adding a container: got '${message}', expected '${expected}'"
+  skew::status_matches new main ".restartCount == 0" >/dev/null || log::die "control plane $1, kubelet $2: a container was restarted"
   kubectl set image pod/new "main=${OTHER_IMAGE}" >/dev/null
-  skew::until skew::is new main ".image == \"${OTHER_IMAGE}\" and .state.running and .restartCount == 1"
+  skew::until skew::status_matches new main ".image == \"${OTHER_IMAGE}\" and .state.running and .restartCount == 1"
   kubectl delete pod new --timeout=60s >/dev/null
   printf '| %s | %s | %s |\n' "$1" "$2" "${message#Error from server }" >>"${OUT}/table.md"
 }
@@ -172,13 +175,14 @@ skew::check() {
 skew::up() {
   local unpatched=$1 images
   FEATURE_GATES='' NODES=3 NODE_IMAGES="${KIND_IMAGE} ${KIND_IMAGE} ${KIND_UPSTREAM_IMAGE}" "${REPO_ROOT}/hack/kind.sh" up &
-  kind::booted "${unpatched}"
-  # The DaemonSet of kube-proxy names the image of the control plane. The unpatched node has its own under that name.
+  kind::wait_for_boot "${unpatched}"
+  # The kube-proxy DaemonSet uses the control plane's image tag. Give the unpatched node's
+  # kube-proxy image that tag.
   skew::until docker exec "${unpatched}" ctr --namespace=k8s.io images tag "registry.k8s.io/kube-proxy:$(skew::tag upstream)" "registry.k8s.io/kube-proxy:$(skew::tag on)"
   wait $! || exit 1
   images=$(printf "registry.k8s.io/%s:$(skew::tag upstream) " kube-apiserver kube-controller-manager kube-scheduler)
-  # --local: without it, the end of the archive may be missing.
-  # shellcheck disable=SC2086 # Several.
+  # Without --local, the archive may be truncated.
+  # shellcheck disable=SC2086 # Split into one argument per image.
   docker exec "${unpatched}" ctr --namespace=k8s.io images export --local - ${images} |
     docker exec --interactive "${CONTROL_PLANE}" ctr --namespace=k8s.io images import --local - >/dev/null
 }
@@ -187,40 +191,41 @@ main() {
   local node=skew-worker2 control=on kubelet=upstream containers='' step
   "${REPO_ROOT}/hack/kind-image.sh"
   "${REPO_ROOT}/hack/kind-image.sh" upstream
-  # Not before: what is known of the images is elsewhere.
+  # Set KIND_DIR only now, because hack/kind-image.sh caches its state in the default KIND_DIR.
   export DYNAMIC_CLUSTER_NAME=skew KIND_DIR=${OUT}
   "${REPO_ROOT}/hack/kind.sh" down >/dev/null
   trap '"${REPO_ROOT}/hack/kind.sh" down' EXIT
   skew::up "${node}"
   rm -f "${OUT}/table.md"
 
-  # Its neighbour does not matter to a node.
+  # A patched node must work while another node is unpatched.
   skew::control_plane on
   skew::kubelet skew-worker on
   skew::check on on skew-worker
 
   skew::pod old "${node}"
   containers=$(skew::containers old)
-  # Control plane and kubelet, one of them replaced at a time: every pair, with the upgrade at the beginning and once more at the end.
+  # Cover every "<control plane> <kubelet>" pair, replacing one component at a time. The sequence
+  # starts and finishes with an upgrade.
   for step in "on upstream" "on on" "on off" "off off" "off on" "off upstream" "upstream upstream" "upstream off" "upstream on" "on on"; do
     [[ ${control} == "${step% *}" ]] || skew::control_plane "${step% *}"
     [[ ${kubelet} == "${step#* }" ]] || skew::kubelet "${node}" "${step#* }"
     read -r control kubelet <<<"${step}"
     skew::check "${control}" "${kubelet}" "${node}"
-    skew::use old main
-    [[ $(skew::containers old) == "${containers}" ]] || log::die "control plane ${control}, kubelet ${kubelet}: the containers of a pod changed: $(skew::containers old), were ${containers}"
+    skew::use_upstream_features old main
+    [[ $(skew::containers old) == "${containers}" ]] || log::die "control plane ${control}, kubelet ${kubelet}: the containers of pod 'old' changed: got $(skew::containers old), expected ${containers}"
     if [[ ${step} == "on on" && ${containers} != *added* ]]; then
-      # From here on, the pod has one container more, and one that was removed.
+      # For the remaining steps, the pod has an added container and a removed container.
       skew::add old added >/dev/null
       skew::add old removed >/dev/null
-      skew::until skew::is old removed .state.running
+      skew::until skew::status_matches old removed .state.running
       skew::remove old removed >/dev/null
-      skew::until skew::is old removed .state.terminated
+      skew::until skew::status_matches old removed .state.terminated
       containers=$(skew::containers old)
     fi
   done
-  # With the feature back, so is what was known of it.
-  skew::until skew::is old removed .state.terminated
+  # After the feature is enabled again, the pod must report the removed container's status.
+  skew::until skew::status_matches old removed .state.terminated
   kubectl delete pod old --timeout=60s >/dev/null
   log::step "passed"
   cat "${OUT}/table.md"

@@ -14,12 +14,12 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# Runs the unit tests, upstream's and ours, of every package of the tree that the
-# overlay changes, and upstream's check of the feature gate lists.
+# Runs all unit tests, including upstream's, in every package that the overlay changes. Also runs
+# upstream's check of the feature gate lists.
 #
 # Usage: hack/test-unit.sh [package...]
 #
-# The results go to _output/test/unit.xml (JUnit).
+# Writes a JUnit report to _output/test/unit.xml.
 
 set -o errexit -o nounset -o pipefail
 
@@ -28,7 +28,7 @@ source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 # shellcheck source=hack/lib/gotest.sh
 source "${REPO_ROOT}/hack/lib/gotest.sh"
 
-# test::packages prints the packages with tests that the overlay changes.
+# test::packages prints the packages that the overlay changes and that have tests.
 test::packages() {
   local dir
   git -C "${REPO_ROOT}" ls-files --cached --others --exclude-standard -- cmd pkg plugin staging test/dynamic_{model,perf} |

@@ -14,18 +14,20 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# Runs the unit, integration and e2e tests one group after the other, all of them even
-# if one fails, and prints a table of what ran. The e2e specs run on the local cluster
-# (e2e) and, where there is Docker, on a kind cluster (e2e-kind). Between them are the commands
-# of the documentation (docs), and some random sequences of changes and faults (model), the
-# same each time, both on the local cluster.
+# Runs the following test groups in order, even if one fails, and prints a summary:
+#   unit, integration   Go tests
+#   e2e                 e2e specs on the local cluster
+#   docs                the commands in the documentation, on the local cluster
+#   model               model-based tests with a fixed seed, on the local cluster
+#   e2e-kind            e2e specs on a kind cluster, if Docker is available
 #
-# With the checks and the build before it, this has to end within 70 minutes on 2 cores with empty caches;
-# docs/development/contributing.md has the times. So each spec runs on one cluster only.
+# 'make test', including its checks and build, must finish within 70 minutes on 2 cores with cold
+# caches. By default, each spec therefore runs on only one cluster.
 #
 # Environment:
-#   TEST_LONG true to run our specs on both clusters, and all of upstream's for the features that ours builds on
-#   TEST_VM   true to run them in a virtual machine, too (e2e-vm), which takes an hour or more
+#   TEST_LONG   true runs this project's specs on both clusters, and all of upstream's specs for
+#               related features
+#   TEST_VM     true also runs the specs on the VM cluster (e2e-vm), which takes an hour or more
 
 set -o errexit -o nounset -o pipefail
 
@@ -34,18 +36,18 @@ source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 
 TEST_OUT=${TEST_OUT:-${REPO_ROOT}/_output/test}
 mkdir -p "${TEST_OUT}"
-# Not the folders: conformance/ has the results of hours, and model/ steps to replay.
+# Preserve subdirectories: conformance/ holds hours of results, and model/ holds replay files.
 rm -f "${TEST_OUT}"/*.{xml,log}
 
-# Tests that end themselves on Ctrl-C would only lead to the next group.
+# Tests handle Ctrl-C themselves, so the loop would otherwise continue with the next group.
 trap 'exit 130' INT
 failed=()
 table=$(printf '%-12s %7s %7s %8s %8s %7s' group tests passed failed skipped seconds)
 passed_total=0 failed_total=0 skipped_total=0
 
-# test::count prints how many tests the predicate $1 selects in the JUnit files that follow. The e2e suite also
-# lists what does not count: specs that were not selected, as skipped in no time, and what each of its
-# processes did before and after them, unless that failed.
+# test::count prints the number of tests that match the XPath predicate $1 in the given JUnit files.
+# It ignores two kinds of e2e entries: unselected specs, which are reported as skipped with zero
+# duration, and suite setup and teardown nodes, unless they failed.
 test::count() {
   local tests="//testcase[not(@status='skipped' and @time='0')]"
   tests+="[not(starts-with(@name, '[')) or starts-with(@name, '[It]') or failure or error]"
@@ -61,33 +63,33 @@ test::count() {
 deps::require libxml2-utils
 groups=(unit integration e2e docs model)
 not_run=()
-ours='\[sig-node\] Dynamic Containers'
-ours_on_local=${ours}
+feature_specs='\[sig-node\] Dynamic Containers'
+feature_specs_on_local=${feature_specs}
 if docker version >/dev/null 2>&1; then
   groups+=(e2e-kind)
-  ours_on_local="${ours}.*\[Disruptive\]|$(e2e::known_failures kind | cut --fields=1 | paste --serial --delimiters='|')"
-  [[ ${TEST_LONG:-} == true ]] || not_run+=("on kind the disruptive specs, and on the local cluster those that ran on kind: TEST_LONG=true")
+  feature_specs_on_local="${feature_specs}.*\[Disruptive\]|$(e2e::known_failures kind | cut --fields=1 | paste --serial --delimiters='|')"
+  [[ ${TEST_LONG:-} == true ]] || not_run+=("disruptive specs on kind, and the other specs on the local cluster: TEST_LONG=true")
 else
-  not_run+=("e2e-kind: Docker does not answer")
+  not_run+=("e2e-kind: Docker is not available")
 fi
 on_local=() on_kind=()
 if [[ ${TEST_LONG:-} != true ]]; then
-  # Outside of a virtual machine, those of a machine in trouble take a minute to skip themselves.
-  on_local=("${ours_on_local}|(Pod InPlace Resize|Ephemeral Containers).*\[Conformance\]" '--skip=\[Slow\]|machine in trouble')
-  on_kind=("${ours}" '--skip=\[Slow\]|\[Disruptive\]')
-  not_run+=("upstream's specs of resizes, but for those of conformance: TEST_LONG=true")
+  # Skip the node failure specs explicitly. Outside the VM, they take a minute to skip themselves.
+  on_local=("${feature_specs_on_local}|(Pod InPlace Resize|Ephemeral Containers).*\[Conformance\]" '--skip=\[Slow\]|Dynamic Containers with node failures')
+  on_kind=("${feature_specs}" '--skip=\[Slow\]|\[Disruptive\]')
+  not_run+=("upstream's resize specs, except conformance specs: TEST_LONG=true")
 fi
 if [[ ${TEST_VM:-} == true ]]; then
   groups+=(e2e-vm)
 else
-  not_run+=("e2e-vm, the specs with cgroup v2 and systemd, and of a machine in trouble: TEST_VM=true")
+  not_run+=("e2e-vm (cgroup v2, systemd and node failure specs): TEST_VM=true")
 fi
 not_run+=(
   "slow specs: make test-e2e FOCUS='Dynamic Containers.*Slow'"
-  "other random sequences than the first two: make test-model"
-  "components with and without our changes beside each other: make test-skew"
+  "model-based tests beyond the first two sequences: make test-model"
+  "version skew tests: make test-skew"
   "upstream's conformance suite: make test-conformance"
-  "linters with go vet, generators and vulnerabilities: make verify-all"
+  "linters (including go vet), generated files and vulnerability scan: make verify-all"
 )
 for group in "${groups[@]}"; do
   started=${SECONDS} arguments=() run=() reports=("${TEST_OUT}/${group}.xml")
@@ -95,9 +97,9 @@ for group in "${groups[@]}"; do
     e2e) arguments=("${on_local[@]}") ;;
     integration) reports+=("${TEST_OUT}/integration-controllers.xml") ;;
     model)
-      # The first two sequences: three minutes in all.
+      # Runs the first two sequences, which take three minutes in total.
       arguments=(-seed=1 -duration=1m)
-      # Without a route to anywhere, as on a machine that is offline.
+      # Run in an empty network namespace to simulate an offline host.
       (( EUID != 0 )) || cluster::exists "${REPO_ROOT}/hack/local-up-cluster.sh" ||
         run=(unshare --net sh -c 'ip link set lo up && exec "$@"' sh) ;;
     e2e-kind) arguments=("${on_kind[@]}") ;;
@@ -112,7 +114,7 @@ done
 
 echo
 echo "${table}"
-echo "Not run, because they take long unless another reason is given, and what runs them:"
+echo "Not run (to save time, unless noted), and how to run them:"
 printf '  %s\n' "${not_run[@]}"
 if (( ${#failed[@]} > 0 )); then
   log::die "failed: ${failed[*]}; the results are in ${TEST_OUT}"

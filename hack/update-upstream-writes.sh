@@ -14,8 +14,8 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# Lets the controllers of upstream write what those with our changes are compared with
-# (pkg/controller/writes_test.go).
+# Regenerates pkg/controller/testdata/upstream_writes.txt by running the unpatched controllers.
+# pkg/controller/writes_test.go compares the patched controllers' API writes with that file.
 
 set -o errexit -o nounset -o pipefail
 
@@ -29,5 +29,5 @@ trap 'rm -rf "${tree}"' EXIT
 git -C "${REPO_ROOT}/_output/tree" archive upstream | tar --extract --directory="${tree}"
 mkdir -p "${tree}/${PACKAGE}/testdata"
 cp "${REPO_ROOT}/${PACKAGE}/writes_test.go" "${tree}/${PACKAGE}/"
-UPDATE_UPSTREAM_WRITES=true go test -C "${tree}" -vet=off -count=1 -run=TestControllersWriteWhatUpstreamWrites "./${PACKAGE}"
+UPDATE_UPSTREAM_WRITES=true go test -C "${tree}" -vet=off -count=1 -run=TestControllerWritesMatchUpstream "./${PACKAGE}"
 cp "${tree}/${PACKAGE}"/testdata/upstream_writes.txt "${REPO_ROOT}/${PACKAGE}/testdata/"

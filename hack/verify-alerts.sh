@@ -14,7 +14,8 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# Runs the tests of the alerts in docs/operations/monitoring, and checks them and the queries of the dashboard, with promtool.
+# Uses promtool to validate and test the alerting rules in docs/operations/monitoring, and to
+# validate the dashboard queries.
 
 set -o errexit -o nounset -o pipefail
 
@@ -28,6 +29,6 @@ deps::require jq
 cd "${REPO_ROOT}/docs/operations/monitoring"
 "${GO_OUT}/promtool" check rules --lint-fatal alerts.yaml
 "${GO_OUT}/promtool" test rules alerts_test.yaml
-# promtool knows no dashboards, but JSON is YAML, and a query can be a rule.
+# promtool cannot check dashboards, so convert each query into a recording rule.
 jq '{groups: [{name: "dashboard", rules: [.panels[].targets[].expr | gsub("\\$__rate_interval"; "5m")] | to_entries | map({record: "query\(.key)", expr: .value})}]}' \
   dashboard.json | "${GO_OUT}/promtool" check rules --lint-fatal

@@ -14,15 +14,14 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# Runs upstream's generators on a copy of the composed tree, and fails if they
-# write anything else than what is there. Takes about three minutes on 2 cores.
+# Runs upstream's generators on a copy of the composed tree and fails if any generated file is out
+# of date. Takes about three minutes on 2 cores.
 #
-# Not run, because it needs protoc, which is not to be had as a package in
-# upstream's version: the protobuf generator. No message has changed, only the
-# comments in generated.proto.
+# The protobuf generator is skipped, because no package provides the protoc version that upstream
+# requires. The overlay changes only comments in generated.proto, not messages.
 #
 # Environment:
-#   FIX   true to put what they write into the tree: run 'make save' after it
+#   FIX   true updates the generated files in the tree; run 'make save' afterward
 
 set -o errexit -o nounset -o pipefail
 
@@ -34,7 +33,7 @@ GO_OUT=${GO_OUT:-${REPO_ROOT}/_output/bin}
 COPY=${REPO_ROOT}/_output/codegen
 
 if [[ -n $(git -C "${TREE}" status --porcelain) ]]; then
-  log::die "the composed tree has edits; run: make save"
+  log::die "the composed tree has unsaved edits; run: make save"
 fi
 deps::require jq curl openssl
 
@@ -42,8 +41,8 @@ rm -rf "${COPY}"
 git clone --quiet "${TREE}" "${COPY}"
 cd "${COPY}"
 
-# What upstream's scripts expect and a composed tree does not have: the module
-# of goimports (ours is as good), binaries built in place, and a network.
+# Upstream's scripts expect a hack/tools module for goimports, in-tree binaries and network access.
+# Work around all three.
 mkdir -p hack/tools
 sed -i '/kube::protoc::install/d' hack/update-codegen.sh
 sed -i '/^make -C/d; /kube::etcd::install/d' hack/update-openapi-spec.sh
@@ -71,7 +70,7 @@ if [[ ${FIX:-} == true ]]; then
 elif [[ -n $(git status --porcelain) ]]; then
   git --no-pager diff | head -n 100
   git status --short
-  log::die "generated files are not what the generators write; run: make update-codegen"
+  log::die "generated files are out of date; run: make update-codegen"
 fi
-log::step "generated files are what the generators write"
+log::step "generated files are up to date"
 rm -rf "${COPY}" "${COPY}.log"

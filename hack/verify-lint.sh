@@ -14,17 +14,18 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# Runs golangci-lint, configured as upstream has it, on what we add to the composed tree.
+# Runs golangci-lint with upstream's configuration on the code that the overlay adds.
 #
 # Usage: hack/verify-lint.sh [package...]
 #
-# Packages are folders of the tree, such as ./pkg/kubelet/allocation; without any, all that we change.
+# A package is a directory in the composed tree, such as ./pkg/kubelet/allocation. The default is
+# every package that the overlay changes.
 #
 # Environment:
-#   FIX   true to mend what can be mended, in the tree: run 'make save' after it
+#   FIX   true applies automatic fixes to the tree; run 'make save' afterward
 #
-# Two of upstream's linters are left out, as neither is to be had as a module: kubeapilinter (types of the API) and
-# sorted (the order of feature gates).
+# Two of upstream's linters are disabled because they are not available as Go modules: kubeapilinter
+# (API types) and sorted (feature gate order).
 
 set -o errexit -o nounset -o pipefail
 
@@ -35,13 +36,13 @@ TREE=${TREE:-${REPO_ROOT}/_output/tree}
 GO_OUT=${GO_OUT:-${REPO_ROOT}/_output/bin}
 CONFIG=${REPO_ROOT}/_output/golangci.yaml
 
-# lint::packages prints the folders of Go files that we add or change.
+# lint::packages prints the directories of the Go files that the overlay adds or changes.
 lint::packages() {
   git -C "${TREE}" diff --name-only --diff-filter=d upstream -- '*.go' | xargs --no-run-if-empty dirname | sort -u | sed 's|^|./|'
 }
 
 "${REPO_ROOT}/hack/build.sh" golangci-lint
-# Upstream loads its own linters as Go plugins; ours has one of them compiled in.
+# Upstream loads its custom linters as Go plugins. This build has logcheck compiled in instead.
 sed -e '/^      sorted:$/,/^    depguard:$/{/^    depguard:$/!d}' \
   -e '/^    - sorted$/d; /^    - kubeapilinter$/d' \
   -e 's|^        path: _output/local/bin/logcheck.so$|        type: module|' "${TREE}/hack/golangci.yaml" >"${CONFIG}"

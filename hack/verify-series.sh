@@ -14,13 +14,15 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# Checks that the commits of the series apply to upstream with 'git am', and that each builds: the programs that it is for,
-# and the packages that it changes with their tests, are type-checked from their sources. Takes some minutes.
+# Verifies that each commit of the series applies to upstream with 'git am' and builds. After each
+# commit, the script type-checks kube-apiserver, the kubelet and the changed packages, including
+# their tests. Takes several minutes.
 #
 # Usage: hack/verify-series.sh
 #
 # Environment:
-#   TEST   true to run the tests of these packages as well, which takes half an hour on 2 cores after "make test"
+#   TEST   true also runs the tests of the changed packages (30 minutes on 2 cores, with the
+#          build cache from 'make test')
 
 set -o errexit -o nounset -o pipefail
 
@@ -30,15 +32,16 @@ source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 TREE=${REPO_ROOT}/_output/tree
 SERIES=${REPO_ROOT}/_output/series
 CHECKOUT=${SERIES}/checkout
-# Without the user's hooks and signatures.
+# Ignore the user's git hooks and signing configuration.
 export GIT_COMMITTER_NAME=verify-series GIT_COMMITTER_EMAIL=verify-series@localhost GIT_CONFIG_GLOBAL=/dev/null GIT_CONFIG_NOSYSTEM=1
 
-# series::packages prints the folders of Go files that the last commit changes.
+# series::packages prints the directories of the Go files that the last commit changes.
 series::packages() {
   git -C "${CHECKOUT}" diff --name-only --diff-filter=d HEAD~ -- '*.go' | xargs --no-run-if-empty dirname | sort -u | sed 's|^|./|'
 }
 
-# series::dependencies prints the packages of other modules that the checkout needs: those that upstream has in vendor/.
+# series::dependencies prints the third-party packages that the checkout imports. Upstream has these
+# packages in vendor/.
 series::dependencies() {
   go list -C "${CHECKOUT}" -e -deps -test -f '{{if and .Module (not .Module.Main)}}{{.ImportPath}}{{end}}' work | cut --delimiter=' ' --fields=1 | sort -u
 }
@@ -56,17 +59,18 @@ for patch in "${SERIES}"/*.patch; do
   mapfile -t packages < <(series::packages)
   log::step "${name}: ${#packages[@]} packages"
   go run -C "${CHECKOUT}" ./test/typecheck --platform=linux/amd64 ./cmd/kube-apiserver ./cmd/kubelet "${packages[@]}" || failed+=("${name}")
-  # What needs more than the sources is for the end of the series: hack/test-integration.sh, hack/test-e2e.sh.
+  # Integration and e2e tests need binaries, so they run only on the complete series. See
+  # hack/test-integration.sh and hack/test-e2e.sh.
   mapfile -t packages < <(printf '%s\n' "${packages[@]}" | grep --invert-match --extended-regexp '^(\./test/(integration|e2e)|$)')
   if [[ ${TEST:-} == true && ${#packages[@]} -gt 0 ]]; then
-    go test -C "${CHECKOUT}" -vet=off -timeout=30m "${packages[@]}" || failed+=("the tests of ${name}")
+    go test -C "${CHECKOUT}" -vet=off -timeout=30m "${packages[@]}" || failed+=("${name} (tests)")
   fi
 done
 git -C "${CHECKOUT}" diff --exit-code --stat composed HEAD ||
-  log::die "the series does not end with what 'make tree' composed"
+  log::die "the result of applying the series differs from the composed tree"
 unvendored=$(series::dependencies | comm -23 - <(echo "${vendored}"))
-[[ -z ${unvendored} ]] || log::die "a checkout of upstream would not build, as its vendor/ lacks these; do without them: ${unvendored}"
+[[ -z ${unvendored} ]] || log::die "the series imports packages that are not in upstream's vendor/; remove these imports: ${unvendored}"
 if (( ${#failed[@]} > 0 )); then
-  log::die "these commits are not good on their own: ${failed[*]}"
+  log::die "these commits failed verification: ${failed[*]}"
 fi
-log::step "all commits are good on their own"
+log::step "all commits passed verification"

@@ -14,7 +14,7 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# Runs upstream's own checks, hack/verify-<name>.sh in the composed tree.
+# Runs upstream's hack/verify-<name>.sh scripts in the composed tree.
 #
 # Usage: hack/verify-upstream.sh <name>...
 
@@ -26,11 +26,11 @@ source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 TREE=${TREE:-${REPO_ROOT}/_output/tree}
 deps::require jq
 
-# Upstream's scripts would fetch a Go of their own, and build all again into a cache of their own.
+# By default, upstream's scripts download their own Go toolchain and use a separate build cache.
 GOCACHE=$(go env GOCACHE) GOMODCACHE=$(go env GOMODCACHE) GOTOOLCHAIN=$(go env GOVERSION)
 export GOCACHE GOMODCACHE FORCE_HOST_GO=1 GOTOOLCHAIN
 cd "${TREE}"
-# Upstream builds its checks with GOPROXY=off, as it has a vendor folder.
+# Download the modules first. Upstream assumes a vendor directory and builds with GOPROXY=off.
 go list -deps ./cmd/... >/dev/null
 for name in "$@"; do
   "hack/verify-${name}.sh"

@@ -14,11 +14,11 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# Compares the programs of a release with Go's vulnerability database, and fails if one has a vulnerable function that
-# hack/known-vulnerabilities.txt does not judge. The database is the newest that the module proxy has, so this can fail
-# without a change of ours.
+# Scans the release binaries with govulncheck and fails on any vulnerable function that is not
+# listed in hack/known-vulnerabilities.txt. The script uses the latest database from the module
+# proxy, so it can start failing without any change to this repository.
 #
-# Usage: hack/verify-vulnerabilities.sh [program...]
+# Usage: hack/verify-vulnerabilities.sh [binary...]
 
 set -o errexit -o nounset -o pipefail
 
@@ -28,26 +28,28 @@ source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 GO_OUT=${GO_OUT:-${REPO_ROOT}/_output/bin}
 KNOWN=${REPO_ROOT}/hack/known-vulnerabilities.txt
 WORK=${REPO_ROOT}/_output/vulnerabilities
-PROGRAMS=(kube-apiserver kube-controller-manager kube-scheduler kube-proxy kubelet kubeadm kubectl kubectl-convert kubectl-dynamic)
+BINARIES=(kube-apiserver kube-controller-manager kube-scheduler kube-proxy kubelet kubeadm kubectl kubectl-convert kubectl-dynamic)
 
 deps::require jq
 "${REPO_ROOT}/hack/build.sh" govulncheck
-# As a release is built, since Go's own library is part of it. But only a program that was not stripped tells which functions are in it.
-GOTOOLCHAIN=$(version::toolchain) GOTAGS=notest GO_OUT=${WORK} STRIP=false "${REPO_ROOT}/hack/build.sh" "${@:-${PROGRAMS[@]}}"
+# Build with the release toolchain, because the standard library is scanned too. Do not strip the
+# binaries, because govulncheck needs their symbols.
+GOTOOLCHAIN=$(version::toolchain) GOTAGS=notest GO_OUT=${WORK} STRIP=false "${REPO_ROOT}/hack/build.sh" "${@:-${BINARIES[@]}}"
 database=$(cd "${WORK}" && GOFLAGS='' go mod download -json golang.org/x/vulndb@latest | jq --raw-output .Dir)
-log::step "the database is of ${database##*@}"
+log::step "vulnerability database version: ${database##*@}"
 
 found=$(
-  for program in "${@:-${PROGRAMS[@]}}"; do
-    "${GO_OUT}/govulncheck" -db="file://${database}/data/osv" -mode=binary -format=json "${WORK}/${program}" || exit
+  for binary in "${@:-${BINARIES[@]}}"; do
+    "${GO_OUT}/govulncheck" -db="file://${database}/data/osv" -mode=binary -format=json "${WORK}/${binary}" || exit
   done | jq --raw-output --slurp '
     (map(.osv // empty | {key: .id, value: .summary}) | from_entries) as $summaries |
     map(.finding // empty | select(.trace[0].function)) | group_by(.osv, .trace[0].module == "stdlib")[] | .[0] |
     "\(.osv) \(.trace[0].module)@\(.trace[0].version), fixed in \(.fixed_version // "none"): \($summaries[.osv])"'
 )
-# One ID may be of a module and of its copy in the standard library, for which there is a newer Go.
+# An ID can cover both a module and its copy in the standard library. Always report the standard
+# library finding, because upgrading Go fixes it.
 new=$(awk 'NR == FNR { known[$1]; next } !($1 in known) || $2 ~ /^stdlib@/' "${KNOWN}" - <<<"${found}")
-log::step "$(grep --count . <<<"${found}" || true) vulnerabilities, $(grep --count . <<<"${new}" || true) of them not judged in ${KNOWN#"${REPO_ROOT}/"}"
+log::step "$(grep --count . <<<"${found}" || true) vulnerabilities, $(grep --count . <<<"${new}" || true) of them not listed in ${KNOWN#"${REPO_ROOT}/"}"
 if [[ -n ${new} ]]; then
   echo "${new}"
   exit 1

@@ -14,13 +14,13 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# Runs the checks, all of them even if one fails, and ends with a table of their times and a list of what failed.
+# Runs a group of checks, even if one fails, and prints their durations and results.
 #
 # Usage: hack/verify.sh [quick|upstream|all]
 #
-#   quick      those that take less than a minute each (the default)
-#   upstream   those of upstream's that take longer
-#   all        all, with golangci-lint, the generators, the alerts and the vulnerability database
+#   quick      checks that take less than a minute each (default)
+#   upstream   upstream's slow checks
+#   all        both groups, plus golangci-lint, generated files, alerts and vulnerabilities
 
 set -o errexit -o nounset -o pipefail
 
@@ -32,12 +32,12 @@ trap 'exit 130' INT
 failed=()
 table=$(printf '%7s  %-7s  %s' seconds result check)
 
-# check runs a command as the check $1. It ends with 77 if this machine cannot do it.
+# check runs a command as the check named $1. Exit code 77 marks the check as skipped on this host.
 check() {
   local name=$1 started=${SECONDS} result=ok status=0
   shift
   echo "+++ ${name}"
-  # In a shell of its own: a package that is missing ends it.
+  # Use a subshell, because deps::require exits if a package is missing.
   ("$@") || status=$?
   case "${status}" in
     0) ;;
@@ -47,7 +47,7 @@ check() {
   table+=$'\n'$(printf '%7d  %-7s  %s' $((SECONDS - started)) "${result}" "${name}")
 }
 
-# verify::files prints the files of this repository that match the patterns, each ended by NUL.
+# verify::files prints the repository's files that match the patterns, separated by NUL.
 verify::files() {
   local file
   git ls-files -z --cached --others --exclude-standard -- "$@" |
@@ -56,7 +56,8 @@ verify::files() {
     done
 }
 
-# verify::go vets and tests our own programs. Each is a module; those in hack/tools are others' programs, but for links.
+# verify::go vets and tests this project's Go tools. The modules in hack/tools are third-party
+# tools, except hack/tools/links.
 verify::go() {
   local module
   for module in go.mod build/*/go.mod hack/tools/links/go.mod; do
@@ -73,14 +74,14 @@ verify::links() {
   verify::files '*.md' | xargs -0 go run -C hack/tools/links . "${REPO_ROOT}"
 }
 
-# verify::boilerplate looks for the license header with upstream's own program.
+# verify::boilerplate checks license headers with upstream's boilerplate.py.
 verify::boilerplate() {
   local wrong
   deps::require python3
   wrong=$(verify::files '*.go' '*.sh' Makefile '*Dockerfile' |
     xargs -0 python3 _output/tree/hack/boilerplate/boilerplate.py --rootdir="${REPO_ROOT}" --boilerplate-dir=_output/tree/hack/boilerplate) || return 1
   if [[ -n ${wrong} ]]; then
-    echo "the license header is missing or differs from that of the neighbours:"
+    echo "these files have a missing or incorrect license header:"
     echo "${wrong}"
     return 1
   fi
@@ -94,19 +95,20 @@ verify::upstream() {
 }
 
 verify::quick() {
-  check "patches, headers and the round trip" go run ./hack/tree verify
+  check "patches, patch headers and compose/save round trip" go run ./hack/tree verify
   check "the composed tree is up to date" go run ./hack/tree compose
-  check "our programs: go vet, go test" verify::go
-  check "sysctls of clusters side by side" hack/lib/sysctls_test.sh
-  check "what is not the local cluster's own" hack/lib/foreign_test.sh
+  check "Go tools: go vet, go test" verify::go
+  check "sysctl restoration with concurrent clusters" hack/lib/sysctls_test.sh
+  check "local cluster resource ownership" hack/lib/foreign_test.sh
   check "shellcheck" verify::shellcheck
   check "license headers" verify::boilerplate
-  check "links of the documentation" verify::links
-  check "Windows and macOS" verify::platforms
+  check "documentation links" verify::links
+  check "vocabulary and line length" hack/verify-prose.sh
+  check "type check for Windows and macOS" verify::platforms
   verify::upstream pkg-names test-featuregates non-mutating-validation prerelease-lifecycle-tags fieldname-docs
 }
 
-# verify::platforms type-checks what upstream also builds for Windows and macOS, from its sources.
+# verify::platforms type-checks the packages that upstream also builds for Windows and macOS.
 verify::platforms() {
   go run -C _output/tree ./test/typecheck --platform=windows/amd64,darwin/arm64 ./cmd/kubelet ./cmd/kubectl ./cmd/kubectl-dynamic ./pkg/kubelet/kuberuntime ./test/e2e
 }
@@ -123,7 +125,7 @@ case "${1:-quick}" in
     check "generated files" hack/verify-codegen.sh
     check "alerts" hack/verify-alerts.sh
     check "vulnerabilities" hack/verify-vulnerabilities.sh ;;
-  *) log::die "there is no group of checks named '$1'; there are: quick upstream all" ;;
+  *) log::die "unknown group '$1'; valid groups: quick upstream all" ;;
 esac
 
 printf '\n%s\n' "${table}"

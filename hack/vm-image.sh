@@ -14,8 +14,8 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# Builds the disk of the virtual machine that hack/vm.sh runs: Debian with its kernel and
-# systemd, nothing of ours. It is built again only when this script changes.
+# Builds the disk image for hack/vm.sh: plain Debian with a kernel and systemd. The image is rebuilt
+# only when this script changes.
 #
 # Usage: hack/vm-image.sh
 
@@ -27,11 +27,11 @@ source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 source "${REPO_ROOT}/hack/lib/vm.sh"
 
 DEBIAN=bookworm
-# The machine, and what hack/local-up-cluster.sh asks for.
+# The base system and the dependencies of hack/local-up-cluster.sh.
 PACKAGES=(linux-image-amd64 systemd systemd-sysv dbus openssh-server kmod
   iptables nftables conntrack iproute2 ethtool procps socat ca-certificates jq openssl)
 
-# image::configure makes what debootstrap left in directory $1 a machine that can be reached.
+# image::configure sets up filesystems, networking and SSH in the debootstrap root directory $1.
 image::configure() {
   local root=$1
   echo dynamic >"${root}/etc/hostname"
@@ -40,7 +40,7 @@ image::configure() {
 /dev/vda / ext4 defaults 0 1
 /dev/vdb none swap defaults 0 0
 FSTAB
-  # The addresses of QEMU's user network. There is no default route: nothing is reached but the host.
+  # Use QEMU's user network addresses. Without a default route, the VM can reach only the host.
   printf '%s\n' '[Match]' 'Name=en* eth*' '[Network]' 'Address=10.0.2.15/24' 'LinkLocalAddressing=no' >"${root}/etc/systemd/network/user.network"
   systemctl --quiet --root="${root}" enable systemd-networkd
   systemctl --quiet --root="${root}" mask apt-daily.timer apt-daily-upgrade.timer e2scrub_all.timer e2scrub_reap.service \
@@ -52,17 +52,17 @@ FSTAB
 
 main() {
   local root=${VM_DIR}/root inputs
-  [[ $(uname -m) == x86_64 ]] || log::die "the virtual machine is one for x86_64, and this machine is $(uname -m)"
+  [[ $(uname -m) == x86_64 ]] || log::die "the VM requires an x86_64 host, but this host is $(uname -m)"
   mkdir -p "${VM_DIR}"
   inputs=$(b2sum <"${BASH_SOURCE[0]}")
   if [[ -f ${VM_IMAGE} && -f ${VM_DIR}/inputs && $(<"${VM_DIR}/inputs") == "${inputs}" ]]; then
     return 0
   fi
-  [[ ! -e ${VM_WRITTEN} ]] || log::die "this script has changed since the virtual machine was made; delete that first: make vm-down"
-  (( EUID == 0 )) || log::die "only root can build the disk of the virtual machine; run this as root"
+  [[ ! -e ${VM_DISK_LAYER} ]] || log::die "hack/vm-image.sh changed after the VM was created; to delete the VM, run: make vm-down"
+  (( EUID == 0 )) || log::die "building the VM disk image requires root; rerun as root"
   deps::require debootstrap e2fsprogs openssh-client
-  command -v debootstrap >/dev/null || log::die "the disk of the virtual machine cannot be built without debootstrap"
-  log::step "the disk of the virtual machine: Debian ${DEBIAN}"
+  command -v debootstrap >/dev/null || log::die "building the VM disk image requires debootstrap; install debootstrap"
+  log::step "building the VM disk image (Debian ${DEBIAN})"
   rm -rf --one-file-system "${root}" "${VM_DIR}/inputs"
   debootstrap --variant=minbase --include="$(IFS=,; echo "${PACKAGES[*]}")" "${DEBIAN}" "${root}" >"${VM_DIR}/debootstrap.log" 2>&1 ||
     log::die "debootstrap failed, see ${VM_DIR}/debootstrap.log: $(tail -n 1 "${VM_DIR}/debootstrap.log")"
@@ -70,7 +70,7 @@ main() {
   cp "${root}"/boot/vmlinuz-* "${VM_DIR}/vmlinuz"
   cp "${root}"/boot/initrd.img-* "${VM_DIR}/initrd"
   rm -rf "${root}"/var/cache/apt/* "${root}"/var/lib/apt/lists/*
-  # Sparse: it takes what is in it.
+  # The image is a sparse file, so it uses only as much space as its contents.
   rm -f "${VM_IMAGE}"
   mke2fs -q -t ext4 -d "${root}" "${VM_IMAGE}" 16G >"${VM_DIR}/mke2fs.log" 2>&1 || log::die "mke2fs failed: $(tail -n 1 "${VM_DIR}/mke2fs.log")"
   rm -rf --one-file-system "${root}"

@@ -14,9 +14,9 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# Runs a cluster whose node is a virtual machine with cgroup v2 and systemd, which is what most
-# nodes have, and which can lose its power without harm to anybody. The control plane runs
-# beside it, on this machine: where KVM does not work, a virtual machine is slow.
+# Manages a cluster whose node is a virtual machine (VM). Like most production nodes, the VM uses
+# cgroup v2 and systemd. Tests can also safely cut its power. The control plane runs on the host,
+# because the VM is slow without KVM.
 
 set -o errexit -o nounset -o pipefail
 
@@ -31,12 +31,12 @@ KUBECONFIG_FILE=${VM_DIR}/cluster/kubeconfig
 PID_FILE=${VM_DIR}/qemu.pid
 CONSOLE=${VM_DIR}/console.log
 RUNTIME_SOCKET=${VM_DIR}/containerd.sock
-# Where this repository is in the machine, as far as it is needed there.
+# The directory in the VM that holds the required parts of this repository.
 VM_ROOT=/opt/dynamic-containers
 CONTROL_PLANE=(etcd kube-apiserver kube-controller-manager kube-scheduler)
 NODE=(containerd kubelet)
 COMPONENTS=("${CONTROL_PLANE[@]}" "${NODE[@]}" machine)
-# Those of hack/local-up-cluster.sh that are passed on into the machine.
+# The hack/local-up-cluster.sh variables that are forwarded to the VM.
 VARIABLES=(RUNTIME FEATURE_GATES LOG_LEVEL KUBELET_FLAGS CPUMANAGER_POLICY EVICTION_HARD EVICTION_SOFT LIMITED_SWAP)
 SSH=(ssh -F none -i "${VM_KEY}" -p "${VM_SSH_PORT}" -o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null -o LogLevel=ERROR
   -o ConnectTimeout=10 -o ControlMaster=auto -o ControlPath="${VM_DIR}/ssh" -o ControlPersist=yes -o StreamLocalBindUnlink=yes root@127.0.0.1)
@@ -46,49 +46,53 @@ usage() {
 Usage: hack/vm.sh <command>
 
 Commands:
-  up                      start the cluster, or what of it does not run
-  down                    end it, and delete all that it has written
-  status [-o json]        show what runs; fails if anything does not; for programs the
-                          same as hack/local-up-cluster.sh, with the node's own paths, and
-                          the command that runs others on it
+  up                      start the cluster, or its stopped components
+  down                    stop the cluster and delete its data
+  status [-o json]        show the status of each component, and fail if any is not running;
+                          the JSON format is the same as for hack/local-up-cluster.sh, but
+                          has paths inside the VM and a command prefix (nodeCommand) for
+                          running commands there
   start <component>...    start components
-  stop <component>...     end them
-  kill <component>...     end them with SIGKILL
-  restart <component>...  end and start them; for 'start', too: these variables hold for
-                          as long as the component runs, with the meaning that they have for
-                          hack/local-up-cluster.sh:
-                          ${VARIABLES[*]:1:4}
-                          ${VARIABLES[*]:5}
-  exec [command...]       run a command in the machine, or a shell
+  stop <component>...     stop components
+  kill <component>...     stop components with SIGKILL
+  restart <component>...  stop and start components
+  exec [command...]       run a command in the VM, or open a shell
+
+'start' and 'restart' apply the following hack/local-up-cluster.sh variables until the component
+next starts:
+  ${VARIABLES[*]:1:4}
+  ${VARIABLES[*]:5}
 
 Components: ${COMPONENTS[*]}
-To kill the machine is to cut its power. It starts with what its disk has.
+The component 'machine' is the VM. Killing it simulates a power loss: unflushed data is lost.
 
 Environment:
-  VM_MEMORY      ${VM_MEMORY} (MiB)
-  VM_SSH_PORT    ${VM_SSH_PORT}, on the loopback of this machine
-  RUNTIME        runc, or crun for 'up', which needs a tenth of the CPU to start a process
-                 in a container: much where KVM does not work
-and for the control plane all of hack/local-up-cluster.sh. Its ports are those of the
-local cluster: to run both, give one a network namespace and a CGROUP_ROOT of its own.
+  VM_MEMORY      memory in MiB (currently ${VM_MEMORY})
+  VM_SSH_PORT    SSH port on the host's loopback interface (currently ${VM_SSH_PORT})
+  RUNTIME        OCI runtime for 'up': runc (default) or crun; crun needs a tenth of the CPU
+                 time to start a container process, which helps without KVM
+
+The control plane accepts all hack/local-up-cluster.sh variables and uses the same ports as the
+local cluster. To run both clusters, give one its own network namespace and CGROUP_ROOT.
 END
 }
 
-# vm::pid prints the process ID of the machine if it runs, else fails.
+# vm::pid prints the PID of the VM. It fails if the VM is not running.
 vm::pid() {
   local pid
   pid=$(cat "${PID_FILE}" 2>/dev/null) || return 1
-  # The ID may be that of something else by now.
-  grep --quiet --no-messages --fixed-strings "${VM_WRITTEN}" "/proc/${pid}/cmdline" || return 1
+  # Another process may have reused the PID.
+  grep --quiet --no-messages --fixed-strings "${VM_DISK_LAYER}" "/proc/${pid}/cmdline" || return 1
   echo "${pid}"
 }
 
 vm::require_running() {
-  vm::pid >/dev/null || log::die "the machine does not run; start it with: hack/vm.sh start machine, or make it: make vm-up"
+  vm::pid >/dev/null || log::die "the VM is not running; start it with 'hack/vm.sh start machine', or create it with 'make vm-up'"
 }
 
-# vm::accel prints what the machine runs with. There are hosts on which /dev/kvm is there, and no
-# kernel boots with it. Where one does, it misses its disk within a second or two.
+# vm::accel prints the QEMU accelerator to use: kvm or tcg. Some hosts have /dev/kvm but cannot boot
+# a kernel with it, so probe by booting without a disk. If KVM works, the kernel panics within
+# seconds because it has no root filesystem.
 vm::accel() {
   local accel=tcg console
   if [[ ! -f ${VM_DIR}/accel ]]; then
@@ -102,19 +106,20 @@ vm::accel() {
   cat "${VM_DIR}/accel"
 }
 
-# vm::boot starts the machine.
+# vm::boot starts the VM.
 vm::boot() {
   local accel
   accel=$(vm::accel)
   if (exec 3<>"/dev/tcp/127.0.0.1/${VM_SSH_PORT}") 2>/dev/null; then
-    log::die "port ${VM_SSH_PORT} is in use; choose another with VM_SSH_PORT"
+    log::die "port ${VM_SSH_PORT} is already in use; set VM_SSH_PORT to a free port"
   fi
-  log::step "booting the virtual machine with ${accel}"
-  [[ ${accel} == kvm ]] || log::warn "KVM does not work here: what runs in the machine is about ten times slower"
-  # As a disk whose cache is lost with its power: where a qcow2 file has new data, QEMU writes down when it is told to flush.
+  log::step "booting the VM with ${accel}"
+  [[ ${accel} == kvm ]] || log::warn "KVM is not available; the VM will run about ten times slower"
+  # QEMU persists the qcow2 metadata for new data only on a flush. Killing QEMU therefore loses
+  # unflushed writes, like a power loss on a disk with a write cache.
   qemu-system-x86_64 -accel "${accel}" -cpu max -smp "$(nproc)" -m "${VM_MEMORY}" -kernel "${VM_DIR}/vmlinuz" -initrd "${VM_DIR}/initrd" \
     -append 'root=/dev/vda rw console=ttyS0 panic=-1 psi=1' \
-    -drive "file=${VM_WRITTEN},if=virtio,format=qcow2,cache=writeback" \
+    -drive "file=${VM_DISK_LAYER},if=virtio,format=qcow2,cache=writeback" \
     -drive "file=${VM_DIR}/swap.img,if=virtio,format=raw,cache=unsafe" \
     -virtfs "local,path=${REPO_ROOT},mount_tag=repository,security_model=none,readonly=on,multidevs=remap" \
     -device virtio-rng-pci -device virtio-net-pci,netdev=user \
@@ -122,24 +127,25 @@ vm::boot() {
     -display none -no-reboot -serial "file:${CONSOLE}" -pidfile "${PID_FILE}" -daemonize || log::die "QEMU did not start"
 }
 
-# vm::wait waits until commands can be run in the machine, also after an 'up' that did not wait long enough.
+# vm::wait waits until the VM accepts SSH connections and sets up forwarding. It is safe to call
+# after an earlier 'up' timed out.
 vm::wait() {
   local deadline=$((SECONDS + 600)) port
   until "${SSH[@]}" true 2>/dev/null; do
-    vm::pid >/dev/null || log::die "the machine ended; its console: ${CONSOLE}: $(tail -n 3 "${CONSOLE}")"
-    (( SECONDS < deadline )) || log::die "the machine does not answer; its console: ${CONSOLE}"
+    vm::pid >/dev/null || log::die "the VM exited; see ${CONSOLE}: $(tail -n 3 "${CONSOLE}")"
+    (( SECONDS < deadline )) || log::die "timed out waiting for SSH access to the VM; see ${CONSOLE}"
     sleep 1
   done
-  # What asks for the API server on the loopback of the machine is led to this one's, which has the address 10.0.2.2 there.
+  # Forward the API server's loopback port in the VM to the host, which is 10.0.2.2 in QEMU.
   port=$(sed -n 's/^ *server: .*:\([0-9]*\)$/\1/p' "${KUBECONFIG_FILE}")
   vm::exec systemctl --quiet is-active kube-apiserver ||
     vm::exec systemd-run --quiet --unit=kube-apiserver socat TCP-LISTEN:6443,bind=127.0.0.1,reuseaddr,fork "TCP:10.0.2.2:${port}"
-  # And what asks for the node's runtime here is led there.
+  # Expose the VM's container runtime socket on the host.
   "${SSH[@]}" -O forward -L "${RUNTIME_SOCKET}:${VM_ROOT}/_output/cluster/containerd.sock"
-  log::step "the machine answers"
+  log::step "the VM is reachable"
 }
 
-# vm::exec runs a command in the machine with exactly these arguments: a shell reads them at the other end.
+# vm::exec runs a command in the VM. It quotes the arguments because ssh passes them to a shell.
 vm::exec() {
   if (( $# > 0 )); then
     "${SSH[@]}" "$(printf '%q ' "$@")"
@@ -148,16 +154,16 @@ vm::exec() {
   fi
 }
 
-# vm::copy brings what of this repository has changed into the machine.
+# vm::copy copies changed scripts, binaries and images into the VM.
 vm::copy() {
   "${SSH[@]}" bash -s "${VM_ROOT}" "${GO_OUT#"${REPO_ROOT}/"}" "${IMAGES_OUT#"${REPO_ROOT}/"}" <<'END'
 set -o errexit
 root=$1 from=/run/repository
-# One that was interrupted may still be at it.
+# An interrupted copy may still be running.
 exec 9>/run/copy.lock
 flock 9
 mkdir -p "${from}" "${root}"/_output/{bin,images}
-# What was being copied when the power was cut is incomplete, and yet not older.
+# A power loss during a copy leaves incomplete files that --update would consider current.
 update=--update
 [[ ! -e ${root}/copying ]] || update=
 touch "${root}/copying"
@@ -166,7 +172,7 @@ mount -t 9p -o trans=virtio,ro,msize=524288 repository "${from}"
 trap 'cd /; umount "${from}"' EXIT
 cp --archive ${update} "${from}/hack" "${root}"
 cd "${from}/$2"
-# A program that runs cannot be written to, only replaced.
+# A running binary cannot be overwritten, only replaced.
 cp --archive ${update} --remove-destination kubelet kubectl containerd containerd-shim-runc-v2 ctr crictl runc cni "${root}/_output/bin"
 cp --archive ${update} "${from}/$3"/*.tar "${root}/_output/images"
 sync
@@ -174,12 +180,12 @@ rm "${root}/copying"
 END
 }
 
-# vm::control_plane runs hack/local-up-cluster.sh for the part of the cluster that is on this machine.
+# vm::control_plane runs hack/local-up-cluster.sh on the host, for the control plane.
 vm::control_plane() {
   CLUSTER_DIR=${VM_DIR}/cluster START_MODE=nokubelet,nokubeproxy "${REPO_ROOT}/hack/local-up-cluster.sh" "$@"
 }
 
-# vm::node runs hack/local-up-cluster.sh in the machine.
+# vm::node runs hack/local-up-cluster.sh in the VM.
 vm::node() {
   local name variables=(START_MODE=kubeletonly REUSE_CERTS=true CGROUP_DRIVER=systemd KUBELET_HOST=0.0.0.0 START_TIMEOUT=600)
   for name in "${VARIABLES[@]}"; do
@@ -188,7 +194,8 @@ vm::node() {
   vm::exec env "${variables[@]}" "${VM_ROOT}/hack/local-up-cluster.sh" "$@"
 }
 
-# vm::each has command $1 done to those of the components that are not the machine.
+# vm::each runs command $1 for the given components, on the host or in the VM as appropriate. It
+# ignores the component 'machine'.
 vm::each() {
   local command=$1 name control_plane=() node=()
   shift
@@ -206,37 +213,37 @@ vm::each() {
 vm::up() {
   local condition
   { command -v qemu-system-x86_64 && command -v qemu-img; } >/dev/null || deps::require qemu-system-x86 qemu-utils
-  command -v qemu-system-x86_64 >/dev/null || log::die "there is no qemu-system-x86_64 in PATH; install QEMU: https://www.qemu.org/download/"
-  [[ -x ${GO_OUT}/kubelet ]] || log::die "there is no kubelet in ${GO_OUT}; run: make build"
+  command -v qemu-system-x86_64 >/dev/null || log::die "qemu-system-x86_64 not found in PATH; install QEMU: https://www.qemu.org/download/"
+  [[ -x ${GO_OUT}/kubelet ]] || log::die "kubelet not found in ${GO_OUT}; run: make build"
   "${REPO_ROOT}/hack/vm-image.sh"
-  log::step "the control plane"
+  log::step "starting the control plane"
   vm::control_plane up | grep --line-buffered '^\['
   if ! vm::pid >/dev/null; then
-    if [[ ! -f ${VM_WRITTEN} ]]; then
-      qemu-img create -q -f qcow2 -F raw -b "${VM_IMAGE}" "${VM_WRITTEN}"
+    if [[ ! -f ${VM_DISK_LAYER} ]]; then
+      qemu-img create -q -f qcow2 -F raw -b "${VM_IMAGE}" "${VM_DISK_LAYER}"
       truncate --size=1G "${VM_DIR}/swap.img"
-      # It tells of holes, which matter to a file that is swapped to, and not to a disk.
+      # Suppress the warning about holes, which matter for a swap file but not for a virtual disk.
       mkswap "${VM_DIR}/swap.img" >/dev/null 2>&1
     fi
     vm::boot
   fi
   vm::wait
-  log::step "the node"
+  log::step "starting the node"
   vm::copy
   if [[ ${RUNTIME:-} == crun ]]; then
     "${REPO_ROOT}/hack/tools/crun/build.sh" "${VM_DIR}/crun" systemd
     "${SSH[@]}" "install -m 755 /dev/stdin ${VM_ROOT}/_output/bin/crun && sync" <"${VM_DIR}/crun"
   fi
-  # A control plane that was made anew has other certificates.
+  # If the control plane was recreated, its CA has changed and the node must be reset.
   vm::exec sh -c "! test -e ${VM_ROOT}/_output/cluster/pki || cmp --quiet - ${VM_ROOT}/_output/cluster/pki/ca.crt" <"${VM_DIR}/cluster/pki/ca.crt" ||
     vm::node down >/dev/null
   tar --create --directory="${VM_DIR}/cluster" pki | "${SSH[@]}" "mkdir -p ${VM_ROOT}/_output/cluster && tar --extract --directory=${VM_ROOT}/_output/cluster"
   vm::node up | grep --line-buffered '^\['
   for condition in create condition=Ready; do
-    "${GO_OUT}/kubectl" --kubeconfig="${KUBECONFIG_FILE}" wait --for="${condition}" node/127.0.0.1 --timeout=10m >/dev/null || log::die "the node is not ready"
+    "${GO_OUT}/kubectl" --kubeconfig="${KUBECONFIG_FILE}" wait --for="${condition}" node/127.0.0.1 --timeout=10m >/dev/null || log::die "the node did not become Ready"
   done
   cat <<END
-The cluster with a virtual machine as its node is running.
+The VM cluster is running.
 
   export KUBECONFIG=${KUBECONFIG_FILE}
   ${GO_OUT}/kubectl get nodes
@@ -246,7 +253,7 @@ END
   log::step "up"
 }
 
-# vm::power_off ends the machine as a power cut does.
+# vm::power_off kills the VM to simulate a power loss.
 vm::power_off() {
   local pid
   while pid=$(vm::pid); do
@@ -259,7 +266,7 @@ vm::power_off() {
 vm::down() {
   vm::power_off
   vm::control_plane down
-  rm -f "${VM_WRITTEN}" "${PID_FILE}" "${VM_DIR}"/{swap.img,ssh,containerd.sock,accel}
+  rm -f "${VM_DISK_LAYER}" "${PID_FILE}" "${VM_DIR}"/{swap.img,ssh,containerd.sock,accel}
 }
 
 vm::status() {
@@ -271,29 +278,29 @@ vm::status() {
       vm::node status || result=3
       return "${result}" ;;
     "-o json") vm::status_json ;;
-    *) log::die "status can be followed by '-o json' and nothing else, not by '$*'" ;;
+    *) log::die "invalid arguments '$*'; usage: status [-o json]" ;;
   esac
 }
 
 vm::status_json() {
-  local here there='{"components": []}' result=0 pid
-  here=$(vm::control_plane status -o json) || result=3
+  local host_status vm_status='{"components": []}' result=0 pid
+  host_status=$(vm::control_plane status -o json) || result=3
   if pid=$(vm::pid); then
-    there=$(vm::node status -o json) || result=3
-    # It may not answer.
-    there=${there:-'{"components": []}'}
+    vm_status=$(vm::node status -o json) || result=3
+    # The output is empty if the VM is unresponsive.
+    vm_status=${vm_status:-'{"components": []}'}
   else
     pid=null result=3
   fi
-  jq --null-input --argjson here "${here}" --argjson there "${there}" --argjson pid "${pid}" \
+  jq --null-input --argjson host_status "${host_status}" --argjson vm_status "${vm_status}" --argjson pid "${pid}" \
     --arg script "${REPO_ROOT}/hack/vm.sh" --arg console "${CONSOLE}" --arg runtime "unix://${RUNTIME_SOCKET}" '
-    $there + {
-      up: $here.up,
+    $vm_status + {
+      up: $host_status.up,
       nodes: 1,
-      kubeconfig: $here.kubeconfig,
+      kubeconfig: $host_status.kubeconfig,
       runtimeEndpoint: $runtime,
       nodeCommand: [$script, "exec"],
-      components: ($here.components + $there.components
+      components: ($host_status.components + $vm_status.components
         + [{name: "machine", state: (if $pid then "running" else "stopped" end), pid: $pid, log: $console}])
     }'
   return "${result}"
@@ -301,7 +308,7 @@ vm::status_json() {
 
 vm::start() {
   if [[ " $* " == *" machine "* ]]; then
-    [[ -f ${VM_WRITTEN} ]] || log::die "there is no machine; make one with: make vm-up"
+    [[ -f ${VM_DISK_LAYER} ]] || log::die "the VM does not exist; run: make vm-up"
     vm::pid >/dev/null || vm::boot
     vm::wait
     set -- "$@" "${NODE[@]}"
@@ -337,13 +344,13 @@ main() {
   (( $# == 0 )) || shift
   case "${command}" in
     start|stop|kill|restart)
-      (( $# > 0 )) || log::die "name one or more of: ${COMPONENTS[*]}"
+      (( $# > 0 )) || log::die "specify at least one component: ${COMPONENTS[*]}"
       for name in "$@"; do
-        [[ " ${COMPONENTS[*]} " == *" ${name} "* ]] || log::die "no component '${name}' here; there are: ${COMPONENTS[*]}"
+        [[ " ${COMPONENTS[*]} " == *" ${name} "* ]] || log::die "unknown component '${name}'; valid components: ${COMPONENTS[*]}"
       done ;;&
     up|down)
-      (( $# == 0 )) || log::die "'${command}' is followed by nothing, not by '$*'" ;;&
-    # Without the standard input of the caller, which ssh would read.
+      (( $# == 0 )) || log::die "'${command}' takes no arguments, got '$*'" ;;&
+    # Redirect stdin so that ssh does not consume the caller's input.
     up|down|status|start|stop|kill|restart) "vm::${command}" "$@" </dev/null ;;
     exec) vm::require_running; vm::exec "$@" ;;
     -h|--help) usage ;;

@@ -12,12 +12,12 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# agnhost with what test/images/agnhost/Dockerfile adds to it, from packages of Debian instead of Alpine. It has no iperf, no CoreDNS and no
-# images for the fake registry. See hack/conformance-images.sh.
+# Builds agnhost like test/images/agnhost/Dockerfile, but from Debian packages instead of Alpine.
+# Omits iperf, CoreDNS and the fake registry's images. See hack/conformance-images.sh.
 
 FROM kindest/e2e:debian
 
-# What Alpine has and Debian does not is found last.
+# Fall back to busybox for commands that Alpine includes and Debian does not.
 ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:/opt/busybox
 RUN mkdir /uploads /opt/busybox \
  && busybox --install -s /opt/busybox \

@@ -14,8 +14,8 @@ See the License for the specific language governing permissions and
 limitations under the License.
 */
 
-// Command dashboard draws the panels of a Grafana dashboard as an SVG, with the data that a Prometheus server has of the
-// last while. docs/operations/monitoring/dashboard.svg is made with it.
+// Command dashboard renders the panels of a Grafana dashboard as an SVG, using recent data from a
+// Prometheus server. It generates docs/operations/monitoring/dashboard.svg.
 package main
 
 import (
@@ -42,13 +42,13 @@ import (
 	"gonum.org/v1/plot/vg/vgsvg"
 )
 
-// cell is the size of one step of a panel's position. Grafana has 24 of them side by side.
+// The size of one cell in Grafana's layout grid, which is 24 cells wide.
 const (
 	cellWidth  = vg.Length(34)
 	cellHeight = vg.Length(24)
 )
 
-// panel is what is used of a panel in the JSON of Grafana.
+// panel holds the fields of a Grafana panel that this command uses.
 type panel struct {
 	Title       string
 	GridPos     struct{ X, Y, W, H int }
@@ -57,8 +57,8 @@ type panel struct {
 }
 
 func main() {
-	server := flag.String("server", "http://127.0.0.1:9090", "the Prometheus server")
-	last := flag.Duration("last", time.Hour, "how much of the past is drawn")
+	server := flag.String("server", "http://127.0.0.1:9090", "URL of the Prometheus server")
+	last := flag.Duration("last", time.Hour, "time range to plot, ending now")
 	flag.Parse()
 	if err := run(context.Background(), *server, *last, os.Stdin, os.Stdout); err != nil {
 		fmt.Fprintln(os.Stderr, "dashboard:", err)
@@ -66,7 +66,7 @@ func main() {
 	}
 }
 
-// run reads a dashboard and writes its picture.
+// run reads a dashboard as JSON from in and writes the SVG to out.
 func run(ctx context.Context, server string, last time.Duration, in io.Reader, out io.Writer) error {
 	var dashboard struct{ Panels []panel }
 	if err := json.NewDecoder(in).Decode(&dashboard); err != nil {
@@ -100,7 +100,7 @@ func run(ctx context.Context, server string, last time.Duration, in io.Reader, o
 
 var label = regexp.MustCompile(`{{ *(\w+) *}}`)
 
-// plot returns the diagram of a panel. Where the server has nothing, it is empty, as in Grafana.
+// plot returns the chart for a panel. As in Grafana, a panel without data is drawn empty.
 func (p panel) plot(ctx context.Context, server prometheus.API, span prometheus.Range) (*plot.Plot, error) {
 	diagram := plot.New()
 	diagram.Title.Text = p.Title
@@ -114,7 +114,7 @@ func (p panel) plot(ctx context.Context, server prometheus.API, span prometheus.
 	diagram.Add(plotter.NewGrid())
 	lines := 0
 	for _, target := range p.Targets {
-		// What Grafana makes of it for a scrape every 15 seconds.
+		// Grafana expands $__rate_interval to 1m for a 15s scrape interval.
 		value, _, _, err := server.QueryRange(ctx, strings.ReplaceAll(target.Expr, "$__rate_interval", "1m"), span)
 		if err != nil {
 			return nil, err
@@ -145,7 +145,7 @@ func (p panel) plot(ctx context.Context, server prometheus.API, span prometheus.
 		diagram.Y.Max = 1
 		diagram.Title.TextStyle.Color = color.Gray{Y: 128}
 	}
-	// Room for the legend.
+	// Leave space for the legend.
 	diagram.Y.Max *= 1.4
 	return diagram, nil
 }

@@ -43,7 +43,7 @@ func TestRun(t *testing.T) {
 	}
 	for _, text := range []string{">Requests<", ">code 200<", ">Errors<"} {
 		if !strings.Contains(svg.String(), text) {
-			t.Errorf("the picture has no %q", text)
+			t.Errorf("the SVG does not contain %q", text)
 		}
 	}
 

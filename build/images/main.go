@@ -14,13 +14,12 @@ See the License for the specific language governing permissions and
 limitations under the License.
 */
 
-// Command images assembles the container images that a local cluster and the
-// e2e suite need, without a registry and without a container engine. Each
-// image is written as a docker-archive under its real name and version, which
-// are read from the composed tree. The same inputs give the same bytes.
+// Command images assembles the container images for the local cluster and the e2e suite, without a
+// registry or a container engine. Each image is written as a docker-archive with the upstream name
+// and tag, which are read from the composed tree. The output is reproducible.
 //
-// With -server it assembles those of a Kubernetes server tarball, from which
-// kind builds a node image.
+// With -server, the command instead assembles the contents of a Kubernetes server tarball, from
+// which kind builds a node image.
 package main
 
 import (
@@ -50,15 +49,15 @@ const defaultPath = "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbi
 type image struct {
 	// ref is the full name, for example registry.k8s.io/pause:3.10.2.
 	ref string
-	// base is the layer below, if there is one.
+	// base is an optional base layer.
 	base v1.Layer
 	// files is the content of the layer.
 	files *rootfs
-	// config is what the upstream Dockerfile of the image sets.
+	// config matches the upstream Dockerfile of the image.
 	config v1.Config
 }
 
-// inputs are the things that images are made from.
+// inputs are the paths that the images are built from.
 type inputs struct {
 	tree    string // composed Kubernetes tree
 	agnhost string // agnhost binary, built from the tree
@@ -73,12 +72,12 @@ func main() {
 	flag.StringVar(&in.tree, "tree", "_output/tree", "the composed Kubernetes tree")
 	flag.StringVar(&in.agnhost, "agnhost", "_output/images/agnhost", "the agnhost binary")
 	flag.StringVar(&in.busybox, "busybox", "/bin/busybox", "a statically linked busybox")
-	flag.StringVar(&out, "out", "_output/images", "the directory that receives <image>.tar")
-	flag.StringVar(&server.out, "server", "", "assemble the content of a server tarball instead, into this directory")
-	flag.StringVar(&server.bin, "bin", "_output/bin", "for -server: the directory with the binaries of Kubernetes")
-	flag.StringVar(&server.iptables, "iptables", "", "for -server: a tar with iptables and nft, and all that these load")
-	flag.StringVar(&server.addons, "addons", "", "for -server: the directory with the binaries of the images that kind would pull, if it cannot")
-	flag.StringVar(&server.kind, "kind", "", "for -addons: the directory with the sources of kind, which name its images")
+	flag.StringVar(&out, "out", "_output/images", "the output directory for <image>.tar")
+	flag.StringVar(&server.out, "server", "", "assemble the contents of a server tarball in this directory instead")
+	flag.StringVar(&server.bin, "bin", "_output/bin", "with -server: the directory that contains the Kubernetes binaries")
+	flag.StringVar(&server.iptables, "iptables", "", "with -server: a tar archive of iptables, nft and their libraries")
+	flag.StringVar(&server.addons, "addons", "", "with -server: the directory of add-on binaries, for hosts where kind cannot pull the add-on images")
+	flag.StringVar(&server.kind, "kind", "", "with -addons: the kind source directory, from which the image names are read")
 	flag.Parse()
 	var err error
 	if server.out != "" {
@@ -133,8 +132,8 @@ func run(in inputs, out string) error {
 	return nil
 }
 
-// imageRefs reads the names under which the e2e suite asks for images, so that
-// they cannot drift from the tree that is tested.
+// imageRefs reads the image names from the e2e suite's manifest, so that the names always match the
+// tree under test.
 func imageRefs(manifest string) (map[string]string, error) {
 	src, err := os.ReadFile(manifest)
 	if err != nil {
@@ -149,14 +148,14 @@ func imageRefs(manifest string) (map[string]string, error) {
 		re := regexp.MustCompile(`configs\[` + key + `\]\s*=\s*Config\{[\w.]+, "([^"]+)", "([^"]+)"\}`)
 		m := re.FindSubmatch(src)
 		if m == nil {
-			return nil, fmt.Errorf("%s: no version of image %s", manifest, key)
+			return nil, fmt.Errorf("%s: no version found for image %s", manifest, key)
 		}
 		refs[string(m[1])] = fmt.Sprintf("%s/%s:%s", registry, m[1], m[2])
 	}
 	return refs, nil
 }
 
-// pause is build/pause/Dockerfile.
+// pause builds the equivalent of upstream's build/pause/Dockerfile.
 func pause(in inputs, ref string) (*image, error) {
 	bin := filepath.Join(in.work, "pause")
 	_, version, _ := strings.Cut(ref, ":")
@@ -178,8 +177,8 @@ func pause(in inputs, ref string) (*image, error) {
 	}}, nil
 }
 
-// busybox has the layout of the busybox image on Docker Hub, which upstream's
-// Dockerfile mirrors as it is.
+// busybox builds an image with the layout of the Docker Hub busybox image, which upstream mirrors
+// unchanged.
 func busybox(in inputs, ref string) (*image, error) {
 	fs, err := busyboxRootfs(in.busybox)
 	if err != nil {
@@ -191,9 +190,9 @@ func busybox(in inputs, ref string) (*image, error) {
 	}}, nil
 }
 
-// agnhost is test/images/agnhost/Dockerfile on busybox instead of alpine. It
-// has no curl, dig, iperf, bash and socat, no CoreDNS and no images for the
-// fake registry; tests that need those need the published image.
+// agnhost builds the equivalent of upstream's test/images/agnhost/Dockerfile, based on busybox
+// instead of alpine. The image lacks curl, dig, iperf, bash, socat, CoreDNS and the fake registry's
+// images. Tests that need any of these require the published image.
 func agnhost(in inputs, ref string) (*image, error) {
 	fs, err := busyboxRootfs(in.busybox)
 	if err != nil {
@@ -209,7 +208,7 @@ func agnhost(in inputs, ref string) (*image, error) {
 		}
 	}
 	fs.dir("uploads", 0o755)
-	// Upstream's e2e for supplementary groups expects exactly this user and group.
+	// The upstream e2e test for supplemental groups expects exactly this user and group.
 	fs.append("etc/passwd", "user-defined-in-image:x:1000:1000::/home/user-defined-in-image:/bin/sh\n")
 	fs.append("etc/group", "user-defined-in-image:x:1000:\ngroup-defined-in-image:x:50000:user-defined-in-image\n")
 	fs.dirOwned("home/user-defined-in-image", 0o755, 1000, 1000)
@@ -226,7 +225,7 @@ func agnhost(in inputs, ref string) (*image, error) {
 	}}, nil
 }
 
-// busyboxRootfs is a root file system with all applets of the given busybox.
+// busyboxRootfs returns a root file system with all applets of the given busybox binary.
 func busyboxRootfs(bin string) (*rootfs, error) {
 	list, err := exec.Command(bin, "--list").Output()
 	if err != nil {
@@ -255,8 +254,8 @@ func busyboxRootfs(bin string) (*rootfs, error) {
 	return fs, nil
 }
 
-// write assembles img and stores it at path unless the same bytes are there
-// already, so that the file's time tells whether an import is needed.
+// write assembles img and stores it at path. An identical file is left untouched, so that its
+// modification time shows whether the image must be imported again.
 func write(img *image, path string) (changed bool, err error) {
 	tag, full, err := img.assemble()
 	if err != nil {
@@ -309,8 +308,8 @@ func (img *image) assemble() (name.Tag, v1.Image, error) {
 	return tag, full, nil
 }
 
-// newLayer returns a layer that is not compressed: nothing is sent over a network, and an import is then
-// bound by the disk only.
+// newLayer returns an uncompressed layer. The images never cross a network, so compression would
+// only slow down the import.
 func newLayer(tar []byte) v1.Layer {
 	return static.NewLayer(tar, types.DockerUncompressedLayer)
 }

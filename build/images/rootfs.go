@@ -72,7 +72,7 @@ func (r *rootfs) append(name, text string) {
 	r.file(name, e.header.Mode, append(bytes.Clone(e.data), text...))
 }
 
-// copyIn adds the file at source on this machine.
+// copyIn adds the host file at source to the layer as name.
 func (r *rootfs) copyIn(name, source string, mode int64) error {
 	data, err := os.ReadFile(source)
 	if err != nil {
@@ -82,7 +82,7 @@ func (r *rootfs) copyIn(name, source string, mode int64) error {
 	return nil
 }
 
-// tar returns the layer: sorted by path, all times at the epoch.
+// tar returns a reproducible layer, with entries sorted by path and timestamps set to the epoch.
 func (r *rootfs) tar() ([]byte, error) {
 	var buf bytes.Buffer
 	w := tar.NewWriter(&buf)
@@ -108,7 +108,7 @@ func (r *rootfs) tar() ([]byte, error) {
 	return buf.Bytes(), nil
 }
 
-// sameContent reports whether both files exist and are equal byte by byte.
+// sameContent returns true if both files exist and have identical content.
 func sameContent(a, b string) (bool, error) {
 	x, err := os.ReadFile(a)
 	if errors.Is(err, fs.ErrNotExist) {

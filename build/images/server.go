@@ -33,26 +33,26 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
 )
 
-// serverInputs are the things that a server tarball is made from.
+// serverInputs are the paths that a server tarball is built from.
 type serverInputs struct {
-	out      string // directory that receives the tarball's content
-	bin      string // directory with the binaries of Kubernetes, and with etcd
-	iptables string // tar of what kube-proxy and kindnetd run
-	addons   string // directory with what else runs in a kind cluster, if kind cannot pull it
-	kind     string // directory with the sources of kind
+	out      string // output directory for the tarball's contents
+	bin      string // directory with the Kubernetes and etcd binaries
+	iptables string // tar of iptables and nft, for kube-proxy and kindnetd
+	addons   string // directory with add-on binaries, if kind cannot pull their images
+	kind     string // kind source directory
 }
 
-// run writes kubernetes/version and kubernetes/server/bin. The images of the e2e suite are among those of the server,
-// so that nodes have them.
+// run writes kubernetes/version and kubernetes/server/bin. The e2e images are bundled with the
+// server images so that they are preloaded on every node.
 func (in serverInputs) run(busybox, e2eImages string) error {
 	kubeadm := filepath.Join(in.bin, "kubeadm")
 	version, err := exec.Command(kubeadm, "version", "--output=short").Output()
 	if err != nil {
-		return fmt.Errorf("asking %s for its version: %w", kubeadm, err)
+		return fmt.Errorf("getting the version of %s: %w", kubeadm, err)
 	}
 	list, err := exec.Command(kubeadm, "config", "images", "list", "--kubernetes-version", string(bytes.TrimSpace(version))).Output()
 	if err != nil {
-		return fmt.Errorf("asking %s for the names of images: %w", kubeadm, err)
+		return fmt.Errorf("listing images with %s: %w", kubeadm, err)
 	}
 	refs := refsByName(list)
 
@@ -63,29 +63,30 @@ func (in serverInputs) run(busybox, e2eImages string) error {
 	if err := os.WriteFile(filepath.Join(in.out, "kubernetes/version"), version, 0o644); err != nil {
 		return err
 	}
-	for _, program := range []string{"kubeadm", "kubelet", "kubectl"} {
-		if err := os.Link(filepath.Join(in.bin, program), filepath.Join(bin, program)); err != nil {
+	for _, binary := range []string{"kubeadm", "kubelet", "kubectl"} {
+		if err := os.Link(filepath.Join(in.bin, binary), filepath.Join(bin, binary)); err != nil {
 			return err
 		}
 	}
-	for _, program := range []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler"} {
+	for _, binary := range []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler"} {
 		images := archive{}
-		if err := images.addProgram(refs[program], in.bin, program, nil); err != nil {
+		if err := images.addBinary(refs[binary], in.bin, binary, nil); err != nil {
 			return err
 		}
-		if err := images.write(filepath.Join(bin, program+".tar")); err != nil {
+		if err := images.write(filepath.Join(bin, binary+".tar")); err != nil {
 			return err
 		}
 	}
 
-	// kind looks at these four archives only, so everything else goes into the last one.
+	// kind reads only the archives of the four core components, so all other images go into
+	// kube-proxy.tar.
 	images := archive{}
 	iptables, err := os.ReadFile(in.iptables)
 	if err != nil {
 		return err
 	}
 	base := newLayer(iptables)
-	if err := images.addProgram(refs["kube-proxy"], in.bin, "kube-proxy", base); err != nil {
+	if err := images.addBinary(refs["kube-proxy"], in.bin, "kube-proxy", base); err != nil {
 		return err
 	}
 	if in.addons != "" {
@@ -105,7 +106,8 @@ func (in serverInputs) run(busybox, e2eImages string) error {
 	return images.write(filepath.Join(bin, "kube-proxy.tar"))
 }
 
-// addAddons adds the images that kind pulls where it can, under the names that this version of kind asks for.
+// addAddons adds replacements for the images that kind normally pulls, under the names that this
+// version of kind expects.
 func (in serverInputs) addAddons(images archive, refs map[string]string, iptables v1.Layer, busybox string) error {
 	for _, file := range []string{"const_cni.go", "const_storage.go"} {
 		source, err := os.ReadFile(filepath.Join(in.kind, "pkg/build/nodeimage", file))
@@ -116,7 +118,7 @@ func (in serverInputs) addAddons(images archive, refs map[string]string, iptable
 			refs[name] = ref
 		}
 	}
-	for _, program := range []struct {
+	for _, binary := range []struct {
 		name, dir string
 		base      v1.Layer
 	}{
@@ -125,7 +127,7 @@ func (in serverInputs) addAddons(images archive, refs map[string]string, iptable
 		{"kindnetd", in.addons, iptables},
 		{"local-path-provisioner", in.addons, nil},
 	} {
-		if err := images.addProgram(refs[program.name], program.dir, program.name, program.base); err != nil {
+		if err := images.addBinary(refs[binary.name], binary.dir, binary.name, binary.base); err != nil {
 			return err
 		}
 	}
@@ -133,13 +135,14 @@ func (in serverInputs) addAddons(images archive, refs map[string]string, iptable
 	if err != nil {
 		return err
 	}
-	// Without busybox's command, or it would be the same image, and the runtime would name one for the other.
+	// Omit the default command so that the image ID differs from the busybox image. Otherwise, the
+	// container runtime could report either name.
 	return images.add(&image{ref: refs["local-path-helper"], files: files, config: v1.Config{Env: []string{defaultPath}}})
 }
 
 var refPattern = regexp.MustCompile(`\b(?:registry\.k8s\.io|docker\.io)/(?:[a-z-]+/)*([a-z-]+):[\w.-]+`)
 
-// refsByName finds the full names of images in a text, by the last part of their path.
+// refsByName returns the image references in text, keyed by the last element of their path.
 func refsByName(text []byte) map[string]string {
 	refs := map[string]string{}
 	for _, match := range refPattern.FindAllSubmatch(text, -1) {
@@ -160,11 +163,11 @@ func (a archive) add(img *image) error {
 	return nil
 }
 
-// addProgram adds an image that runs a program from a directory.
-func (a archive) addProgram(ref, dir, program string, base v1.Layer) error {
+// addBinary adds an image whose entrypoint is the named binary from dir.
+func (a archive) addBinary(ref, dir, binary string, base v1.Layer) error {
 	files := newRootfs()
-	path := "usr/local/bin/" + program
-	if err := files.copyIn(path, filepath.Join(dir, program), 0o755); err != nil {
+	path := "usr/local/bin/" + binary
+	if err := files.copyIn(path, filepath.Join(dir, binary), 0o755); err != nil {
 		return err
 	}
 	files.dir("tmp", 0o1777)
@@ -194,7 +197,7 @@ func (a archive) write(path string) error {
 		return err
 	}
 	defer func() { _ = file.Close() }()
-	// Of an archive that does not begin with this, kind sees only the first image.
+	// kind sees only the first image unless the archive starts with a repositories file.
 	repositories := map[string]map[string]string{}
 	for tag := range a {
 		repository := strings.TrimSuffix(tag.String(), ":"+tag.TagStr())
@@ -214,7 +217,7 @@ func (a archive) write(path string) error {
 	if _, err := w.Write(data); err != nil {
 		return err
 	}
-	// Not closed: the images follow.
+	// Flush instead of closing, because the images are appended to the same archive.
 	if err := w.Flush(); err != nil {
 		return err
 	}

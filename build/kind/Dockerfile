@@ -12,8 +12,8 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# The base of kind's node images, made from packages of Debian, the files of kind's own images/base, and the programs
-# that hack/build.sh built. For machines that cannot pull it; see hack/kind-image.sh.
+# Base image for kind nodes, for hosts that cannot pull kind's base image. Built from Debian
+# packages, kind's images/base files and the binaries from hack/build.sh. See hack/kind-image.sh.
 
 FROM kindest/base:debian
 
@@ -22,7 +22,8 @@ COPY containerd containerd-shim-runc-v2 ctr crictl /usr/local/bin/
 COPY runc /usr/local/sbin/
 COPY cni /opt/cni/bin/
 
-# The containers of pods get no services that belong to a machine, and the node's journal none of its messages.
+# A node is a container, so disable host-level systemd units and keep kernel messages out of the
+# journal.
 ARG PAUSE
 RUN chmod 755 /kind /kind/bin /kind/bin/* /usr/local/bin/* \
  && find /lib/systemd/system/sysinit.target.wants/ -name systemd-tmpfiles-setup.service -delete \

@@ -29,8 +29,8 @@ import (
 
 var licenseFile = regexp.MustCompile(`(?i)^(licen[cs]e|copying|notice|copyright|patents)`)
 
-// copyLicenses copies the license files of modules from the module cache, and those of Go itself, into a directory with a
-// folder for each module. It is an error if one has none.
+// copyLicenses copies the license files of Go and of the given cached modules into dest, with one
+// subdirectory per module. It returns an error if a module has no license file.
 func copyLicenses(modules []module.Version, dest string) error {
 	out, err := exec.Command("go", "env", "GOMODCACHE", "GOROOT").Output()
 	if err != nil {

@@ -14,9 +14,9 @@ See the License for the specific language governing permissions and
 limitations under the License.
 */
 
-// Command sbom prints what programs are made of, as an SPDX 2.3 document: each program, and the Go modules that the
-// linker wrote down in it. The same programs give the same bytes. With -licenses it also gathers what these modules are
-// licensed under.
+// Command sbom prints a reproducible SPDX 2.3 document that lists the given binaries and the Go
+// modules in their build information. With -licenses, it also collects the license files of those
+// modules.
 package main
 
 import (
@@ -40,10 +40,10 @@ import (
 )
 
 func main() {
-	version := flag.String("version", "", "the version of the programs, and of the modules that are built from the same sources")
-	epoch := flag.Int64("epoch", 0, "when they were made, in seconds since 1970")
-	licenses := flag.String("licenses", "", "the directory that receives the license files")
-	debian := flag.String("debian", "", "the Debian packages in the images: name=version, with spaces between them")
+	version := flag.String("version", "", "the version of the binaries and of the modules built from the composed tree")
+	epoch := flag.Int64("epoch", 0, "the build time, in seconds since the Unix epoch")
+	licenses := flag.String("licenses", "", "the output directory for license files")
+	debian := flag.String("debian", "", "the Debian packages in the images, as a space-separated list of name=version")
 	flag.Parse()
 	d, err := describe(*version, time.Unix(*epoch, 0), flag.Args(), strings.Fields(*debian))
 	if err == nil {
@@ -58,43 +58,43 @@ func main() {
 	}
 }
 
-// describe makes the document of the programs in the given files, and of Debian packages, each as name=version.
-func describe(version string, created time.Time, programs, debian []string) (*document, error) {
-	d := &document{version: version, packages: map[common.ElementID]bool{}, names: sha256.New()}
+// describe returns the document for the given binaries and Debian packages (name=version).
+func describe(version string, created time.Time, binaries, debian []string) (*document, error) {
+	d := &document{version: version, packages: map[common.ElementID]bool{}, contentHash: sha256.New()}
 	d.DataLicense, d.SPDXVersion, d.SPDXIdentifier = spdx.DataLicense, spdx.Version, "DOCUMENT"
 	d.DocumentName = "kubernetes-" + version
 	d.CreationInfo = &spdx.CreationInfo{
 		Created:  created.UTC().Format(time.RFC3339),
 		Creators: []common.Creator{{CreatorType: "Tool", Creator: "build/sbom"}},
 	}
-	for _, program := range programs {
-		if err := d.addProgram(program); err != nil {
-			return nil, fmt.Errorf("%s: %w", program, err)
+	for _, binary := range binaries {
+		if err := d.addBinary(binary); err != nil {
+			return nil, fmt.Errorf("%s: %w", binary, err)
 		}
 	}
 	for _, p := range debian {
 		name, version, _ := strings.Cut(p, "=")
-		fmt.Fprintln(d.names, p)
+		fmt.Fprintln(d.contentHash, p)
 		d.relate("DOCUMENT", common.TypeRelationshipDescribe, d.add(dependency("deb/debian", name, version), "debian-"+name))
 	}
-	// A name that no other document has.
-	d.DocumentNamespace = fmt.Sprintf("https://spdx.org/spdxdocs/dynamic-containers-%s-%x", version, d.names.Sum(nil)[:16])
+	// SPDX requires a unique namespace for each document.
+	d.DocumentNamespace = fmt.Sprintf("https://spdx.org/spdxdocs/dynamic-containers-%s-%x", version, d.contentHash.Sum(nil)[:16])
 	return d, nil
 }
 
 type document struct {
 	spdx.Document
 	version string
-	// packages are those that are in the document.
+	// packages is the set of package IDs in the document.
 	packages map[common.ElementID]bool
-	// modules are those that were downloaded.
+	// modules are the dependencies from the module cache, whose licenses must be collected.
 	modules []module.Version
-	// names hashes the content of all programs, and the versions of Debian packages.
-	names hash.Hash
+	// contentHash covers the content of all binaries and the versions of the Debian packages.
+	contentHash hash.Hash
 }
 
-// addProgram adds a program and the modules in it.
-func (d *document) addProgram(path string) error {
+// addBinary adds a binary and the modules that it contains.
+func (d *document) addBinary(path string) error {
 	info, err := buildinfo.ReadFile(path)
 	if err != nil {
 		return err
@@ -104,16 +104,16 @@ func (d *document) addProgram(path string) error {
 		return err
 	}
 	sum := fmt.Sprintf("%x", sha256.Sum256(data))
-	fmt.Fprintln(d.names, sum)
+	fmt.Fprintln(d.contentHash, sum)
 	name := filepath.Base(path)
-	program := d.add(&spdx.Package{
+	binary := d.add(&spdx.Package{
 		PackageName:           name,
 		PackageVersion:        d.version,
 		PackageFileName:       name,
 		PackageChecksums:      []common.Checksum{{Algorithm: common.SHA256, Value: sum}},
 		PrimaryPackagePurpose: "APPLICATION",
 	}, "program-"+name)
-	d.relate("DOCUMENT", common.TypeRelationshipDescribe, program)
+	d.relate("DOCUMENT", common.TypeRelationshipDescribe, binary)
 
 	stdlib := &debug.Module{Path: "stdlib", Version: strings.TrimPrefix(info.GoVersion, "go")}
 	for _, m := range append(info.Deps, &info.Main, stdlib) {
@@ -127,12 +127,12 @@ func (d *document) addProgram(path string) error {
 		case m != stdlib:
 			d.modules = append(d.modules, module.Version{Path: m.Path, Version: version})
 		}
-		d.relate(program, common.TypeRelationshipContains, d.add(dependency("golang", m.Path, version), "module-"+m.Path+"-"+version))
+		d.relate(binary, common.TypeRelationshipContains, d.add(dependency("golang", m.Path, version), "module-"+m.Path+"-"+version))
 	}
 	return nil
 }
 
-// dependency returns a package with its package URL, by which scanners know it.
+// dependency returns a package with a package URL, which vulnerability scanners use to identify it.
 func dependency(kind, name, version string) *spdx.Package {
 	return &spdx.Package{
 		PackageName:    name,
@@ -147,7 +147,7 @@ func dependency(kind, name, version string) *spdx.Package {
 
 var notInID = regexp.MustCompile(`[^a-zA-Z0-9.-]+`)
 
-// add adds a package, unless it is there.
+// add adds a package unless the document already has it, and returns the package's ID.
 func (d *document) add(p *spdx.Package, id string) common.ElementID {
 	p.PackageSPDXIdentifier = common.ElementID(notInID.ReplaceAllString(id, "-"))
 	if !d.packages[p.PackageSPDXIdentifier] {
@@ -159,8 +159,8 @@ func (d *document) add(p *spdx.Package, id string) common.ElementID {
 	return p.PackageSPDXIdentifier
 }
 
-func (d *document) relate(a common.ElementID, how string, b common.ElementID) {
+func (d *document) relate(a common.ElementID, relationship string, b common.ElementID) {
 	d.Relationships = append(d.Relationships, &spdx.Relationship{
-		RefA: common.DocElementID{ElementRefID: a}, Relationship: how, RefB: common.DocElementID{ElementRefID: b},
+		RefA: common.DocElementID{ElementRefID: a}, Relationship: relationship, RefB: common.DocElementID{ElementRefID: b},
 	})
 }

@@ -48,7 +48,7 @@ func TestDescribe(t *testing.T) {
 	}
 	text := document()
 	if text != document() {
-		t.Error("the same program gives different documents")
+		t.Error("the same binary produced different documents")
 	}
 
 	d, err := json.Read(bytes.NewBufferString(text))
@@ -63,7 +63,7 @@ func TestDescribe(t *testing.T) {
 		t.Errorf("want the standard library of %s, got %q", runtime.Version(), got)
 	}
 	if versions["github.com/spdx/tools-golang"] == "" {
-		t.Errorf("a module of the program is missing: %v", versions)
+		t.Errorf("a module of the binary is missing: %v", versions)
 	}
 	if url := "pkg:deb/debian/libc6@2.36-9%2Bdeb12u1"; !strings.Contains(text, url) {
 		t.Errorf("%s is missing", url)
@@ -75,13 +75,13 @@ func TestDescribe(t *testing.T) {
 		}
 	}
 	if described != 2 || d.SPDXVersion != spdx.Version {
-		t.Errorf("want a document of version %s that describes a program and a package, got %s, %d", spdx.Version, d.SPDXVersion, described)
+		t.Errorf("want a document of version %s that describes a binary and a package, got %s, %d", spdx.Version, d.SPDXVersion, described)
 	}
 }
 
-func TestDescribeRefusesWhatIsNotAProgram(t *testing.T) {
+func TestDescribeRejectsNonBinary(t *testing.T) {
 	if _, err := describe("v1", time.Now(), []string{"main.go"}, nil); err == nil {
-		t.Error("a source file is taken for a program")
+		t.Error("want an error for a source file")
 	}
 }
 
@@ -96,6 +96,6 @@ func TestCopyLicenses(t *testing.T) {
 		}
 	}
 	if err := copyLicenses([]module.Version{{Path: "example.com/nowhere", Version: "v1.0.0"}}, dir); err == nil {
-		t.Error("a module without a license is accepted")
+		t.Error("want an error for a module without a license")
 	}
 }

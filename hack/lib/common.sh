@@ -12,23 +12,24 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# Shared by the scripts in hack/. To be sourced.
+# Common helpers for the scripts in hack/.
 
-# With it, cd may print where it went.
+# If CDPATH is set, cd may print the new directory.
 unset CDPATH
 # shellcheck disable=SC2034 # Used by the scripts that source this file.
 REPO_ROOT=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd -P)
 
-# Go's build cache serves only builds with the same flags, so those of all scripts are here: one tag more in one of them
-# compiles Kubernetes a second time. The tags are upstream's, but for 'notest', with which tests do not pass: only releases
-# add it. -buildvcs=false because the tree's own git commit says nothing.
+# All scripts share these flags because they are part of Go's build cache key. A single extra tag
+# would recompile Kubernetes. The tags match upstream's, except that only release builds add
+# 'notest', which breaks tests. VCS stamping is disabled because the composed tree's commit is not
+# meaningful.
 export CGO_ENABLED=0 GOFLAGS="-trimpath -buildvcs=false -tags=selinux,grpcnotrace${GOTAGS:+,${GOTAGS}}"
 if [[ -z ${GOGCFLAGS:-} ]]; then
-  # A tenth of the compiler's time, for what only a debugger reads.
+  # Generating debug information takes a tenth of the compile time.
   GOFLAGS+=" -gcflags=all=-dwarf=false"
 fi
 
-# log::step prints a line with the seconds since the script started.
+# log::step prints a message, prefixed with the seconds since the script started.
 log::step() {
   printf '[%4ds] %s\n' "${SECONDS}" "$*"
 }
@@ -37,20 +38,22 @@ log::warn() {
   printf '[%4ds] WARNING: %s\n' "${SECONDS}" "$*" >&2
 }
 
-# log::die prints an error that says what to do and ends the script.
+# log::die prints an error and exits the script. The message should say how to fix the error.
 log::die() {
   printf '[%4ds] ERROR: %s\n' "${SECONDS}" "$*" >&2
   exit 1
 }
 
-# version::default prints the version that is built unless KUBE_GIT_VERSION says another; docs/CHANGELOG.md explains it.
+# version::default prints the version to build if KUBE_GIT_VERSION is not set. See docs/CHANGELOG.md
+# for the versioning scheme.
 version::default() {
   printf '%s+dynamic.1\n' "$(sed -n 's/^[[:space:]]*k8s\.io\/kubernetes //p' "${REPO_ROOT}/go.mod")"
 }
 
-# version::toolchain prints the Go that upstream builds its release with, for GOTOOLCHAIN, or the one that the caller has chosen there.
+# version::toolchain prints the GOTOOLCHAIN value for release builds: the version that the caller
+# set, or else the Go version of the upstream release.
 version::toolchain() {
-  # 'local' is set on many machines, and is no choice.
+  # Ignore 'local', which many hosts set by default.
   if [[ ${GOTOOLCHAIN:-} == go* ]]; then
     echo "${GOTOOLCHAIN}"
   else
@@ -58,23 +61,23 @@ version::toolchain() {
   fi
 }
 
-# cluster::exists succeeds if there is a cluster of the script $1, whether all of it runs or not: it is not the caller's to end.
+# cluster::exists succeeds if the cluster managed by script $1 exists, even if some components are
+# stopped. Callers must not delete a cluster that they did not create.
 cluster::exists() {
   [[ $("$1" status -o json 2>/dev/null | jq .up) == true ]]
 }
 
-# e2e::known_failures prints the lines of hack/e2e-known-failures.txt that hold for the cluster $1. The second column names
-# the clusters on which the spec fails.
+# e2e::known_failures prints the lines of hack/e2e-known-failures.txt that apply to cluster type $1.
 e2e::known_failures() {
   awk -F '\t' -v cluster="$1" '!/^(#|$)/ && ($2 == "any" || index("," $2 ",", "," cluster ","))' "${REPO_ROOT}/hack/e2e-known-failures.txt"
 }
 
-# deps::require makes sure that the named Debian packages are installed:
-# installs the missing ones as root, else names the command to run.
+# deps::require ensures that the named Debian packages are installed. As root, it installs missing
+# packages. Otherwise, it prints the install command and exits.
 deps::require() {
   local package missing=()
   if ! command -v dpkg-query >/dev/null; then
-    log::warn "not a Debian machine; install the equivalent of: $*"
+    log::warn "not a Debian host; make sure that the equivalents of these packages are installed: $*"
     return 0
   fi
   for package in "$@"; do

@@ -14,8 +14,8 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# Tests that the local cluster knows what is not its own: the processes of another cluster, the disk that its directory is
-# on, and the files of others in that.
+# Validates that the local cluster does not touch resources that it does not own: another cluster's
+# processes, the filesystem mounted at CLUSTER_DIR, and unrelated files in CLUSTER_DIR.
 
 set -o errexit -o nounset -o pipefail
 
@@ -28,27 +28,27 @@ done
 
 directory=$(mktemp --directory)
 trap 'rm -rf "${directory}"' EXIT
-# shellcheck disable=SC2034 # Used by what is tested.
+# shellcheck disable=SC2034 # Used by the code under test.
 SYSCTLS_DIR=${directory} CGROUP_ROOT=/test
 
-# Both clusters were started, the second one while the first one was stopped.
+# Simulate a second cluster that starts while the first cluster is stopped.
 host::cgroup_pids() { echo 1; }
 host::cgroup_mounts() { :; }
 host::cgroup_version() { echo 1; }
-# shellcheck disable=SC2034 # Used by what is tested.
+# shellcheck disable=SC2034 # Used by the code under test.
 CGROUP_DRIVER=cgroupfs DAEMONS_CGROUP=${directory}/daemons
 for CLUSTER_DIR in /clusters/first /clusters/second; do
   host::cgroup_create
 done
-! host::is_foreign || log::die "the cluster that runs is the second one"
+! host::is_foreign || log::die "expected the second cluster to own the cgroup"
 CLUSTER_DIR=/clusters/first
-host::is_foreign || log::die "the cluster that runs is not the first one"
-[[ $(host::owner) == /clusters/second ]] || log::die "the cluster that runs is $(host::owner)"
+host::is_foreign || log::die "expected the first cluster not to own the cgroup"
+[[ $(host::owner) == /clusters/second ]] || log::die "expected owner /clusters/second, got $(host::owner)"
 
 CLUSTER_DIR=/proc
-! host::mounts | grep --line-regexp /proc >/dev/null || log::die "the disk that the directory of the cluster is on would be unmounted"
+! host::mounts | grep --line-regexp /proc >/dev/null || log::die "expected host::mounts to exclude the mount at CLUSTER_DIR itself"
 
-touch "${directory}/file of somebody"
+touch "${directory}/unrelated file"
 if (CLUSTER_DIR=${directory} source "${REPO_ROOT}/hack/lib/cluster/settings.sh") 2>/dev/null; then
-  log::die "a directory with files of others is taken, and 'down' deletes what is in it"
+  log::die "expected a CLUSTER_DIR with unrelated files to be rejected, because 'down' would delete them"
 fi

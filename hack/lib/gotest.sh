@@ -12,30 +12,31 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# Runs Go tests of the composed tree. To be sourced after common.sh.
+# Runs Go tests in the composed tree. Source common.sh first.
 
 TREE=$(realpath -m "${TREE:-${REPO_ROOT}/_output/tree}")
 GO_OUT=$(realpath -m "${GO_OUT:-${REPO_ROOT}/_output/bin}")
 TEST_OUT=$(realpath -m "${TEST_OUT:-${REPO_ROOT}/_output/test}")
 
-# gotest::run runs the tests of the packages as group $1.
+# gotest::run tests the given packages. $1 is the group name, which also names the JUnit report.
 gotest::run() {
   local group=$1
   shift
   if [[ ! -x ${GO_OUT}/gotestsum ]]; then
-    log::die "there is no gotestsum in ${GO_OUT}; run: hack/build.sh gotestsum"
+    log::die "gotestsum not found in ${GO_OUT}; run: hack/build.sh gotestsum"
   fi
   if [[ ! -f ${TREE}/go.work ]]; then
-    log::die "there is no composed tree in ${TREE}; run: make tree"
+    log::die "composed tree not found in ${TREE}; run: make tree"
   fi
   mkdir -p "${TEST_OUT}"
-  # With -trimpath, upstream's test API server looks for its files below these, by import path.
+  # With -trimpath, upstream's test API server resolves its fixtures by import path under
+  # TEST_SRCDIR/TEST_WORKSPACE.
   mkdir -p "${TEST_OUT}/src/k8s.io"
   ln -sfn "${TREE}" "${TEST_OUT}/src/k8s.io/kubernetes"
   export TEST_SRCDIR=${TEST_OUT} TEST_WORKSPACE=src
-  log::step "${group} tests of $# packages"
+  log::step "running ${group} tests for $# package(s)"
   cd "${TREE}" || exit
-  # Cold, vet would go through all that the tests import. It is one of the linters of 'make verify-lint'.
+  # Skip vet, which is slow with a cold cache. 'make verify-lint' runs it.
   "${GO_OUT}/gotestsum" --format pkgname --format-hide-empty-pkg --junitfile "${TEST_OUT}/${group}.xml" -- \
     -vet=off -timeout 1h "$@"
 }

@@ -12,26 +12,27 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# What the image of kube-proxy needs besides kube-proxy. To be sourced.
+# Collects the runtime dependencies of the kube-proxy image.
 
-# iptables::files lists the programs that kube-proxy runs, and all that they load, as this machine has them: iptables, nft, and
-# for the mode ipvs ipset and modprobe.
+# iptables::files lists the host's copies of the binaries that kube-proxy runs, and their libraries:
+# iptables, nft, and (for IPVS mode) ipset and modprobe.
 iptables::files() {
-  local programs=(/usr/sbin/{ip,ip6}tables{,-save,-restore} /usr/sbin/{nft,ipset,modprobe} /usr/lib/*/xtables/*.so)
-  { printf '%s\n' "${programs[@]}"; ldd "${programs[@]}" | grep -o '/[^ :]*'; } | sort -u
+  local binaries=(/usr/sbin/{ip,ip6}tables{,-save,-restore} /usr/sbin/{nft,ipset,modprobe} /usr/lib/*/xtables/*.so)
+  { printf '%s\n' "${binaries[@]}"; ldd "${binaries[@]}" | grep -o '/[^ :]*'; } | sort -u
 }
 
-# iptables::packages lists the Debian packages that these files are from.
+# iptables::packages lists the Debian packages that provide the files from iptables::files.
 iptables::packages() {
   local file files=()
   while IFS= read -r file; do
-    # Packages name files as they were before /lib, /bin and /sbin became links into /usr, or as they are since.
+    # A package may list a file under its path from before or after the /usr merge.
     files+=("${file}" "$(readlink --canonicalize "${file}")" "${file#/usr}")
   done < <(iptables::files)
   { dpkg-query --search "${files[@]}" 2>/dev/null || true; } | sed 's/[:,].*//' | sort -u
 }
 
-# iptables::licenses copies the copyright files of these packages to folder $1, with the licenses that they refer to.
+# iptables::licenses copies the packages' copyright files, and the licenses that they reference, to
+# directory $1.
 iptables::licenses() {
   local package
   for package in $(iptables::packages); do

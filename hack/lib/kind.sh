@@ -12,7 +12,7 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# What hack/kind-image.sh and hack/kind.sh share. To be sourced after common.sh.
+# Helpers for the scripts that use kind. Source common.sh first.
 
 # shellcheck source=hack/lib/cluster/host.sh
 source "${REPO_ROOT}/hack/lib/cluster/host.sh"
@@ -27,45 +27,47 @@ KIND_DIR=${KIND_DIR:-${REPO_ROOT}/_output/kind}
 KIND_IMAGE=kindest/node:dynamic KIND_UPSTREAM_IMAGE=kindest/node:upstream
 
 kind::require_docker() {
-  command -v docker >/dev/null || log::die "docker is not in PATH; kind runs its nodes in Docker containers: https://docs.docker.com/engine/install/"
-  [[ $(docker --version 2>/dev/null) == "Docker version"* ]] || log::die "docker is '$(docker --version 2>/dev/null)' here, and this needs Docker itself"
-  docker version >/dev/null 2>&1 || log::die "Docker does not answer: $(docker version 2>&1 >/dev/null | tail -n 1)"
+  command -v docker >/dev/null || log::die "docker not found in PATH; kind requires Docker, see https://docs.docker.com/engine/install/"
+  [[ $(docker --version 2>/dev/null) == "Docker version"* ]] || log::die "Docker is required, but 'docker --version' reports '$(docker --version 2>/dev/null)'"
+  docker version >/dev/null 2>&1 || log::die "cannot connect to Docker: $(docker version 2>&1 >/dev/null | tail -n 1)"
 }
 
-# kind::run runs kind.
+# kind::run runs kind. If the host lacks CAP_SYS_RESOURCE, kind uses the wrapper
+# hack/lib/kind/docker.
 kind::run() {
   local path=${PATH}
   host::has_cap_sys_resource || path=${REPO_ROOT}/hack/lib/kind:${path}
   PATH=${path} KIND_EXPERIMENTAL_PROVIDER='' "${GO_OUT}/kind" "$@"
 }
 
-# kind::booted waits until systemd runs in the node $1, as kind does. An earlier 'docker exec' fails, or breaks cgroups of version 2.
-kind::booted() {
+# kind::wait_for_boot waits until systemd has started in node $1, as kind does. Running 'docker
+# exec' any earlier fails or breaks the node's cgroup v2 setup.
+kind::wait_for_boot() {
   local since deadline=$((SECONDS + 120))
   until since=$(docker inspect --format='{{.State.StartedAt}}' "$1" 2>/dev/null) &&
     docker logs --since="${since}" "$1" 2>&1 | grep 'Reached target.*Multi-User' >/dev/null; do
-    (( SECONDS < deadline )) || log::die "the node $1 does not boot; see: docker logs $1"
+    (( SECONDS < deadline )) || log::die "timed out waiting for node $1 to boot; see: docker logs $1"
     sleep 0.2
   done
 }
 
-# kind::debian makes an image named $1 of Debian with the packages that follow.
+# kind::debian builds a Debian image named $1. The remaining arguments are packages to install.
 kind::debian() {
   local image=$1 root packages lock
   shift
-  # One that was started before may go on after its script has failed.
+  # Take a lock, because a background build may outlive the script that started it.
   mkdir -p "${KIND_DIR}"
   exec {lock}>"${KIND_DIR}/debian.lock"
   flock "${lock}"
-  # The next release has a systemd that does not start with cgroup v1.
+  # systemd in the next Debian release does not boot with cgroup v1.
   packages="bookworm $*"
   if [[ $(docker image inspect --format='{{.Config.Labels.packages}}' "${image}" 2>/dev/null) == "${packages}" ]]; then
     return 0
   fi
-  (( EUID == 0 )) || log::die "no registry is reached, and only root can build ${image}; run this as root"
+  (( EUID == 0 )) || log::die "the registry is unreachable, and building ${image} locally requires root; rerun as root"
   deps::require debootstrap
-  command -v debootstrap >/dev/null || log::die "no registry is reached, and ${image} cannot be built without debootstrap"
-  log::step "  Debian, for ${image}"
+  command -v debootstrap >/dev/null || log::die "the registry is unreachable, and building ${image} locally requires debootstrap; install debootstrap"
+  log::step "  bootstrapping Debian for ${image}"
   root=${KIND_DIR}/debian
   rm -rf --one-file-system "${root}"
   debootstrap --variant=minbase --include="$(IFS=,; echo "$*")" "${packages%% *}" "${root}" >"${KIND_DIR}/debootstrap.log" 2>&1 ||

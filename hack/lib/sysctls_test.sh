@@ -14,14 +14,14 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# Tests that clusters beside each other leave the sysctls of the machine as they were, in whatever order they end. In a
-# network namespace, with sysctls that belong to it alone.
+# Validates that concurrent clusters restore the host's sysctls, regardless of the order in which
+# they stop. Runs in a new network namespace to avoid changing the host.
 
 set -o errexit -o nounset -o pipefail
 
 if [[ ${1:-} != inside ]]; then
   if ! unshare --user --map-root-user --net sh -c 'echo 0 >/proc/sys/net/ipv4/ip_forward' 2>/dev/null; then
-    echo "not tried: this machine does not let a user make a network namespace and change its sysctls; most containers do not" >&2
+    echo "skipped: cannot create a network namespace and change its sysctls (common inside containers)" >&2
     exit 77
   fi
   exec unshare --user --map-root-user --net "$0" inside
@@ -34,22 +34,22 @@ source "${REPO_ROOT}/hack/lib/cluster/sysctls.sh"
 
 SYSCTLS_DIR=$(mktemp --directory)/sysctls
 trap 'rm -rf "$(dirname "${SYSCTLS_DIR}")"' EXIT
-# shellcheck disable=SC2034 # Used by what is tested.
+# shellcheck disable=SC2034 # Used by the code under test.
 MACHINE_SYSCTLS=(net/ipv4/ip_forward)
 
 expect() {
-  [[ $(</proc/sys/net/ipv4/ip_forward) == "$1" ]] || log::die "$2: ip_forward is not $1"
+  [[ $(</proc/sys/net/ipv4/ip_forward) == "$1" ]] || log::die "$2: expected ip_forward to be $1"
 }
 
 echo 0 >/proc/sys/net/ipv4/ip_forward
 for order in "local kind" "kind local"; do
   read -r first last <<<"${order}"
   for cluster in local kind; do
-    sysctls::remember "/clusters/${cluster}"
+    sysctls::save "/clusters/${cluster}"
     echo 1 >/proc/sys/net/ipv4/ip_forward
   done
   sysctls::restore "/clusters/${first}"
-  expect 1 "${last} still runs"
+  expect 1 "${last} is still running"
   sysctls::restore "/clusters/${last}"
-  expect 0 "${last} ended last"
+  expect 0 "${last} stopped last"
 done

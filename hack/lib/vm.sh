@@ -12,13 +12,13 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# What hack/vm-image.sh and hack/vm.sh share. To be sourced after common.sh.
+# Settings for hack/vm-image.sh and hack/vm.sh. Source common.sh first.
 
 # shellcheck disable=SC2034 # Used by the scripts that source this file.
 GO_OUT=${GO_OUT:-${REPO_ROOT}/_output/bin}
 IMAGES_OUT=${IMAGES_OUT:-${REPO_ROOT}/_output/images}
 VM_DIR=${VM_DIR:-${REPO_ROOT}/_output/vm}
 VM_IMAGE=${VM_DIR}/debian.img
-# What the machine has written since it was made; the disk itself stays as it was built.
-VM_WRITTEN=${VM_DIR}/written.qcow2
+# Copy-on-write layer that receives the VM's writes. VM_IMAGE is never modified.
+VM_DISK_LAYER=${VM_DIR}/written.qcow2
 VM_KEY=${VM_DIR}/key

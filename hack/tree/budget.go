@@ -25,11 +25,11 @@ import (
 	"text/tabwriter"
 )
 
-// The kinds of lines that the budget tells apart, in the order of the table. What has to be carried from release to
-// release is the first row.
+// budgetRows are the categories of the line budget, in table order. The first row is the code that
+// has to be rebased for every upstream release.
 var budgetRows = []string{
 	"patches",
-	"patches of tests",
+	"test patches",
 	"patches, generated",
 	"new files",
 	"new tests",
@@ -37,16 +37,17 @@ var budgetRows = []string{
 	"total",
 }
 
-// count is how much of a kind there is, or how long the patch at path is.
+// count holds the file and line totals of a category, or the size of the patch for path.
 type count struct {
 	path                  string
 	files, added, removed int
 }
 
-// longestPatches is how many patches the budget names.
+// longestPatches is the number of patches that the budget lists by name.
 const longestPatches = 5
 
-// measure counts the lines of the overlay by kind, and names the longest patches that people wrote.
+// measure returns the line budget report, which has the overlay's line counts by category and the
+// longest handwritten patches.
 func measure(o *overlay, contents map[string][]byte) string {
 	var (
 		rows  = map[string]count{}
@@ -70,7 +71,7 @@ func measure(o *overlay, contents map[string][]byte) string {
 		}
 		sizes = append(sizes, c)
 		if isTest(path) {
-			add("patches of tests", c)
+			add("test patches", c)
 		} else {
 			add("patches", c)
 		}
@@ -106,7 +107,7 @@ func measure(o *overlay, contents map[string][]byte) string {
 	return b.String()
 }
 
-// isTest tells whether a file of the tree is there to test.
+// isTest returns true if the path is test code or test data.
 func isTest(path string) bool {
 	return strings.HasSuffix(path, "_test.go") || strings.HasPrefix(path, "test/") || strings.Contains(path, "/testdata/")
 }

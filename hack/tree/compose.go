@@ -26,22 +26,22 @@ import (
 	"time"
 )
 
-// workspace is this repository: the pins, the overlay, and the tree made of them.
+// workspace is a checkout of this repository, with its pinned modules, overlay and composed tree.
 type workspace struct {
-	// root is the top folder of the repository.
+	// root is the top-level directory of the repository.
 	root string
-	// fetch gets upstream modules.
+	// fetch downloads upstream modules.
 	fetch fetcher
-	// out is where progress and results go.
+	// out receives progress messages and results.
 	out io.Writer
 }
 
-func (w *workspace) say(format string, args ...any) {
+func (w *workspace) printf(format string, args ...any) {
 	fmt.Fprintf(w.out, format, args...)
 }
 
-// open locks the tree, and imports the pinned upstream if the tree's repository does not hold it. Unless edits are
-// allowed, it refuses a tree that has any.
+// open locks the tree and imports the pinned upstream release if it has not been imported yet. If
+// allowEdits is false, open returns an error for a tree with unsaved edits.
 func (w *workspace) open(allowEdits bool) (_ *tree, err error) {
 	pins, err := readPins(w.root)
 	if err != nil {
@@ -57,16 +57,17 @@ func (w *workspace) open(allowEdits bool) (_ *tree, err error) {
 		}
 	}()
 	if !t.fresh && !allowEdits {
-		if err := t.refuseEdits(); err != nil {
+		if err := t.rejectEdits(); err != nil {
 			return nil, err
 		}
 	}
 	t.release = pins.release()
-	t.upstream, err = importUpstream(t.git, pins, w.fetch, w.say)
+	t.upstream, err = importUpstream(t.git, pins, w.fetch, w.printf)
 	return t, err
 }
 
-// compose makes the tree what the pins and the overlay say. It changes nothing if it fails, or if the tree has edits.
+// compose updates the tree to match the pinned upstream release and the overlay. If the overlay
+// does not apply or the tree has unsaved edits, compose changes nothing.
 func (w *workspace) compose() error {
 	start := time.Now()
 	t, err := w.open(false)
@@ -78,16 +79,16 @@ func (w *workspace) compose() error {
 	if o == nil {
 		return readErr
 	}
-	// What could be read is tried even if not all could be, so that every file that does not fit is named.
+	// Build even after a read error, so that one run reports every file that does not apply.
 	commit, err := t.build(o)
 	if err := errors.Join(readErr, err); err != nil {
 		return err
 	}
-	what := fmt.Sprintf("upstream %s, %d patches, %d files of ours", t.release, len(o.patches), len(o.files))
+	summary := fmt.Sprintf("upstream %s, %d patches, %d new files", t.release, len(o.patches), len(o.files))
 	done, changed := "composed", ""
 	if !t.fresh {
 		if commit == t.revision(composedTag) {
-			w.say("%s is up to date: %s\n", t.name, what)
+			w.printf("%s is up to date: %s\n", t.name, summary)
 			return nil
 		}
 		changes, err := t.changes(composedTag, commit)
@@ -99,12 +100,12 @@ func (w *workspace) compose() error {
 	if err := t.moveTo(commit); err != nil {
 		return err
 	}
-	w.say("%s %s: %s%s (%.1f s)\n", t.name, done, what, changed, time.Since(start).Seconds())
+	w.printf("%s %s: %s%s (%.1f s)\n", t.name, done, summary, changed, time.Since(start).Seconds())
 	return nil
 }
 
-// build lays the overlay over upstream and returns the resulting commit. The work tree is not touched. The error has a
-// line for every file of the overlay that does not fit.
+// build applies the overlay to upstream and returns the resulting commit, without touching the
+// working tree. The error has one line for each overlay file that does not apply.
 func (t *tree) build(o *overlay) (string, error) {
 	before, err := t.files(t.upstream)
 	if err != nil {
@@ -117,7 +118,7 @@ func (t *tree) build(o *overlay) (string, error) {
 	)
 	for _, path := range slices.Sorted(maps.Keys(o.files)) {
 		if _, ok := before[path]; ok {
-			errs = append(errs, fmt.Errorf("%s: would overwrite an upstream file: change it with a patch (edit it in %s, then 'make save'), or see docs/development/bump.md if upstream has it since the bump", path, t.name))
+			errs = append(errs, fmt.Errorf("%s: would overwrite an upstream file: change it with a patch (edit it in %s, then 'make save'), or see docs/development/bump.md if a new release added it", path, t.name))
 			continue
 		}
 		add.WriteString(o.files[path].indexLine(path))
@@ -139,7 +140,7 @@ func (t *tree) build(o *overlay) (string, error) {
 			return err
 		}
 		if len(apply) > 0 && g.apply(patches.String()) != nil {
-			// Once more one by one, to name the file of each patch that fails. This is slow, but rare.
+			// Retry the patches one at a time to identify the failures. This is slow but rare.
 			apply = slices.DeleteFunc(apply, func(p *patch) bool {
 				err := g.apply(p.diff)
 				if err != nil {
@@ -159,7 +160,7 @@ func (t *tree) build(o *overlay) (string, error) {
 	}
 	for _, p := range apply {
 		if want := o.result(p.path, before[p.path]); after[p.path] != want {
-			errs = append(errs, corrupt(p, fmt.Sprintf("its index line promises %s, it makes %s", p.post, after[p.path].hash)))
+			errs = append(errs, corrupt(p, fmt.Sprintf("its index line expects %s, but the result is %s", p.post, after[p.path].hash)))
 		}
 	}
 	if len(errs) > 0 {
@@ -168,14 +169,15 @@ func (t *tree) build(o *overlay) (string, error) {
 	return t.commitTree(id, t.upstream, composedMessage)
 }
 
-// apply applies a patch to the index. The context must match to the letter; that it matches in the right place is seen
-// by the hash of the result.
+// apply applies a patch to the index. The context must match exactly. The caller checks the hash of
+// the result to detect a hunk that applied at the wrong offset.
 func (g git) apply(diff string) error {
 	_, err := g.pipe(strings.NewReader(diff), "apply", "--cached", "--whitespace=nowarn", "-")
 	return err
 }
 
-// corrupt is the error for a patch that does not do what it says, most often because it was edited by hand.
-func corrupt(p *patch, how string) error {
-	return fmt.Errorf("%s%s: corrupt patch: %s (edit the tree and 'make save' instead of editing patches)", p.path, patchSuffix, strings.ReplaceAll(how, "\n", "; "))
+// corrupt returns the error for a patch that does not apply or yields the wrong hash, usually
+// because it was edited by hand.
+func corrupt(p *patch, reason string) error {
+	return fmt.Errorf("%s%s: corrupt patch: %s (edit the tree and 'make save' instead of editing patches)", p.path, patchSuffix, strings.ReplaceAll(reason, "\n", "; "))
 }

@@ -27,21 +27,22 @@ import (
 	"strings"
 )
 
-// git runs git commands. Diffs, hashes and merges are git's business: what this tool writes must be what any git would
-// write, and what it reads must be what any git can apply.
+// git runs git commands. This tool delegates diffs, hashes and merges to git so that its patches
+// are interchangeable with standard git patches.
 type git struct {
-	// args come before the command, for example to choose the repository.
+	// args precede the subcommand, for example to select the repository.
 	args []string
 	// dir is the directory that git runs in.
 	dir string
-	// env is the whole environment.
+	// env is the complete environment.
 	env []string
-	// lock is inherited by every git that runs. A git that outlives this tool (kill -9 ends only the tool) then keeps
-	// the next run out until it is done.
+	// lock is inherited by every git process. If this tool is killed, a surviving git process holds
+	// the lock and blocks the next run until that process exits.
 	lock *os.File
 }
 
-// environment is the caller's without the variables that would point git at another repository, as they do in hooks.
+// environment returns the caller's environment without GIT_* variables, which can point git at
+// another repository, for example in a hook.
 func environment(extra ...string) []string {
 	var env []string
 	for _, kv := range os.Environ() {
@@ -52,19 +53,20 @@ func environment(extra ...string) []string {
 	return append(append(env, "LC_ALL=C"), extra...)
 }
 
-// gitAt runs git in dir as the user would, with the user's own configuration.
+// gitAt returns a git that runs in dir with the user's configuration.
 func gitAt(dir string) git {
 	return git{dir: dir, env: environment()}
 }
 
-// gitFor runs git on the repository whose work tree is dir, whatever repositories are around it, and independent of
-// the user's configuration: a patch must come out the same on every machine. The fixed date makes a commit's name
-// depend on its content only, which is how a second compose knows that there is nothing to do.
+// gitFor returns a git for the repository whose working tree is dir. Enclosing repositories and the
+// user's configuration are ignored so that patches are identical on every machine. The fixed author
+// and date make commit hashes depend only on content, which lets compose detect that the tree is up
+// to date.
 func gitFor(dir string, lock *os.File) git {
 	const who, mail, when = "hack/tree", "tree@dynamic-containers", "1700000000 +0000"
 	return git{
-		// What the user has for all repositories would show in the patches, too: diff=golang gives other headers to their hunks, and
-		// new files that are ignored everywhere would be left out.
+		// Ignore the user's global attributes and excludes. For example, diff=golang changes hunk
+		// headers, and a global exclude would omit new files.
 		args: []string{"-c", "core.attributesFile=" + os.DevNull, "-c", "core.excludesFile=" + os.DevNull, "--git-dir=" + filepath.Join(dir, ".git"), "--work-tree=" + dir},
 		dir:  dir,
 		env: environment("GIT_CONFIG_NOSYSTEM=1", "GIT_ATTR_NOSYSTEM=1", "GIT_CONFIG_GLOBAL="+os.DevNull,
@@ -83,14 +85,15 @@ func (g git) command(args ...string) *exec.Cmd {
 	return cmd
 }
 
-// pipe runs git with the given standard input and returns its standard output. The error holds what git said.
+// pipe runs git with the given standard input and returns its standard output. The error includes
+// git's standard error.
 func (g git) pipe(stdin io.Reader, args ...string) (string, error) {
 	var stdout, stderr bytes.Buffer
 	cmd := g.command(args...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = stdin, &stdout, &stderr
 	if err := cmd.Run(); err != nil {
-		if said := strings.TrimSpace(stderr.String()); said != "" {
-			return "", fmt.Errorf("git %s: %s", args[0], said)
+		if message := strings.TrimSpace(stderr.String()); message != "" {
+			return "", fmt.Errorf("git %s: %s", args[0], message)
 		}
 		return "", fmt.Errorf("git %s: %w", args[0], err)
 	}
@@ -101,7 +104,7 @@ func (g git) run(args ...string) (string, error) {
 	return g.pipe(nil, args...)
 }
 
-// revision resolves a name to a commit, or to "" if there is no such name.
+// revision resolves a name to a commit hash. It returns "" if the name does not exist.
 func (g git) revision(name string) string {
 	out, err := g.run("rev-parse", "--quiet", "--verify", name+"^{commit}")
 	if err != nil {
@@ -110,8 +113,9 @@ func (g git) revision(name string) string {
 	return strings.TrimSpace(out)
 }
 
-// makeTree stores the tree object that the steps leave in an index of its own, so that the user's is not touched. That
-// index starts with the given content, or empty.
+// makeTree runs steps against a temporary index, leaving the user's index untouched, and returns
+// the hash of the resulting tree object. The temporary index starts as a copy of index, or empty if
+// index is nil.
 func (g git) makeTree(index []byte, steps func(git) error) (string, error) {
 	dir, err := os.MkdirTemp("", "tree-index-")
 	if err != nil {
@@ -132,40 +136,40 @@ func (g git) makeTree(index []byte, steps func(git) error) (string, error) {
 	return strings.TrimSpace(out), err
 }
 
-// composedMessage is that of the commit which holds the overlay.
+// composedMessage is the message of the commit that contains the overlay.
 const composedMessage = "dynamic containers\n"
 
-// commitTree makes a commit of a tree, without moving any branch.
+// commitTree creates a commit for a tree object without moving any branch.
 func (g git) commitTree(tree, parent, message string) (string, error) {
 	out, err := g.pipe(strings.NewReader(message), "commit-tree", "-p", parent, tree)
 	return strings.TrimSpace(out), err
 }
 
-// blob is a file as git knows it.
+// blob is the git mode and hash of a file.
 type blob struct {
 	mode, hash string
 }
 
-// regular tells whether the file is one, and not a link or a module.
+// regular returns true for a regular file, as opposed to a symlink or a submodule.
 func (b blob) regular() bool {
 	return strings.HasPrefix(b.mode, "100")
 }
 
-// indexLine is the file at path as updateIndex takes it.
+// indexLine returns the updateIndex input line that places the blob at path.
 func (b blob) indexLine(path string) string {
 	return fmt.Sprintf("%s %s\t%s\x00", b.mode, b.hash, path)
 }
 
-// noFile takes a file out of the index.
+// noFile removes a path from the index when passed to updateIndex.
 var noFile = blob{mode: "0", hash: strings.Repeat("0", 40)}
 
-// updateIndex puts files into the index.
+// updateIndex applies lines produced by indexLine to the index.
 func (g git) updateIndex(lines string) error {
 	_, err := g.pipe(strings.NewReader(lines), "update-index", "--add", "-z", "--index-info")
 	return err
 }
 
-// emptyTree is the tree object without files, which git knows without having stored it.
+// emptyTree is the hash of the empty tree object, which exists implicitly in every repository.
 const emptyTree = "4b825dc642cb6eb9a060e54bf8d69288fbee4904"
 
 // files lists every file of a commit or tree.
@@ -178,13 +182,13 @@ func (g git) files(treeish string) (map[string]blob, error) {
 	return files, err
 }
 
-// change is one file that differs between two trees. The zero blob stands for 'no such file'.
+// change is a file that differs between two trees. A zero blob means that the file does not exist.
 type change struct {
 	path     string
 	old, new blob
 }
 
-// String is the change as the user sees it in a list.
+// String formats the change for a list of unsaved edits.
 func (c change) String() string {
 	switch {
 	case c.old == blob{}:
@@ -196,7 +200,7 @@ func (c change) String() string {
 	}
 }
 
-// changes lists the files that differ between two commits or trees, in the order of their paths.
+// changes lists the files that differ between two commits or trees, sorted by path.
 func (g git) changes(from, to string) ([]change, error) {
 	out, err := g.run("diff-tree", "-r", "-z", "--no-renames", "--raw", "--full-index", from, to)
 	if err != nil {
@@ -221,7 +225,7 @@ func (g git) changes(from, to string) ([]change, error) {
 	return changes, nil
 }
 
-// contents reads blobs, all at once. Those that the repository does not have are left out.
+// contents reads blobs in one batch and returns them by hash. Missing blobs are omitted.
 func (g git) contents(hashes []string) (map[string][]byte, error) {
 	out, err := g.pipe(strings.NewReader(strings.Join(hashes, "\n")+"\n"), "cat-file", "--batch")
 	if err != nil {

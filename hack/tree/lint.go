@@ -38,13 +38,12 @@ var (
 	licenseHeader       = regexp.MustCompile(`^(//go:build [^\n]+\n\n)?/\*\nCopyright (20\d\d )?The Kubernetes Authors\.\n\nLicensed under the Apache License, Version 2\.0 `)
 )
 
-// lintPatch lists what a reviewer would object to before reading what the patch does. The content is that of the
-// upstream file.
+// lintPatch returns the style problems of a patch. upstream is the content of the unpatched file.
 func lintPatch(p *patch, upstream []byte) []string {
 	problems := lintHeader(p)
 	_, generated := p.field("Generated-by")
 	if !generated && isGenerated(p.path, upstream) {
-		problems = append(problems, "changes a generated file: the header must say 'Generated-by: <command>'")
+		problems = append(problems, "changes a generated file: the header must contain 'Generated-by: <command>'")
 		generated = true
 	}
 	if conflictMarker.MatchString(p.diff) {
@@ -57,48 +56,48 @@ func lintPatch(p *patch, upstream []byte) []string {
 		if generated || p.deletes {
 			continue
 		}
-		if what := idle(p.path, h); what != "" {
-			problems = append(problems, fmt.Sprintf("%s changes only %s", strings.TrimSpace(h.Header()), what))
+		if kind := cosmeticChange(p.path, h); kind != "" {
+			problems = append(problems, fmt.Sprintf("%s changes only %s", strings.TrimSpace(h.Header()), kind))
 		}
 	}
 	return problems
 }
 
-// lintHeader checks the lines that tell people about the patch.
+// lintHeader returns the problems with the Why, KEP and Generated-by lines of a patch.
 func lintHeader(p *patch) []string {
 	var problems []string
 	switch why, _ := p.field("Why"); {
 	case why == "":
-		problems = append(problems, "the header must say 'Why: <one sentence>'")
+		problems = append(problems, "the header must contain 'Why: <one sentence>'")
 	case !strings.HasSuffix(why, "."):
-		problems = append(problems, "'Why:' must be a sentence that ends with a full stop")
+		problems = append(problems, "'Why:' must be a sentence that ends with a period")
 	case moreThanOneSentence.MatchString(why):
 		problems = append(problems, "'Why:' must be one sentence")
 	}
 	if kep, _ := p.field("KEP"); kep == "" {
-		problems = append(problems, "the header must say 'KEP: <section>', or 'KEP: correctness'")
+		problems = append(problems, "the header must contain 'KEP: <section>', or 'KEP: correctness'")
 	}
 	if by, ok := p.field("Generated-by"); ok && by == "" {
 		problems = append(problems, "'Generated-by:' must name the command")
 	}
-	text, ended := strings.CutSuffix(p.header, "\n\n")
-	if !ended {
+	text, hasEmptyLine := strings.CutSuffix(p.header, "\n\n")
+	if !hasEmptyLine {
 		problems = append(problems, "an empty line must follow the header")
 	}
 	seen := map[string]bool{}
 	for line := range strings.SplitSeq(strings.TrimSpace(text), "\n") {
 		key := headerLine.FindString(line)
 		if key == "" || seen[key] {
-			problems = append(problems, fmt.Sprintf("the header has one line each of Why, KEP and perhaps Generated-by, not %q", line))
+			problems = append(problems, fmt.Sprintf("the header allows one Why, one KEP and one optional Generated-by line, found %q", line))
 		}
 		seen[key] = true
 	}
 	return problems
 }
 
-// idle tells what a hunk changes if it does not change what the file means: whitespace, comments, or the order of
-// imports. It returns "" for a hunk that has a reason to be there.
-func idle(name string, h *gitdiff.TextFragment) string {
+// cosmeticChange returns a description of the hunk if it changes only whitespace, comments or the
+// order of imports. It returns "" for any other hunk.
+func cosmeticChange(name string, h *gitdiff.TextFragment) string {
 	removed, added := side(h, gitdiff.OpDelete), side(h, gitdiff.OpAdd)
 	if slices.Equal(strings.Fields(removed), strings.Fields(added)) {
 		return "whitespace"
@@ -106,7 +105,7 @@ func idle(name string, h *gitdiff.TextFragment) string {
 	if path.Ext(name) != ".go" {
 		return ""
 	}
-	// The comments of API types are the published documentation of the API, from which other files are generated.
+	// Comments on API types are the published API documentation and are inputs to generators.
 	if path.Base(name) != "types.go" && slices.Equal(tokens(removed), tokens(added)) {
 		return "comments or whitespace"
 	}
@@ -117,8 +116,8 @@ func idle(name string, h *gitdiff.TextFragment) string {
 	return ""
 }
 
-// tokens are the words of a piece of Go, without comments and the line ends that stand for semicolons. Comments that
-// tell tools what to do are kept. The piece need not be complete.
+// tokens returns the tokens of a Go fragment, except automatically inserted semicolons and comments
+// that are not directives. The fragment does not need to parse.
 func tokens(src string) []string {
 	var (
 		list []string
@@ -140,7 +139,7 @@ func tokens(src string) []string {
 
 var directive = regexp.MustCompile(`^//(go:|nolint| ?\+)`)
 
-// side is what a hunk removes, or what it adds.
+// side returns the lines that a hunk removes or adds, depending on op.
 func side(h *gitdiff.TextFragment, op gitdiff.LineOp) string {
 	var b strings.Builder
 	for _, line := range h.Lines {
@@ -151,7 +150,7 @@ func side(h *gitdiff.TextFragment, op gitdiff.LineOp) string {
 	return b.String()
 }
 
-// lintFile checks one of our own files.
+// lintFile returns the problems of a file that this project adds.
 func lintFile(name string, content []byte) []string {
 	var problems []string
 	if conflictMarker.Match(content) {
@@ -172,11 +171,11 @@ func lintFile(name string, content []byte) []string {
 	return problems
 }
 
-// generatedLine is how generators mark what they write. See https://go.dev/s/generatedcode; protobuf's and the
-// validation tests' comments differ a little, so only the words are asked for.
+// generatedLine matches the marker comment of a generated file. The pattern is looser than
+// https://go.dev/s/generatedcode because protobuf files and validation tests use variants.
 var generatedLine = regexp.MustCompile(`(?m)^\W*(Code|This file was) (auto)?generated\b`)
 
-// isGenerated tells whether a file is the output of a generator, by its name or by what it says at the top.
+// isGenerated returns true if the file's name or header comment marks it as generated.
 func isGenerated(name string, content []byte) bool {
 	base := path.Base(name)
 	switch {

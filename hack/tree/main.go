@@ -14,8 +14,9 @@ See the License for the specific language governing permissions and
 limitations under the License.
 */
 
-// Command tree composes the work tree that the binaries are built from: Kubernetes as it was released, with what this
-// repository adds and changes laid over it. It writes edits made there back, and checks that nothing is lost on the way.
+// Command tree composes the source tree that the binaries are built from, by applying this
+// repository's overlay to an upstream Kubernetes release. It also saves edits from the composed
+// tree to the overlay, and verifies that composing and saving round-trip.
 package main
 
 import (
@@ -54,10 +55,10 @@ func newCommand() *cobra.Command {
 			},
 		})
 	}
-	add("compose", "Make _output/tree from upstream and the overlay", (*workspace).compose)
-	add("save", "Write edits made in _output/tree into the overlay", (*workspace).save)
-	add("verify", "Check the overlay, and print the line budget", (*workspace).verify)
-	add("series", "Write the overlay as a series of commits for upstream", (*workspace).series)
-	add("rebase", "Carry patches over to upstream files that changed, after go.mod was moved to another release", (*workspace).rebase)
+	add("compose", "Compose _output/tree from upstream and the overlay", (*workspace).compose)
+	add("save", "Save edits in _output/tree to the overlay", (*workspace).save)
+	add("verify", "Check the overlay and print the line budget", (*workspace).verify)
+	add("series", "Export the overlay as a series of commits on top of upstream", (*workspace).series)
+	add("rebase", "Rebase the patches onto the upstream release that go.mod pins", (*workspace).rebase)
 	return root
 }

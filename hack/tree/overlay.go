@@ -24,41 +24,42 @@ import (
 	"strings"
 )
 
-// overlayFolders are the folders of this repository that are laid over the tree, at the same paths.
-var overlayFolders = []string{"api", "cmd", "pkg", "plugin", "staging", "test"}
+// overlayDirs are the directories of this repository that map to the same paths in the tree.
+var overlayDirs = []string{"api", "cmd", "pkg", "plugin", "staging", "test"}
 
-// patchSuffix marks a change to an upstream file. In the overlay '<path>.patch' always means a change to '<path>', so a
-// file of ours cannot have a name that ends like this.
+// patchSuffix marks a change to an upstream file. In the overlay, '<path>.patch' is always a patch
+// for '<path>', so a new file cannot have this suffix.
 const patchSuffix = ".patch"
 
-// inOverlay tells whether a path of the tree is in one of the overlay's folders.
+// inOverlay returns true if the path is under one of the overlay directories.
 func inOverlay(path string) bool {
 	first, _, nested := strings.Cut(path, "/")
-	return nested && slices.Contains(overlayFolders, first)
+	return nested && slices.Contains(overlayDirs, first)
 }
 
-// overlay is what this repository changes in the upstream tree.
+// overlay is the set of changes that this repository makes to upstream.
 type overlay struct {
-	// files are our own files, by their path in the tree. The hash names the content in the tree's repository.
+	// files are the new files, keyed by path. The hashes refer to blobs in the tree's repository.
 	files map[string]blob
-	// patches are changes to upstream files, by the path of the upstream file.
+	// patches are the changes to upstream files, keyed by the path of the upstream file.
 	patches map[string]*patch
 }
 
-// readOverlay reads the overlay in root: all that git tracks there or would track, since a forgotten 'git add' should
-// not make the tree differ from what is in the folder. The content of files goes into the repository g. The error lists
-// every file that cannot be read; the overlay then lacks those.
+// readOverlay reads the overlay in root and stores the file contents in the repository g. Untracked
+// files that are not ignored are included, so that a missing 'git add' does not change the result.
+// If some files are invalid, readOverlay returns the rest of the overlay together with an error
+// that lists the invalid files.
 func readOverlay(root string, g git) (*overlay, error) {
-	names, err := gitAt(root).run(append([]string{"ls-files", "-z", "--cached", "--others", "--exclude-standard", "--"}, overlayFolders...)...)
+	names, err := gitAt(root).run(append([]string{"ls-files", "-z", "--cached", "--others", "--exclude-standard", "--"}, overlayDirs...)...)
 	if err != nil {
 		return nil, err
 	}
-	// A repository within this one is listed with a slash, and skipped unless that is taken off.
+	// git lists a nested repository with a trailing slash, and update-index would silently skip it.
 	names = strings.ReplaceAll(names, "/\x00", "\x00")
 	inRoot := g
 	inRoot.args, inRoot.dir = append(slices.Clip(g.args), "--work-tree="+root), root
 	id, err := inRoot.makeTree(nil, func(g git) error {
-		// --remove is for files that were deleted, but git was not told yet.
+		// --remove handles files that were deleted without 'git rm'.
 		_, err := g.pipe(strings.NewReader(names), "update-index", "--add", "--remove", "-z", "--stdin")
 		return err
 	})
@@ -79,7 +80,7 @@ func readOverlay(root string, g git) (*overlay, error) {
 		var err error
 		switch file := o.files[name]; {
 		case !file.regular():
-			err = errors.New("only regular files can be laid over the tree")
+			err = errors.New("the overlay can contain only regular files")
 		case isPatch:
 			var p *patch
 			if p, err = parsePatch(path, string(contents[file.hash])); err == nil {
@@ -96,7 +97,7 @@ func readOverlay(root string, g git) (*overlay, error) {
 	return o, errors.Join(errs...)
 }
 
-// contents reads our files, and the upstream files that are patched, by hash.
+// contents returns the contents of the new files and of the unpatched upstream files, by hash.
 func (o *overlay) contents(g git) (map[string][]byte, error) {
 	var hashes []string
 	for _, file := range o.files {
@@ -108,7 +109,8 @@ func (o *overlay) contents(g git) (map[string][]byte, error) {
 	return g.contents(hashes)
 }
 
-// result is the file that the overlay makes of an upstream file (the zero blob if there is none) at path.
+// result returns the blob at path after the overlay is applied. upstream is the zero blob if
+// upstream has no such file.
 func (o *overlay) result(path string, upstream blob) blob {
 	if file, ok := o.files[path]; ok {
 		return file

@@ -26,29 +26,31 @@ import (
 	"github.com/bluekeyes/go-gitdiff/gitdiff"
 )
 
-// patch is our change to one upstream file: a few header lines for people, an empty line, and what git diff printed.
+// patch is a change to one upstream file. A patch file consists of header lines, an empty line and
+// the output of git diff.
 type patch struct {
-	// path is the upstream file that is changed.
+	// path is the path of the upstream file.
 	path string
-	// header is the text before the diff, with the empty line that ends it.
+	// header is the text before the diff, including the trailing empty line.
 	header string
 	// diff is the output of git diff for this file.
 	diff string
-	// pre and post are the full hashes of the file before and after.
+	// pre and post are the full blob hashes before and after the patch.
 	pre, post string
-	// deletes is set if the patch removes the file; post is all zeros then.
+	// deletes is true if the patch deletes the file. In that case, post is all zeros.
 	deletes bool
-	// hunks are the places that the patch changes; a binary patch has none.
+	// hunks are the hunks of the diff. A binary patch has none.
 	hunks []*gitdiff.TextFragment
 }
 
 var diffLine = regexp.MustCompile(`(?m)^diff --git .*$`)
 
-// parsePatch reads the change to path. It checks only what composing relies on; verify has opinions on the rest.
+// parsePatch parses the patch for path. It checks only the properties that compose depends on.
+// lintPatch checks style.
 func parsePatch(path, text string) (*patch, error) {
 	starts := diffLine.FindAllStringIndex(text, -1)
 	if len(starts) != 1 {
-		return nil, fmt.Errorf("must hold the diff of one file, holds %d", len(starts))
+		return nil, fmt.Errorf("must contain the diff of exactly one file, found %d", len(starts))
 	}
 	p := &patch{path: path, header: text[:starts[0][0]], diff: text[starts[0][0]:]}
 	if want := fmt.Sprintf("diff --git a/%s b/%s", path, path); text[starts[0][0]:starts[0][1]] != want {
@@ -62,16 +64,16 @@ func parsePatch(path, text string) (*patch, error) {
 	p.pre, p.post, p.deletes, p.hunks = f.OldOIDPrefix, f.NewOIDPrefix, f.IsDelete, f.TextFragments
 	switch {
 	case f.IsNew:
-		return nil, errors.New("adds a file: our own files are kept whole, without .patch")
+		return nil, errors.New("adds a file: store new files in the overlay without the .patch suffix")
 	case f.NewMode != 0 && f.NewMode != f.OldMode:
-		return nil, errors.New("changes the mode of an upstream file: this is not supported")
+		return nil, errors.New("changes the mode of an upstream file, which is not supported")
 	case len(p.pre) < 40 || len(p.pre) != len(p.post):
 		return nil, errors.New("has no index line with full hashes: write it with 'make save'")
 	}
 	return p, nil
 }
 
-// field returns the value of a header line such as 'Why: ...', and whether there is one.
+// field returns the value of a header line such as 'Why: ...', and whether the line exists.
 func (p *patch) field(key string) (string, bool) {
 	for line := range strings.Lines(p.header) {
 		if value, ok := strings.CutPrefix(line, key+":"); ok {
@@ -81,7 +83,7 @@ func (p *patch) field(key string) (string, bool) {
 	return "", false
 }
 
-// runs are the lines of a hunk in groups: those that change together, and those between them.
+// runs splits a hunk into alternating groups of changed lines and context lines.
 func runs(h *gitdiff.TextFragment) [][]gitdiff.Line {
 	var groups [][]gitdiff.Line
 	for i, line := range h.Lines {
@@ -93,7 +95,7 @@ func runs(h *gitdiff.TextFragment) [][]gitdiff.Line {
 	return groups
 }
 
-// changed are the lines of a run that are not context, as the diff has them.
+// changed returns the added and removed lines of a run, in diff format.
 func changed(run []gitdiff.Line) string {
 	var b strings.Builder
 	for _, line := range run {
@@ -104,7 +106,7 @@ func changed(run []gitdiff.Line) string {
 	return b.String()
 }
 
-// changes are all groups of lines that the patch changes.
+// changes returns the result of changed for every run in the patch.
 func (p *patch) changes() []string {
 	var all []string
 	for _, h := range p.hunks {
@@ -115,8 +117,8 @@ func (p *patch) changes() []string {
 	return all
 }
 
-// partly is the upstream file with those changes only that are chosen.
-func (p *patch) partly(upstream string, chosen func(change string) bool) string {
+// applySelected returns the upstream file with only the chosen changes applied.
+func (p *patch) applySelected(upstream string, chosen func(change string) bool) string {
 	var b strings.Builder
 	lines, next := strings.SplitAfter(upstream, "\n"), 0
 	for _, h := range p.hunks {
@@ -138,14 +140,14 @@ func (p *patch) partly(upstream string, chosen func(change string) bool) string 
 	return b.String() + strings.Join(lines[next:], "")
 }
 
-// makes tells whether the patch makes that result of the upstream file.
-func (p *patch) makes(upstream, result []byte) bool {
-	var made bytes.Buffer
+// produces returns true if applying the patch to upstream yields result.
+func (p *patch) produces(upstream, result []byte) bool {
+	var applied bytes.Buffer
 	files, _, err := gitdiff.Parse(strings.NewReader(p.diff))
-	return err == nil && gitdiff.Apply(&made, bytes.NewReader(upstream), files[0]) == nil && bytes.Equal(made.Bytes(), result)
+	return err == nil && gitdiff.Apply(&applied, bytes.NewReader(upstream), files[0]) == nil && bytes.Equal(applied.Bytes(), result)
 }
 
-// freshHeader is the header of a patch that was just made. Verify insists that it is filled in.
+// freshHeader returns the empty header for a new patch. verify fails until it is filled in.
 func freshHeader(generated bool) string {
 	if generated {
 		return "Why:\nKEP:\nGenerated-by:\n\n"
@@ -153,8 +155,8 @@ func freshHeader(generated bool) string {
 	return "Why:\nKEP:\n\n"
 }
 
-// diffs returns the differences between two commits or trees, by path, as they are written into patches. All options
-// that change the output are given, so that it does not depend on git's defaults.
+// diffs returns the diffs between two commits or trees in patch file format, by path. Every option
+// that affects the output is explicit, so the result does not depend on git's defaults.
 func diffs(g git, from, to string) (map[string]string, error) {
 	out, err := g.run("diff-tree", "-r", "-p", "--unified=1", "--inter-hunk-context=0", "--full-index", "--binary",
 		"--no-renames", "--no-color", "--no-ext-diff", "--no-textconv", "--diff-algorithm=histogram", "--indent-heuristic",

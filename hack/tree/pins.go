@@ -28,21 +28,21 @@ import (
 	"golang.org/x/mod/module"
 )
 
-// kubernetesModule is the module that becomes the root of the tree. Its go.mod says which others belong in staging/.
+// kubernetesModule is the module at the root of the tree. Its go.mod lists the staging modules.
 const kubernetesModule = "k8s.io/kubernetes"
 
-// unserved are the staging modules that the module proxy does not serve for every release. Both are examples that
-// nothing in Kubernetes imports, so the tree is composed without them.
+// unserved are the staging modules that the module proxy does not serve for every release. Both are
+// examples that nothing in Kubernetes imports, so the tree omits them.
 var unserved = []string{
 	"k8s.io/sample-cli-plugin",
 	"k8s.io/sample-controller",
 }
 
-// composeFormat goes into the name of an upstream import. Raise it when the import itself changes, so that trees made
-// by an older tool are imported again.
+// composeFormat is part of the cache key of an upstream import. Increment it when the import logic
+// changes, so that existing trees import upstream again.
 const composeFormat = "1"
 
-// pins are the upstream modules named by go.mod and their checksums from go.sum.
+// pins are the upstream module versions from go.mod and their checksums from go.sum.
 type pins struct {
 	// versions maps a module path to its version, for every k8s.io module of go.mod.
 	versions map[string]string
@@ -81,7 +81,7 @@ func readPins(root string) (*pins, error) {
 	}
 	for _, m := range p.modules() {
 		if p.sums[m] == "" {
-			return nil, fmt.Errorf("go.sum has no checksum of %s: get it with 'go mod download %s' (see docs/development/bump.md)", m, m)
+			return nil, fmt.Errorf("go.sum has no checksum for %s: run 'go mod download %s' (see docs/development/bump.md)", m, m)
 		}
 	}
 	return p, nil
@@ -97,12 +97,12 @@ func (p *pins) modules() []module.Version {
 	return list
 }
 
-// release is the version of Kubernetes, such as v1.37.2.
+// release returns the Kubernetes version, such as v1.37.2.
 func (p *pins) release() string {
 	return p.versions[kubernetesModule]
 }
 
-// key names the content that the pins stand for.
+// key returns a hash that identifies the pinned content.
 func (p *pins) key() string {
 	h := sha256.New()
 	fmt.Fprintln(h, composeFormat)
@@ -112,15 +112,16 @@ func (p *pins) key() string {
 	return fmt.Sprintf("%x", h.Sum(nil))
 }
 
-// staging maps the modules that belong in staging/ to their folders in the tree, as told by the replace directives of
-// Kubernetes' own go.mod. It fails if go.mod does not pin each of them at the release's version.
+// staging maps each staging module to its directory in the tree, using the replace directives in
+// upstream's go.mod. It returns an error unless this repository pins every staging module at the
+// version that matches the release.
 func (p *pins) staging(kubernetes *modfile.File) (map[module.Version]string, error) {
 	// Staging modules of Kubernetes v1.x.y are published as v0.x.y.
 	want := "v0" + strings.TrimPrefix(p.release(), "v1")
-	folders := map[module.Version]string{}
+	stagingDirs := map[module.Version]string{}
 	var wrong []string
 	for _, r := range kubernetes.Replace {
-		folder, local := strings.CutPrefix(r.New.Path, "./")
+		stagingDir, local := strings.CutPrefix(r.New.Path, "./")
 		if !local || slices.Contains(unserved, r.Old.Path) {
 			continue
 		}
@@ -128,11 +129,11 @@ func (p *pins) staging(kubernetes *modfile.File) (map[module.Version]string, err
 		if m.Version != want {
 			wrong = append(wrong, m.Path)
 		}
-		folders[m] = folder
+		stagingDirs[m] = stagingDir
 	}
 	if len(wrong) > 0 {
-		return nil, fmt.Errorf("go.mod must pin at %s, to go with %s %s: %s (see docs/development/bump.md)",
+		return nil, fmt.Errorf("go.mod must pin these modules at %s to match %s %s: %s (see docs/development/bump.md)",
 			want, kubernetesModule, p.release(), strings.Join(wrong, ", "))
 	}
-	return folders, nil
+	return stagingDirs, nil
 }

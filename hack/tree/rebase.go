@@ -27,62 +27,65 @@ import (
 	"strings"
 )
 
-// outcome is what a rebase makes of a patch.
+// outcome is the result of rebasing one patch or new file.
 type outcome int
 
 const (
-	fits outcome = iota
-	carried
+	unchanged outcome = iota
+	merged
 	moved
-	taken
+	upstreamed
 	deletesChanged
 	conflict
 	conflictGenerated
-	occupied
+	renameCollision
 	gone
 	baseMissing
 	editedByHand
-	fileTaken
+	fileUpstreamed
 	fileDiffers
 )
 
-// outcomes says what each outcome means, in the order of the list, and what is left to do.
+// outcomes holds the report title of each outcome and the manual action that it requires, if any.
+// The report lists outcomes in this order.
 var outcomes = []struct{ title, todo string }{
-	fits:              {title: "fits as it is"},
-	carried:           {title: "carried over"},
-	moved:             {title: "carried over to where upstream moved the file"},
-	taken:             {title: "removed, as upstream has the change"},
-	deletesChanged:    {title: "carried over, but upstream changed the file that it deletes"},
-	conflict:          {"conflict", "'make tree', resolve the <<<<<<< marks in _output/tree, 'make save'"},
-	conflictGenerated: {"conflict in a generated file", "'make tree', take upstream's file in _output/tree ('git checkout upstream -- FILE'), run what the patch names, 'make save'"},
-	occupied:          {"upstream moved the file into one that has a patch of its own", "bring the change there by hand, and remove the patch"},
-	gone:              {"upstream has no such file, nor one like it", "see what became of its content, and remove the patch"},
-	fileTaken:         {title: "our file, removed, as upstream has the same"},
-	fileDiffers:       {"our file, and upstream has another one there", "remove ours, 'make tree', bring what upstream's lacks into _output/tree, 'make save'"},
-	baseMissing:       {"the upstream file that it was made for is not at hand", "'make tree' with the pins of that release, then again with the new ones"},
-	editedByHand:      {"edited by hand", "take the edit back, and make it in _output/tree after the rebase"},
+	unchanged:         {title: "unchanged"},
+	merged:            {title: "rebased"},
+	moved:             {title: "rebased onto a renamed file"},
+	upstreamed:        {title: "removed because upstream has the change"},
+	deletesChanged:    {title: "rebased, but upstream changed the file that the patch deletes"},
+	conflict:          {"conflict", "run 'make tree', resolve the conflict markers in _output/tree, then run 'make save'"},
+	conflictGenerated: {"conflict in a generated file", "run 'make tree', then 'git checkout upstream -- FILE' and the Generated-by command in _output/tree, then 'make save'"},
+	renameCollision:   {"upstream renamed the file to a path that already has a patch", "apply the change to the new path by hand, then remove the old patch"},
+	gone:              {"upstream deleted the file", "check where the code moved, then remove the patch"},
+	fileUpstreamed:    {title: "new file removed because upstream has an identical file"},
+	fileDiffers:       {"new file conflicts with an upstream file", "remove the overlay file, run 'make tree', merge its content into _output/tree, then run 'make save'"},
+	baseMissing:       {"the base release of the patch is not imported", "run 'make tree' with the old pins, then restore the new pins"},
+	editedByHand:      {"edited by hand", "revert the edit, then redo it in _output/tree after the rebase"},
 }
 
-// rebased is a patch and what became of it, or a file of ours that upstream has now, which has nothing but a path.
+// rebased is a patch and its rebase outcome. For a new file that upstream now also has, only the
+// patch's path is set.
 type rebased struct {
 	*patch
 	outcome outcome
-	// to is the path of the upstream file now.
+	// to is the path of the upstream file in the new release.
 	to string
-	// result is the upstream file with our change, possibly between conflict markers, or the zero blob if that is deleted.
+	// result is the patched file, possibly with conflict markers. It is the zero blob if the patch
+	// deletes the file.
 	result blob
-	// rewrite is set if the patch has to be written again.
+	// rewrite is true if the patch file must be rewritten.
 	rewrite bool
 }
 
 func (p *rebased) isFile() bool {
-	return p.outcome == fileTaken || p.outcome == fileDiffers
+	return p.outcome == fileUpstreamed || p.outcome == fileDiffers
 }
 
-// rebase carries the patches over to the pinned upstream, after go.mod was moved to another release. Each patch is
-// dealt with on its own: what becomes of one does not hold up the others. Where upstream and we changed the same lines,
-// the new patch has both between conflict markers, to be resolved in the tree. The error says what is left to do; until
-// there is none, a rebase can be repeated, and changes only what is not carried over yet.
+// rebase updates the patches after go.mod is changed to another upstream release. Each patch is
+// rebased independently. If upstream changed the same lines as a patch, the new patch contains
+// conflict markers to resolve in the tree. The error lists the remaining manual work. Running
+// rebase again is safe, and changes only the patches that have not been rebased yet.
 func (w *workspace) rebase() error {
 	t, err := w.open(false)
 	if err != nil {
@@ -93,7 +96,7 @@ func (w *workspace) rebase() error {
 	if err != nil {
 		return err
 	}
-	patches, err := t.carryOver(o)
+	patches, err := t.mergeAll(o)
 	if err != nil {
 		return err
 	}
@@ -103,8 +106,8 @@ func (w *workspace) rebase() error {
 	return w.report(t, patches)
 }
 
-// carryOver merges our changes into the upstream files of now. It only writes objects.
-func (t *tree) carryOver(o *overlay) ([]*rebased, error) {
+// mergeAll merges every patch into the pinned upstream release. It writes git objects but no files.
+func (t *tree) mergeAll(o *overlay) ([]*rebased, error) {
 	upstream, err := t.files(t.upstream)
 	if err != nil {
 		return nil, err
@@ -129,7 +132,7 @@ func (t *tree) carryOver(o *overlay) ([]*rebased, error) {
 		if to := moves[path]; to != "" {
 			p.to = to
 			if o.patches[to] != nil {
-				p.outcome = occupied
+				p.outcome = renameCollision
 			}
 		}
 		patches = append(patches, p)
@@ -140,18 +143,18 @@ func (t *tree) carryOver(o *overlay) ([]*rebased, error) {
 		return nil, err
 	}
 	for _, p := range patches {
-		if p.outcome == occupied {
+		if p.outcome == renameCollision {
 			continue
 		}
-		if err := t.carry(p, upstream[p.to], contents); err != nil {
+		if err := t.mergePatch(p, upstream[p.to], contents); err != nil {
 			return nil, fmt.Errorf("%s%s: %w", p.path, patchSuffix, err)
 		}
 	}
 	for _, path := range slices.Sorted(maps.Keys(o.files)) {
-		if theirs, ok := upstream[path]; ok {
+		if upstreamFile, ok := upstream[path]; ok {
 			file := &rebased{patch: &patch{path: path}, to: path, outcome: fileDiffers}
-			if theirs == o.files[path] {
-				file.outcome = fileTaken
+			if upstreamFile == o.files[path] {
+				file.outcome = fileUpstreamed
 			}
 			patches = append(patches, file)
 		}
@@ -159,42 +162,42 @@ func (t *tree) carryOver(o *overlay) ([]*rebased, error) {
 	return patches, nil
 }
 
-// carry finds the outcome for one patch, whose upstream file is now the given one.
-func (t *tree) carry(p *rebased, now blob, contents map[string][]byte) error {
+// mergePatch sets the outcome and result of one patch. upstream is the file in the new release.
+func (t *tree) mergePatch(p *rebased, upstream blob, contents map[string][]byte) error {
 	var (
-		base, ours = contents[p.pre], contents[p.post]
-		marks      = conflictMarker.MatchString(p.diff) // of an earlier rebase
-		clash      bool
-		err        error
+		base, patched = contents[p.pre], contents[p.post]
+		hasMarkers    = conflictMarker.MatchString(p.diff) // left by an earlier rebase
+		conflicted    bool
+		err           error
 	)
 	switch {
-	case now == blob{} && p.deletes:
-		p.outcome, p.rewrite = taken, true
-	case now == blob{}:
+	case upstream == blob{} && p.deletes:
+		p.outcome, p.rewrite = upstreamed, true
+	case upstream == blob{}:
 		p.outcome = gone
-	case now.hash == p.pre && p.to == p.path:
-		p.outcome = fits
-		clash = marks
-		p.result = blob{mode: now.mode, hash: p.post}
+	case upstream.hash == p.pre && p.to == p.path:
+		p.outcome = unchanged
+		conflicted = hasMarkers
+		p.result = blob{mode: upstream.mode, hash: p.post}
 	case p.deletes:
 		p.outcome, p.rewrite = deletesChanged, true
-	case base == nil || ours == nil:
+	case base == nil || patched == nil:
 		p.outcome = baseMissing
-	case !p.makes(base, ours):
+	case !p.produces(base, patched):
 		p.outcome = editedByHand
 	default:
-		p.outcome, p.rewrite = carried, true
+		p.outcome, p.rewrite = merged, true
 		if p.to != p.path {
 			p.outcome = moved
 		}
-		p.result.mode = now.mode
-		p.result.hash, clash, err = t.merge(contents[now.hash], base, ours)
-		clash = clash || marks
-		if p.result == now {
-			p.outcome = taken
+		p.result.mode = upstream.mode
+		p.result.hash, conflicted, err = t.merge(contents[upstream.hash], base, patched)
+		conflicted = conflicted || hasMarkers
+		if p.result == upstream {
+			p.outcome = upstreamed
 		}
 	}
-	if clash {
+	if conflicted {
 		p.outcome = conflict
 		if _, generated := p.field("Generated-by"); generated {
 			p.outcome = conflictGenerated
@@ -203,8 +206,8 @@ func (t *tree) carry(p *rebased, now blob, contents map[string][]byte) error {
 	return err
 }
 
-// movedFiles finds out where upstream moved the files of patches: to a new file that has most of the content of the one
-// that the patch was made for. Those that went nowhere are left out.
+// movedFiles maps the old paths of patched files to their new paths, using git's rename detection.
+// Files that upstream deleted are omitted.
 func (t *tree) movedFiles(gone []*patch, upstream map[string]blob) (map[string]string, error) {
 	if len(gone) == 0 {
 		return nil, nil
@@ -222,8 +225,9 @@ func (t *tree) movedFiles(gone []*patch, upstream map[string]blob) (map[string]s
 	return moves, nil
 }
 
-// addMoves adds the files that were moved since a release. Git looks for renames among all files that differ; so that
-// these are few, it compares upstream with itself, less what is new in it, and with the files that are gone.
+// addMoves adds the renames between an earlier release and the pinned release to moves. Rename
+// detection considers every file that differs, so addMoves keeps that set small. It compares the
+// pinned release against a copy that lacks the new files and includes the missing patched files.
 func (t *tree) addMoves(moves map[string]string, gone []*patch, release string, upstream map[string]blob) error {
 	before, err := t.files(release)
 	if err != nil {
@@ -236,7 +240,7 @@ func (t *tree) addMoves(moves map[string]string, gone []*patch, release string, 
 		}
 	}
 	if index.Len() == 0 {
-		return nil // these patches are for other releases
+		return nil // The patches are based on a different release.
 	}
 	for path := range upstream {
 		if _, ok := before[path]; !ok {
@@ -260,16 +264,16 @@ func (t *tree) addMoves(moves map[string]string, gone []*patch, release string, 
 	return err
 }
 
-// merge merges the change from base to ours into theirs. It returns the hash of the result, and whether both changed the
-// same lines.
-func (t *tree) merge(theirs, base, ours []byte) (hash string, clash bool, err error) {
+// merge performs a three-way merge of the change from base to patched into upstream. It returns the
+// hash of the result and whether the merge had conflicts.
+func (t *tree) merge(upstream, base, patched []byte) (hash string, conflicted bool, err error) {
 	dir, err := os.MkdirTemp("", "tree-merge-")
 	if err != nil {
 		return "", false, err
 	}
 	defer os.RemoveAll(dir)
 	var files []string
-	for i, data := range [][]byte{theirs, base, ours} {
+	for i, data := range [][]byte{upstream, base, patched} {
 		files = append(files, filepath.Join(dir, fmt.Sprint(i)))
 		if err := os.WriteFile(files[i], data, 0o644); err != nil {
 			return "", false, err
@@ -278,19 +282,20 @@ func (t *tree) merge(theirs, base, ours []byte) (hash string, clash bool, err er
 	err = t.command(append([]string{"merge-file", "--quiet", "--diff3", "-L", "upstream " + t.release, "-L", "before", "-L", "dynamic containers"}, files...)...).Run()
 	var exit *exec.ExitError
 	if errors.As(err, &exit) && exit.ExitCode() > 0 && exit.ExitCode() < 128 {
-		clash, err = true, nil // the exit code counts the conflicts
+		conflicted, err = true, nil // The exit code is the number of conflicts.
 	}
 	if err != nil {
 		return "", false, fmt.Errorf("git merge-file: %w", err)
 	}
 	hash, err = t.run("hash-object", "-w", "--no-filters", files[0])
-	return strings.TrimSpace(hash), clash, err
+	return strings.TrimSpace(hash), conflicted, err
 }
 
-// writeRebased writes the patches that are not what they were.
+// writeRebased rewrites the patches that changed, and removes the patches and new files that
+// upstream now contains.
 func (w *workspace) writeRebased(t *tree, patches []*rebased) error {
 	for _, p := range patches {
-		if p.outcome == fileTaken {
+		if p.outcome == fileUpstreamed {
 			if err := (write{name: p.path}).do(w.root); err != nil {
 				return err
 			}

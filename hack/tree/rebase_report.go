@@ -24,7 +24,7 @@ import (
 	"strings"
 )
 
-// report lists the patches by outcome. The error is what is left to do.
+// report prints the patches grouped by outcome. The error lists the remaining manual work.
 func (w *workspace) report(t *tree, patches []*rebased) error {
 	files := 0
 	for _, p := range patches {
@@ -32,7 +32,7 @@ func (w *workspace) report(t *tree, patches []*rebased) error {
 			files++
 		}
 	}
-	w.say("%d patches, for upstream %s\n", len(patches)-files, t.release)
+	w.printf("%d patches for upstream %s\n", len(patches)-files, t.release)
 	byOutcome := make([][]*rebased, len(outcomes))
 	var results []string
 	for _, p := range patches {
@@ -49,69 +49,69 @@ func (w *workspace) report(t *tree, patches []*rebased) error {
 			continue
 		}
 		about := outcomes[outcome]
-		w.say("\n%s: %d\n", about.title, len(patches))
+		w.printf("\n%s: %d\n", about.title, len(patches))
 		if about.todo != "" {
 			todo = append(todo, fmt.Sprintf("%d: %s: %s", len(patches), about.title, about.todo))
 		}
 		for _, p := range patches {
-			w.sayRebased(p, string(contents[p.result.hash]))
+			w.printRebased(p, string(contents[p.result.hash]))
 		}
 	}
 	if len(todo) > 0 {
-		return errors.New("\nleft to do, then repeat the rebase:\n  " + strings.Join(todo, "\n  "))
+		return errors.New("\nresolve the following, then run the rebase again:\n  " + strings.Join(todo, "\n  "))
 	}
 	return nil
 }
 
-// sayRebased prints one line of the list, and what a conflict is about.
-func (w *workspace) sayRebased(p *rebased, result string) {
+// printRebased prints the report entry for one patch, including a summary of its conflicts.
+func (w *workspace) printRebased(p *rebased, result string) {
 	switch {
-	case p.outcome == fits:
+	case p.outcome == unchanged:
 		return
 	case p.isFile():
-		w.say("  %s\n", p.path)
+		w.printf("  %s\n", p.path)
 	case p.to != p.path:
-		w.say("  %s%s, was %s\n", p.to, patchSuffix, p.path)
+		w.printf("  %s%s, was %s\n", p.to, patchSuffix, p.path)
 	default:
-		w.say("  %s%s\n", p.path, patchSuffix)
+		w.printf("  %s%s\n", p.path, patchSuffix)
 	}
 	switch p.outcome {
 	case conflictGenerated:
 		command, _ := p.field("Generated-by")
-		w.say("      %s\n", command)
+		w.printf("      %s\n", command)
 	case conflict:
-		for _, c := range clashes(result) {
-			w.say("    line %d\n%s%s", c.line, glance("upstream", c.before, c.upstream), glance("we", c.before, c.ours))
+		for _, c := range findConflicts(result) {
+			w.printf("    line %d\n%s%s", c.line, summarizeSide("upstream", c.before, c.upstream), summarizeSide("patch", c.before, c.patched))
 		}
 	}
 }
 
-// clash is a place of a file where upstream and we changed the same lines.
-type clash struct {
-	line                   int
-	upstream, before, ours []string
+// conflictRegion is a part of a file that both upstream and a patch changed.
+type conflictRegion struct {
+	line                      int
+	upstream, before, patched []string
 }
 
-var clashMarks = regexp.MustCompile(`(?ms)^<<<<<<< [^\n]*\n(.*?)^\|\|\|\|\|\|\| [^\n]*\n(.*?)^=======\n(.*?)^>>>>>>> `)
+var conflictRegionPattern = regexp.MustCompile(`(?ms)^<<<<<<< [^\n]*\n(.*?)^\|\|\|\|\|\|\| [^\n]*\n(.*?)^=======\n(.*?)^>>>>>>> `)
 
-// clashes finds what is between conflict markers.
-func clashes(content string) []clash {
-	var list []clash
-	for _, at := range clashMarks.FindAllStringSubmatchIndex(content, -1) {
+// findConflicts returns the regions between conflict markers.
+func findConflicts(content string) []conflictRegion {
+	var list []conflictRegion
+	for _, at := range conflictRegionPattern.FindAllStringSubmatchIndex(content, -1) {
 		side := func(i int) []string { return slices.Collect(strings.Lines(content[at[2*i]:at[2*i+1]])) }
-		list = append(list, clash{
+		list = append(list, conflictRegion{
 			line:     1 + strings.Count(content[:at[0]], "\n"),
-			upstream: side(1), before: side(2), ours: side(3),
+			upstream: side(1), before: side(2), patched: side(3),
 		})
 	}
 	return list
 }
 
-// glanceLines is how many lines of each side of a conflict are shown.
-const glanceLines = 4
+// summaryLines is the maximum number of lines shown for each side of a conflict.
+const summaryLines = 4
 
-// glance shows the first lines that one side of a conflict removed and added.
-func glance(who string, before, after []string) string {
+// summarizeSide formats the first lines that one side of a conflict removed and added.
+func summarizeSide(label string, before, after []string) string {
 	var lines []string
 	show := func(sign string, from, without []string) {
 		for _, line := range from {
@@ -124,12 +124,12 @@ func glance(who string, before, after []string) string {
 	show("+", after, before)
 	var b strings.Builder
 	for i, line := range lines {
-		if i == glanceLines {
+		if i == summaryLines {
 			fmt.Fprintf(&b, "      %-8s ... %d more lines\n", "", len(lines)-i)
 			break
 		}
-		fmt.Fprintf(&b, "      %-8s %s\n", who, line)
-		who = ""
+		fmt.Fprintf(&b, "      %-8s %s\n", label, line)
+		label = ""
 	}
 	return b.String()
 }

@@ -35,7 +35,7 @@ func TestRebase(t *testing.T) {
 
 	next := nextRelease()
 	kubernetes := next["k8s.io/kubernetes@v1.37.3"]
-	// Elsewhere in the file, in the same place, and what we had changed ourselves.
+	// Upstream makes an unrelated change, a conflicting change, and the same change as a patch.
 	kubernetes["pkg/numbers.go"] = "// Package numbers counts.\n" + strings.Replace(numbers(40), "v35 = 35", "v35 = 3500", 1)
 	kubernetes["pkg/other.go"] = strings.Replace(numbers(20), "v05 = 5", "v05 = 55", 1)
 	next["k8s.io/api@v0.37.3"]["core/v1/types.go"] = "package v1\n\n// Pod can be changed.\ntype Pod struct{}\n"
@@ -45,25 +45,25 @@ func TestRebase(t *testing.T) {
 	}
 
 	h.wantLines(h.fails(h.rebase),
-		"left to do, then repeat the rebase:",
-		"  1: conflict: 'make tree', resolve the <<<<<<< marks in _output/tree, 'make save'")
+		"resolve the following, then run the rebase again:",
+		"  1: conflict: run 'make tree', resolve the conflict markers in _output/tree, then run 'make save'")
 	conflict := `
 conflict: 1
   pkg/other.go.patch
     line 9
       upstream - v05 = 5
                + v05 = 55
-      we       - v05 = 5
+      patch    - v05 = 5
                + v05 = 50
 `
-	want := `4 patches, for upstream v1.37.3
+	want := `4 patches for upstream v1.37.3
 
-fits as it is: 1
+unchanged: 1
 
-carried over: 1
+rebased: 1
   pkg/numbers.go.patch
 
-removed, as upstream has the change: 1
+removed because upstream has the change: 1
   staging/src/k8s.io/api/core/v1/types.go.patch
 ` + conflict
 	if diff := cmp.Diff(want, h.output.String()); diff != "" {
@@ -80,7 +80,7 @@ removed, as upstream has the change: 1
 		}
 	}
 
-	// What is open stays in the list, and what is done is left alone.
+	// A second rebase reports the unresolved conflict again and changes nothing.
 	h.fails(h.rebase)
 	if got := h.output.String(); !strings.HasSuffix(got, conflict) {
 		t.Errorf("the second rebase does not list the conflict: %s", got)
@@ -97,20 +97,20 @@ removed, as upstream has the change: 1
 		t.Errorf("verify accepts conflict markers: %s", got)
 	}
 	if got := strings.Join(h.fails(h.series), "\n"); !strings.Contains(got, "pkg/other.go.patch: has conflict markers") {
-		t.Errorf("the series is not refused for its conflict markers: %s", got)
+		t.Errorf("series accepts conflict markers: %s", got)
 	}
 	h.edit("pkg/other.go", strings.Replace(numbers(20), "v05 = 5", "v05 = 5550", 1))
 	h.must(h.save)
 	h.must(h.verify)
-	if diff := cmp.Diff("3 patches, for upstream v1.37.3\n\nfits as it is: 3\n", h.must(h.rebase)); diff != "" {
+	if diff := cmp.Diff("3 patches for upstream v1.37.3\n\nunchanged: 3\n", h.must(h.rebase)); diff != "" {
 		t.Errorf("unexpected output (-want +got):\n%s", diff)
 	}
 }
 
-func TestRebaseLeavesAPatchThatWasEditedByHand(t *testing.T) {
+func TestRebaseSkipsHandEditedPatch(t *testing.T) {
 	const name = "pkg/numbers.go.patch"
 	h := withOverlay(t)
-	edited := strings.Replace(h.read(h.own(name)), "v10 = 1000", "v10 = 1001", 1)
+	edited := strings.Replace(h.read(h.repo(name)), "v10 = 1000", "v10 = 1001", 1)
 	h.write(name, edited)
 	next := nextRelease()
 	next["k8s.io/kubernetes@v1.37.3"]["pkg/numbers.go"] = "// Package numbers counts.\n" + numbers(40)
@@ -119,12 +119,12 @@ func TestRebaseLeavesAPatchThatWasEditedByHand(t *testing.T) {
 	if got := strings.Join(h.fails(h.rebase), "\n"); !strings.Contains(got, "1: edited by hand") {
 		t.Errorf("got error: %s", got)
 	}
-	if diff := cmp.Diff(edited, h.read(h.own(name))); diff != "" {
+	if diff := cmp.Diff(edited, h.read(h.repo(name))); diff != "" {
 		t.Errorf("the patch was changed:\n%s", diff)
 	}
 }
 
-func TestRebaseCarriesWhatItCan(t *testing.T) {
+func TestRebaseContinuesAfterFailures(t *testing.T) {
 	h := withOverlay(t)
 	for name, content := range map[string]string{
 		"pkg/other.go":        strings.Replace(numbers(20), "v05 = 5", "v05 = 50", 1),
@@ -154,25 +154,25 @@ func TestRebaseCarriesWhatItCan(t *testing.T) {
 	}
 
 	h.wantLines(h.fails(h.rebase),
-		"left to do, then repeat the rebase:",
-		"  1: conflict in a generated file: 'make tree', take upstream's file in _output/tree ('git checkout upstream -- FILE'), run what the patch names, 'make save'",
-		"  2: upstream has no such file, nor one like it: see what became of its content, and remove the patch")
-	want := `6 patches, for upstream v1.37.3
+		"resolve the following, then run the rebase again:",
+		"  1: conflict in a generated file: run 'make tree', then 'git checkout upstream -- FILE' and the Generated-by command in _output/tree, then 'make save'",
+		"  2: upstream deleted the file: check where the code moved, then remove the patch")
+	want := `6 patches for upstream v1.37.3
 
-carried over: 1
+rebased: 1
   pkg/numbers.go.patch
 
-carried over to where upstream moved the file: 1
+rebased onto a renamed file: 1
   cmd/moved.go.patch, was pkg/other.go
 
-carried over, but upstream changed the file that it deletes: 1
+rebased, but upstream changed the file that the patch deletes: 1
   pkg/binary.bin.patch
 
 conflict in a generated file: 1
   pkg/zz_generated.deepcopy.go.patch
       hack/update-codegen.sh
 
-upstream has no such file, nor one like it: 2
+upstream deleted the file: 2
   pkg/dos.txt.patch
   pkg/numbers_test.go.patch
 `
@@ -182,16 +182,16 @@ upstream has no such file, nor one like it: 2
 
 	for _, name := range []string{"pkg/dos.txt.patch", "pkg/numbers_test.go.patch"} {
 		if h.overlayFiles()[name] != before[name] {
-			t.Errorf("%s was changed, although there is nothing to carry it over to", name)
+			t.Errorf("%s was changed although its upstream file no longer exists", name)
 		}
-		h.remove(h.own(name))
+		h.remove(h.repo(name))
 	}
 	h.must(h.compose)
 	if got, want := h.read(h.tree("cmd/moved.go")), strings.Replace(kubernetes["cmd/moved.go"], "v05 = 5", "v05 = 50", 1); got != want {
 		t.Errorf("unexpected merge (-want +got):\n%s", cmp.Diff(want, got))
 	}
 	if _, err := os.Stat(h.tree("pkg/binary.bin")); !os.IsNotExist(err) {
-		t.Errorf("the file that we delete is back: %v", err)
+		t.Errorf("the file that a patch deletes exists: %v", err)
 	}
 	h.git("checkout", "upstream", "--", "pkg/zz_generated.deepcopy.go")
 	h.must(h.save)
@@ -199,8 +199,8 @@ upstream has no such file, nor one like it: 2
 	h.must(h.verify)
 }
 
-// Upstream takes one of our fixes, with its new files.
-func TestRebaseToAReleaseWithFilesOfOurs(t *testing.T) {
+// Upstream adopts a fix from this project, including its new files.
+func TestRebaseWhenUpstreamAddsOverlayFiles(t *testing.T) {
 	h := withOverlay(t)
 	h.edit("pkg/taken.go", "package pkg\n\nvar taken = 1\n")
 	h.edit("pkg/differs.go", "package pkg\n\nvar differs = 1\n")
@@ -213,18 +213,18 @@ func TestRebaseToAReleaseWithFilesOfOurs(t *testing.T) {
 	kubernetes["pkg/differs.go"] = "package pkg\n\nvar differs = 2\n"
 	h.pin(next)
 	h.wantLines(h.fails(h.rebase),
-		"left to do, then repeat the rebase:",
-		"  1: our file, and upstream has another one there: remove ours, 'make tree', bring what upstream's lacks into _output/tree, 'make save'")
-	want := "\nour file, removed, as upstream has the same: 1\n  pkg/taken.go\n\nour file, and upstream has another one there: 1\n  pkg/differs.go\n"
+		"resolve the following, then run the rebase again:",
+		"  1: new file conflicts with an upstream file: remove the overlay file, run 'make tree', merge its content into _output/tree, then run 'make save'")
+	want := "\nnew file removed because upstream has an identical file: 1\n  pkg/taken.go\n\nnew file conflicts with an upstream file: 1\n  pkg/differs.go\n"
 	if got := h.output.String(); !strings.HasSuffix(got, want) {
-		t.Errorf("got %q, want its end to be %q", got, want)
+		t.Errorf("got %q, want suffix %q", got, want)
 	}
-	h.remove(h.own("pkg/differs.go"))
+	h.remove(h.repo("pkg/differs.go"))
 	h.must(h.compose)
 	h.must(h.rebase)
 }
 
-func TestRebaseToAFileWithAPatch(t *testing.T) {
+func TestRebaseRenameCollision(t *testing.T) {
 	h := withOverlay(t)
 	h.replace("pkg/other.go", "v05 = 5", "v05 = 50")
 	h.must(h.save)
@@ -237,18 +237,19 @@ func TestRebaseToAFileWithAPatch(t *testing.T) {
 	delete(kubernetes, "pkg/other.go")
 	kubernetes["cmd/moved.go"] = numbers(20)
 	h.pin(next)
-	// As if an earlier rebase had been interrupted between the two steps of a move.
+	// Simulate a rebase that was interrupted after writing the new patch and before removing the old
+	// patch.
 	h.write("cmd/moved.go.patch", strings.ReplaceAll(before, "pkg/other.go", "cmd/moved.go"))
 
 	h.wantLines(h.fails(h.rebase),
-		"left to do, then repeat the rebase:",
-		"  1: upstream moved the file into one that has a patch of its own: bring the change there by hand, and remove the patch")
+		"resolve the following, then run the rebase again:",
+		"  1: upstream renamed the file to a path that already has a patch: apply the change to the new path by hand, then remove the old patch")
 	if got := h.overlayFiles()["pkg/other.go.patch"]; got != before {
 		t.Errorf("the patch was changed: %s", got)
 	}
 }
 
-// A conflict that was not resolved is one in the next release, too.
+// An unresolved conflict is still reported after a rebase onto the following release.
 func TestRebaseTwice(t *testing.T) {
 	h := withOverlay(t)
 	next := nextRelease()
@@ -264,13 +265,13 @@ func TestRebaseTwice(t *testing.T) {
 	afterNext["k8s.io/kubernetes@v1.37.4"]["pkg/numbers.go"] = strings.Replace(numbers(41), "v10 = 10", "v10 = 11", 1)
 	h.pin(afterNext)
 	h.wantLines(h.fails(h.rebase),
-		"left to do, then repeat the rebase:",
-		"  1: conflict: 'make tree', resolve the <<<<<<< marks in _output/tree, 'make save'")
+		"resolve the following, then run the rebase again:",
+		"  1: conflict: run 'make tree', resolve the conflict markers in _output/tree, then run 'make save'")
 }
 
 func TestRebaseNeedsTheOldRelease(t *testing.T) {
 	h := withOverlay(t)
-	if err := os.RemoveAll(h.own("_output")); err != nil {
+	if err := os.RemoveAll(h.repo("_output")); err != nil {
 		t.Fatal(err)
 	}
 	next := nextRelease()
@@ -279,9 +280,9 @@ func TestRebaseNeedsTheOldRelease(t *testing.T) {
 	h.pin(next)
 	before := h.overlayFiles()
 	h.wantLines(h.fails(h.rebase),
-		"left to do, then repeat the rebase:",
-		"  1: upstream has no such file, nor one like it: see what became of its content, and remove the patch",
-		"  1: the upstream file that it was made for is not at hand: 'make tree' with the pins of that release, then again with the new ones")
+		"resolve the following, then run the rebase again:",
+		"  1: upstream deleted the file: check where the code moved, then remove the patch",
+		"  1: the base release of the patch is not imported: run 'make tree' with the old pins, then restore the new pins")
 	if diff := cmp.Diff(before, h.overlayFiles()); diff != "" {
 		t.Errorf("the overlay was changed:\n%s", diff)
 	}

@@ -24,8 +24,9 @@ import (
 	"strings"
 )
 
-// save writes the edits made in the tree into the overlay, and makes them part of what was composed. It writes nothing
-// if an edit cannot be kept in the overlay, or if the overlay's file was changed as well since the tree was composed.
+// save writes the tree's edits to the overlay and updates the composed commit. It writes nothing if
+// the overlay cannot represent an edit, or if an edited file also changed in the overlay after the
+// tree was composed.
 func (w *workspace) save() error {
 	t, err := openTree(w.root)
 	if err != nil {
@@ -33,14 +34,14 @@ func (w *workspace) save() error {
 	}
 	defer t.close()
 	if t.fresh {
-		return fmt.Errorf("there is no %s: make one with 'make tree'", t.name)
+		return fmt.Errorf("%s does not exist: run 'make tree'", t.name)
 	}
 	e, err := t.edits()
 	if err != nil {
 		return err
 	}
 	if e.none() {
-		w.say("%s has no edits\n", t.name)
+		w.printf("%s has no edits\n", t.name)
 		return nil
 	}
 	writes, err := w.plan(t, e)
@@ -49,10 +50,11 @@ func (w *workspace) save() error {
 	}
 	for _, step := range writes {
 		if err := step.do(w.root); err != nil {
-			return fmt.Errorf("%w (the edits are still in %s: 'make save' can be repeated)", err, t.name)
+			return fmt.Errorf("%w (the edits are still in %s: run 'make save' again)", err, t.name)
 		}
 	}
-	// Only now are the edits part of the composed commit: if this is interrupted, they are found and written again.
+	// Update the composed commit last. If save is interrupted earlier, the next run finds the same
+	// edits.
 	commit, err := t.commitTree(e.snapshot, upstreamTag, composedMessage)
 	if err != nil {
 		return err
@@ -60,27 +62,27 @@ func (w *workspace) save() error {
 	if _, err := t.run("reset", "--quiet", "--mixed", commit); err != nil {
 		return err
 	}
-	if err := t.settle(commit); err != nil {
+	if err := t.updateRefs(commit); err != nil {
 		return err
 	}
 	for _, step := range writes {
-		w.say("%s\n", step)
+		w.printf("%s\n", step)
 	}
 	for _, step := range writes {
 		if step.note != "" {
-			w.say("note: %s %s\n", step.name, step.note)
+			w.printf("note: %s %s\n", step.name, step.note)
 		}
 	}
 	return nil
 }
 
-// write is one file of the overlay to write, or to remove if it has no data.
+// write is an overlay file to write, or to remove if data is nil.
 type write struct {
 	// name is the file's path in this repository.
 	name string
 	data []byte
 	mode os.FileMode
-	// note is what is left to do by hand.
+	// note describes a manual step that the user must take.
 	note string
 }
 
@@ -91,7 +93,7 @@ func (s write) String() string {
 	return "wrote   " + s.name
 }
 
-// do writes the file beside its place and renames it, so that it is never half written.
+// do performs the write atomically, through a temporary file and a rename.
 func (s write) do(root string) error {
 	file := filepath.Join(root, filepath.FromSlash(s.name))
 	if s.data == nil {
@@ -111,7 +113,8 @@ func (s write) do(root string) error {
 	return errors.Join(os.Chmod(temp, s.mode), os.Rename(temp, file))
 }
 
-// plan finds out how to keep the edits in the overlay. The error lists everything that is in the way.
+// plan returns the writes that store the edits in the overlay. The error lists every edit that
+// cannot be saved.
 func (w *workspace) plan(t *tree, e *edits) ([]write, error) {
 	o, err := readOverlay(w.root, t.git)
 	if err != nil {
@@ -138,25 +141,25 @@ func (w *workspace) plan(t *tree, e *edits) ([]write, error) {
 		errs   []error
 	)
 	for _, c := range e.changes {
-		refuse := func(format string, args ...any) {
+		reject := func(format string, args ...any) {
 			errs = append(errs, fmt.Errorf("%s: "+format, append([]any{c.path}, args...)...))
 		}
 		old, isUpstream := upstream[c.path]
 		isGone := c.new == blob{}
-		now := o.result(c.path, old)
+		saved := o.result(c.path, old)
 		step := write{name: c.path, mode: 0o644}
 		switch {
 		case !inOverlay(c.path):
-			refuse("only changes in %s can be saved", strings.Join(overlayFolders, ", "))
+			reject("only changes in %s can be saved", strings.Join(overlayDirs, ", "))
 		case !isGone && !c.new.regular():
-			refuse("only regular files can be saved")
+			reject("only regular files can be saved")
 		case isUpstream && !isGone && c.new.mode != old.mode:
-			refuse("the mode of an upstream file cannot be changed (it is %s)", old.mode)
+			reject("the mode of an upstream file cannot be changed (it is %s)", old.mode)
 		case !isUpstream && strings.HasSuffix(c.path, patchSuffix):
-			refuse("a file of ours cannot be called *%s: in the overlay that is a patch", patchSuffix)
-		case now == c.new: // the overlay says the same already
-		case now != c.old:
-			refuse("conflict: changed in the overlay as well since the tree was composed")
+			reject("a new file cannot be named *%s: the overlay reserves that suffix for patches", patchSuffix)
+		case saved == c.new: // The overlay already has this edit.
+		case saved != c.old:
+			reject("conflict: the file also changed in the overlay after the tree was composed")
 		case !isUpstream:
 			if step.data = contents[c.new.hash]; c.new.mode == "100755" {
 				step.mode = 0o755
@@ -164,7 +167,7 @@ func (w *workspace) plan(t *tree, e *edits) ([]write, error) {
 			writes = append(writes, step)
 		default:
 			step.name += patchSuffix
-			if c.new != old { // else the edit was undone, and the patch is removed
+			if c.new != old { // Otherwise, the file matches upstream and the patch is removed.
 				header := ""
 				if p := o.patches[c.path]; p != nil {
 					header = p.header
@@ -179,7 +182,7 @@ func (w *workspace) plan(t *tree, e *edits) ([]write, error) {
 		}
 	}
 	if len(errs) == 0 {
-		errs = w.refuseIgnored(writes)
+		errs = w.rejectIgnored(writes)
 	}
 	if len(errs) > 0 {
 		return nil, fmt.Errorf("nothing was saved:\n%w", errors.Join(errs...))
@@ -187,8 +190,9 @@ func (w *workspace) plan(t *tree, e *edits) ([]write, error) {
 	return writes, nil
 }
 
-// refuseIgnored finds files that this repository ignores: they would be written, and then be left out of the overlay.
-func (w *workspace) refuseIgnored(writes []write) []error {
+// rejectIgnored returns an error for each file that this repository ignores, because readOverlay
+// would skip the file.
+func (w *workspace) rejectIgnored(writes []write) []error {
 	var errs []error
 	for _, step := range writes {
 		if step.data == nil {

@@ -28,7 +28,8 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// seriesFile lists the commits that the overlay is divided into for upstream. Its head explains it.
+// seriesFile defines how the overlay is split into commits. Its header comment describes the
+// format.
 const seriesFile = "hack/tree/series.yaml"
 
 // part is one commit of the series.
@@ -38,15 +39,15 @@ type part struct {
 	Changes map[string][]string `json:"changes"`
 }
 
-// series is the overlay as commits that follow each other.
+// series is the overlay split into a sequence of commits.
 type series struct {
 	parts []part
-	// owners are the indices of the commits by the files of the overlay, those of patches with their suffix.
+	// owners maps each overlay file to the index of its commit. Keys for patches include patchSuffix.
 	owners map[string]int
 }
 
-// readSeries reads the list of commits, and finds the one for each file of the overlay. The error has a line for every file
-// without one, and for all in the list that stands for nothing.
+// readSeries reads seriesFile and assigns each overlay file to a commit. The error has one line for
+// each unassigned file and for each entry that matches nothing.
 func readSeries(root string, o *overlay) (*series, error) {
 	data, err := os.ReadFile(filepath.Join(root, seriesFile))
 	if err != nil {
@@ -57,42 +58,42 @@ func readSeries(root string, o *overlay) (*series, error) {
 		return nil, fmt.Errorf("%s: %w", seriesFile, err)
 	}
 	var errs []error
-	refuse := func(format string, args ...any) {
+	reject := func(format string, args ...any) {
 		errs = append(errs, fmt.Errorf(seriesFile+": "+format, args...))
 	}
 
-	byBeginning := map[string]int{}
+	byPrefix := map[string]int{}
 	for i, p := range s.parts {
-		for _, beginning := range p.Files {
-			if _, ok := byBeginning[beginning]; ok {
-				refuse("%q is there twice", beginning)
+		for _, prefix := range p.Files {
+			if _, ok := byPrefix[prefix]; ok {
+				reject("%q is listed more than once", prefix)
 			}
-			byBeginning[beginning] = i
+			byPrefix[prefix] = i
 		}
 	}
 	names := slices.Collect(maps.Keys(o.files))
 	for path := range o.patches {
 		names = append(names, path+patchSuffix)
 	}
-	unused := maps.Clone(byBeginning)
+	unused := maps.Clone(byPrefix)
 	for _, name := range slices.Sorted(slices.Values(names)) {
-		fits := slices.DeleteFunc(slices.Collect(maps.Keys(byBeginning)), func(beginning string) bool { return !strings.HasPrefix(name, beginning) })
-		if len(fits) == 0 {
-			refuse("no commit has %s: add it to the files of one", name)
+		matches := slices.DeleteFunc(slices.Collect(maps.Keys(byPrefix)), func(prefix string) bool { return !strings.HasPrefix(name, prefix) })
+		if len(matches) == 0 {
+			reject("%s belongs to no commit: add it to a commit's files", name)
 			continue
 		}
-		longest := slices.MaxFunc(fits, func(a, b string) int { return len(a) - len(b) })
-		s.owners[name] = byBeginning[longest]
+		longest := slices.MaxFunc(matches, func(a, b string) int { return len(a) - len(b) })
+		s.owners[name] = byPrefix[longest]
 		delete(unused, longest)
 	}
-	for _, beginning := range slices.Sorted(maps.Keys(unused)) {
-		refuse("%q stands for no file", beginning)
+	for _, prefix := range slices.Sorted(maps.Keys(unused)) {
+		reject("%q matches no file", prefix)
 	}
 	for _, p := range s.parts {
 		for _, path := range slices.Sorted(maps.Keys(p.Changes)) {
 			for _, piece := range p.Changes[path] {
 				if patch := o.patches[path]; patch == nil || !slices.ContainsFunc(patch.changes(), func(change string) bool { return strings.Contains(change, piece) }) {
-					refuse("no change of %s has %q", path, piece)
+					reject("no change to %s contains %q", path, piece)
 				}
 			}
 		}
@@ -100,7 +101,7 @@ func readSeries(root string, o *overlay) (*series, error) {
 	return s, errors.Join(errs...)
 }
 
-// owner is the index of the commit that has a change of an upstream file.
+// owner returns the index of the commit that contains the given change to an upstream file.
 func (s *series) owner(path, change string) int {
 	for i, p := range s.parts {
 		if slices.ContainsFunc(p.Changes[path], func(piece string) bool { return strings.Contains(change, piece) }) {
@@ -110,12 +111,12 @@ func (s *series) owner(path, change string) int {
 	return s.owners[path+patchSuffix]
 }
 
-// isDivided tells whether several commits change an upstream file.
-func (s *series) isDivided(path string) bool {
+// isSplit returns true if the patch for path is split across commits.
+func (s *series) isSplit(path string) bool {
 	return slices.ContainsFunc(s.parts, func(p part) bool { return p.Changes[path] != nil })
 }
 
-// message is that of the commit: what the list says, and what its patches say of themselves.
+// message returns the message of commit i, followed by the KEP and Why headers of its patches.
 func (s *series) message(i int, o *overlay) string {
 	var (
 		sections []string
@@ -138,8 +139,9 @@ func (s *series) message(i int, o *overlay) string {
 	return message + reasons.String()
 }
 
-// buildSeries makes the commits of the series on top of upstream, without moving any branch, and returns the last one. It
-// is an error if that does not hold what the composed commit does.
+// buildSeries creates the commits of the series on top of upstream, without moving any branch, and
+// returns the last commit. It returns an error if that commit's content differs from the composed
+// commit.
 func (t *tree) buildSeries(root string, o *overlay, composed string) (string, error) {
 	s, err := readSeries(root, o)
 	if err != nil {
@@ -168,8 +170,8 @@ func (t *tree) buildSeries(root string, o *overlay, composed string) (string, er
 			for path, p := range o.patches {
 				file := o.result(path, before[path])
 				switch {
-				case s.isDivided(path):
-					text := p.partly(string(contents[p.pre]), func(change string) bool { return s.owner(path, change) <= i })
+				case s.isSplit(path):
+					text := p.applySelected(string(contents[p.pre]), func(change string) bool { return s.owner(path, change) <= i })
 					hash, err := g.pipe(strings.NewReader(text), "hash-object", "-w", "--stdin")
 					if err != nil {
 						return err
@@ -196,15 +198,15 @@ func (t *tree) buildSeries(root string, o *overlay, composed string) (string, er
 		return "", err
 	}
 	if len(rest) > 0 {
-		return "", fmt.Errorf("the series does not end with what 'make tree' composes: %v", rest)
+		return "", fmt.Errorf("the last commit of the series differs from the composed tree: %v", rest)
 	}
 	return last, nil
 }
 
-// seriesFolder is where the series is written.
-const seriesFolder = "_output/series"
+// seriesDir is the output directory of the series.
+const seriesDir = "_output/series"
 
-// series writes the overlay as patches that 'git am' applies to a checkout of upstream, one for each commit.
+// series exports the overlay as one patch per commit, for 'git am' on an upstream checkout.
 func (w *workspace) series() error {
 	t, err := w.open(true)
 	if err != nil {
@@ -233,7 +235,7 @@ func (w *workspace) series() error {
 	if _, err := t.run("update-ref", seriesTag, last); err != nil {
 		return err
 	}
-	dir := filepath.Join(w.root, seriesFolder)
+	dir := filepath.Join(w.root, seriesDir)
 	if err := os.RemoveAll(dir); err != nil {
 		return err
 	}
@@ -245,6 +247,6 @@ func (w *workspace) series() error {
 	if err != nil {
 		return err
 	}
-	w.say("%s\n%s has these commits for 'git am' on Kubernetes %s\n", log, seriesFolder, t.release)
+	w.printf("%s\nWrote these commits to %s. Apply them with 'git am' on Kubernetes %s.\n", log, seriesDir, t.release)
 	return nil
 }

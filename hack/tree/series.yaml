@@ -1,14 +1,15 @@
-# The commits that 'make series' writes, in the order in which they build: fixes of upstream first, then the feature.
+# The commits that 'make series' writes, in dependency order. Upstream bug fixes come first.
 #
-#   message   that of the commit. What its patches say of themselves ('Why:', 'KEP:') is added.
-#   files     how the paths of its files begin, in this repository. The longest one in the list decides.
-#   changes   what it takes out of patches that other commits have: by upstream file, a piece of each change.
+#   message   The commit message. The 'Why:' and 'KEP:' headers of its patches are appended.
+#   files     Path prefixes of the commit's files in this repository. The longest match wins.
+#   changes   Changes to split out of patches that belong to other commits. Each key is an
+#             upstream file, and each value is a list of substrings that identify the changes.
 
 - message: |
-    kubelet: survive pod updates that lack containers
+    kubelet: fix panic when a pod update drops containers
 
-    A static pod whose manifest has a UID is updated, not replaced, when the manifest changes. If the update drops a
-    container or an init container, the sync loop of the kubelet panics.
+    If the manifest of a static pod sets a UID, changing the manifest updates the pod instead of
+    replacing it. If the update drops a container or an init container, the sync loop panics.
   files:
   - pkg/kubelet/kubelet_resize_operations_test.go
   - staging/src/k8s.io/component-helpers/nodedeclaredfeatures/features/inplacepodresize/
@@ -17,9 +18,9 @@
     - newContainer == nil
 
 - message: |
-    kubelet: survive a resize where pods have no cgroups
+    kubelet: fix panic when resizing a pod that has no cgroup
 
-    With --cgroups-per-qos=false there is no configuration of a pod's cgroup, and an in-place resize panics.
+    With --cgroups-per-qos=false, pods have no cgroup configuration and an in-place resize panics.
   files:
   - pkg/kubelet/kuberuntime/kuberuntime_pod_cgroup
   changes:
@@ -28,10 +29,10 @@
     - podCgroupConfig(pcm, pod, v1.ResourceCPU)
 
 - message: |
-    kubelet: stop the containers of a pod some at a time
+    kubelet: limit concurrent container stops in a pod
 
-    The shim of containerd can hold the exits of 32 processes. A pod of 50 containers that all stop at once makes more,
-    and takes minutes to be deleted.
+    The containerd shim buffers 32 process exit events. Stopping 50 containers at once overflows
+    the buffer, and deleting the pod takes minutes.
   files:
   - pkg/kubelet/kuberuntime/kuberuntime_paced_stops
   changes:
@@ -41,11 +42,11 @@
     - pacedStops pacedStops
 
 - message: |
-    Add the API of dynamic containers
+    Add the dynamic containers API
 
-    The feature gate DynamicContainers, and the subresources pods/dynamic and pods/allocated for the generators. The
-    packages podcontainers and pods tell which containers of a pod are in its spec, allocated, or removed; whoever counts
-    containers asks them.
+    Add the DynamicContainers feature gate, and the generator tags for the pods/dynamic and
+    pods/allocated subresources. The podcontainers and pods packages classify the containers of
+    a pod as unallocated, allocated, terminating or removed, for all components to share.
   files:
   - pkg/apis/core/pod_subresources.go
   - pkg/apis/core/pods/
@@ -57,7 +58,7 @@
   - test/compatibility_lifecycle/
 
 - message: |
-    Generate what follows from the API of dynamic containers
+    Update generated code for the dynamic containers API
   files:
   - api/
   - pkg/apis/core/v1/
@@ -68,8 +69,9 @@
 - message: |
     kube-apiserver: serve pods/dynamic and pods/allocated
 
-    A write to pods/dynamic adds and removes containers of a running pod in one step. pods/allocated is what the node has
-    accepted of that. --disable-pod-subresources switches subresources off, whatever the feature gates.
+    An update to pods/dynamic atomically adds and removes containers in a running pod.
+    pods/allocated returns the spec that the kubelet has allocated. --disable-pod-subresources
+    disables subresources regardless of feature gates.
   files:
   - cmd/kube-apiserver/
   - pkg/apis/core/validation/
@@ -79,16 +81,16 @@
   - plugin/pkg/auth/authorizer/rbac/
 
 - message: |
-    apiserver: let no dynamic update pass webhooks and policies that guard pods
+    apiserver: add fail-closed admission for pods/dynamic
 
-    A webhook or policy that sees the creation of pods and not pods/dynamic would be bypassed: what the request amounts to
-    is matched as well, and refused.
+    An update to pods/dynamic would bypass a webhook or policy that matches pod creation but not
+    the subresource. Also match the equivalent requests, and deny the update in that case.
   files:
   - pkg/kubeapiserver/
   - staging/src/k8s.io/apiserver/pkg/admission/
 
 - message: |
-    admission: treat added containers as those of new pods
+    admission: apply pod creation checks to added containers
   files:
   - pkg/controller/resourcequota/
   - pkg/kubeapiserver/admission/podadmission/
@@ -98,10 +100,11 @@
   - staging/src/k8s.io/pod-security-admission/
 
 - message: |
-    kubelet: allocate the containers of a pod, all of a change or nothing
+    kubelet: allocate container updates atomically
 
-    The whole spec of a pod is allocated and checkpointed. PodStatus.Containers has the stage of each container, from what
-    is allocated and what the runtime has; nothing else in the kubelet compares the two.
+    Allocate and checkpoint the entire pod spec. PodStatus.Containers holds the state of each
+    container, derived from the allocated spec and the runtime status, so that no other part of
+    the kubelet has to compare them.
   files:
   - pkg/kubelet/allocation/
   - pkg/kubelet/cm/
@@ -111,10 +114,11 @@
   - pkg/kubelet/metrics/
 
 - message: |
-    kubelet: let the runtime manager start and stop containers of running pods
+    kubelet: start and stop containers of running pods in the runtime manager
 
-    Removed containers are killed in the background, and kept with their logs. Starts and restarts do not wait for each
-    other. The cgroup of the pod grows before a container starts, and shrinks after it has stopped.
+    Terminate removed containers in the background, and retain them with their logs. Starts and
+    restarts run concurrently. The pod cgroup grows before a container starts and shrinks after
+    it terminates.
   files:
   - pkg/kubelet/images/
   - pkg/kubelet/kubelet_allocated.go
@@ -130,18 +134,20 @@
     - podCache kubecontainer.Cache
 
 - message: |
-    kubelet: sync pods whose containers come and go
+    kubelet: sync pods with added and removed containers
 
-    Each part of the kubelet is shown the pod that it needs: as it is allocated, or as it runs.
+    Give each kubelet component the view of the pod that it needs, either the allocated spec or
+    the running containers.
   files:
   - cmd/kubelet/
   - pkg/kubelet/
   - pkg/volume/
 
 - message: |
-    kubelet: ask the runtime and the API server less
+    kubelet: reduce container runtime and API server calls
 
-    An added container starts sooner, and many of them cost less. Nothing else depends on this.
+    Reduce the start latency and the overhead of added containers. No other commit depends on
+    this optimization.
   files:
   - pkg/kubelet/config/
   - pkg/kubelet/kuberuntime/kuberuntime_container_statuses
@@ -166,7 +172,7 @@
     - m.getPod(
 
 - message: |
-    controllers: do not count containers that were removed from their pods
+    controllers: ignore removed containers
   files:
   - pkg/controller/
   - pkg/scheduler/
@@ -175,7 +181,7 @@
 - message: |
     kubectl: add, remove and show containers of running pods
 
-    Beside the plugin 'kubectl dynamic' there is the client that it uses, for controllers and other tools.
+    Add the 'kubectl dynamic' plugin and its client library, which controllers can also use.
   files:
   - cmd/kubectl-dynamic/
   - staging/src/k8s.io/component-helpers/dynamiccontainers/

@@ -37,7 +37,7 @@ const testSeries = `
   files: [pkg/dynamic/dynamic_test]
 `
 
-func TestSeriesAppliedToUpstreamIsTheTree(t *testing.T) {
+func TestSeriesReproducesComposedTree(t *testing.T) {
 	h := withOverlay(t)
 	h.replace("pkg/numbers.go", "v12 = 12", "v12 = 1200") // close enough for the same hunk
 	h.replace("pkg/numbers.go", "v30 = 30", "v30 = 3000")
@@ -63,14 +63,14 @@ func TestSeriesAppliedToUpstreamIsTheTree(t *testing.T) {
 	}
 	git("clone", "--quiet", "--no-checkout", h.tree(""), ".")
 	git("checkout", "--quiet", "upstream")
-	patches, err := filepath.Glob(filepath.Join(h.own(seriesFolder), "*.patch"))
+	patches, err := filepath.Glob(filepath.Join(h.repo(seriesDir), "*.patch"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	git(append([]string{"am", "--quiet"}, patches...)...)
 
 	if diff := git("diff", "--name-status", h.git("rev-parse", "composed"), "HEAD"); diff != "" {
-		t.Errorf("the series makes other files than the tree has:\n%s", diff)
+		t.Errorf("the applied series differs from the composed tree:\n%s", diff)
 	}
 	want := `Fix ten
 
@@ -108,7 +108,7 @@ Test it
 	}
 }
 
-func TestSeriesHasACommitForEverything(t *testing.T) {
+func TestSeriesValidation(t *testing.T) {
 	h := withOverlay(t)
 	h.write(seriesFile, `
 - message: One
@@ -120,13 +120,13 @@ func TestSeriesHasACommitForEverything(t *testing.T) {
   files: [pkg/dynamic/]
 `)
 	want := []string{
-		`hack/tree/series.yaml: "pkg/dynamic/" is there twice`,
-		"hack/tree/series.yaml: no commit has pkg/numbers.go.patch: add it to the files of one",
-		"hack/tree/series.yaml: no commit has pkg/zz_generated.deepcopy.go.patch: add it to the files of one",
-		"hack/tree/series.yaml: no commit has staging/src/k8s.io/api/core/v1/dynamic.go: add it to the files of one",
-		`hack/tree/series.yaml: "pkg/gone.go" stands for no file`,
-		`hack/tree/series.yaml: no change of pkg/numbers.go has "v11 = 11"`,
-		`hack/tree/series.yaml: no change of pkg/other.go has "v10"`,
+		`hack/tree/series.yaml: "pkg/dynamic/" is listed more than once`,
+		"hack/tree/series.yaml: pkg/numbers.go.patch belongs to no commit: add it to a commit's files",
+		"hack/tree/series.yaml: pkg/zz_generated.deepcopy.go.patch belongs to no commit: add it to a commit's files",
+		"hack/tree/series.yaml: staging/src/k8s.io/api/core/v1/dynamic.go belongs to no commit: add it to a commit's files",
+		`hack/tree/series.yaml: "pkg/gone.go" matches no file`,
+		`hack/tree/series.yaml: no change to pkg/numbers.go contains "v11 = 11"`,
+		`hack/tree/series.yaml: no change to pkg/other.go contains "v10"`,
 	}
 	h.wantLines(h.fails(h.series), want...)
 	h.wantLines(h.fails(h.verify), append(want, "problems found: 7")...)

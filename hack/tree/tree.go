@@ -27,32 +27,35 @@ import (
 	"syscall"
 )
 
-// The names of commits in the tree's repository, for people and for this tool.
+// Refs in the tree's repository.
 const (
-	// upstreamTag is commit 1, upstream as it was imported.
+	// upstreamTag points to the first commit, the imported upstream release.
 	upstreamTag = "refs/tags/upstream"
-	// composedTag is commit 2, what the overlay makes of it. Whatever in the tree differs from it was edited.
+	// composedTag points to the second commit, which applies the overlay. Any difference between the
+	// working tree and this commit is an unsaved edit.
 	composedTag = "refs/tags/composed"
-	// seriesTag is the last commit of the series that was written last.
+	// seriesTag points to the last commit of the most recently exported series.
 	seriesTag = "refs/tags/series"
-	// movingRef is the commit that the tree is being moved to. If it is there at the start, the move was interrupted.
+	// movingRef points to the target commit while the tree is being updated. If it exists at startup,
+	// the previous update was interrupted.
 	movingRef = "refs/tree/moving"
 )
 
-// tree is the composed work tree, _output/tree, and its repository.
+// tree is the composed tree, _output/tree, and its git repository.
 type tree struct {
 	git
-	// path is where the tree is, and name how messages call it.
+	// path is the location of the tree on disk, and name is the path shown in messages.
 	path, name string
-	// fresh is set as long as there is no tree yet; path is then where it is made.
+	// fresh is true if the tree does not exist yet. In that case, path is a temporary directory that
+	// is renamed to final when the tree is complete.
 	fresh bool
 	final string
-	// release is the pinned upstream, such as v1.37.2, and upstream the commit that holds it.
+	// release is the pinned upstream version, such as v1.37.2, and upstream is its commit.
 	release, upstream string
 }
 
-// openTree locks the tree of the repository in root, and brings it into one of two states: fresh, or at rest at the
-// commit composedTag plus the user's edits.
+// openTree locks the tree of the repository in root and completes any interrupted update. The
+// returned tree is either fresh, or at composedTag plus the user's edits.
 func openTree(root string) (*tree, error) {
 	output := filepath.Join(root, "_output")
 	if err := os.MkdirAll(output, 0o755); err != nil {
@@ -75,7 +78,7 @@ func openTree(root string) (*tree, error) {
 	return t, nil
 }
 
-// close lets the next run have the tree.
+// close releases the lock on the tree.
 func (t *tree) close() { t.lock.Close() }
 
 func (t *tree) open(lock *os.File) error {
@@ -84,14 +87,14 @@ func (t *tree) open(lock *os.File) error {
 	case err == nil:
 		t.git = gitFor(t.path, lock)
 		if t.revision(composedTag) == "" {
-			return fmt.Errorf("%s is there but was not made by 'make tree': move it away", t.name)
+			return fmt.Errorf("%s exists but was not created by 'make tree': move or delete it", t.name)
 		}
 		return t.finishMove()
 	case !errors.Is(err, os.ErrNotExist):
 		return err
 	}
-	// A new tree is made beside its place and renamed when it is complete. One that was left half-made is made use of
-	// as far as it is good: the upstream import is the longest step.
+	// Create a new tree in a temporary directory and rename it when it is complete. If an interrupted
+	// run finished importing upstream, which is the slowest step, reuse the import.
 	t.fresh, t.final = true, t.path
 	t.path += ".new"
 	t.git = gitFor(t.path, lock)
@@ -105,18 +108,18 @@ func (t *tree) open(lock *os.File) error {
 	return t.init()
 }
 
-// init makes an empty repository that keeps every file byte for byte: upstream's .gitattributes would change the line
-// ends of some of its own test data.
+// init creates an empty repository with line ending conversion disabled. Upstream's .gitattributes
+// would otherwise change the line endings of some upstream test data.
 func (t *tree) init() error {
 	if err := os.MkdirAll(t.path, 0o755); err != nil {
 		return err
 	}
 	for _, args := range [][]string{
-		// --template= leaves out sample hooks and, more to the point, hooks of the user's.
+		// An empty --template prevents git from installing the user's hooks.
 		{"init", "--quiet", "--template=", "--initial-branch=dynamic-containers"},
 		{"config", "core.autocrlf", "false"},
-		{"config", "core.compression", "1"}, // fast to write, and still a quarter of the size of the files
-		{"config", "gc.auto", "0"},          // old objects are what a rebase merges from
+		{"config", "core.compression", "1"}, // Fast, and still about 4:1.
+		{"config", "gc.auto", "0"},          // A rebase needs old objects.
 		{"config", "user.name", "dynamic containers"},
 		{"config", "user.email", "tree@dynamic-containers"},
 	} {
@@ -128,9 +131,9 @@ func (t *tree) init() error {
 	return errors.Join(os.Mkdir(info, 0o755), os.WriteFile(filepath.Join(info, "attributes"), []byte("* -text !eol\n"), 0o644))
 }
 
-// snapshot stores the work tree, with all that is not ignored, as a tree object.
+// snapshot stores the working tree, except ignored files, as a tree object and returns its hash.
 func (t *tree) snapshot() (string, error) {
-	// The user's index tells which files are unchanged, so that only the others are read.
+	// Start from the user's index so that git reads only the files that changed.
 	index, err := os.ReadFile(filepath.Join(t.path, ".git", "index"))
 	if err != nil {
 		return "", err
@@ -141,13 +144,13 @@ func (t *tree) snapshot() (string, error) {
 	})
 }
 
-// edits are what the user did in the tree since it was composed.
+// edits are the user's changes to the tree since it was composed.
 type edits struct {
-	// snapshot is the tree object of the work tree.
+	// snapshot is the tree object for the working tree.
 	snapshot string
-	// changes are the files that differ from what was composed, committed or not.
+	// changes are the files that differ from the composed commit, whether committed or not.
 	changes []change
-	// commits are those that are not part of what was composed, one line each.
+	// commits are one-line summaries of the commits on top of the composed commit.
 	commits []string
 }
 
@@ -155,7 +158,7 @@ func (e *edits) none() bool {
 	return len(e.changes)+len(e.commits) == 0
 }
 
-// edits finds all edits that were not saved.
+// edits returns the unsaved edits.
 func (t *tree) edits() (*edits, error) {
 	snapshot, err := t.snapshot()
 	if err != nil {
@@ -176,26 +179,27 @@ func (t *tree) edits() (*edits, error) {
 	return e, nil
 }
 
-// refuseEdits is an error that lists the edits, if there are any.
-func (t *tree) refuseEdits() error {
+// rejectEdits returns an error that lists the unsaved edits, or nil if there are none.
+func (t *tree) rejectEdits() error {
 	e, err := t.edits()
 	if err != nil || e.none() {
 		return err
 	}
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s has edits that are not saved:\n", t.name)
+	fmt.Fprintf(&b, "%s has unsaved edits:\n", t.name)
 	for _, c := range e.changes {
 		fmt.Fprintf(&b, "  %s\n", c)
 	}
 	for _, c := range e.commits {
 		fmt.Fprintf(&b, "  commit    %s\n", c)
 	}
-	fmt.Fprintf(&b, "Nothing was changed. 'make save' writes them into the overlay.")
+	fmt.Fprintf(&b, "Nothing was changed. Run 'make save' to write the edits to the overlay.")
 	return errors.New(b.String())
 }
 
-// moveTo makes the tree one of the given commit, touching only the files that differ, so that builds stay warm. The
-// caller has made sure that there are no edits. If this is interrupted, finishMove picks it up.
+// moveTo checks out the given commit. It touches only the files that differ, which keeps builds
+// incremental. The caller must ensure that there are no unsaved edits. If moveTo is interrupted,
+// finishMove completes it on the next run.
 func (t *tree) moveTo(commit string) error {
 	if _, err := t.run("update-ref", movingRef, commit); err != nil {
 		return err
@@ -206,32 +210,34 @@ func (t *tree) moveTo(commit string) error {
 	return os.Rename(t.path, t.final)
 }
 
-// move does the steps after movingRef was set. Each can be done again.
+// move checks out movingRef. Every step is idempotent.
 func (t *tree) move() error {
-	// Without a fresh index, reset writes every file whose time or inode changed, even if its content is right.
+	// With a stale index, reset rewrites every file whose mtime or inode changed, even if the content
+	// is the same.
 	if _, err := t.run("update-index", "-q", "--refresh"); err != nil {
 		return err
 	}
 	if _, err := t.run("reset", "--quiet", "--hard", movingRef); err != nil {
 		return err
 	}
-	return t.settle(t.revision(movingRef))
+	return t.updateRefs(t.revision(movingRef))
 }
 
-// settle records that the tree is at a commit, all names at once.
-func (t *tree) settle(commit string) error {
+// updateRefs atomically points the tags at commit and its parent, and deletes movingRef.
+func (t *tree) updateRefs(commit string) error {
 	_, err := t.pipe(strings.NewReader(fmt.Sprintf("start\nupdate %s %s\nupdate %s %s^\ndelete %s\ncommit\n",
 		composedTag, commit, upstreamTag, commit, movingRef)), "update-ref", "--stdin")
 	return err
 }
 
-// finishMove completes a move that was interrupted. The files on its way hold the old content, the new content, part of
-// the new content, or nothing; anything else was edited since then and is not overwritten.
+// finishMove completes an interrupted move. Each affected file must be missing, or contain the old
+// content or a prefix of the new content. Any other content is a later edit, so finishMove returns
+// an error instead of overwriting it.
 func (t *tree) finishMove() error {
 	if t.revision(movingRef) == "" {
 		return nil
 	}
-	// The lock is ours, so no git of ours is running.
+	// This process holds the tree lock, so index.lock is stale.
 	_ = os.Remove(filepath.Join(t.path, ".git", "index.lock"))
 	changes, err := t.changes(composedTag, movingRef)
 	if err != nil {
@@ -253,20 +259,20 @@ func (t *tree) finishMove() error {
 		} else if err != nil {
 			return err
 		}
-		wasOurs := c.old != blob{} && bytes.Equal(data, contents[c.old.hash])
-		becomesOurs := c.new != blob{} && bytes.HasPrefix(contents[c.new.hash], data)
-		if !wasOurs && !becomesOurs {
+		isOldContent := c.old != blob{} && bytes.Equal(data, contents[c.old.hash])
+		isNewContent := c.new != blob{} && bytes.HasPrefix(contents[c.new.hash], data)
+		if !isOldContent && !isNewContent {
 			edited = append(edited, "  "+c.path)
 		}
 	}
 	if len(edited) > 0 {
-		return fmt.Errorf("an earlier 'make tree' was interrupted, and these files were edited since then:\n%s\n"+
-			"Nothing was changed. Move them away, run 'make tree', and put your edits back.", strings.Join(edited, "\n"))
+		return fmt.Errorf("an earlier 'make tree' was interrupted, and these files were edited afterward:\n%s\n"+
+			"Nothing was changed. Move the files elsewhere, run 'make tree', and reapply your edits.", strings.Join(edited, "\n"))
 	}
 	return t.move()
 }
 
-// file is where a file of the tree is on disk.
+// file returns the path on disk of a file in the tree.
 func (t *tree) file(name string) string {
 	return filepath.Join(t.path, filepath.FromSlash(name))
 }

@@ -36,7 +36,7 @@ import (
 	"golang.org/x/mod/sumdb/dirhash"
 )
 
-// A fetcher makes modules available and returns the folder of each. Tests use folders of their own.
+// A fetcher downloads modules and returns the directory of each. Tests provide a fake.
 type fetcher func([]module.Version) (map[module.Version]string, error)
 
 // downloadModules fetches modules into the module cache with the go command.
@@ -47,8 +47,8 @@ func downloadModules(modules []module.Version) (map[module.Version]string, error
 	}
 	var stdout, stderr bytes.Buffer
 	cmd := exec.Command("go", args...)
-	// Outside of any module the go command only downloads what it is told to; in the root it would load the whole
-	// module graph first. The checksums in go.sum are checked by verifyModule.
+	// Outside a module, the go command downloads only the named modules. In the repository root, it
+	// would load the whole module graph first. verifyModules checks the sums in go.sum.
 	cmd.Dir = os.TempDir()
 	cmd.Env = append(os.Environ(), "GOWORK=off", "GO111MODULE=on")
 	cmd.Stdout, cmd.Stderr = &stdout, &stderr
@@ -78,8 +78,9 @@ func downloadModules(modules []module.Version) (map[module.Version]string, error
 	return dirs, nil
 }
 
-// verifyModules compares the content of the folders with the checksums in go.sum. The go command checks what it
-// downloads; this also finds a module cache that was edited, and works for a fetcher that is not the go command.
+// verifyModules compares the module directories with the checksums in go.sum. Unlike the go
+// command's check at download time, this detects a modified module cache and works with any
+// fetcher.
 func verifyModules(p *pins, dirs map[module.Version]string) error {
 	var (
 		wait sync.WaitGroup
@@ -100,21 +101,23 @@ func verifyModules(p *pins, dirs map[module.Version]string) error {
 	return errors.Join(errs...)
 }
 
-// upstreamRef is where the import of the pinned upstream is kept. It exists only if the import is whole.
+// upstreamRef returns the ref for the import of the pinned upstream release. The ref exists only if
+// the import completed.
 func upstreamRef(p *pins) string {
 	return "refs/upstream/" + p.key()
 }
 
-// importUpstream makes sure that the repository holds the pinned upstream as a commit, and returns it.
+// importUpstream imports the pinned upstream release if necessary and returns its commit.
 //
-// The files go from the module cache into one pack through git fast-import, which is several times as fast as copying
-// and adding 22,000 files, and leaves nothing behind when it is interrupted: without the closing 'done' git drops all.
-func importUpstream(g git, p *pins, fetch fetcher, say func(string, ...any)) (string, error) {
+// The files are streamed from the module cache to git fast-import, which is several times faster
+// than copying and adding 22,000 files. An interrupted import leaves nothing behind, because git
+// discards a stream that does not end with 'done'.
+func importUpstream(g git, p *pins, fetch fetcher, printf func(string, ...any)) (string, error) {
 	ref := upstreamRef(p)
 	if commit := g.revision(ref); commit != "" {
 		return commit, nil
 	}
-	say("importing upstream %s and its staging modules\n", p.release())
+	printf("importing upstream %s and its staging modules\n", p.release())
 	dirs, err := fetch(p.modules())
 	if err != nil {
 		return "", err
@@ -128,7 +131,7 @@ func importUpstream(g git, p *pins, fetch fetcher, say func(string, ...any)) (st
 	if err != nil {
 		return "", fmt.Errorf("%s: %w", kubernetesModule, err)
 	}
-	folders, err := p.staging(mod)
+	stagingDirs, err := p.staging(mod)
 	if err != nil {
 		return "", err
 	}
@@ -145,8 +148,8 @@ func importUpstream(g git, p *pins, fetch fetcher, say func(string, ...any)) (st
 			if err := writeModule(w, kubernetes, ""); err != nil {
 				return err
 			}
-			for m, folder := range folders {
-				if err := writeModule(w, dirs[m], folder); err != nil {
+			for m, stagingDir := range stagingDirs {
+				if err := writeModule(w, dirs[m], stagingDir); err != nil {
 					return err
 				}
 			}
@@ -160,8 +163,8 @@ func importUpstream(g git, p *pins, fetch fetcher, say func(string, ...any)) (st
 		written <- err
 	}()
 	_, err = g.pipe(stream, "fast-import", "--quiet", "--done", "--depth=0")
-	stream.Close() // so that nothing is written any more if git has ended
-	// If the writer gave up, git only says that its input is not complete.
+	stream.Close() // Unblock the writer if git has exited.
+	// Prefer the writer's error. In that case, git reports only that its input is incomplete.
 	if writeErr := <-written; writeErr != nil && !errors.Is(writeErr, io.ErrClosedPipe) {
 		err = writeErr
 	}
@@ -172,7 +175,7 @@ func importUpstream(g git, p *pins, fetch fetcher, say func(string, ...any)) (st
 }
 
 // writeModule writes the files of a module to git fast-import.
-func writeModule(w *bufio.Writer, dir, folder string) error {
+func writeModule(w *bufio.Writer, dir, stagingDir string) error {
 	return filepath.WalkDir(dir, func(name string, entry fs.DirEntry, err error) error {
 		if err != nil {
 			return err
@@ -182,8 +185,8 @@ func writeModule(w *bufio.Writer, dir, folder string) error {
 			return err
 		}
 		if entry.IsDir() {
-			// What is left of vendor/ in the module is an OWNERS file, but go would believe that all is vendored.
-			if folder == "" && rel == "vendor" {
+			// The module's vendor/ contains only an OWNERS file, but its presence would enable vendor mode.
+			if stagingDir == "" && rel == "vendor" {
 				return filepath.SkipDir
 			}
 			return nil
@@ -192,12 +195,12 @@ func writeModule(w *bufio.Writer, dir, folder string) error {
 		if err != nil {
 			return err
 		}
-		dest := path.Join(folder, filepath.ToSlash(rel))
+		dest := path.Join(stagingDir, filepath.ToSlash(rel))
 		if data, err = withoutUnserved(dest, data); err != nil {
 			return err
 		}
 		mode := "100644"
-		if bytes.HasPrefix(data, []byte("#!")) { // module zips carry no modes
+		if bytes.HasPrefix(data, []byte("#!")) { // Module zips do not preserve file modes.
 			mode = "100755"
 		}
 		fmt.Fprintf(w, "M %s inline %s\ndata %d\n", mode, dest, len(data))
@@ -208,7 +211,8 @@ func writeModule(w *bufio.Writer, dir, folder string) error {
 	})
 }
 
-// withoutUnserved takes the modules that cannot be had out of the root's go.mod and go.work.
+// withoutUnserved removes the unserved modules from the top-level go.mod and go.work. It returns
+// other files unchanged.
 func withoutUnserved(dest string, data []byte) ([]byte, error) {
 	switch dest {
 	case "go.mod":

@@ -26,8 +26,8 @@ import (
 	"strings"
 )
 
-// verify checks the overlay and prints the line budget. It looks at the overlay only, not at what is in the tree, and
-// lists everything that is wrong.
+// verify checks the overlay and prints the line budget. It ignores unsaved edits in the tree. The
+// error lists every problem.
 func (w *workspace) verify() error {
 	t, err := w.open(true)
 	if err != nil {
@@ -46,7 +46,7 @@ func (w *workspace) verify() error {
 	}
 	note(err)
 	if err == nil {
-		// What cannot be read cannot be laid over either: one message is enough.
+		// Skip the build after a read error to avoid reporting the same problem twice.
 		commit, err := t.build(o)
 		note(err)
 		if err == nil {
@@ -66,15 +66,15 @@ func (w *workspace) verify() error {
 	}
 	problems = append(problems, tools...)
 
-	w.say("%s", measure(o, contents))
+	w.printf("%s", measure(o, contents))
 	if len(problems) > 0 {
 		return fmt.Errorf("\n%s\nproblems found: %d", strings.Join(problems, "\n"), len(problems))
 	}
 	return nil
 }
 
-// roundTrip checks that exporting what was composed gives every patch again, byte for byte. Files of ours are laid over
-// the tree as they are, and need no export.
+// roundTrip verifies that diffing the composed commit reproduces every patch byte for byte. New
+// files are copied verbatim and need no check.
 func (t *tree) roundTrip(commit string, o *overlay) error {
 	diff, err := diffs(t.git, t.upstream, commit)
 	if err != nil {
@@ -83,7 +83,7 @@ func (t *tree) roundTrip(commit string, o *overlay) error {
 	var errs []error
 	for _, path := range slices.Sorted(maps.Keys(o.patches)) {
 		if diff[path] != o.patches[path].diff {
-			errs = append(errs, fmt.Errorf("%s%s: is not what 'make save' would write (edit the tree and save it instead of editing patches)", path, patchSuffix))
+			errs = append(errs, fmt.Errorf("%s%s: differs from the output of 'make save' (edit the tree and 'make save' instead of editing patches)", path, patchSuffix))
 		}
 	}
 	return errors.Join(errs...)

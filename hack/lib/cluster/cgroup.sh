@@ -12,7 +12,7 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# The cgroups of the local cluster: one for the kubelet, with all pods, and one for the daemons. To be sourced.
+# Manages the local cluster's cgroups: one for all pods and one for the daemons.
 
 # host::cgroup_version prints 1 or 2.
 host::cgroup_version() {
@@ -24,14 +24,14 @@ host::cgroup_mounts() {
   awk '{ for (i = 7; $i != "-"; i++); if ($(i+1) ~ /^cgroup2?$/) print $5 }' /proc/self/mountinfo | sort -u
 }
 
-# host::slice prints what a kubelet whose driver is systemd makes of CGROUP_ROOT: the pods
-# are in that slice, and the daemons in the cgroup, of which systemd does not know.
+# host::slice prints the slice name that the systemd cgroup driver derives from CGROUP_ROOT. With
+# that driver, pods run in the slice, and the daemons run in CGROUP_ROOT, outside systemd's control.
 host::slice() {
   local name=${CGROUP_ROOT#/}
   printf '%s.slice' "${name//-/_}"
 }
 
-# host::cgroup_roots prints our cgroup roots in every hierarchy where they exist.
+# host::cgroup_roots prints the cluster's existing root cgroups in every hierarchy.
 host::cgroup_roots() {
   local mount root
   host::cgroup_mounts | while read -r mount; do
@@ -43,15 +43,15 @@ host::cgroup_roots() {
   done
 }
 
-# host::cgroup_create makes the cgroup under which the kubelet puts all pods,
-# and one beside them that keeps track of our daemons and the shims.
+# host::cgroup_create creates the kubelet's root cgroup, and a cgroup that tracks the daemons and
+# the containerd shims.
 host::cgroup_create() {
   local mount file
   echo "${CLUSTER_DIR}" >"${SYSCTLS_DIR}/owner${CGROUP_ROOT//\//_}"
   while read -r mount; do
     mkdir -p "${mount}${CGROUP_ROOT}"
     for file in cpuset.cpus cpuset.mems; do
-      # On v1 a new cpuset is empty, and nothing can run in an empty one.
+      # With cgroup v1, a new cpuset is empty and cannot run processes.
       if [[ $(host::cgroup_version) == 1 && -f ${mount}/${file} ]]; then
         cat "${mount}/${file}" >"${mount}${CGROUP_ROOT}/${file}"
       fi
@@ -62,14 +62,14 @@ host::cgroup_create() {
     host::cgroup_enable "/sys/fs/cgroup${CGROUP_ROOT}"
   fi
   if [[ ${CGROUP_DRIVER} == systemd ]]; then
-    systemctl start "$(host::slice)" || log::die "CGROUP_DRIVER=systemd needs a machine that runs systemd"
+    systemctl start "$(host::slice)" || log::die "CGROUP_DRIVER=systemd requires a host that runs systemd"
   fi
   mkdir -p "${DAEMONS_CGROUP}"
 }
 
-# host::runtime_mounts makes a mount namespace for containerd in which crun does not
-# see the second kind of cgroups: it refuses a machine with both. The namespace stays
-# until its file is unmounted, and with it what containerd mounted before a restart.
+# host::runtime_mounts creates a mount namespace for containerd that hides the cgroup v2 hierarchy,
+# because crun does not support hybrid cgroup mode. The namespace persists until its file is
+# unmounted, so containerd's mounts survive a restart.
 host::runtime_mounts() {
   if [[ ${RUNTIME} != crun || $(host::cgroup_version) != 1 || ! -d /sys/fs/cgroup/unified ]]; then
     return 0
@@ -82,13 +82,13 @@ host::runtime_mounts() {
     sh -ec 'mount --make-private /sys/fs/cgroup; umount /sys/fs/cgroup/unified'
 }
 
-# host::cgroup_enable passes all v2 controllers of cgroup $1 on to its children.
+# host::cgroup_enable enables all cgroup v2 controllers for the children of cgroup $1.
 host::cgroup_enable() {
   local controllers
   controllers=$(sed -e 's/^/+/' -e 's/ / +/g' "$1/cgroup.controllers")
   if ! echo "${controllers}" >"$1/cgroup.subtree_control" 2>/dev/null; then
-    # In a container the root cgroup may hold processes, and then it cannot
-    # have controllers for children: move them one level down.
+    # Inside a container, the root cgroup may contain processes, which prevents enabling controllers
+    # for its children. Move the processes to a child cgroup.
     mkdir -p "$1/init"
     xargs -rn1 <"$1/cgroup.procs" >"$1/init/cgroup.procs" 2>/dev/null || true
     echo "${controllers}" >"$1/cgroup.subtree_control" ||
@@ -96,7 +96,7 @@ host::cgroup_enable() {
   fi
 }
 
-# host::cgroup_pids prints the processes in our cgroups.
+# host::cgroup_pids prints the IDs of the processes in the cluster's cgroups.
 host::cgroup_pids() {
   local roots
   mapfile -t roots < <(host::cgroup_roots)
@@ -105,28 +105,27 @@ host::cgroup_pids() {
   fi
 }
 
-# host::owner prints the directory of the cluster that was the last to start in our cgroups.
+# host::owner prints the directory of the cluster that most recently started in CGROUP_ROOT.
 host::owner() {
   cat "${SYSCTLS_DIR}/owner${CGROUP_ROOT//\//_}" 2>/dev/null || true
 }
 
-# host::is_foreign succeeds if a cluster of another directory runs in our cgroups.
+# host::is_foreign succeeds if a cluster with a different CLUSTER_DIR is running in CGROUP_ROOT.
 host::is_foreign() {
   [[ -n $(host::cgroup_pids) && $(host::owner) != "${CLUSTER_DIR}" ]]
 }
 
-# host::cgroup_kill kills all processes in our cgroups: containers, shims and
-# daemons.
+# host::cgroup_kill kills all containers, shims and daemons in the cluster's cgroups.
 host::cgroup_kill() {
   local deadline=$((SECONDS + 20)) pids root
   while read -r root; do
-    # A frozen process cannot die.
+    # A frozen process cannot be killed.
     find "${root}" -name freezer.state -exec sh -c 'echo THAWED >"$1"' _ {} \; 2>/dev/null || true
     find "${root}" -name cgroup.freeze -exec sh -c 'echo 0 >"$1"' _ {} \; 2>/dev/null || true
   done < <(host::cgroup_roots)
   while mapfile -t pids < <(host::cgroup_pids); (( ${#pids[@]} > 0 )); do
     if (( SECONDS > deadline )); then
-      log::warn "processes survive SIGKILL: ${pids[*]}"
+      log::warn "processes still running after SIGKILL: ${pids[*]}"
       return 1
     fi
     kill -KILL "${pids[@]}" 2>/dev/null || true

@@ -12,15 +12,16 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# Starts containerd, with runc and CNI plugins, and tells when it works. To be sourced.
+# Starts containerd with runc and the CNI plugins, and checks its readiness.
 
-# shellcheck disable=SC2086 # Flags given by users are split into words.
+# shellcheck disable=SC2086 # User-provided flags need word splitting.
 start::containerd() {
   local restrict=false snapshotter=overlayfs enter=()
   host::has_cap_sys_resource || restrict=true
-  # An overlay cannot be stacked on another.
+  # overlayfs cannot be stacked on overlayfs.
   [[ $(stat -f -c %T "${CLUSTER_DIR}") != overlayfs ]] || snapshotter=native
-  # containerd would make its own directory for root alone, and pods with a user namespace could not start.
+  # containerd would make its directory accessible only to root, which prevents pods with user
+  # namespaces from starting.
   mkdir -p "${CNI_DIR}/net.d" "${SHIM_DIR}" "${CLUSTER_DIR}/containerd"
   cat >"${CNI_DIR}/net.d/10-pods.conflist" <<END
 {
@@ -40,7 +41,7 @@ start::containerd() {
   ]
 }
 END
-  # Everything that defaults to a path outside of our directory is set.
+  # Override every path that defaults to a location outside CLUSTER_DIR.
   cat >"${RUN_DIR}/containerd.toml" <<END
 version = 3
 root = "${CLUSTER_DIR}/containerd/root"
@@ -61,8 +62,7 @@ disabled_plugins = ["io.containerd.nri.v1.nri", "io.containerd.tracing.processor
   snapshotter = "${snapshotter}"
 
 [plugins."io.containerd.cri.v1.images".pinned_images]
-  # There may be no registry to pull from again, so the kubelet must not
-  # collect these.
+  # Exempt these images from garbage collection, because there may be no registry to pull from.
 $(images::list | awk '{ printf "  %s = \"%s\"\n", $1 == "pause" ? "sandbox" : $1, $2 }')
 
 [plugins."io.containerd.cri.v1.runtime"]

@@ -12,17 +12,16 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# Daemons of the local cluster: each has <name>.pid and <name>.start (its start
-# time as the kernel counts it) in RUN_DIR, so that a process id which was used
-# again for something else is never signalled. To be sourced.
+# Manages the local cluster's daemons. Each daemon has the files <name>.pid and <name>.start in
+# RUN_DIR. The second file holds the process start time, which prevents signaling an unrelated
+# process that has reused the PID.
 
-# daemon::start_time prints the start time of process $1, nothing if it is gone
-# or only a zombie.
+# daemon::start_time prints the start time of process $1. It prints nothing if the process has
+# exited or is a zombie.
 daemon::start_time() {
   local stat
   { stat=$(<"/proc/$1/stat"); } 2>/dev/null || return 0
-  # Fields are counted after the command's closing parenthesis: the command may
-  # contain spaces.
+  # Count fields from the closing parenthesis, because the command name may contain spaces.
   local fields
   read -ra fields <<<"${stat##*) }"
   if [[ ${fields[0]} != Z ]]; then
@@ -30,7 +29,7 @@ daemon::start_time() {
   fi
 }
 
-# daemon::pid prints the process id of daemon $1 if it runs, else fails.
+# daemon::pid prints the PID of daemon $1. It fails if the daemon is not running.
 daemon::pid() {
   local pid
   [[ -s ${RUN_DIR}/$1.pid && -s ${RUN_DIR}/$1.start ]] || return 1
@@ -39,15 +38,14 @@ daemon::pid() {
   printf '%s' "${pid}"
 }
 
-# daemon::start runs a command as daemon $1, with its output appended to the
-# daemon's log.
+# daemon::start runs a command as daemon $1 and appends its output to the daemon's log.
 daemon::start() {
   local name=$1 pid
   shift
   printf '%s\n' "--- $(date -u +%FT%TZ) $*" >>"${LOG_DIR}/${name}.log"
   (
     echo "${BASHPID}" >"${DAEMONS_CGROUP}/cgroup.procs"
-    # The lock must not outlive this script.
+    # Close descriptor 9 so that the daemon does not inherit the lock.
     exec setsid "$@" </dev/null >>"${LOG_DIR}/${name}.log" 2>&1 9>&-
   ) &
   pid=$!
@@ -56,8 +54,8 @@ daemon::start() {
   echo "${pid}" >"${RUN_DIR}/${name}.pid"
 }
 
-# daemon::stop ends the named daemons together: SIGTERM, after ten seconds
-# SIGKILL. Those that do not run are skipped.
+# daemon::stop stops the named daemons concurrently. It sends SIGTERM, then SIGKILL after ten
+# seconds. It skips daemons that are not running.
 daemon::stop() {
   local name pid deadline=$((SECONDS + 10)) signal=TERM waiting
   for name in "$@"; do
@@ -77,7 +75,7 @@ daemon::stop() {
     done
     (( ${#waiting[@]} > 0 )) || break
     if (( SECONDS > deadline + 10 )); then
-      log::die "these do not end even after SIGKILL: ${waiting[*]}"
+      log::die "daemons still running after SIGKILL: ${waiting[*]}"
     fi
     if [[ ${signal} == TERM ]] && (( SECONDS > deadline )); then
       log::warn "killing ${waiting[*]}: still running ten seconds after SIGTERM"
@@ -90,7 +88,7 @@ daemon::stop() {
   done
 }
 
-# daemon::kill ends the named daemons with SIGKILL.
+# daemon::kill stops the named daemons with SIGKILL.
 daemon::kill() {
   local name pid
   for name in "$@"; do
@@ -101,35 +99,36 @@ daemon::kill() {
   done
 }
 
-# daemon::wait waits until the command succeeds: daemon::wait <daemon> <seconds>
-# <what is waited for> <command...>. If the daemon dies or the time is over, the
-# end of its log is shown and the script ends.
+# daemon::wait polls a command until it succeeds. If the daemon exits or the timeout expires, it
+# prints the end of the daemon's log and exits the script.
+#
+# Usage: daemon::wait <daemon> <timeout in seconds> <description> <command...>
 daemon::wait() {
-  local name=$1 limit=$2 what=$3 start=${SECONDS} shown=${SECONDS} pause=0.1 reason=
+  local name=$1 limit=$2 description=$3 start=${SECONDS} shown=${SECONDS} pause=0.1 reason=
   shift 3
-  # In a shell of its own: a connection that is reset while it is read or written ends the shell, without a word.
+  # Use a subshell, because a connection reset during a read or write silently kills the shell.
   until ("$@") >/dev/null 2>&1; do
     if ! daemon::pid "${name}" >/dev/null; then
-      reason="${name} ended"
+      reason="${name} exited"
     elif (( SECONDS - start > limit )); then
-      reason="no ${what} within ${limit} seconds"
+      reason="timed out after ${limit} seconds waiting for ${description}"
     fi
     if [[ -n ${reason} ]]; then
-      echo "--- the end of ${LOG_DIR}/${name}.log:" >&2
+      echo "--- last lines of ${LOG_DIR}/${name}.log:" >&2
       tail -n 20 "${LOG_DIR}/${name}.log" >&2
-      log::die "${reason}; the whole log is in ${LOG_DIR}/${name}.log"
+      log::die "${reason}; for the full log, see ${LOG_DIR}/${name}.log"
     fi
     if (( SECONDS - shown >= 5 )); then
-      log::step "  ... still waiting for ${what}"
+      log::step "  ... still waiting for ${description}"
       shown=${SECONDS}
-      # To ask costs a slow machine more than the answer is worth.
+      # Poll less often to reduce the load on a slow host.
       pause=1
     fi
     sleep "${pause}"
   done
 }
 
-# daemon::http_ok succeeds if http://127.0.0.1:$1$2 answers 200.
+# daemon::http_ok succeeds if http://127.0.0.1:$1$2 returns status 200.
 daemon::http_ok() {
   local status
   { exec 3<>"/dev/tcp/127.0.0.1/$1"; } 2>/dev/null || return 1

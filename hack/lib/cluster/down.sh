@@ -12,18 +12,18 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# Ends the local cluster and removes all that it put on this machine. To be sourced.
+# Stops the local cluster and reverts its changes to the host.
 
-# cluster::remove ends everything and deletes all but the logs. Containers are
-# not stopped one by one: the state that they would leave behind is deleted as a
-# whole, and this is the same work whether the cluster is well or half dead.
+# cluster::remove stops all processes and deletes everything except the logs. It kills containers
+# instead of stopping them gracefully, because their state is deleted anyway. This also works if the
+# cluster is unhealthy.
 cluster::remove() {
-  ! host::is_foreign || log::die "another cluster runs in the cgroup ${CGROUP_ROOT}; end it first: CLUSTER_DIR='$(host::owner)' hack/local-up-cluster.sh down"
+  ! host::is_foreign || log::die "another cluster is running in cgroup ${CGROUP_ROOT}; stop it first: CLUSTER_DIR='$(host::owner)' hack/local-up-cluster.sh down"
   daemon::stop kube-proxy kubelet
-  if ! own_runtime; then
-    cluster::remove_foreign_pods
+  if ! uses_local_runtime; then
+    cluster::remove_external_pods
   fi
-  # kube-apiserver does not end while etcd is gone.
+  # kube-apiserver hangs on shutdown if etcd is unavailable.
   daemon::stop kube-scheduler kube-controller-manager kube-apiserver
   daemon::stop containerd etcd
   host::clean
@@ -31,7 +31,7 @@ cluster::remove() {
   left=$(host::leftovers)
   if [[ -n ${left} ]]; then
     echo "${left}" >&2
-    log::die "the above is left of the cluster and could not be removed"
+    log::die "failed to remove the cluster resources listed above"
   fi
   local keep=(! -path "${LOG_DIR}" ! -name lock)
   [[ ${PRESERVE_ETCD} != true ]] || keep+=(! -path "${ETCD_DIR}")
@@ -39,24 +39,23 @@ cluster::remove() {
   find "${CLUSTER_DIR}" -mindepth 1 -maxdepth 1 "${keep[@]}" -exec rm -rf --one-file-system {} +
 }
 
-# cluster::remove_foreign_pods removes our kubelet's pods, and no others, from a
-# runtime that is not ours.
-cluster::remove_foreign_pods() {
+# cluster::remove_external_pods removes only this cluster's pods from an external container runtime.
+cluster::remove_external_pods() {
   local directory pods
   for directory in "${KUBELET_DIR}"/pods/*; do
     pods=$("${GO_OUT}/crictl" --runtime-endpoint "${CONTAINER_RUNTIME_ENDPOINT}" pods -q \
       --label "io.kubernetes.pod.uid=$(basename "${directory}")" 2>/dev/null || true)
-    # shellcheck disable=SC2086 # One word for each pod.
+    # shellcheck disable=SC2086 # Split into one argument per pod.
     [[ -z ${pods} ]] || "${GO_OUT}/crictl" --timeout 30s --runtime-endpoint "${CONTAINER_RUNTIME_ENDPOINT}" rmp -f ${pods} >/dev/null || true
   done
 }
 
 cluster::down() {
   if [[ ! -d ${RUN_DIR} && -z $(host::leftovers) ]]; then
-    log::step "the cluster is not up"
+    log::step "the cluster is not running"
     return 0
   fi
-  log::step "ending the cluster"
+  log::step "stopping the cluster"
   cluster::remove
   log::step "down; the logs are in ${LOG_DIR}"
 }

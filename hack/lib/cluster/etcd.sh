@@ -12,9 +12,9 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# Starts etcd, and tells when it works. To be sourced.
+# Starts etcd and checks its readiness.
 
-# shellcheck disable=SC2086 # Flags given by users are split into words.
+# shellcheck disable=SC2086 # User-provided flags need word splitting.
 start::etcd() {
   daemon::start etcd "${GO_OUT}/etcd" --name=local --data-dir="${ETCD_DIR}" \
     --listen-client-urls="http://${ETCD_HOST}:${ETCD_PORT}" --advertise-client-urls="http://${ETCD_HOST}:${ETCD_PORT}" \

@@ -12,31 +12,30 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# What the local cluster changes on the machine outside of its own directory:
-# cgroups, mounts, network, sysctls and a few paths that are compiled into
-# Kubernetes. host::prepare makes it, host::clean takes it back whatever state
-# the cluster is in, host::leftovers lists what is still there.
+# Manages the local cluster's changes to the host outside CLUSTER_DIR: cgroups, mounts, networking,
+# sysctls and a few paths that are hardcoded in Kubernetes. host::prepare makes the changes,
+# host::clean reverts them from any state, and host::leftovers lists the ones that remain.
 #
-# Everything is recognised by something that belongs to this cluster alone: its
-# cgroup root, its directory, its pods' addresses, or that it was not there
-# before (recorded in BEFORE_DIR). To be sourced.
+# A resource belongs to the cluster if it matches the cluster's root cgroup, directory or pod
+# addresses, or if it did not exist before the cluster started (as recorded in BEFORE_DIR).
 
-# Paths that kubelet, libcni and containerd use whatever we configure.
+# Paths that the kubelet, libcni and containerd use regardless of their configuration.
 HOST_PATHS=(/var/lib/kubelet /var/log/containers /var/log/pods /var/lib/cni /var/run/netns)
-# Those of this network namespace; for others see sysctls.sh.
+# Sysctls of the current network namespace. See sysctls.sh for host-wide sysctls.
 HOST_SYSCTLS=(
   net/ipv4/ip_forward net/ipv4/conf/all/route_localnet net/netfilter/nf_conntrack_tcp_be_liberal
 )
 
 # host::has_cap_sys_resource succeeds if daemons may lower OOM scores.
 host::has_cap_sys_resource() {
-  local effective
-  # CapBnd: it is the same for root, and for kind it is not the user but Docker who needs it.
-  effective=$(sed -n 's/^CapBnd:[[:space:]]*//p' /proc/self/status)
-  (( (0x${effective} >> 24) & 1 ))
+  local bounding
+  # Check the bounding set because it is the same for all users. With kind, Docker needs the
+  # capability, not the calling user.
+  bounding=$(sed -n 's/^CapBnd:[[:space:]]*//p' /proc/self/status)
+  (( (0x${bounding} >> 24) & 1 ))
 }
 
-# host::mounts prints the mount points in the cluster's directory, the deepest first.
+# host::mounts prints the mount points in CLUSTER_DIR, deepest first.
 host::mounts() {
   awk -v a="${CLUSTER_DIR}" '{ gsub(/\\040/, " ", $5) } index($5, a "/") == 1 { print $5 }' \
     /proc/self/mountinfo | sort -r
@@ -50,13 +49,13 @@ host::unmount() {
   done
 }
 
-# host::remember records what is on the machine before the cluster.
-host::remember() {
+# host::save_state records the state of the host before the cluster starts.
+host::save_state() {
   local path name
   mkdir -p "${BEFORE_DIR}"
   host::chains >"${BEFORE_DIR}/chains"
   nft list tables >"${BEFORE_DIR}/nft" 2>/dev/null || true
-  sysctls::remember "${CLUSTER_DIR}"
+  sysctls::save "${CLUSTER_DIR}"
   : >"${BEFORE_DIR}/sysctls"
   for name in "${HOST_SYSCTLS[@]}"; do
     if [[ -f /proc/sys/${name} ]]; then
@@ -82,20 +81,21 @@ host::prepare() {
   host::runtime_mounts
 }
 
-# host::prepare_again makes after a reboot what a disk does not keep. It is called before components
-# are started again; 'up' begins anew instead.
-host::prepare_again() {
+# host::prepare_after_reboot restores the host state that a reboot discards. Only the 'start'
+# command calls it, because 'up' creates a new cluster instead.
+host::prepare_after_reboot() {
   [[ $(<"${BEFORE_DIR}/boot_id") != "$(</proc/sys/kernel/random/boot_id)" ]] || return 0
-  log::step "preparing again, after a reboot"
-  # On most machines these are on a tmpfs: what containerd and runc know of running containers.
+  log::step "preparing the host after a reboot"
+  # Discard the runtime state of containerd and runc, which most hosts store on a tmpfs.
   rm -rf "${RUN_DIR}"/*.{pid,start} "${CLUSTER_DIR}/containerd"/{state,runc,crun}
-  sysctls::remember "${CLUSTER_DIR}"
+  sysctls::save "${CLUSTER_DIR}"
   host::prepare
   cat /proc/sys/kernel/random/boot_id >"${BEFORE_DIR}/boot_id"
 }
 
-# host::absent prints the paths that came with the cluster. Our kubelet has its pods elsewhere: if there are some in
-# /var/lib/kubelet, another one has come since.
+# host::absent prints the paths that did not exist before the cluster started. The cluster's kubelet
+# does not use /var/lib/kubelet/pods, so that directory indicates another kubelet on the host. In
+# that case, the function omits the paths that the other kubelet needs.
 host::absent() {
   if [[ -d /var/lib/kubelet/pods ]]; then
     grep -v -e '^/var/lib/kubelet$' -e '^/var/log/' "${BEFORE_DIR}/absent" || true
@@ -104,8 +104,8 @@ host::absent() {
   fi
 }
 
-# host::clean takes back everything, from any state. What it cannot remove,
-# host::leftovers reports.
+# host::clean reverts all changes to the host, from any state. host::leftovers reports anything that
+# could not be removed.
 host::clean() {
   local table interface name value path
   host::cgroup_kill || true
@@ -118,13 +118,13 @@ host::clean() {
   [[ -d ${BEFORE_DIR} ]] || return 0
   host::remove_chains || true
   while read -r table; do
-    # shellcheck disable=SC2086 # Two words.
+    # shellcheck disable=SC2086 # Split into separate arguments.
     nft delete ${table} || true
   done < <(host::nft_tables)
   host::cni_results | xargs -r rm -f
   while read -r path; do
     case "${path}" in
-      # Somebody else may have begun to use these since.
+      # Other software may have started using these directories.
       /var/lib/cni|/var/run/netns) find "${path}" -depth -type d -empty -delete 2>/dev/null || true ;;
       *) rm -rf --one-file-system "${path}" ;;
     esac
@@ -133,7 +133,8 @@ host::clean() {
   sysctls::restore "${CLUSTER_DIR}"
   if [[ $(<"${BEFORE_DIR}/boot_id") == "$(</proc/sys/kernel/random/boot_id)" ]]; then
     while read -r name value; do
-      # Docker switches it on only where it is off, and may rely on ours since. We make no bridges.
+      # Leave IP forwarding enabled if the host has a bridge. The cluster creates no bridges, so a
+      # bridge indicates software such as Docker, which may now rely on the cluster's setting.
       [[ ${name} != net/ipv4/ip_forward ]] || ! compgen -G '/sys/class/net/*/bridge' >/dev/null || continue
       if [[ $(<"/proc/sys/${name}") != "${value}" ]]; then
         echo "${value}" >"/proc/sys/${name}" || true
@@ -142,14 +143,14 @@ host::clean() {
   fi
 }
 
-# host::leftovers lists what of the cluster is on the machine, one line each.
+# host::leftovers lists the cluster's remaining resources on the host, one per line.
 host::leftovers() {
   host::cgroup_pids | sed 's/^/process /'
   host::mounts | sed 's/^/mount /'
   host::interfaces | sed 's/^/interface /'
   host::cgroup_roots | sed 's/^/cgroup /'
   [[ -d ${BEFORE_DIR} ]] || return 0
-  host::our_chains | sed 's/^/chain /'
+  host::cluster_chains | sed 's/^/chain /'
   host::nft_tables | sed 's/^/nft /'
   host::cni_results | sed 's/^/path /'
   local path

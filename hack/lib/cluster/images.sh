@@ -12,7 +12,7 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# Images that containerd gets from archives, because there may be no registry. To be sourced.
+# Imports images into containerd from archives, because there may be no registry.
 
 # images::list prints "<short name> <full name>" for every image archive.
 images::list() {
@@ -27,10 +27,10 @@ images::list() {
 # images::import imports the archives that changed since they were imported.
 images::import() {
   local archive stamp
-  own_runtime || { log::step "images are not imported into ${CONTAINER_RUNTIME_ENDPOINT}, which is not ours"; return 0; }
+  uses_local_runtime || { log::step "skipping image import for the external container runtime ${CONTAINER_RUNTIME_ENDPOINT}"; return 0; }
   mkdir -p "${RUN_DIR}/images"
   for archive in "${IMAGES_DIR}"/*.tar; do
-    [[ -f ${archive} ]] || { log::warn "no images in ${IMAGES_DIR} (hack/build.sh images); pods need a registry"; return 0; }
+    [[ -f ${archive} ]] || { log::warn "no images in ${IMAGES_DIR}, so pods must pull from a registry; to build the images, run: hack/build.sh images"; return 0; }
     stamp=${RUN_DIR}/images/$(basename "${archive}")
     if [[ $(stat -c '%s %Y %i' "${archive}") != "$(cat "${stamp}" 2>/dev/null)" ]]; then
       ctr images import "${archive}" >>"${LOG_DIR}/images.log" 2>&1 ||

@@ -12,9 +12,9 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# Starts kube-apiserver, and tells when it works. To be sourced.
+# Starts kube-apiserver and checks its readiness.
 
-# shellcheck disable=SC2086 # Flags given by users are split into words.
+# shellcheck disable=SC2086 # User-provided flags need word splitting.
 start::kube-apiserver() {
   local flags=()
   if [[ -n ${AUTHORIZATION_CONFIG} ]]; then
@@ -28,9 +28,9 @@ start::kube-apiserver() {
   if [[ -n ${ADVERTISE_ADDRESS} ]]; then
     flags+=(--advertise-address="${ADVERTISE_ADDRESS}")
   else
-    # A loopback address cannot be an endpoint of the "kubernetes" service;
-    # host::network leads its clients here instead. Without an address the API server looks
-    # for that of a default route, and ends where there is none.
+    # A loopback address cannot be an endpoint of the "kubernetes" service, so host::network
+    # forwards that service's traffic instead. Set an advertise address anyway. Otherwise, the API
+    # server derives one from the default route and exits if there is no such route.
     flags+=(--endpoint-reconciler-type=none --advertise-address="$(host::first_address "${SERVICE_CLUSTER_IP_RANGE}")")
   fi
   [[ -z ${RUNTIME_CONFIG} ]] || flags+=(--runtime-config="${RUNTIME_CONFIG}")

@@ -12,9 +12,9 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# Starts kube-controller-manager, and tells when it works. To be sourced.
+# Starts kube-controller-manager and checks its readiness.
 
-# shellcheck disable=SC2086 # Flags given by users are split into words.
+# shellcheck disable=SC2086 # User-provided flags need word splitting.
 start::kube-controller-manager() {
   local kubeconfig=${CERT_DIR}/kube-controller-manager.kubeconfig flags=()
   [[ -z ${EMULATED_VERSION} ]] || flags+=(--emulated-version="kube=${EMULATED_VERSION}")
@@ -29,6 +29,6 @@ start::kube-controller-manager() {
 }
 
 ready::kube-controller-manager() {
-  # Pods can be created once the controllers made this.
+  # Pods cannot be created until the default service account exists.
   "${KUBECTL[@]}" get serviceaccount default --namespace=default
 }

@@ -12,9 +12,9 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# Starts kube-proxy, and tells when it works. To be sourced.
+# Starts kube-proxy and checks its readiness.
 
-# shellcheck disable=SC2086 # Flags given by users are split into words.
+# shellcheck disable=SC2086 # User-provided flags need word splitting.
 start::kube-proxy() {
   {
     cat <<END
@@ -31,7 +31,7 @@ detectLocalMode: ClusterCIDR
 clusterCIDR: ${CLUSTER_CIDR}
 nodePortAddresses: ["127.0.0.0/8"]
 conntrack:
-  # The machine's connection tracking is not ours to tune.
+  # Leave the host's connection tracking settings unchanged.
   maxPerCore: 0
   tcpEstablishedTimeout: 0s
   tcpCloseWaitTimeout: 0s

@@ -12,9 +12,9 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# Starts kube-scheduler, and tells when it works. To be sourced.
+# Starts kube-scheduler and checks its readiness.
 
-# shellcheck disable=SC2086 # Flags given by users are split into words.
+# shellcheck disable=SC2086 # User-provided flags need word splitting.
 start::kube-scheduler() {
   local kubeconfig=${CERT_DIR}/kube-scheduler.kubeconfig flags=()
   [[ -z ${EMULATED_VERSION} ]] || flags+=(--emulated-version="kube=${EMULATED_VERSION}")
@@ -33,7 +33,7 @@ END
 }
 
 ready::kube-scheduler() {
-  # With credentials, or kubectl asks for a user name.
+  # Without credentials, kubectl prompts for a username.
   "${GO_OUT}/kubectl" --kubeconfig=/dev/null --server="https://127.0.0.1:${SCHEDULER_SECURE_PORT}" --insecure-skip-tls-verify \
     --client-certificate="${CERT_DIR}/admin.crt" --client-key="${CERT_DIR}/admin.key" get --raw=/healthz --request-timeout=5s
 }

@@ -12,12 +12,12 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# Starts kubelet, and tells when it works. To be sourced.
+# Starts the kubelet and checks its readiness.
 
-# shellcheck disable=SC2086 # Flags given by users are split into words.
+# shellcheck disable=SC2086 # User-provided flags need word splitting.
 start::kubelet() {
   local dns=${KUBE_DNS_SERVER_IP} flags=()
-  # Without a DNS service, pods ask whom the machine asks.
+  # Without cluster DNS, pods use the host's name server.
   if [[ -z ${dns} ]]; then
     dns=$(awk '$1 == "nameserver" && $2 ~ /^[0-9.]+$/ && $2 !~ /^127\./ { print $2; exit }' "${KUBELET_RESOLV_CONF}" 2>/dev/null || true)
   fi
@@ -55,7 +55,7 @@ resolvConf: "${KUBELET_RESOLV_CONF}"
 clusterDNS: ["${dns:-$(host::first_address "${SERVICE_CLUSTER_IP_RANGE}")0}"]
 clusterDomain: "${KUBE_DNS_NAME}"
 evictionPressureTransitionPeriod: "${EVICTION_PRESSURE_TRANSITION_PERIOD}"
-# Off: without a registry an image that was deleted cannot be pulled again.
+# Disable image garbage collection, because there may be no registry to pull from.
 imageGCHighThresholdPercent: 100
 END
     yaml_value imageServiceEndpoint "${IMAGE_SERVICE_ENDPOINT}"

@@ -12,8 +12,8 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# What the local cluster adds to the network of the machine: iptables chains, nftables
-# tables, and the host ends of the interfaces of pods. To be sourced.
+# Manages the local cluster's changes to the host network: iptables chains, nftables tables and the
+# host side of pod interfaces.
 
 # host::chains prints "<command> <table> <chain>" for every iptables chain.
 host::chains() {
@@ -25,11 +25,11 @@ host::chains() {
   done
 }
 
-# host::our_chains prints the chains that came with the cluster: those of
-# kubelet, kube-proxy and this script, and those of CNI plugins that name our
-# network. Docker's and others' are never among them.
-host::our_chains() {
-  # After a reboot ours are gone, and what is there is another's.
+# host::cluster_chains prints the chains that the cluster created: those of the kubelet, kube-proxy
+# and this script, and the CNI plugin chains for the cluster's network. It never includes the chains
+# of Docker or other software.
+host::cluster_chains() {
+  # A reboot removes the cluster's chains, so any existing chains belong to other software.
   [[ $(<"${BEFORE_DIR}/boot_id") == "$(</proc/sys/kernel/random/boot_id)" ]] || return 0
   {
     host::chains | grep -E ' (KUBE-|DYNAMIC-CONTAINERS)[^ ]*$' || true
@@ -40,8 +40,8 @@ host::our_chains() {
           sed -n "s/^-A .*name: \\\\\"${NETWORK_NAME}\\\\\".* -j \(CNI-[^ ]*\).*/${command} ${table} \1/p"
       done
     done
-    # The chains above the CNI plugins' per-pod chains belong to all networks:
-    # ours only if nobody else has rules in them.
+    # All CNI networks share the top-level CNI-HOSTPORT chains. Include those chains only if no
+    # other network has rules in them.
     for command in iptables ip6tables; do
       "${command}-save" -t nat 2>/dev/null | awk -v p="${command} nat" -v n="${NETWORK_NAME}" '
         /^:CNI-HOSTPORT-/ { sub(/^:/, "", $1); top[$1] = 1 }
@@ -51,44 +51,44 @@ host::our_chains() {
   } | sort -u | grep -vxF -f "${BEFORE_DIR}/chains" || true
 }
 
-# host::remove_chains deletes our chains and all rules that lead into them, one
-# transaction for each table.
+# host::remove_chains deletes the cluster's chains and all rules that jump to them, in one
+# transaction per table.
 host::remove_chains() {
-  local command table ours
+  local command table chains
   for command in iptables ip6tables; do
     for table in filter nat mangle; do
-      mapfile -t ours < <(host::our_chains | sed -n "s/^${command} ${table} //p")
-      (( ${#ours[@]} > 0 )) || continue
+      mapfile -t chains < <(host::cluster_chains | sed -n "s/^${command} ${table} //p")
+      (( ${#chains[@]} > 0 )) || continue
       {
         echo "*${table}"
-        printf ':%s - [0:0]\n' "${ours[@]}"
-        "${command}-save" -t "${table}" 2>/dev/null | awk -v ours="${ours[*]}" '
-          BEGIN { split(ours, list, " "); for (i in list) our[list[i]] = 1 }
-          /^-A / && !($2 in our) {
-            for (i = 3; i < NF; i++) if ($i == "-j" && ($(i+1) in our)) { sub(/^-A/, "-D"); print; break }
+        printf ':%s - [0:0]\n' "${chains[@]}"
+        "${command}-save" -t "${table}" 2>/dev/null | awk -v chains="${chains[*]}" '
+          BEGIN { split(chains, list, " "); for (i in list) owned[list[i]] = 1 }
+          /^-A / && !($2 in owned) {
+            for (i = 3; i < NF; i++) if ($i == "-j" && ($(i+1) in owned)) { sub(/^-A/, "-D"); print; break }
           }'
-        printf -- '-X %s\n' "${ours[@]}"
+        printf -- '-X %s\n' "${chains[@]}"
         echo COMMIT
       } | "${command}-restore" --noflush 2>/dev/null || return 1
     done
   done
 }
 
-# host::nft_tables prints the nftables tables that kube-proxy made.
+# host::nft_tables prints the nftables tables that kube-proxy created.
 host::nft_tables() {
   if command -v nft >/dev/null; then
     nft list tables 2>/dev/null | grep -x 'table ip6\? kube-proxy' | grep -vxF -f "${BEFORE_DIR}/nft" || true
   fi
 }
 
-# host::interfaces prints the host ends of our pods' interfaces, which all
-# carry the address of the pods' gateway.
+# host::interfaces prints the host side of each pod's veth pair. All of these interfaces have the
+# pod gateway address.
 host::interfaces() {
   ip -4 -o addr show to "$(host::first_address "${CLUSTER_CIDR}")/32" 2>/dev/null | awk '$2 ~ /^veth/ { print $2 }'
 }
 
-# host::cni_results prints what libcni keeps about the networks of our pods,
-# the loopback network among them.
+# host::cni_results prints libcni's cache files for the cluster's pods, including the files for the
+# loopback network.
 host::cni_results() {
   grep -lsF "\"netns\":\"${CLUSTER_DIR}/" /var/lib/cni/results/* || true
 }
@@ -99,9 +99,8 @@ host::first_address() {
   echo "${network%.*}.$((${network##*.} + 1))"
 }
 
-# host::network sets up what lets pods talk to each other, to the world and,
-# through the address of the "kubernetes" service, to the API server, which
-# listens on loopback only.
+# host::network sets up pod-to-pod and outbound traffic. It also forwards the "kubernetes" service
+# address to the API server, which listens only on loopback.
 host::network() {
   local service
   service="-d $(host::first_address "${SERVICE_CLUSTER_IP_RANGE}")/32 -p tcp --dport 443"

@@ -12,17 +12,17 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# The certificates and kubeconfigs of the local cluster. To be sourced.
+# Creates the local cluster's certificates and kubeconfig files.
 
-# pki::ca makes the certificate authority $1.
+# pki::ca creates the certificate authority $1.
 pki::ca() {
   openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc -days 3650 \
     -subj "/CN=$1" -addext keyUsage=critical,keyCertSign,cRLSign,digitalSignature \
     -keyout "${CERT_DIR}/$1.key" -out "${CERT_DIR}/$1.crt" 2>/dev/null
 }
 
-# pki::cert makes certificate $2 signed by $1, for subject $3. More arguments are
-# alternative names: the certificate is then one for a server.
+# pki::cert creates certificate $2 for subject $3, signed by CA $1. Any remaining arguments are
+# subject alternative names, and make it a serving certificate instead of a client certificate.
 pki::cert() {
   local ca=$1 name=$2 subject=$3 extensions=(-addext extendedKeyUsage=clientAuth)
   shift 3
@@ -33,7 +33,7 @@ pki::cert() {
     -CA "${CERT_DIR}/${ca}.crt" -CAkey "${CERT_DIR}/${ca}.key" -subj "${subject}" \
     -addext basicConstraints=critical,CA:FALSE -addext keyUsage=critical,digitalSignature "${extensions[@]}" \
     -keyout "${CERT_DIR}/${name}.key" -out "${CERT_DIR}/${name}.crt" 2>/dev/null ||
-    log::die "openssl could not make certificate ${name} (openssl 3 is needed)"
+    log::die "failed to create certificate ${name}; OpenSSL 3 is required"
 }
 
 # pki::kubeconfig writes a kubeconfig for the client certificate $1 to $2.

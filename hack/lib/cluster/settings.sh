@@ -12,19 +12,20 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# The settings of the local cluster: from the environment, else as they were when the
-# cluster was started, else the defaults below. To be sourced.
+# Defines the local cluster's settings. In order of precedence, a value comes from the environment,
+# from the settings saved when the cluster started, or from the defaults in this file.
 
-# shellcheck disable=SC2034 # The other files use what is set here.
+# shellcheck disable=SC2034 # Used by the other files in this directory.
 
 COMPONENTS=(etcd kube-apiserver kube-controller-manager kube-scheduler containerd kubelet kube-proxy)
 
 CLUSTER_DIR=${CLUSTER_DIR:-${REPO_ROOT}/_output/cluster}
 mkdir -p "${CLUSTER_DIR}"
 CLUSTER_DIR=$(cd "${CLUSTER_DIR}" && pwd -P)
-# The end of a cluster deletes what is in its directory. Its certificates can have been there before.
+# 'down' deletes the contents of CLUSTER_DIR, so reject a directory with unrelated files.
+# Pre-existing certificates are allowed.
 if [[ ! -e ${CLUSTER_DIR}/lock && -n $(find "${CLUSTER_DIR}" -mindepth 1 -maxdepth 1 ! -name pki ! -name lost+found -print -quit) ]]; then
-  log::die "CLUSTER_DIR has files of others: ${CLUSTER_DIR}; name a directory that is empty, or does not exist"
+  log::die "CLUSTER_DIR ${CLUSTER_DIR} contains unrelated files; specify an empty or new directory"
 fi
 
 RUN_DIR=${CLUSTER_DIR}/run
@@ -33,10 +34,10 @@ KUBELET_DIR=${CLUSTER_DIR}/kubelet
 POD_LOGS_DIR=${CLUSTER_DIR}/pod-logs
 CNI_DIR=${CLUSTER_DIR}/cni
 CONTAINERD_SOCKET=${CLUSTER_DIR}/containerd.sock
-# Short, because unix sockets have short names.
+# Use a short path, because the length of Unix socket paths is limited.
 SHIM_DIR=/run/dynamic-containers-$(cksum <<<"${CLUSTER_DIR}" | cut -d ' ' -f 1)
 KUBECONFIG_FILE=${CLUSTER_DIR}/kubeconfig
-# Not in the home of the user, where it would be root's.
+# Avoid creating root-owned files in the user's home directory.
 export KUBECACHEDIR=${CLUSTER_DIR}/kubectl
 SETTINGS_FILE=${RUN_DIR}/settings
 RUNTIME_MOUNTS=${RUN_DIR}/namespaces/containerd
@@ -46,8 +47,8 @@ SETTINGS=()
 CHANGED_SETTINGS=()
 declare -A SAVED_SETTINGS=()
 
-# setting defines variable $1: from the environment, else as it was when the
-# cluster was started, else $2.
+# setting defines variable $1 from the environment, the saved settings or the default $2, in that
+# order of precedence.
 setting() {
   SETTINGS+=("$1")
   if [[ -z ${!1:-} ]]; then
@@ -71,7 +72,7 @@ settings::load() {
   setting LOG_DIR "${CLUSTER_DIR}/logs"
   setting LOG_LEVEL 3
   setting LOG_SPEC ""
-  # The seconds that a component may take until it works; the slower the machine, the more.
+  # Seconds to wait for a component to become ready. Increase this on slow hosts.
   setting START_TIMEOUT 600
   # all, kubeletonly, nokubelet, nokubeproxy or nokubelet,nokubeproxy
   setting START_MODE all
@@ -120,7 +121,7 @@ settings::load() {
   setting LEADER_ELECT false
 
   setting HOSTNAME_OVERRIDE 127.0.0.1
-  # What containerd runs containers with: runc or crun.
+  # The OCI runtime that containerd uses: runc or crun.
   setting RUNTIME runc
   setting CONTAINER_RUNTIME_ENDPOINT "unix://${CONTAINERD_SOCKET}"
   setting IMAGE_SERVICE_ENDPOINT ""
@@ -134,7 +135,7 @@ settings::load() {
   setting CPU_CFS_QUOTA true
   setting FAIL_SWAP_ON false
   setting LIMITED_SWAP ""
-  # Not shares of the disk: a tenth of a large one is no shortage.
+  # Use absolute thresholds, because 10% of a large disk is plenty of free space.
   setting EVICTION_HARD "imagefs.available<2Gi,memory.available<100Mi,nodefs.available<2Gi,nodefs.inodesFree<5%"
   setting EVICTION_SOFT ""
   setting EVICTION_PRESSURE_TRANSITION_PERIOD 1m
@@ -156,8 +157,7 @@ settings::load() {
   LOG_DIR=$(realpath -m "${LOG_DIR}")
   GO_OUT=$(realpath -m "${GO_OUT}")
   KUBECTL=("${GO_OUT}/kubectl" --kubeconfig="${KUBECONFIG_FILE}")
-  # The daemons' own cgroup, in one hierarchy: enough to find them and all that
-  # they start.
+  # A cgroup in a single hierarchy is enough to find the daemons and their child processes.
   DAEMONS_CGROUP=$(host::cgroup_mounts | grep -m1 '/pids$' || host::cgroup_mounts | head -n 1)
   DAEMONS_CGROUP=${DAEMONS_CGROUP}${CGROUP_ROOT}/daemons
 }
@@ -169,12 +169,12 @@ settings::save() {
   done >"${SETTINGS_FILE}"
 }
 
-own_runtime() {
+uses_local_runtime() {
   [[ ${CONTAINER_RUNTIME_ENDPOINT} == "unix://${CONTAINERD_SOCKET}" ]]
 }
 
-# components prints what START_MODE and CONTAINER_RUNTIME_ENDPOINT ask for, in
-# the order of starting.
+# components prints the components that START_MODE and CONTAINER_RUNTIME_ENDPOINT select, in startup
+# order.
 components() {
   local name
   for name in "${COMPONENTS[@]}"; do
@@ -183,19 +183,20 @@ components() {
       kubeletonly:*) continue ;;
       *nokubelet*:containerd|*nokubelet*:kubelet|*nokubeproxy*:kube-proxy) continue ;;
     esac
-    if [[ ${name} == containerd ]] && ! own_runtime; then
+    if [[ ${name} == containerd ]] && ! uses_local_runtime; then
       continue
     fi
     echo "${name}"
   done
 }
 
-wanted() {
-  # Not grep -q: it may end before all is written, which fails the pipe.
+component_enabled() {
+  # 'grep -q' could exit before the writer finishes, which would fail the pipeline.
   components | grep -x "$1" >/dev/null
 }
 
-# yaml_map turns "a=1,b=2" into the YAML map $1; $3 is the separator.
+# yaml_map converts the list $2 ("a=1,b=2") into a YAML map named $1. $3 is the key-value separator
+# (default: "="), and $4 is an optional quote character for the values.
 yaml_map() {
   local item items separator=${3:-=}
   [[ -n $2 ]] || return 0

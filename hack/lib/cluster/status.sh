@@ -12,19 +12,20 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# Tells what of the local cluster runs. To be sourced.
+# Reports the status of the local cluster.
 
-# cluster::status does so for people, or with '-o json' for programs. It returns 3 if
-# something does not run.
+# cluster::status prints the status as text, or as JSON with '-o json'. It returns 3 if any
+# component is not running.
 cluster::status() {
   case "$*" in
     "") status::text ;;
     "-o json") status::json ;;
-    *) log::die "status can be followed by '-o json' and nothing else, not by '$*'" ;;
+    *) log::die "invalid arguments '$*'; usage: status [-o json]" ;;
   esac
 }
 
-# status::processes prints "<component> <process id>", without the ID if it does not run.
+# status::processes prints "<component> <PID>" for each component. The PID is empty if the component
+# is not running.
 status::processes() {
   local name
   for name in $(components); do
@@ -34,23 +35,23 @@ status::processes() {
 
 status::text() {
   local name pid result=0
-  [[ -f ${SETTINGS_FILE} ]] || { echo "the cluster is not up"; return 3; }
+  [[ -f ${SETTINGS_FILE} ]] || { echo "the cluster is not running"; return 3; }
   while read -r name pid; do
     if [[ -n ${pid} ]]; then
-      printf '%-24s running, process %s\n' "${name}" "${pid}"
+      printf '%-24s running, PID %s\n' "${name}" "${pid}"
     else
       printf '%-24s not running; log: %s\n' "${name}" "${LOG_DIR}/${name}.log"
       result=3
     fi
   done < <(status::processes)
-  if wanted kube-apiserver; then
+  if component_enabled kube-apiserver; then
     "${KUBECTL[@]}" get nodes --request-timeout=5s || result=3
   fi
   return "${result}"
 }
 
-# status::json asks the machine only: a test wants an answer at once, above all while a
-# part of the cluster gives none.
+# status::json does not query the API server, because tests need an immediate result even while
+# components are unresponsive.
 status::json() {
   deps::require jq >&2
   status::processes | jq --raw-input --null-input \

@@ -12,18 +12,19 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# The sysctls of the whole machine that kubelets set. Clusters can run side by side and end in any
-# order: the first one remembers the values, and the last one restores them. To be sourced.
+# Saves and restores the host-wide sysctls that the kubelet sets. Clusters can run concurrently and
+# stop in any order, so the first cluster saves the values and the last cluster restores them.
 
 MACHINE_SYSCTLS=(
   vm/overcommit_memory vm/panic_on_oom kernel/panic kernel/panic_on_oops
   kernel/keys/root_maxkeys kernel/keys/root_maxbytes
 )
-# Gone after a reboot, as are the values.
+# A reboot clears this directory and also resets the sysctls.
 SYSCTLS_DIR=/run/dynamic-containers-sysctls
 
-# sysctls::remember is called before the cluster $1 starts: its directory, or another name that is its own.
-sysctls::remember() {
+# sysctls::save must be called before a cluster starts. $1 is a unique name for the cluster, such as
+# its directory.
+sysctls::save() {
   local name
   mkdir -p "${SYSCTLS_DIR}/clusters"
   if [[ ! -f ${SYSCTLS_DIR}/before ]]; then
@@ -34,11 +35,11 @@ sysctls::remember() {
   touch "${SYSCTLS_DIR}/clusters/${1//\//_}"
 }
 
-# sysctls::restore is called when the cluster $1 has ended.
+# sysctls::restore must be called after cluster $1 has stopped.
 sysctls::restore() {
   local name value
   rm -f "${SYSCTLS_DIR}/clusters/${1//\//_}"
-  # This fails while there is another one.
+  # rmdir fails while another cluster is still registered.
   rmdir "${SYSCTLS_DIR}/clusters" 2>/dev/null || return 0
   while read -r name value; do
     if [[ $(<"/proc/sys/${name}") != "${value}" ]]; then

@@ -12,46 +12,46 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# Starts the local cluster. To be sourced.
+# Starts the local cluster.
 
 cluster::check_binaries() {
   local name missing=()
   for name in kubectl $(components); do
     [[ -x ${GO_OUT}/${name} ]] || missing+=("${name}")
   done
-  if wanted containerd; then
+  if component_enabled containerd; then
     for name in ctr "${RUNTIME}" containerd-shim-runc-v2 cni/ptp; do
       [[ -x ${GO_OUT}/${name} ]] || missing+=("${name}")
     done
   fi
   if (( ${#missing[@]} > 0 )); then
-    log::die "not in ${GO_OUT}: ${missing[*]}; run 'make build RUNTIME=${RUNTIME}', or name the directory in GO_OUT"
+    log::die "binaries not found in ${GO_OUT}: ${missing[*]}; run 'make build RUNTIME=${RUNTIME}', or set GO_OUT to their directory"
   fi
 }
 
-# cluster::check_ports fails early, and says why, when something else listens.
+# cluster::check_ports fails early if a port is in use or a socket path is too long.
 cluster::check_ports() {
   local entry name port
   for entry in etcd:ETCD_PORT etcd:ETCD_PEER_PORT kube-apiserver:API_SECURE_PORT kube-controller-manager:KCM_SECURE_PORT \
       kube-scheduler:SCHEDULER_SECURE_PORT kubelet:KUBELET_PORT kubelet:KUBELET_HEALTHZ_PORT \
       kube-proxy:PROXY_HEALTHZ_PORT kube-proxy:PROXY_METRICS_PORT; do
-    wanted "${entry%:*}" || continue
+    component_enabled "${entry%:*}" || continue
     name=${entry#*:}
     port=${!name}
     if (exec 3<>"/dev/tcp/127.0.0.1/${port}") 2>/dev/null; then
-      log::die "port ${port} is in use by something else; choose another with ${name}"
+      log::die "port ${port} is already in use; set ${name} to a free port"
     fi
   done
-  # sockaddr_un has room for 107 characters.
+  # sockaddr_un holds at most 107 characters.
   for name in "${CONTAINERD_SOCKET}.ttrpc" "${KUBELET_DIR}/device-plugins/kubelet.sock"; do
     if (( ${#name} > 107 )); then
-      log::die "the socket name ${name} is too long; set CLUSTER_DIR to a shorter path"
+      log::die "socket path ${name} is too long; set CLUSTER_DIR to a shorter path"
     fi
   done
 }
 
-# cluster::start starts the given components that do not run and waits until
-# they work. The API server is waited for before those that need it.
+# cluster::start starts the given components, unless they are already running, and waits for them to
+# become ready. etcd and the API server must be ready before the next component starts.
 cluster::start() {
   local name started=()
   for name in "$@"; do
@@ -68,7 +68,7 @@ cluster::start() {
   done
 }
 
-# cluster::objects makes what upstream's script also puts into a new cluster.
+# cluster::objects creates the same initial API objects as upstream's script.
 cluster::objects() {
   {
     cat <<END
@@ -98,7 +98,7 @@ provisioner: kubernetes.io/host-path
 END
     fi
   } | "${KUBECTL[@]}" apply -f - >>"${LOG_DIR}/objects.log" 2>&1 ||
-    log::die "could not create the first objects: $(tail -n 3 "${LOG_DIR}/objects.log")"
+    log::die "could not create the initial objects: $(tail -n 3 "${LOG_DIR}/objects.log")"
 }
 
 node_ready() {
@@ -113,8 +113,8 @@ cluster::dead() {
   done
 }
 
-# cluster::outdated prints the components whose programs were built again since they were started.
-cluster::outdated() {
+# cluster::stale prints the running components whose binaries were rebuilt after they started.
+cluster::stale() {
   local name pid
   for name in $(components); do
     if pid=$(daemon::pid "${name}") && ! cmp --silent "/proc/${pid}/exe" "${GO_OUT}/${name}"; then
@@ -124,69 +124,69 @@ cluster::outdated() {
 }
 
 cluster::up() {
-  local dead outdated
+  local dead stale
   deps::require iptables iproute2 jq openssl mount util-linux procps
   cluster::check_binaries
   if [[ -f ${SETTINGS_FILE} ]]; then
     dead=$(cluster::dead)
-    outdated=$(cluster::outdated)
+    stale=$(cluster::stale)
     if [[ $(wc -w <<<"${dead}") == $(components | wc -l) ]]; then
-      log::step "removing what is left of an earlier cluster"
+      log::step "cleaning up a previous cluster"
       cluster::remove
       settings::load
     elif [[ -n ${dead} ]]; then
-      log::step "not running any more: ${dead//$'\n'/ }"
-    elif [[ -z ${outdated} ]]; then
-      # An 'up' that was interrupted may have left these out.
-      ! wanted containerd || images::import
+      log::step "components not running: ${dead//$'\n'/ }"
+    elif [[ -z ${stale} ]]; then
+      # An interrupted 'up' may have skipped these steps.
+      ! component_enabled containerd || images::import
       [[ ${START_MODE} == kubeletonly ]] || cluster::objects
       if (( ${#CHANGED_SETTINGS[@]} > 0 )); then
-        log::warn "the cluster was started with another value of: ${CHANGED_SETTINGS[*]}; use 'restart <component>' or 'down' first"
+        log::warn "the cluster was started with different values for ${CHANGED_SETTINGS[*]}; to apply the new values, run 'restart <component>', or 'down' and 'up'"
       fi
-      log::step "the cluster is already up; export KUBECONFIG=${KUBECONFIG_FILE}"
+      log::step "the cluster is already running; export KUBECONFIG=${KUBECONFIG_FILE}"
       return 0
     fi
-    if [[ -n ${outdated} ]]; then
-      log::step "restarting what was built again: ${outdated//$'\n'/ }"
-      # shellcheck disable=SC2086 # One word for each.
-      daemon::stop ${outdated}
+    if [[ -n ${stale} ]]; then
+      log::step "restarting rebuilt components: ${stale//$'\n'/ }"
+      # shellcheck disable=SC2086 # Split into one argument per component.
+      daemon::stop ${stale}
     fi
   elif [[ -n $(host::leftovers) ]]; then
-    log::step "removing what is left of an earlier cluster"
+    log::step "cleaning up a previous cluster"
     cluster::remove
   fi
 
   if [[ ! -f ${SETTINGS_FILE} ]]; then
     cluster::check_ports
-    # Only our own: LOG_DIR may be /var/log.
+    # Delete old logs only inside CLUSTER_DIR, because LOG_DIR may be shared, such as /var/log.
     [[ ${LOG_DIR} != "${CLUSTER_DIR}"/* ]] || rm -rf "${LOG_DIR}"
     mkdir -p "${RUN_DIR}" "${LOG_DIR}" "${ETCD_DIR}"
     chmod 700 "${RUN_DIR}" "${ETCD_DIR}"
-    host::remember
+    host::save_state
     settings::save
-    log::step "preparing: cgroup v$(host::cgroup_version), driver ${CGROUP_DRIVER}, gates ${FEATURE_GATES}"
+    log::step "preparing the host: cgroup v$(host::cgroup_version), driver ${CGROUP_DRIVER}, feature gates ${FEATURE_GATES}"
     host::prepare
     pki::create
   fi
 
-  # containerd first: it gets its images while the control plane starts.
-  if wanted containerd; then
+  # Start containerd first, so that the images are available before any pod starts.
+  if component_enabled containerd; then
     cluster::start containerd
     images::import
   fi
-  # shellcheck disable=SC2046 # One word for each component.
+  # shellcheck disable=SC2046 # Split into one argument per component.
   cluster::start $(components)
   if [[ ${START_MODE} != kubeletonly ]]; then
     cluster::objects
-    if wanted kubelet; then
+    if component_enabled kubelet; then
       daemon::wait kubelet "${START_TIMEOUT}" "node ${HOSTNAME_OVERRIDE} to be Ready" node_ready
       cluster::warn_pressure
     fi
   fi
   dead=$(cluster::dead)
-  [[ -z ${dead} ]] || log::die "ended soon after the start: ${dead//$'\n'/ }; see ${LOG_DIR}"
+  [[ -z ${dead} ]] || log::die "components exited shortly after starting: ${dead//$'\n'/ }; see ${LOG_DIR}"
   cat <<END
-Local Kubernetes cluster is running (no cluster DNS: services have addresses, not names).
+Local Kubernetes cluster is running (no cluster DNS; use IP addresses to reach services).
 
   export KUBECONFIG=${KUBECONFIG_FILE}
   ${GO_OUT}/kubectl get nodes
@@ -196,12 +196,12 @@ END
   log::step "up"
 }
 
-# cluster::warn_pressure tells about a node that takes no pods although Ready.
+# cluster::warn_pressure warns if the node is Ready but rejects pods because of resource pressure.
 cluster::warn_pressure() {
   local pressure
   pressure=$("${KUBECTL[@]}" get node "${HOSTNAME_OVERRIDE}" \
     -o jsonpath='{range .status.conditions[?(@.status=="True")]}{.type}{"\n"}{end}' | grep Pressure || true)
   if [[ -n ${pressure} ]]; then
-    log::warn "the node has ${pressure//$'\n'/ } and takes no pods; make room or set EVICTION_HARD (now ${EVICTION_HARD})"
+    log::warn "the node has ${pressure//$'\n'/ } and rejects pods; free up resources or change EVICTION_HARD (currently ${EVICTION_HARD})"
   fi
 }

@@ -14,12 +14,12 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# Builds crun from Debian's source package: that of Debian 12 is too old for containerd 2.
+# Builds crun from a Debian source package. The crun in Debian 12 is too old for containerd 2.
 #
 # Usage: hack/tools/crun/build.sh <binary> [systemd]
 #
-# With 'systemd', it can have systemd make the cgroups, and is not static: it runs on machines
-# with the libraries of this one.
+# With 'systemd', the binary supports the systemd cgroup driver and is dynamically linked, so it
+# runs only on hosts with compatible libraries.
 
 set -o errexit -o nounset -o pipefail
 
@@ -39,19 +39,19 @@ main() {
     packages=(libsystemd-dev) flags=(--enable-embedded-yajl)
   fi
   deps::require gcc libc6-dev make curl ca-certificates pkg-config python3 libcap-dev libseccomp-dev "${packages[@]}"
-  # Not local: the trap needs it after the function has ended.
+  # Not local, because the trap runs after the function returns.
   dir=$(mktemp -d)
   trap 'rm -rf "${dir}"' EXIT
   cd "${dir}"
   curl -fsSL --retry 3 -o source.tar.gz "${SOURCE}" || log::die "cannot download ${SOURCE}"
-  sha256sum --quiet -c <<<"${SHA256}  source.tar.gz" || log::die "${SOURCE} is not the file that it was"
+  sha256sum --quiet -c <<<"${SHA256}  source.tar.gz" || log::die "checksum mismatch for ${SOURCE}"
   tar -xzf source.tar.gz --strip-components=1
-  # Debian's archive lacks it.
+  # Debian's source archive omits this file.
   echo "#define GIT_VERSION \"${VERSION}\"" >git-version.h
   log=${output}.log
   { ./configure "${flags[@]}" && make -j"$(nproc)"; } >"${log}" 2>&1 || log::die "cannot build crun: $(tail -n 5 "${log}")"
   if [[ ${2:-} != systemd ]]; then
-    # The libraries are made without the flag for a static program, so that the program is linked last.
+    # The libraries must be built without -all-static, so relink only the binary with that flag.
     { rm crun && make LDFLAGS=-all-static crun; } >>"${log}" 2>&1 || log::die "cannot link crun: $(tail -n 5 "${log}")"
   fi
   install -s -m 755 crun "${output}"

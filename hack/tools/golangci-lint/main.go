@@ -14,8 +14,8 @@ See the License for the specific language governing permissions and
 limitations under the License.
 */
 
-// Command golangci-lint is golangci-lint with Kubernetes' own linter of log calls in it. Upstream loads that as a Go
-// plugin, which needs cgo.
+// Command golangci-lint is golangci-lint with the Kubernetes logcheck linter compiled in. Upstream
+// loads logcheck as a Go plugin, which requires cgo.
 package main
 
 import (

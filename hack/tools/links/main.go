@@ -14,10 +14,10 @@ See the License for the specific language governing permissions and
 limitations under the License.
 */
 
-// Command links checks that the links of Markdown files to files and headings of this repository lead somewhere. It asks
-// nothing of the network: a check that fails when a site is down gets ignored.
+// Command links checks links from Markdown files to files and headings in this repository. It skips
+// external links so that the result does not depend on the availability of other sites.
 //
-// Usage: links <folder> <file>...
+// Usage: links <directory> <file>...
 package main
 
 import (
@@ -49,11 +49,11 @@ func main() {
 	}
 }
 
-// document is what matters of a Markdown file.
+// document holds the links and anchors of a Markdown file.
 type document struct {
-	// links are the targets, as they are written.
+	// links are the link targets, as written in the file.
 	links []string
-	// anchors are the names by which its headings can be linked to.
+	// anchors are the URL fragments of the headings.
 	anchors map[string]bool
 }
 
@@ -82,7 +82,7 @@ func read(name string) (*document, error) {
 
 var notInAnchors = regexp.MustCompile(`[^\p{L}\p{N}_ -]`)
 
-// addAnchor names a heading as GitHub does.
+// addAnchor adds the anchor that GitHub generates for a heading.
 func (d *document) addAnchor(heading string) {
 	name := strings.ReplaceAll(notInAnchors.ReplaceAllString(strings.ToLower(heading), ""), " ", "-")
 	unique := name
@@ -92,7 +92,7 @@ func (d *document) addAnchor(heading string) {
 	d.anchors[unique] = true
 }
 
-// check lists the links of a file that lead nowhere.
+// check returns an error that lists the broken links in a file.
 func check(name string) error {
 	d, err := read(name)
 	if err != nil {
@@ -101,13 +101,13 @@ func check(name string) error {
 	var errs []error
 	for _, link := range d.links {
 		if err := follow(name, link); err != nil {
-			errs = append(errs, fmt.Errorf("%s: the link to %s leads nowhere: %w", name, link, err))
+			errs = append(errs, fmt.Errorf("%s: broken link to %s: %w", name, link, err))
 		}
 	}
 	return errors.Join(errs...)
 }
 
-// follow looks for what a link in the file from leads to.
+// follow returns an error if the target of a link does not exist. from is the linking file.
 func follow(from, link string) error {
 	u, err := url.Parse(link)
 	if err != nil || u.Scheme != "" {

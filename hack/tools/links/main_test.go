@@ -37,19 +37,19 @@ func TestCheck(t *testing.T) {
 
 	for name, tc := range map[string]struct {
 		text string
-		// want is part of the error, or "" if all links are good.
+		// want is a substring of the expected error, or "" if all links are valid.
 		want string
 	}{
 		"a file":                          {text: "[x](other.md)"},
 		"a heading":                       {text: "[x](other.md#what-make-up-does)"},
-		"a heading that is there twice":   {text: "[x](other.md#again-1)"},
+		"a duplicate heading":             {text: "[x](other.md#again-1)"},
 		"a heading of the same file":      {text: "# Here\n\n[x](#here)"},
 		"a line of a file":                {text: "[x](script.sh#L10)"},
 		"another site":                    {text: "[x](https://nowhere.invalid/x.md#y)"},
-		"something in code":               {text: "`[x](missing.md)`\n\n    [x](missing.md)\n"},
-		"a file that is missing":          {text: "[x](missing.md)", want: "the link to missing.md leads nowhere"},
-		"an image that is missing":        {text: "![x](missing.svg)", want: "the link to missing.svg leads nowhere"},
-		"a reference that is missing":     {text: "[x][1]\n\n[1]: missing.md", want: "the link to missing.md leads nowhere"},
+		"a link in code":                  {text: "`[x](missing.md)`\n\n    [x](missing.md)\n"},
+		"a file that is missing":          {text: "[x](missing.md)", want: "broken link to missing.md"},
+		"an image that is missing":        {text: "![x](missing.svg)", want: "broken link to missing.svg"},
+		"a reference that is missing":     {text: "[x][1]\n\n[1]: missing.md", want: "broken link to missing.md"},
 		"a heading that is missing":       {text: "[x](other.md#nothing)", want: "other.md has no such heading"},
 		"a heading missing from the file": {text: "[x](#nothing)", want: "has no such heading"},
 	} {
@@ -59,7 +59,7 @@ func TestCheck(t *testing.T) {
 				t.Errorf("unexpected error: %v", err)
 			}
 			if tc.want != "" && (err == nil || !strings.Contains(err.Error(), tc.want)) {
-				t.Errorf("want an error with %q, got: %v", tc.want, err)
+				t.Errorf("want an error containing %q, got: %v", tc.want, err)
 			}
 		})
 	}

@@ -14,8 +14,8 @@ See the License for the specific language governing permissions and
 limitations under the License.
 */
 
-// CoreDNS with the plugins of the Corefile that kubeadm writes. All plugins together would bring the client
-// libraries of three clouds.
+// Command coredns is CoreDNS with only the plugins that kubeadm's Corefile uses. The full plugin
+// set would pull in three cloud provider SDKs.
 package main
 
 import (

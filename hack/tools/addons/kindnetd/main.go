@@ -14,9 +14,10 @@ See the License for the specific language governing permissions and
 limitations under the License.
 */
 
-// kindnetd takes the place of kind's daemon of that name in a node image that is built where no registry is reached.
-// On each node of a kind cluster it gives pods addresses of the node's range, routes to the pods of other nodes, and
-// the node's address when they talk to anything else. It has IPv4 only, and no network policies.
+// Command kindnetd replaces kind's network daemon in node images that are built without access to a
+// registry. On each node, it configures pod addresses from the node's pod CIDR, adds routes to the
+// pods on other nodes, and masquerades traffic that leaves the pod network. It supports only IPv4
+// and does not enforce network policies.
 package main
 
 import (
@@ -42,7 +43,7 @@ import (
 	"k8s.io/klog/v2"
 )
 
-// What kind's manifest mounts and says.
+// The paths and environment variables that kind's manifest provides.
 const (
 	cniConfig               = "/etc/cni/net.d/10-kindnet.conflist"
 	hostIPVariable          = "HOST_IP"
@@ -50,13 +51,13 @@ const (
 	controlPlaneEndpointVar = "CONTROL_PLANE_ENDPOINT"
 )
 
-// routeProtocol marks the routes that are ours.
+// routeProtocol identifies the routes that this daemon manages.
 const routeProtocol = netlink.RouteProtocol(0x6b)
 
 func main() {
 	ctx := context.Background()
 	if err := run(ctx); err != nil {
-		klog.FromContext(ctx).Error(err, "kindnetd ends")
+		klog.FromContext(ctx).Error(err, "Failed to run kindnetd")
 		klog.FlushAndExit(klog.ExitFlushTimeout, 1)
 	}
 }
@@ -69,7 +70,7 @@ func run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	// The address of the service works only when kube-proxy does.
+	// Connect directly, because the kubernetes Service is unreachable until kube-proxy is running.
 	if endpoint := os.Getenv(controlPlaneEndpointVar); endpoint != "" {
 		config.Host = "https://" + endpoint
 	}
@@ -108,7 +109,7 @@ func run(ctx context.Context) error {
 	return nil
 }
 
-// masquerade lets what pods send to others than pods come from the node.
+// masquerade rewrites the source of traffic that leaves the pod subnet to the node's address.
 func masquerade(ctx context.Context, podSubnet string) error {
 	nft := exec.CommandContext(ctx, "nft", "--file", "-")
 	nft.Stdin = strings.NewReader(fmt.Sprintf(`
@@ -121,12 +122,13 @@ table ip kindnet {
   }
 }`, podSubnet))
 	if output, err := nft.CombinedOutput(); err != nil {
-		return fmt.Errorf("masquerade what pods of %s send: %w: %s", podSubnet, err, output)
+		return fmt.Errorf("masquerade traffic from pod subnet %s: %w: %s", podSubnet, err, output)
 	}
 	return nil
 }
 
-// connect writes the configuration of this node's pod network, and makes the routes to those of all others.
+// connect writes this node's CNI configuration and syncs the routes to the pod CIDRs of other
+// nodes.
 func connect(nodes []*v1.Node, hostIP string) error {
 	var errs []error
 	wanted := map[string]bool{}
@@ -135,7 +137,7 @@ func connect(nodes []*v1.Node, hostIP string) error {
 		address := internalIP(node)
 		switch {
 		case err != nil || address == nil:
-			// It is new; there will be an update.
+			// The node is not initialized yet. A later update triggers another sync.
 		case address.String() == hostIP:
 			errs = append(errs, configure(pods))
 		default:
@@ -164,7 +166,7 @@ func internalIP(node *v1.Node) net.IP {
 	return nil
 }
 
-// configure writes the CNI configuration. The node becomes Ready when there is one.
+// configure writes the CNI configuration, which the node needs to become Ready.
 func configure(pods *net.IPNet) error {
 	config := fmt.Sprintf(`{
   "cniVersion": "1.0.0",
@@ -186,7 +188,7 @@ func configure(pods *net.IPNet) error {
 	if old, err := os.ReadFile(cniConfig); err == nil && string(old) == config {
 		return nil
 	}
-	// containerd reads it as soon as it is there.
+	// Write atomically, because containerd loads the file as soon as it appears.
 	next := filepath.Join(filepath.Dir(cniConfig), ".next")
 	if err := os.WriteFile(next, []byte(config), 0o644); err != nil {
 		return err
