@@ -30,7 +30,7 @@
 #                          Only the host platform's server archive includes images, because
 #                          iptables is copied from the host.
 #   GOTOOLCHAIN            for example, go1.26.10 (default: the Go version of the upstream release)
-#   KUBE_GIT_VERSION       must have an entry in docs/CHANGELOG.md (default: v1.37.2+dynamic.N)
+#   KUBE_GIT_VERSION       must have an entry in docs/CHANGELOG.md (default: v1.37.3+dynamic.N)
 
 set -o errexit -o nounset -o pipefail
 

@@ -18,6 +18,7 @@ package validation
 
 import (
 	"fmt"
+	"maps"
 	"reflect"
 	"slices"
 	"strconv"
@@ -406,14 +407,11 @@ func resourceFieldReferences(pod *core.Pod, status *core.PodStatus) map[string][
 // validateAnnotationsAfterRemoval wraps ValidatePodSpecificAnnotationUpdates to allow deleting the
 // AppArmor annotations of removed containers.
 func validateAnnotationsAfterRemoval(newPod, oldPod *core.Pod, removed []*core.Container, path *field.Path, opts PodValidationOptions) field.ErrorList {
-	old := &core.Pod{ObjectMeta: metav1.ObjectMeta{Annotations: make(map[string]string, len(oldPod.Annotations))}}
-	for k, v := range oldPod.Annotations {
-		old.Annotations[k] = v
-	}
+	oldAnnotations := maps.Clone(oldPod.Annotations)
 	for _, ctr := range removed {
-		delete(old.Annotations, v1.DeprecatedAppArmorBetaContainerAnnotationKeyPrefix+ctr.Name)
+		delete(oldAnnotations, v1.DeprecatedAppArmorBetaContainerAnnotationKeyPrefix+ctr.Name)
 	}
-	return ValidatePodSpecificAnnotationUpdates(newPod, old, path, opts)
+	return ValidatePodSpecificAnnotationUpdates(newPod, oldAnnotations, path, opts)
 }
 
 // validateContainerUnchanged validates that only the image and the resources of an existing
