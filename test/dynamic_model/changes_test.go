@@ -58,7 +58,7 @@ var actions = func() map[string]func(*machine, *rand.Rand, *pod) error {
 		"restart-in-removal": (*machine).restartInRemoval,
 		"replace-unseen":     (*machine).replaceUnreported,
 		"too-much":           (*machine).exceedCapacity,
-		"use-capacity":       (*machine).competeForCapacity,
+		"take-capacity":      (*machine).competeForCapacity,
 		"swap-large":         (*machine).swapLarge,
 		"end-pod":            (*machine).terminatePod,
 		"kill-container":     (*machine).killContainer,

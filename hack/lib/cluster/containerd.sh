@@ -20,8 +20,8 @@ start::containerd() {
   host::has_cap_sys_resource || restrict=true
   # overlayfs cannot be stacked on overlayfs.
   [[ $(stat -f -c %T "${CLUSTER_DIR}") != overlayfs ]] || snapshotter=native
-  # containerd would make its directory accessible only to root, which prevents pods with user
-  # namespaces from starting.
+  # Create containerd's directory first. If containerd creates the directory, only root can access
+  # it, and pods with user namespaces cannot start.
   mkdir -p "${CNI_DIR}/net.d" "${SHIM_DIR}" "${CLUSTER_DIR}/containerd"
   cat >"${CNI_DIR}/net.d/10-pods.conflist" <<END
 {

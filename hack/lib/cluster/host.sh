@@ -29,8 +29,8 @@ HOST_SYSCTLS=(
 # host::has_cap_sys_resource succeeds if daemons may lower OOM scores.
 host::has_cap_sys_resource() {
   local bounding
-  # Check the bounding set because it is the same for all users. With kind, Docker needs the
-  # capability, not the calling user.
+  # Check the bounding set because it is the same for all users. With kind, the Docker daemon needs
+  # the capability, but the user who runs this script does not.
   bounding=$(sed -n 's/^CapBnd:[[:space:]]*//p' /proc/self/status)
   (( (0x${bounding} >> 24) & 1 ))
 }
