@@ -43,7 +43,9 @@ func TestComposeUpstreamLayout(t *testing.T) {
 	}
 	delete(want, "vendor/OWNERS")
 	want["go.mod"] = "module k8s.io/kubernetes\n\ngo 1.26.0\n\nrequire k8s.io/api v0.0.0\n\nreplace k8s.io/api => ./staging/src/k8s.io/api\n"
-	want["go.work"] = "go 1.26.0\n\nuse (\n\t.\n\t./staging/src/k8s.io/api\n)\n"
+	want["go.work"] = "go 1.26.0\n\nuse (\n\t.\n\t./staging/src/k8s.io/api\n\t./hack/overrides\n)\n"
+	want["hack/overrides/go.mod"] = "module overrides\n"
+	want["hack/overrides/go.sum"] = ""
 	if diff := cmp.Diff(want, h.files(h.tree(""))); diff != "" {
 		t.Errorf("unexpected tree (-want +got):\n%s", diff)
 	}
@@ -480,5 +482,16 @@ func TestComposeRunsOneAtATime(t *testing.T) {
 	}
 	if out := h.must(h.compose); !strings.Contains(out, "up to date") {
 		t.Errorf("got: %s", out)
+	}
+}
+
+func TestComposeAppliesChangedOverrides(t *testing.T) {
+	h := newHarness(t, fakeModules())
+	h.must(h.compose)
+	want := "module overrides\n\nrequire golang.org/x/net v0.62.0\n"
+	h.write("hack/overrides/go.mod", want)
+	h.must(h.compose)
+	if got := h.files(h.tree(""))["hack/overrides/go.mod"]; got != want {
+		t.Errorf("go.mod of the overrides in the tree: got %q, want %q", got, want)
 	}
 }

@@ -129,6 +129,8 @@ func build(t *testing.T, dir string, modules map[string]map[string]string) *harn
 	h := harnessAt(t, dir)
 	h.write(".gitignore", "/_output/\n*.ignored\n")
 	h.write(seriesFile, "[]\n")
+	h.write("hack/overrides/go.mod", "module overrides\n")
+	h.write("hack/overrides/go.sum", "")
 	if _, err := gitAt(h.root).run("init", "--quiet"); err != nil {
 		t.Fatal(err)
 	}

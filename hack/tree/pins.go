@@ -40,7 +40,14 @@ var unserved = []string{
 
 // composeFormat is part of the cache key of an upstream import. Increment it when the import logic
 // changes, so that existing trees import upstream again.
-const composeFormat = "1"
+const composeFormat = "2"
+
+// overridesDir holds a module whose requirements raise the versions of upstream's dependencies. The
+// import copies the module to the same path in the tree and adds it to the workspace.
+const overridesDir = "hack/overrides"
+
+// overridesFiles are the files of the module in overridesDir.
+var overridesFiles = []string{overridesDir + "/go.mod", overridesDir + "/go.sum"}
 
 // pins are the upstream module versions from go.mod and their checksums from go.sum.
 type pins struct {
@@ -48,6 +55,8 @@ type pins struct {
 	versions map[string]string
 	// sums maps a module to the h1: checksum of its content.
 	sums map[module.Version]string
+	// overrides maps each of overridesFiles to its content.
+	overrides map[string][]byte
 }
 
 // readPins reads the pins from go.mod and go.sum in root.
@@ -61,7 +70,12 @@ func readPins(root string) (*pins, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &pins{versions: map[string]string{}, sums: map[module.Version]string{}}
+	p := &pins{versions: map[string]string{}, sums: map[module.Version]string{}, overrides: map[string][]byte{}}
+	for _, file := range overridesFiles {
+		if p.overrides[file], err = os.ReadFile(filepath.Join(root, file)); err != nil {
+			return nil, err
+		}
+	}
 	for _, r := range mod.Require {
 		if strings.HasPrefix(r.Mod.Path, "k8s.io/") {
 			p.versions[r.Mod.Path] = r.Mod.Version
@@ -108,6 +122,9 @@ func (p *pins) key() string {
 	fmt.Fprintln(h, composeFormat)
 	for _, m := range p.modules() {
 		fmt.Fprintln(h, m.Path, m.Version, p.sums[m])
+	}
+	for _, file := range overridesFiles {
+		h.Write(p.overrides[file])
 	}
 	return fmt.Sprintf("%x", h.Sum(nil))
 }

@@ -153,6 +153,11 @@ func importUpstream(g git, p *pins, fetch fetcher, printf func(string, ...any)) 
 					return err
 				}
 			}
+			for file, data := range p.overrides {
+				if err := importFile(w, file, data); err != nil {
+					return err
+				}
+			}
 			if err := <-verified; err != nil {
 				return err
 			}
@@ -196,24 +201,29 @@ func writeModule(w *bufio.Writer, dir, stagingDir string) error {
 			return err
 		}
 		dest := path.Join(stagingDir, filepath.ToSlash(rel))
-		if data, err = withoutUnserved(dest, data); err != nil {
+		if data, err = adjustWorkspace(dest, data); err != nil {
 			return err
 		}
-		mode := "100644"
-		if bytes.HasPrefix(data, []byte("#!")) { // Module zips do not preserve file modes.
-			mode = "100755"
-		}
-		fmt.Fprintf(w, "M %s inline %s\ndata %d\n", mode, dest, len(data))
-		if _, err := w.Write(data); err != nil {
-			return err
-		}
-		return w.WriteByte('\n')
+		return importFile(w, dest, data)
 	})
 }
 
-// withoutUnserved removes the unserved modules from the top-level go.mod and go.work. It returns
-// other files unchanged.
-func withoutUnserved(dest string, data []byte) ([]byte, error) {
+// importFile writes one file to git fast-import.
+func importFile(w *bufio.Writer, dest string, data []byte) error {
+	mode := "100644"
+	if bytes.HasPrefix(data, []byte("#!")) { // Module zips do not preserve file modes.
+		mode = "100755"
+	}
+	fmt.Fprintf(w, "M %s inline %s\ndata %d\n", mode, dest, len(data))
+	if _, err := w.Write(data); err != nil {
+		return err
+	}
+	return w.WriteByte('\n')
+}
+
+// adjustWorkspace removes the unserved modules from the top-level go.mod and go.work, and adds the
+// overrides module to go.work. It returns other files unchanged.
+func adjustWorkspace(dest string, data []byte) ([]byte, error) {
 	switch dest {
 	case "go.mod":
 		mod, err := modfile.Parse(dest, data, nil)
@@ -240,6 +250,7 @@ func withoutUnserved(dest string, data []byte) ([]byte, error) {
 				return nil, err
 			}
 		}
+		work.AddNewUse("./"+overridesDir, "")
 		work.Cleanup()
 		return modfile.Format(work.Syntax), nil
 	}
