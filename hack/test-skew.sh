@@ -32,7 +32,7 @@ UPSTREAM_OUT=${REPO_ROOT}/_output/upstream/bin
 OUT=${REPO_ROOT}/_output/test/skew
 export KUBECONFIG=${OUT}/kubeconfig PATH=${GO_OUT}:${PATH}
 CONTROL_PLANE=skew-control-plane
-GATES=DynamicContainers=true,KubeletAllocatedPodsEndpoint=true
+GATES=DynamicContainers=true
 IMAGE=registry.k8s.io/e2e-test-images/busybox:1.37.0-2 OTHER_IMAGE=registry.k8s.io/e2e-test-images/agnhost:2.66.1
 
 # skew::until waits until a command succeeds, for up to two minutes.

@@ -263,7 +263,7 @@ func TestTranslatePodUID(t *testing.T) {
 	}
 }
 
-// With only KubeletAllocatedPodsEndpoint enabled, the kubelet behaves as upstream does.
+// With DynamicContainers disabled, the kubelet behaves as upstream does.
 func TestAllocatedPodWithGateDisabled(t *testing.T) {
 	_, testKubelet := newDynamicKubelet(t, false)
 	kl := testKubelet.kubelet

@@ -29,9 +29,8 @@ import (
 func SetDynamicContainersDuringTest(tb featuregatetesting.TB, enabled bool) {
 	tb.Helper()
 	featuregatetesting.SetFeatureGatesDuringTest(tb, utilfeature.DefaultFeatureGate, featuregatetesting.FeatureOverrides{
-		features.InPlacePodVerticalScaling:    true,
-		features.NodeDeclaredFeatures:         true,
-		features.KubeletAllocatedPodsEndpoint: true,
-		features.DynamicContainers:            enabled,
+		features.InPlacePodVerticalScaling: true,
+		features.NodeDeclaredFeatures:      true,
+		features.DynamicContainers:         enabled,
 	})
 }

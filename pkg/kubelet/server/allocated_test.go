@@ -39,9 +39,38 @@ func (*fakeKubelet) TranslatePodUID(podUID types.UID) types.UID {
 	return podUID
 }
 
+func TestAllocatedPodsAreServedWithEitherGate(t *testing.T) {
+	for name, tc := range map[string]struct {
+		gates string
+		want  int
+	}{
+		"no gate":                           {want: http.StatusNotFound},
+		"only DynamicContainers":            {gates: "DynamicContainers=true", want: http.StatusOK},
+		"only KubeletAllocatedPodsEndpoint": {gates: "KubeletAllocatedPodsEndpoint=true", want: http.StatusOK},
+	} {
+		t.Run(name, func(t *testing.T) {
+			// Parse the flag as a component does, which also checks the dependencies of the gates.
+			gate := utilfeature.DefaultMutableFeatureGate.DeepCopy()
+			require.NoError(t, gate.Set(tc.gates))
+			featuregatetesting.SetFeatureGatesDuringTest(t, utilfeature.DefaultFeatureGate, featuregatetesting.FeatureOverrides{
+				features.DynamicContainers:            gate.Enabled(features.DynamicContainers),
+				features.KubeletAllocatedPodsEndpoint: gate.Enabled(features.KubeletAllocatedPodsEndpoint),
+			})
+			fw := newServerTest(ktesting.Init(t))
+			defer fw.testHTTPServer.Close()
+			fw.fakeKubelet.allocatedPodByNameFunc = func(string, string) *v1.Pod { return &v1.Pod{} }
+
+			resp, err := http.Get(fw.testHTTPServer.URL + "/allocatedPods/ns/p")
+			require.NoError(t, err)
+			require.NoError(t, resp.Body.Close())
+			require.Equal(t, tc.want, resp.StatusCode)
+		})
+	}
+}
+
 // API clients know only the UID of a static pod's mirror pod.
 func TestAllocatedPodByMirrorUID(t *testing.T) {
-	featuregatetesting.SetFeatureGateDuringTest(t, utilfeature.DefaultFeatureGate, features.KubeletAllocatedPodsEndpoint, true)
+	featuregatetesting.SetFeatureGateDuringTest(t, utilfeature.DefaultFeatureGate, features.DynamicContainers, true)
 	fw := newServerTest(ktesting.Init(t))
 	defer fw.testHTTPServer.Close()
 	fw.fakeKubelet.allocatedPodByNameFunc = func(namespace, name string) *v1.Pod {
@@ -63,7 +92,7 @@ func TestAllocatedPodNotFoundText(t *testing.T) {
 	const podNotFound = "pod not found"
 	for name, enabled := range map[string]bool{"endpoint enabled": true, "endpoint disabled": false} {
 		t.Run(name, func(t *testing.T) {
-			featuregatetesting.SetFeatureGateDuringTest(t, utilfeature.DefaultFeatureGate, features.KubeletAllocatedPodsEndpoint, enabled)
+			featuregatetesting.SetFeatureGateDuringTest(t, utilfeature.DefaultFeatureGate, features.DynamicContainers, enabled)
 			fw := newServerTest(ktesting.Init(t))
 			defer fw.testHTTPServer.Close()
 			fw.fakeKubelet.allocatedPodByNameFunc = func(string, string) *v1.Pod { return nil }

@@ -87,10 +87,7 @@ func TestPrintPodWithRemovedContainers(t *testing.T) {
 	for name, tc := range tests {
 		for _, enabled := range []bool{true, false} {
 			t.Run(name+map[bool]string{true: "/gate enabled", false: "/gate disabled"}[enabled], func(t *testing.T) {
-				featuregatetesting.SetFeatureGatesDuringTest(t, utilfeature.DefaultFeatureGate, featuregatetesting.FeatureOverrides{
-					features.KubeletAllocatedPodsEndpoint: enabled,
-					features.DynamicContainers:            enabled,
-				})
+				featuregatetesting.SetFeatureGateDuringTest(t, utilfeature.DefaultFeatureGate, features.DynamicContainers, enabled)
 				pod := &api.Pod{ObjectMeta: metav1.ObjectMeta{Name: "pod"}, Status: api.PodStatus{Phase: api.PodRunning, ContainerStatuses: tc.statuses}}
 				for _, name := range tc.containers {
 					pod.Spec.Containers = append(pod.Spec.Containers, api.Container{Name: name})

@@ -81,6 +81,15 @@ func openAPIPodSubresources(t *testing.T, client clientset.Interface, url string
 	return subresources
 }
 
+func TestDynamicContainersIsTheOnlyRequiredGate(t *testing.T) {
+	server := kubeapiservertesting.StartTestServerOrDie(t, nil,
+		append(framework.DefaultTestServerFlags(), "--feature-gates=DynamicContainers=true"), framework.SharedEtcd())
+	defer server.TearDownFn()
+	if got := podSubresources(t, clientset.NewForConfigOrDie(server.ClientConfig)); !got.HasAll("dynamic", "allocated") {
+		t.Errorf("got subresources %v, want dynamic and allocated", sets.List(got))
+	}
+}
+
 // A disabled subresource is not served to any user and is absent from discovery and OpenAPI. Other
 // subresources are unaffected.
 func TestDisablePodSubresources(t *testing.T) {

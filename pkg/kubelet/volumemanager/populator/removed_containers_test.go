@@ -126,7 +126,6 @@ func TestVolumesOfRemovedContainersAreDesiredAfterARestart(t *testing.T) {
 			featuregatetesting.SetFeatureGatesDuringTest(t, utilfeature.DefaultFeatureGate, featuregatetesting.FeatureOverrides{
 				features.InPlacePodVerticalScaling:    true,
 				features.NodeDeclaredFeatures:         true,
-				features.KubeletAllocatedPodsEndpoint: true,
 				features.DynamicContainers:            !tc.gateDisabled,
 				features.SELinuxMountReadWriteOncePod: true,
 			})

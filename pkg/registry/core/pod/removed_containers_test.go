@@ -25,20 +25,10 @@ import (
 	"k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	genericapirequest "k8s.io/apiserver/pkg/endpoints/request"
-	utilfeature "k8s.io/apiserver/pkg/util/feature"
-	featuregatetesting "k8s.io/component-base/featuregate/testing"
 	api "k8s.io/kubernetes/pkg/apis/core"
-	"k8s.io/kubernetes/pkg/features"
+	featurestesting "k8s.io/kubernetes/pkg/features/testing"
 	"k8s.io/kubernetes/pkg/kubelet/client"
 )
-
-func setDynamicContainers(t *testing.T, enabled bool) {
-	t.Helper()
-	featuregatetesting.SetFeatureGatesDuringTest(t, utilfeature.DefaultFeatureGate, featuregatetesting.FeatureOverrides{
-		features.KubeletAllocatedPodsEndpoint: enabled,
-		features.DynamicContainers:            enabled,
-	})
-}
 
 func statusRunning(name string) api.ContainerStatus {
 	return api.ContainerStatus{Name: name, State: api.ContainerState{Running: &api.ContainerStateRunning{}}}
@@ -118,7 +108,7 @@ func TestLocationsOfRemovedContainers(t *testing.T) {
 	for name, tc := range tests {
 		for _, enabled := range []bool{true, false} {
 			t.Run(name+map[bool]string{true: "/gate enabled", false: "/gate disabled"}[enabled], func(t *testing.T) {
-				setDynamicContainers(t, enabled)
+				featurestesting.SetDynamicContainersDuringTest(t, enabled)
 				getter, connInfo := &mockPodGetter{pod}, &mockConnectionInfoGetter{&client.ConnectionInfo{}}
 				ctx := genericapirequest.NewDefaultContext()
 
@@ -164,7 +154,7 @@ func TestLocationsOfRemovedContainers(t *testing.T) {
 
 // A removed container is never a candidate for the default container, even while it is running.
 func TestDefaultContainerComesFromSpec(t *testing.T) {
-	setDynamicContainers(t, true)
+	featurestesting.SetDynamicContainersDuringTest(t, true)
 	pod := &api.Pod{
 		ObjectMeta: metav1.ObjectMeta{Name: "pod1"},
 		Spec:       api.PodSpec{Containers: []api.Container{{Name: "a"}, {Name: "b"}}},
@@ -220,7 +210,7 @@ func TestDefaultPortOfAllocatedContainer(t *testing.T) {
 	for name, tc := range tests {
 		for _, enabled := range []bool{true, false} {
 			t.Run(name+map[bool]string{true: "/gate enabled", false: "/gate disabled"}[enabled], func(t *testing.T) {
-				setDynamicContainers(t, enabled)
+				featurestesting.SetDynamicContainersDuringTest(t, enabled)
 				want := tc.want
 				if !enabled {
 					want = tc.wantDisabled

@@ -131,10 +131,7 @@ func TestPodUsageOfInfeasiblePods(t *testing.T) {
 		"older generation was infeasible, gate disabled": {false, 1, false, "1"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			featuregatetesting.SetFeatureGatesDuringTest(t, feature.DefaultFeatureGate, featuregatetesting.FeatureOverrides{
-				features.KubeletAllocatedPodsEndpoint: tc.enabled,
-				features.DynamicContainers:            tc.enabled,
-			})
+			featuregatetesting.SetFeatureGateDuringTest(t, feature.DefaultFeatureGate, features.DynamicContainers, tc.enabled)
 			a := container("a", "1")
 			pod := &corev1.Pod{
 				ObjectMeta: metav1.ObjectMeta{Generation: 2},

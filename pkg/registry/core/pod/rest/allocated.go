@@ -211,7 +211,7 @@ func kubeletError(pod *api.Pod, code int, body []byte) error {
 		return notAllocated(pod, fmt.Sprintf("node %q has not admitted the pod, or no longer runs it", pod.Spec.NodeName))
 	case code == http.StatusNotFound:
 		return apierrors.NewServiceUnavailable(fmt.Sprintf("the kubelet of node %q does not serve allocated pods: "+
-			"it is too old, or its KubeletAllocatedPodsEndpoint feature gate is not enabled", pod.Spec.NodeName))
+			"it is too old, or its DynamicContainers feature gate is not enabled", pod.Spec.NodeName))
 	default:
 		return invalidKubeletResponse(pod, fmt.Errorf("HTTP status %d %s: %s", code, http.StatusText(code), text))
 	}

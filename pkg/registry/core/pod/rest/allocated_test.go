@@ -197,7 +197,7 @@ func TestAllocatedErrors(t *testing.T) {
 	const (
 		invalidResponse = `the kubelet of node "n1" did not return the allocated pod: `
 		notFound        = `pods/allocated "p" not found: `
-		noEndpoint      = `the kubelet of node "n1" does not serve allocated pods: it is too old, or its KubeletAllocatedPodsEndpoint feature gate is not enabled`
+		noEndpoint      = `the kubelet of node "n1" does not serve allocated pods: it is too old, or its DynamicContainers feature gate is not enabled`
 		notReachable    = `cannot get the allocated pod from the kubelet of node "n1": `
 	)
 	tests := map[string]struct {
