@@ -52,7 +52,7 @@ var dynamicHandling = map[string]string{
 	"NamespaceAutoProvision":               "not applicable: the pod's namespace already exists",
 	"NamespaceExists":                      "handled: checks every request",
 	"NamespaceLifecycle":                   "handled: checks every request",
-	"OwnerReferencesPermissionEnforcement": "not applicable: the strategy resets owner references",
+	"OwnerReferencesPermissionEnforcement": "handled: requires the same permissions as on a pod update",
 	"PodNodeSelector":                      "not applicable: the pod is already scheduled",
 	"PodTopologyLabels":                    "not applicable: labels are set when the pod is bound",
 	"RuntimeClass":                         "not applicable: the runtime class is set at creation",

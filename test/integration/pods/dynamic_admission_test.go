@@ -101,7 +101,7 @@ type pluginTest struct {
 func TestDynamicAdmissionPlugins(t *testing.T) {
 	client, _ := startDynamicServerWithFlags(t, true, []string{
 		"--endpoint-reconciler-type=none",
-		"--enable-admission-plugins=AlwaysPullImages,ImagePolicyWebhook,OwnerReferencesPermissionEnforcement,PodTolerationRestriction",
+		"--enable-admission-plugins=AlwaysPullImages,ImagePolicyWebhook,PodTolerationRestriction",
 		"--admission-control-config-file=" + imagePolicyConfig(t),
 	})
 	for name, tc := range map[string]pluginTest{
@@ -260,17 +260,6 @@ func TestDynamicAdmissionPlugins(t *testing.T) {
 			update: func(pod *v1.Pod) {
 				pod.Spec.Tolerations = nil
 				withAddedContainer()(pod)
-			},
-		},
-		"OwnerReferencesPermissionEnforcement/owner references do not change": {
-			update: func(pod *v1.Pod) {
-				pod.OwnerReferences = []metav1.OwnerReference{{APIVersion: "v1", Kind: "ConfigMap", Name: "owner", UID: "uid"}}
-				withAddedContainer()(pod)
-			},
-			check: func(t *testing.T, _ clientset.Interface, pod *v1.Pod) {
-				if len(pod.OwnerReferences) > 0 {
-					t.Errorf("unexpected owner references: %v", pod.OwnerReferences)
-				}
 			},
 		},
 	} {

@@ -75,11 +75,8 @@ func TestDynamicApplyByTwoManagers(t *testing.T) {
 			if entry.Subresource != "dynamic" || entry.Operation != metav1.ManagedFieldsOperationApply {
 				t.Errorf("%s: fields are managed by %s of subresource %q, want Apply of dynamic", step.name, entry.Operation, entry.Subresource)
 			}
-			// The container's other fields are defaulted and have no owner.
-			for _, reset := range []string{"f:status", "f:ownerReferences", "f:finalizers"} {
-				if strings.Contains(entry.FieldsV1.GetRawString(), reset) {
-					t.Errorf("%s: manager owns %s", step.name, reset)
-				}
+			if strings.Contains(entry.FieldsV1.GetRawString(), "f:status") {
+				t.Errorf("%s: manager owns the status", step.name)
 			}
 		}
 	}

@@ -184,40 +184,24 @@ func TestDynamicWithKubectl(t *testing.T) {
 		}
 	})
 
-	t.Run("reapplying the pod's manifest after a container was added", func(t *testing.T) {
-		for name, add := range map[string][]string{
-			"apply":   {"apply", "--server-side", "--subresource=dynamic"},
-			"replace": {"replace", "--subresource=dynamic"},
+	t.Run("reapplying the pod's manifest after a server-side apply added a container", func(t *testing.T) {
+		pod := createRunningPod(t, client, ns.Name, dynamicNode)
+		const original = `{"apiVersion":"v1","kind":"Pod","metadata":{"name":"NAME"},"spec":{"containers":[{"name":"a","image":"image"},{"name":"b","image":"image"}]}}`
+		for _, args := range [][]string{
+			{"apply", "-f", manifest(t, original, pod)},
+			{"apply", "-f", manifest(t, withContainerC, pod), "--server-side", "--subresource=dynamic"},
+			{"apply", "-f", manifest(t, original, pod)},
 		} {
-			t.Run(name, func(t *testing.T) {
-				pod := createRunningPod(t, client, ns.Name, dynamicNode)
-				const applied = `{"apiVersion":"v1","kind":"Pod","metadata":{"name":"NAME"},"spec":{"containers":[{"name":"a","image":"image"},{"name":"b","image":"image"}]}}`
-				file := manifest(t, applied, pod)
-				if _, _, err := kubectl(t, config, ns.Name, "apply", "-f", file); err != nil {
-					t.Fatal(err)
-				}
-				added := manifest(t, withContainerC, pod)
-				if name == "replace" {
-					out, _, err := kubectl(t, config, ns.Name, "get", "pod", pod.Name, "-o", "yaml")
-					if err != nil {
-						t.Fatal(err)
-					}
-					added = manifest(t, strings.Replace(out, "\n  containers:\n", "\n  containers:\n  - {name: c, image: image}\n", 1), pod)
-				}
-				if _, _, err := kubectl(t, config, ns.Name, append(add, "-f", added)...); err != nil {
-					t.Fatal(err)
-				}
-				if _, _, err := kubectl(t, config, ns.Name, "apply", "-f", file); err != nil {
-					t.Errorf("the manifest of the pod cannot be applied again: %v", err)
-				}
-				got, err := pods.Get(t.Context(), pod.Name, metav1.GetOptions{})
-				if err != nil {
-					t.Fatal(err)
-				}
-				if podcontainers.Find(got.Spec.Containers, "c") == nil {
-					t.Errorf("want container c in the pod, got %v", containerNames(got))
-				}
-			})
+			if _, _, err := kubectl(t, config, ns.Name, args...); err != nil {
+				t.Fatalf("kubectl %v: %v", args, err)
+			}
+		}
+		got, err := pods.Get(t.Context(), pod.Name, metav1.GetOptions{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if podcontainers.Find(got.Spec.Containers, "c") == nil {
+			t.Errorf("want container c in the pod, got %v", containerNames(got))
 		}
 	})
 

@@ -21,10 +21,7 @@ import (
 	"slices"
 	"strings"
 
-	"sigs.k8s.io/structured-merge-diff/v6/fieldpath"
-
 	apiequality "k8s.io/apimachinery/pkg/api/equality"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 	utilfeature "k8s.io/apiserver/pkg/util/feature"
@@ -42,31 +39,13 @@ type podDynamicStrategy struct {
 // regular containers. See KEP-5972, "Dynamic Subresource".
 var DynamicStrategy = podDynamicStrategy{Strategy}
 
-// GetResetFields returns the set of fields that get reset by the strategy
-// and should not be modified by the user.
-func (podDynamicStrategy) GetResetFields() map[fieldpath.APIVersion]*fieldpath.Set {
-	return map[fieldpath.APIVersion]*fieldpath.Set{
-		"v1": fieldpath.NewSet(
-			fieldpath.MakePathOrDie("status"),
-			fieldpath.MakePathOrDie("metadata", "finalizers"),
-			fieldpath.MakePathOrDie("metadata", "ownerReferences"),
-			fieldpath.MakePathOrDie("metadata", "annotations", api.LastAppliedConfigAnnotation),
-		),
-	}
-}
-
-// PrepareForUpdate resets the fields that the subresource ignores. Changes to other immutable
-// fields are left in place for ValidateUpdate to reject.
+// PrepareForUpdate resets the status, as the main resource does. Changes to immutable fields are
+// left in place for ValidateUpdate to reject.
 func (podDynamicStrategy) PrepareForUpdate(ctx context.Context, obj, old runtime.Object) {
 	newPod := obj.(*api.Pod)
 	oldPod := old.(*api.Pod)
 
 	newPod.Status = oldPod.Status
-	// Changing owner references or finalizers requires permission on the main resource.
-	newPod.OwnerReferences = oldPod.OwnerReferences
-	newPod.Finalizers = oldPod.Finalizers
-	preserveLastAppliedConfig(newPod, oldPod)
-
 	dropAppArmorAnnotationsOfRemovedContainers(newPod, oldPod)
 
 	if utilfeature.DefaultFeatureGate.Enabled(features.PodLevelResourcesFixDefaulting) {
@@ -86,23 +65,15 @@ func (podDynamicStrategy) PrepareForUpdate(ctx context.Context, obj, old runtime
 	updatePodGeneration(newPod, oldPod)
 }
 
-// preserveLastAppliedConfig resets kubectl's last-applied-configuration annotation, which kubectl
-// and server-side apply also write through this subresource. If the annotation listed added
-// containers, the next "kubectl apply" of the pod's manifest would try to remove them and be
-// rejected.
-func preserveLastAppliedConfig(newPod, oldPod *api.Pod) {
-	if config, ok := oldPod.Annotations[api.LastAppliedConfigAnnotation]; ok {
-		metav1.SetMetaDataAnnotation(&newPod.ObjectMeta, api.LastAppliedConfigAnnotation, config)
-	} else {
-		delete(newPod.Annotations, api.LastAppliedConfigAnnotation)
-	}
-}
-
 // dropAppArmorAnnotationsOfRemovedContainers drops the legacy AppArmor annotations of removed
-// containers. Validation rejects an annotation for a container that does not exist.
+// containers. Validation rejects an annotation for a container that does not exist. An annotation
+// that the update adds or changes is left in place for validation to reject.
 func dropAppArmorAnnotationsOfRemovedContainers(newPod, oldPod *api.Pod) {
 	for _, removed := range corevalidation.DiffContainers(&newPod.Spec, &oldPod.Spec).Removed {
-		delete(newPod.Annotations, api.DeprecatedAppArmorAnnotationKeyPrefix+removed.Name)
+		key := api.DeprecatedAppArmorAnnotationKeyPrefix + removed.Name
+		if old, found := oldPod.Annotations[key]; found && newPod.Annotations[key] == old {
+			delete(newPod.Annotations, key)
+		}
 	}
 }
 

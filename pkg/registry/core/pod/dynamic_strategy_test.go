@@ -64,6 +64,16 @@ func TestDynamicStrategyPrepareForUpdate(t *testing.T) {
 		return api.ResourceRequirements{Requests: list}
 	}
 	ctrA, ctrB, ctrC := podtest.MakeContainer("a"), podtest.MakeContainer("b"), podtest.MakeContainer("c")
+	setMetadata := func(value string) podtest.Tweak {
+		return func(pod *api.Pod) {
+			pod.Finalizers = []string{"example.com/" + value}
+			pod.OwnerReferences = []metav1.OwnerReference{{Name: value}}
+			pod.Annotations = map[string]string{api.LastAppliedConfigAnnotation: value}
+		}
+	}
+	setAppArmorOfA := func(profile string) podtest.Tweak {
+		return podtest.SetAnnotations(map[string]string{api.DeprecatedAppArmorAnnotationKeyPrefix + "a": profile})
+	}
 	tests := map[string]struct {
 		old    []podtest.Tweak
 		update podtest.Tweak
@@ -98,42 +108,25 @@ func TestDynamicStrategyPrepareForUpdate(t *testing.T) {
 				pod.Annotations = map[string]string{"a": "1"}
 			},
 		},
-		"status, finalizers and owner references are reset": {
-			old: []podtest.Tweak{func(pod *api.Pod) {
-				pod.Finalizers = []string{"example.com/old"}
-				pod.OwnerReferences = []metav1.OwnerReference{{Name: "old"}}
-			}},
-			update: func(pod *api.Pod) {
-				pod.Spec.Containers = []api.Container{ctrA}
-				pod.Status = api.PodStatus{Phase: api.PodFailed}
-				pod.Finalizers = []string{"example.com/new"}
-				pod.OwnerReferences = nil
-			},
-			want: func(pod *api.Pod) {
-				pod.Generation = 4
-				pod.Spec.Containers = []api.Container{ctrA}
-			},
+		"the status is reset": {
+			update: podtest.SetStatus(api.PodStatus{Phase: api.PodFailed}),
+			want:   func(pod *api.Pod) {},
 		},
-		"the last-applied annotation is preserved": {
-			old: []podtest.Tweak{podtest.SetAnnotations(map[string]string{api.LastAppliedConfigAnnotation: "the pod"})},
-			update: func(pod *api.Pod) {
-				pod.Annotations = map[string]string{api.LastAppliedConfigAnnotation: "container c"}
-				pod.Spec.Containers = []api.Container{ctrA, ctrB, ctrC}
-			},
-			want: func(pod *api.Pod) {
-				pod.Generation = 4
-				pod.Spec.Containers = []api.Container{ctrA, ctrB, ctrC}
-			},
+		"finalizers, owner references and the last-applied annotation are written": {
+			old:    []podtest.Tweak{setMetadata("old")},
+			update: setMetadata("new"),
+			want:   setMetadata("new"),
 		},
-		"a new last-applied annotation is dropped": {
-			old: []podtest.Tweak{podtest.SetAnnotations(map[string]string{"a": "1"})},
+		"a changed AppArmor annotation of a removed container is left for validation to reject": {
+			old: []podtest.Tweak{setAppArmorOfA(api.DeprecatedAppArmorAnnotationValueRuntimeDefault)},
 			update: func(pod *api.Pod) {
-				pod.Annotations[api.LastAppliedConfigAnnotation] = "container c"
-				pod.Spec.Containers = []api.Container{ctrA, ctrB, ctrC}
+				pod.Spec.Containers = []api.Container{ctrB}
+				setAppArmorOfA(api.DeprecatedAppArmorAnnotationValueUnconfined)(pod)
 			},
 			want: func(pod *api.Pod) {
 				pod.Generation = 4
-				pod.Spec.Containers = []api.Container{ctrA, ctrB, ctrC}
+				pod.Spec.Containers = []api.Container{ctrB}
+				setAppArmorOfA(api.DeprecatedAppArmorAnnotationValueUnconfined)(pod)
 			},
 		},
 		"the AppArmor annotation of a removed container is dropped": {
@@ -330,21 +323,10 @@ func TestDynamicStrategyWarningsOnUpdate(t *testing.T) {
 	}
 }
 
-// GetResetFields must list every field that PrepareForUpdate resets, so that server-side apply does
-// not assign ownership of those fields to the applier.
+// Server-side apply assigns no owner to reset fields, so an applier could never remove them.
 func TestDynamicStrategyResetFields(t *testing.T) {
-	got := DynamicStrategy.GetResetFields()["v1"]
-	for _, path := range []fieldpath.Path{
-		fieldpath.MakePathOrDie("status"),
-		fieldpath.MakePathOrDie("metadata", "finalizers"),
-		fieldpath.MakePathOrDie("metadata", "ownerReferences"),
-		fieldpath.MakePathOrDie("metadata", "annotations", api.LastAppliedConfigAnnotation),
-	} {
-		if !got.Has(path) {
-			t.Errorf("%s is reset but missing from GetResetFields", path)
-		}
-	}
-	if got.Size() != 4 {
-		t.Errorf("unexpected reset fields: %s", got)
+	want := fieldpath.NewSet(fieldpath.MakePathOrDie("status"))
+	if got := DynamicStrategy.GetResetFields()["v1"]; !got.Equals(want) {
+		t.Errorf("got reset fields %s, want %s", got, want)
 	}
 }

@@ -76,6 +76,9 @@ func (r *DynamicREST) Update(ctx context.Context, name string, objInfo rest.Upda
 	if info, ok := genericapirequest.RequestInfoFrom(ctx); ok && info.Verb == "patch" && !forceAllowCreate {
 		objInfo = rest.WrapUpdatedObjectInfo(objInfo, keepFirstContainer)
 	}
+	if forceAllowCreate && options.FieldManager == "kubectl" {
+		objInfo = rest.WrapUpdatedObjectInfo(objInfo, skipLastAppliedSync)
+	}
 	release := r.writes.acquire(ctx, types.NamespacedName{Namespace: genericapirequest.NamespaceValue(ctx), Name: name})
 	defer release()
 	// We are explicitly setting forceAllowCreate to false in the call to the underlying storage
@@ -92,6 +95,19 @@ func keepFirstContainer(_ context.Context, newObj, oldObj runtime.Object) (runti
 	i := slices.IndexFunc(spec.Containers, func(c api.Container) bool { return pods.HasContainer(old, c.Name) })
 	if i > 0 && spec.Containers[i].Name == old[0].Name {
 		spec.Containers = slices.Concat(spec.Containers[i:], spec.Containers[:i])
+	}
+	return newObj, nil
+}
+
+// skipLastAppliedSync reverts a side effect of server-side apply. For the field manager "kubectl",
+// the API server overwrites an existing last-applied-configuration annotation with the applied
+// configuration, regardless of the value in the request. If the annotation listed added containers,
+// the next "kubectl apply" of the pod's manifest would try to remove them and be rejected.
+func skipLastAppliedSync(_ context.Context, newObj, oldObj runtime.Object) (runtime.Object, error) {
+	const key = api.LastAppliedConfigAnnotation
+	annotations, old := newObj.(*api.Pod).Annotations, oldObj.(*api.Pod).Annotations
+	if annotations[key] != "" && old[key] != "" {
+		annotations[key] = old[key]
 	}
 	return newObj, nil
 }

@@ -1,0 +1,138 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package pods
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
+
+	v1 "k8s.io/api/core/v1"
+	rbacv1 "k8s.io/api/rbac/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/kubernetes/test/integration/authutil"
+	"k8s.io/kubernetes/test/integration/framework"
+)
+
+// podEndpoints maps a name to the subresource arguments of the endpoints that must behave alike.
+var podEndpoints = map[string][]string{"pods": nil, "pods/dynamic": {"dynamic"}}
+
+func TestDynamicWritesMetadata(t *testing.T) {
+	client, _ := startDynamicServer(t, true)
+	ns := framework.CreateNamespaceOrDie(client, "dynamic-metadata", t)
+	defer framework.DeleteNamespaceOrDie(client, ns, t)
+	pods := client.CoreV1().Pods(ns.Name)
+
+	const metadata = `"finalizers":["example.com/f"],"annotations":{"` + v1.LastAppliedConfigAnnotation + `":"{}"},` +
+		`"ownerReferences":[{"apiVersion":"v1","kind":"ConfigMap","name":"owner","uid":"uid"}]`
+	want := metav1.ObjectMeta{
+		Finalizers:      []string{"example.com/f"},
+		Annotations:     map[string]string{v1.LastAppliedConfigAnnotation: "{}"},
+		OwnerReferences: []metav1.OwnerReference{{APIVersion: "v1", Kind: "ConfigMap", Name: "owner", UID: "uid"}},
+	}
+	expectMetadata := func(t *testing.T, want metav1.ObjectMeta, pod *v1.Pod, err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+		got := metav1.ObjectMeta{Finalizers: pod.Finalizers, Annotations: pod.Annotations, OwnerReferences: pod.OwnerReferences}
+		if diff := cmp.Diff(want, got, cmpopts.EquateEmpty()); diff != "" {
+			t.Fatalf("unexpected metadata (-want +got):\n%s", diff)
+		}
+	}
+	for endpoint, subresources := range podEndpoints {
+		t.Run(endpoint+"/server-side apply adds and removes metadata", func(t *testing.T) {
+			pod := createRunningPod(t, client, ns.Name, dynamicNode)
+			apply := func(fields string) (*v1.Pod, error) {
+				config := fmt.Sprintf(`{"apiVersion":"v1","kind":"Pod","metadata":{"name":%q%s}}`, pod.Name, fields)
+				return pods.Patch(t.Context(), pod.Name, types.ApplyYAMLPatchType, []byte(config), metav1.PatchOptions{FieldManager: "manager"}, subresources...)
+			}
+			got, err := apply("," + metadata)
+			expectMetadata(t, want, got, err)
+			got, err = apply("")
+			expectMetadata(t, metav1.ObjectMeta{}, got, err)
+		})
+
+		t.Run(endpoint+"/a finalizer delays deletion until it is removed", func(t *testing.T) {
+			pod := createRunningPod(t, client, ns.Name, dynamicNode)
+			got, err := patchPod(t, client, pod, `{"metadata":{`+metadata+`}}`, metav1.PatchOptions{}, subresources...)
+			expectMetadata(t, want, got, err)
+			if err := pods.Delete(t.Context(), pod.Name, *metav1.NewDeleteOptions(0)); err != nil {
+				t.Fatal(err)
+			}
+			if _, err := patchPod(t, client, pod, `{"metadata":{"finalizers":["example.com/late"]}}`, metav1.PatchOptions{}, subresources...); !apierrors.IsInvalid(err) {
+				t.Errorf("adding a finalizer to a terminating pod: got error %v, want Invalid", err)
+			}
+			if _, err := patchPod(t, client, pod, `{"metadata":{"finalizers":null}}`, metav1.PatchOptions{}, subresources...); err != nil {
+				t.Fatal(err)
+			}
+			if _, err := pods.Get(t.Context(), pod.Name, metav1.GetOptions{}); !apierrors.IsNotFound(err) {
+				t.Errorf("after removing the last finalizer: got error %v, want NotFound", err)
+			}
+		})
+	}
+}
+
+func TestDynamicOwnerReferencesPermissionEnforcement(t *testing.T) {
+	client, config := startDynamicServer(t, true, "--authorization-mode=RBAC", "--enable-admission-plugins=OwnerReferencesPermissionEnforcement")
+	ns := framework.CreateNamespaceOrDie(client, "dynamic-owners", t)
+	defer framework.DeleteNamespaceOrDie(client, ns, t)
+
+	allow := func(verb, resource string) rbacv1.PolicyRule {
+		return rbacv1.PolicyRule{APIGroups: []string{""}, Resources: []string{resource}, Verbs: []string{verb}}
+	}
+	const (
+		setOwner         = `{"metadata":{"ownerReferences":[{"apiVersion":"v1","kind":"ConfigMap","name":"owner","uid":"uid"}]}}`
+		setBlockingOwner = `{"metadata":{"ownerReferences":[{"apiVersion":"v1","kind":"ConfigMap","name":"owner","uid":"uid","blockOwnerDeletion":true}]}}`
+	)
+	for name, tc := range map[string]struct {
+		// rules are granted in addition to the patch verb on pods/dynamic.
+		rules   []rbacv1.PolicyRule
+		patch   string
+		wantErr string
+	}{
+		"adding a container needs no other permission":       {patch: addContainerW},
+		"setting an owner without permission to delete pods": {patch: setOwner, wantErr: "cannot set an ownerRef"},
+		"setting an owner with permission to delete pods":    {rules: []rbacv1.PolicyRule{allow("delete", "pods")}, patch: setOwner},
+		"setting an owner with the delete verb on the subresource": {
+			rules: []rbacv1.PolicyRule{allow("delete", "pods/dynamic")}, patch: setOwner, wantErr: "cannot set an ownerRef",
+		},
+		"blocking an owner without permission on its finalizers": {
+			rules: []rbacv1.PolicyRule{allow("delete", "pods")}, patch: setBlockingOwner, wantErr: "cannot set blockOwnerDeletion",
+		},
+		"blocking an owner with permission on its finalizers": {
+			rules: []rbacv1.PolicyRule{allow("delete", "pods"), allow("update", "configmaps/finalizers")}, patch: setBlockingOwner,
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			pod := createRunningPod(t, client, ns.Name, dynamicNode)
+			user := authutil.ServiceAccountClient(ns.Name, pod.Name)(t, client, config, append(tc.rules, allow("patch", "pods/dynamic")))
+			_, err := patchPod(t, user, pod, tc.patch, metav1.PatchOptions{}, "dynamic")
+			switch {
+			case tc.wantErr == "" && err != nil:
+				t.Errorf("unexpected error: %v", err)
+			case tc.wantErr != "" && (!apierrors.IsForbidden(err) || !strings.Contains(err.Error(), tc.wantErr)):
+				t.Errorf("got error %v, want Forbidden with %q", err, tc.wantErr)
+			}
+		})
+	}
+}
