@@ -160,7 +160,7 @@ func TestDisablePodSubresources(t *testing.T) {
 		} else if _, err := pods.UpdateResize(t.Context(), pod.Name, reported, metav1.UpdateOptions{}); err != nil {
 			t.Errorf("update pods/resize: %v", err)
 		}
-		if err := client.CoreV1().RESTClient().Get().AbsPath("/api/v1/namespaces/"+ns.Name+"/pods/"+pod.Name+"/log").Param("container", "unknown").Do(t.Context()).Error(); err == nil || !strings.Contains(err.Error(), "container unknown is not valid for pod") {
+		if err := client.CoreV1().RESTClient().Get().AbsPath("/api/v1/namespaces/"+ns.Name+"/pods/"+pod.Name+"/log").Param("container", "unknown").Do(t.Context()).Error(); !apierrors.IsBadRequest(err) || !strings.Contains(err.Error(), "container unknown is not valid for pod") {
 			t.Errorf("get pods/log: %v", err)
 		}
 		toBind, err := pods.Create(t.Context(), &v1.Pod{

@@ -18,12 +18,10 @@ package pod
 
 import (
 	"fmt"
-	"net/http"
 	"slices"
 	"strconv"
 
 	"k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	utilfeature "k8s.io/apiserver/pkg/util/feature"
 	"k8s.io/component-helpers/podcontainers"
 	api "k8s.io/kubernetes/pkg/apis/core"
@@ -36,16 +34,6 @@ import (
 func validateLogContainer(container string, pod *api.Pod) (string, error) {
 	if removedContainerStatus(pod, container) != nil {
 		return container, nil
-	}
-	if utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) && len(container) > 0 && !podHasContainerWithName(pod, container) {
-		// The container may have existed earlier, so return NotFound instead of BadRequest.
-		return "", &errors.StatusError{ErrStatus: metav1.Status{
-			Status: metav1.StatusFailure,
-			Code:   http.StatusNotFound,
-			Reason: metav1.StatusReasonNotFound,
-			Message: fmt.Sprintf("container %s is not valid for pod %s: not found in the spec or the status; "+
-				"the logs of a removed container are available only while it is listed in status.containerStatuses", container, pod.Name),
-		}}
 	}
 	return validateContainer(container, pod)
 }

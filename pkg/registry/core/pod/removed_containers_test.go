@@ -100,7 +100,7 @@ func TestLocationsOfRemovedContainers(t *testing.T) {
 		},
 		"a container whose status is gone": {
 			container:    "gone",
-			wantLog:      result{code: http.StatusNotFound, err: "container gone is not valid for pod pod1: not found in the spec or the status"},
+			wantLog:      invalid,
 			want:         invalid,
 			wantDisabled: invalid,
 		},
