@@ -29,6 +29,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	v1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -102,7 +103,7 @@ func TestDisablePodSubresources(t *testing.T) {
 		}
 	})
 
-	disabled := []string{"dynamic", "ephemeralcontainers", "exec", "proxy"}
+	disabled := []string{"dynamic", "ephemeralcontainers", "eviction", "exec", "proxy"}
 	client, config := startDynamicServer(t, true, "--disable-pod-subresources="+strings.Join(disabled, ","))
 	want := all.Difference(sets.New(disabled...))
 	for name, got := range map[string]sets.Set[string]{
@@ -129,12 +130,14 @@ func TestDisablePodSubresources(t *testing.T) {
 		_, patchErr := pods.Patch(t.Context(), pod.Name, types.StrategicMergePatchType, []byte(`{"spec":{"containers":[{"name":"c","image":"image"}]}}`), metav1.PatchOptions{}, "dynamic")
 		_, applyErr := pods.Patch(t.Context(), pod.Name, types.ApplyYAMLPatchType, []byte(`{"apiVersion":"v1","kind":"Pod","metadata":{"name":"`+pod.Name+`"},"spec":{"containers":[{"name":"c","image":"image"}]}}`), metav1.PatchOptions{FieldManager: "manager"}, "dynamic")
 		_, ephemeralErr := pods.UpdateEphemeralContainers(t.Context(), pod.Name, pod, metav1.UpdateOptions{})
+		evictErr := pods.EvictV1(t.Context(), &policyv1.Eviction{ObjectMeta: metav1.ObjectMeta{Namespace: ns.Name, Name: pod.Name}})
 		_, execErr := client.CoreV1().RESTClient().Post().AbsPath(path("exec")).Param("command", "true").DoRaw(t.Context())
 		_, proxyErr := client.CoreV1().RESTClient().Get().AbsPath(path("proxy")).DoRaw(t.Context())
 		_, proxyPathErr := client.CoreV1().RESTClient().Get().AbsPath(path("proxy/healthz")).DoRaw(t.Context())
 		for request, err := range map[string]error{
 			"get dynamic": getErr, "put dynamic": putErr, "patch dynamic": patchErr, "apply dynamic": applyErr,
 			"put ephemeralcontainers": ephemeralErr, "post exec": execErr, "get proxy": proxyErr, "get proxy/healthz": proxyPathErr,
+			"post eviction": evictErr,
 		} {
 			if status, ok := err.(apierrors.APIStatus); !ok || status.Status().Code != http.StatusNotFound {
 				t.Errorf("%s: got error %v, want 404", request, err)
@@ -257,7 +260,6 @@ func TestDisablePodSubresourcesInvalid(t *testing.T) {
 	for list, want := range map[string]string{
 		"status":          `"status" cannot be disabled`,
 		"exec,binding":    `"binding" cannot be disabled`,
-		"eviction":        `"eviction" cannot be disabled`,
 		"dynamik,resize":  `"dynamik" is not a pod subresource`,
 		"pods/dynamic":    `"pods/dynamic" is not a pod subresource`,
 		"dynamic,proxy,*": `"*" is not a pod subresource`,

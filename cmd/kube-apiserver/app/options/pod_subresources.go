@@ -32,6 +32,7 @@ var optionalPodSubresources = sets.New(
 	"attach",
 	api.PodSubresourceDynamic,
 	"ephemeralcontainers",
+	"eviction",
 	"exec",
 	"log",
 	"portforward",
@@ -41,9 +42,8 @@ var optionalPodSubresources = sets.New(
 
 // requiredPodSubresources maps each pod subresource that cannot be disabled to the reason.
 var requiredPodSubresources = map[string]string{
-	"binding":  "the scheduler uses it to assign pods to nodes",
-	"eviction": "node drains and controllers that respect disruption budgets use it",
-	"status":   "kubelets use it to report pod status",
+	"binding": "the scheduler uses it to assign pods to nodes",
+	"status":  "kubelets use it to report pod status",
 }
 
 func addDisablePodSubresourcesFlag(fs *pflag.FlagSet, disabled *[]string) {

@@ -43,24 +43,23 @@ func TestDisablePodSubresourcesFlag(t *testing.T) {
 		"all optional subresources in repeated flags": {
 			args: []string{
 				"--disable-pod-subresources=dynamic,allocated,resize,ephemeralcontainers",
-				"--disable-pod-subresources=exec,attach,portforward,proxy,log",
+				"--disable-pod-subresources=exec,attach,portforward,proxy,log,eviction",
 			},
-			want: []string{"dynamic", "allocated", "resize", "ephemeralcontainers", "exec", "attach", "portforward", "proxy", "log"},
+			want: []string{"dynamic", "allocated", "resize", "ephemeralcontainers", "exec", "attach", "portforward", "proxy", "log", "eviction"},
 		},
 		"required subresources": {
-			args: []string{"--disable-pod-subresources=status,dynamic,binding,eviction"},
-			want: []string{"status", "dynamic", "binding", "eviction"},
+			args: []string{"--disable-pod-subresources=status,dynamic,binding"},
+			want: []string{"status", "dynamic", "binding"},
 			wantErrs: []string{
 				`"status" cannot be disabled: kubelets use it to report`,
 				`"binding" cannot be disabled: the scheduler uses it to assign`,
-				`"eviction" cannot be disabled: node drains`,
 			},
 		},
 		"qualified, misspelled and empty names": {
 			args: []string{"--disable-pod-subresources=pods/exec,Dynamic,"},
 			want: []string{"pods/exec", "Dynamic", ""},
 			wantErrs: []string{
-				`"pods/exec" is not a pod subresource; valid values: allocated, attach, dynamic, ephemeralcontainers, exec, log, portforward, proxy, resize`,
+				`"pods/exec" is not a pod subresource; valid values: allocated, attach, dynamic, ephemeralcontainers, eviction, exec, log, portforward, proxy, resize`,
 				`"Dynamic" is not a pod subresource`,
 				`"" is not a pod subresource`,
 			},
