@@ -136,3 +136,31 @@ func TestDynamicOwnerReferencesPermissionEnforcement(t *testing.T) {
 		})
 	}
 }
+
+// Neither validation nor admission rejects an update that the main resource allows, even on a node
+// that does not declare the feature.
+func TestDynamicUpdatesStaticAndWindowsPods(t *testing.T) {
+	client, _ := startDynamicServer(t, true)
+	ns := framework.CreateNamespaceOrDie(client, "dynamic-static-windows", t)
+	defer framework.DeleteNamespaceOrDie(client, ns, t)
+
+	for name, change := range map[string]func(*v1.Pod){
+		"static pod":  func(pod *v1.Pod) { pod.Annotations = map[string]string{v1.MirrorPodAnnotationKey: "hash"} },
+		"windows pod": func(pod *v1.Pod) { pod.Spec.OS = &v1.PodOS{Name: v1.Windows} },
+	} {
+		t.Run(name, func(t *testing.T) {
+			pod := createRunningPodWith(t, client, ns.Name, staticNode, change)
+			const patch = `{"metadata":{"labels":{"l":"1"}},"spec":{"containers":[{"name":"a","image":"other"}]}}`
+			got, err := patchPod(t, client, pod, patch, metav1.PatchOptions{}, "dynamic")
+			if err != nil {
+				t.Fatal(err)
+			}
+			if got.Labels["l"] != "1" || got.Spec.Containers[0].Image != "other" {
+				t.Errorf("got labels %v and image %q, want both updated", got.Labels, got.Spec.Containers[0].Image)
+			}
+			if _, err := patchPod(t, client, pod, addContainerW, metav1.PatchOptions{}, "dynamic"); !apierrors.IsInvalid(err) {
+				t.Errorf("adding a container: got error %v, want Invalid", err)
+			}
+		})
+	}
+}

@@ -70,14 +70,6 @@ func ValidatePodDynamicUpdate(newPod, oldPod *core.Pod, opts, addedOpts PodValid
 	metaPath, specPath := field.NewPath("metadata"), field.NewPath("spec")
 	containersPath := specPath.Child("containers")
 
-	if _, isMirror := oldPod.Annotations[core.MirrorPodAnnotationKey]; isMirror {
-		return field.ErrorList{field.Forbidden(metaPath.Child("annotations").Key(core.MirrorPodAnnotationKey),
-			"static pods cannot be changed through pods/dynamic; edit the manifest on the node instead")}
-	}
-	if oldPod.Spec.OS != nil && oldPod.Spec.OS.Name == core.Windows {
-		return field.ErrorList{field.Forbidden(specPath.Child("os", "name"),
-			"windows pods cannot be changed through pods/dynamic; create a new pod instead")}
-	}
 	if len(newPod.Spec.Containers) == 0 {
 		return field.ErrorList{field.Required(containersPath,
 			"a pod must have at least one regular container; to stop all containers, delete the pod")}
@@ -86,6 +78,9 @@ func ValidatePodDynamicUpdate(newPod, oldPod *core.Pod, opts, addedOpts PodValid
 	changes := DiffContainers(&newPod.Spec, &oldPod.Spec)
 	if errs := validateRegularContainerNames(&newPod.Spec, changes.Added, containersPath); len(errs) > 0 {
 		// The remaining checks match containers by name, so they require unique names.
+		return errs
+	}
+	if errs := validateStaticOrWindowsPodUpdate(newPod, oldPod, changes); len(errs) > 0 {
 		return errs
 	}
 
@@ -124,6 +119,30 @@ func ValidatePodDynamicUpdate(newPod, oldPod *core.Pod, opts, addedOpts PodValid
 	allErrs = append(allErrs, validateDynamicResources(newPod, oldPod, changes, specPath, opts)...)
 
 	return explainAddedReferences(dedupeErrors(allErrs), changes.Added)
+}
+
+// validateStaticOrWindowsPodUpdate validates that an update to a mirror pod or a Windows pod makes
+// none of the changes that pods/dynamic allows in addition to those of the main resource.
+func validateStaticOrWindowsPodUpdate(newPod, oldPod *core.Pod, changes ContainerChanges) field.ErrorList {
+	_, isMirror := oldPod.Annotations[core.MirrorPodAnnotationKey]
+	isWindows := oldPod.Spec.OS != nil && oldPod.Spec.OS.Name == core.Windows
+	if !isMirror && !isWindows {
+		return nil
+	}
+	if slices.EqualFunc(newPod.Spec.Containers, oldPod.Spec.Containers, sameName) && !resourcesChanged(newPod, oldPod, changes) &&
+		apiequality.Semantic.DeepEqual(newPod.Spec.Volumes, oldPod.Spec.Volumes) {
+		return nil
+	}
+	const detail = "cannot be resized, have volumes changed, or have containers added, removed or reordered"
+	if isMirror {
+		return field.ErrorList{field.Forbidden(field.NewPath("metadata", "annotations").Key(core.MirrorPodAnnotationKey),
+			"static pods "+detail+"; edit the manifest on the node instead")}
+	}
+	return field.ErrorList{field.Forbidden(field.NewPath("spec", "os", "name"), "windows pods "+detail+"; create a new pod instead")}
+}
+
+func sameName(a, b core.Container) bool {
+	return a.Name == b.Name
 }
 
 // validateRegularContainerNames validates that the names of regular containers are unique, and that
@@ -472,7 +491,7 @@ func validateOnlyResizableChanges(newResources, oldResources *core.ResourceRequi
 // validateDynamicInitContainers validates that init containers change only as the main resource and
 // pods/resize allow. Init containers run in order, so they cannot be reordered.
 func validateDynamicInitContainers(newCtrs, oldCtrs []core.Container, path *field.Path) field.ErrorList {
-	if !slices.EqualFunc(newCtrs, oldCtrs, func(a, b core.Container) bool { return a.Name == b.Name }) {
+	if !slices.EqualFunc(newCtrs, oldCtrs, sameName) {
 		return field.ErrorList{field.Forbidden(path,
 			"init containers cannot be added, removed, renamed or reordered: only regular containers can be added and removed; create a new pod instead")}
 	}

@@ -20,6 +20,7 @@ import (
 	"testing"
 	"time"
 
+	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	podtest "k8s.io/kubernetes/pkg/api/pod/testing"
 	"k8s.io/kubernetes/pkg/apis/core"
@@ -28,16 +29,6 @@ import (
 
 func TestValidatePodDynamicUpdatePodState(t *testing.T) {
 	runDynamicUpdates(t, map[string]dynamicUpdate{
-		"a static pod is rejected": {
-			old:      podtest.SetAnnotations(map[string]string{core.MirrorPodAnnotationKey: "hash"}),
-			update:   add("new"),
-			wantErrs: []string{`metadata.annotations[kubernetes.io/config.mirror]: Forbidden: static pods cannot be changed through pods/dynamic`},
-		},
-		"a windows pod is rejected": {
-			old:      podtest.SetOS(core.Windows),
-			update:   remove("side"),
-			wantErrs: []string{`spec.os.name: Forbidden: windows pods cannot be changed through pods/dynamic`},
-		},
 		"a pending pod is rejected": {
 			old:      phase(core.PodPending),
 			update:   add("new"),
@@ -80,4 +71,40 @@ func TestValidatePodDynamicUpdatePodState(t *testing.T) {
 		},
 		"the image of a pending pod can be changed, as on the main resource": {old: pending, update: change("main", image("other"))},
 	})
+}
+
+func TestValidatePodDynamicUpdateOfStaticAndWindowsPods(t *testing.T) {
+	memoryVolume := func(size string) podtest.Tweak {
+		return podtest.SetVolumes(core.Volume{Name: "v", VolumeSource: core.VolumeSource{
+			EmptyDir: &core.EmptyDirVolumeSource{Medium: core.StorageMediumMemory, SizeLimit: ptr.To(resource.MustParse(size))},
+		}})
+	}
+	for kind, tc := range map[string]struct {
+		old     podtest.Tweak
+		wantErr string
+	}{
+		"static pod": {
+			old:     podtest.SetAnnotations(map[string]string{core.MirrorPodAnnotationKey: "hash"}),
+			wantErr: `metadata.annotations[kubernetes.io/config.mirror]: Forbidden: static pods cannot be resized`,
+		},
+		"windows pod": {old: podtest.SetOS(core.Windows), wantErr: `spec.os.name: Forbidden: windows pods cannot be resized`},
+	} {
+		t.Run(kind, func(t *testing.T) {
+			old, rejected := tweaks(tc.old, change("main", requests("cpu=1")), memoryVolume("1Mi")), []string{tc.wantErr}
+			runDynamicUpdates(t, map[string]dynamicUpdate{
+				"an image changes":            {old: old, update: change("main", image("other"))},
+				"a label changes":             {old: old, update: podtest.SetLabels(map[string]string{"a": "b"})},
+				"a toleration is added":       {old: old, update: withToleration},
+				"a container is added":        {old: old, update: add("new"), wantErrs: rejected},
+				"a container is removed":      {old: old, update: remove("side"), wantErrs: rejected},
+				"containers are reordered":    {old: old, update: reverse, wantErrs: rejected},
+				"a container is resized":      {old: old, update: change("main", requests("cpu=2")), wantErrs: rejected},
+				"pod-level resources are set": {old: old, update: podResources("cpu=2", ""), wantErrs: rejected},
+				"a volume is resized": {
+					opts: func(opts *PodValidationOptions) { opts.InPlacePodVerticalScalingMemoryBackedVolumesEnabled = true },
+					old:  old, update: memoryVolume("2Mi"), wantErrs: rejected,
+				},
+			})
+		})
+	}
 }
