@@ -880,10 +880,10 @@ func nameInUseError(path *field.Path, name, statusField string, pod *core.Pod) *
 	if slices.ContainsFunc(pod.Status.ContainerStatuses, func(s core.ContainerStatus) bool {
 		return s.Name == name && podshelper.StateOf(pod, &s) == podcontainers.Removing
 	}) {
-		return field.Invalid(path, name, "a removed container with this name is still terminating; use another name "+
-			"(a removal cannot be reverted, even before the kubelet allocates it)")
+		return field.Forbidden(path, fmt.Sprintf("%q is in use: a removed container with this name is still terminating; use another name "+
+			"(a removal cannot be reverted, even before the kubelet allocates it)", name))
 	}
-	return field.Invalid(path, name, fmt.Sprintf("a container with this name still has an entry in status.%s; use another name (the kubelet retains the statuses of recently removed containers)", statusField))
+	return field.Forbidden(path, fmt.Sprintf("%q is in use: a container with this name still has an entry in status.%s; use another name (the kubelet retains the statuses of recently removed containers)", name, statusField))
 }
 
 // restartAllMayBeInProgress returns true if a removed container's RestartAllContainers rule may be

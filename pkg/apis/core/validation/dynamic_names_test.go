@@ -69,22 +69,22 @@ func TestValidatePodDynamicUpdateNames(t *testing.T) {
 					Name: "gone", State: core.ContainerState{Terminated: &core.ContainerStateTerminated{}}})
 			},
 			update:   add("gone"),
-			wantErrs: []string{`spec.containers[2].name: Invalid value: "gone": a container with this name still has an entry in status.containerStatuses; use another name`},
+			wantErrs: []string{`spec.containers[2].name: Forbidden: "gone" is in use: a container with this name still has an entry in status.containerStatuses; use another name`},
 		},
 		"an added container reuses the name of a terminating container": {
 			old:      withTerminatingContainer,
 			update:   add("gone"),
-			wantErrs: []string{`spec.containers[2].name: Invalid value: "gone": a removed container with this name is still terminating; use another name (a removal cannot be reverted`},
+			wantErrs: []string{`spec.containers[2].name: Forbidden: "gone" is in use: a removed container with this name is still terminating; use another name (a removal cannot be reverted`},
 		},
 		"an added container has a name that is in the init container statuses": {
 			old:      func(pod *core.Pod) { pod.Status.InitContainerStatuses = []core.ContainerStatus{{Name: "new"}} },
 			update:   add("new"),
-			wantErrs: []string{`spec.containers[2].name: Invalid value: "new": a container with this name still has an entry in status.initContainerStatuses`},
+			wantErrs: []string{`spec.containers[2].name: Forbidden: "new" is in use: a container with this name still has an entry in status.initContainerStatuses`},
 		},
 		"an added container has a name that is in the ephemeral container statuses": {
 			old:      func(pod *core.Pod) { pod.Status.EphemeralContainerStatuses = []core.ContainerStatus{{Name: "new"}} },
 			update:   add("new"),
-			wantErrs: []string{`spec.containers[2].name: Invalid value: "new": a container with this name still has an entry in status.ephemeralContainerStatuses`},
+			wantErrs: []string{`spec.containers[2].name: Forbidden: "new" is in use: a container with this name still has an entry in status.ephemeralContainerStatuses`},
 		},
 	})
 }
