@@ -694,7 +694,7 @@ func validateQOSUnchanged(newPod, oldPod *core.Pod, added []int, specPath *field
 		for _, i := range added {
 			singleContainerPod := &core.Pod{Spec: core.PodSpec{Containers: newPod.Spec.Containers[i : i+1]}}
 			if qos.ComputePodQOS(singleContainerPod) != oldClass {
-				allErrs = append(allErrs, field.Forbidden(specPath.Child("containers").Index(i).Child("resources"), msg))
+				allErrs = append(allErrs, field.Invalid(specPath.Child("containers").Index(i).Child("resources"), newClass, msg))
 			}
 		}
 	}
@@ -705,7 +705,7 @@ func validateQOSUnchanged(newPod, oldPod *core.Pod, added []int, specPath *field
 	if !apiequality.Semantic.DeepEqual(newPod.Spec.Resources, oldPod.Spec.Resources) {
 		path = specPath.Child("resources")
 	}
-	return field.ErrorList{field.Forbidden(path, msg)}
+	return field.ErrorList{field.Invalid(path, newClass, msg)}
 }
 
 // changedFields returns the names of the fields that differ between a and b, which must be pointers

@@ -32,16 +32,16 @@ func TestValidatePodDynamicUpdateResources(t *testing.T) {
 		},
 		"a container with requests is added to a best-effort pod": {
 			update:   add("new", requests("cpu=100m")),
-			wantErrs: []string{`spec.containers[2].resources: Forbidden: the QoS class of the pod cannot change from BestEffort to Burstable: a BestEffort pod and its containers cannot have cpu or memory`},
+			wantErrs: []string{`spec.containers[2].resources: Invalid value: "Burstable": the QoS class of the pod cannot change from BestEffort to Burstable: a BestEffort pod and its containers cannot have cpu or memory`},
 		},
 		"pod-level requests are added to a best-effort pod": {
 			update:   podResources("cpu=100m", ""),
-			wantErrs: []string{`spec.resources: Forbidden: the QoS class of the pod cannot change from BestEffort to Burstable: a BestEffort pod and its containers cannot have cpu or memory`},
+			wantErrs: []string{`spec.resources: Invalid value: "Burstable": the QoS class of the pod cannot change from BestEffort to Burstable: a BestEffort pod and its containers cannot have cpu or memory`},
 		},
 		"a container without resources is added to a guaranteed pod": {
 			old:      podtest.SetContainers(podtest.MakeContainer("main", guaranteed)),
 			update:   tweaks(add("fine", guaranteed), add("new")),
-			wantErrs: []string{`spec.containers[2].resources: Forbidden: the QoS class of the pod cannot change from Guaranteed to Burstable: all containers of a Guaranteed pod must`},
+			wantErrs: []string{`spec.containers[2].resources: Invalid value: "Burstable": the QoS class of the pod cannot change from Guaranteed to Burstable: all containers of a Guaranteed pod must`},
 		},
 		"a guaranteed container is added to a guaranteed pod": {
 			old:    podtest.SetContainers(podtest.MakeContainer("main", guaranteed)),
@@ -50,12 +50,12 @@ func TestValidatePodDynamicUpdateResources(t *testing.T) {
 		"the only container with requests is removed": {
 			old:      change("main", requests("cpu=100m")),
 			update:   remove("main"),
-			wantErrs: []string{`spec.containers: Forbidden: the QoS class of the pod cannot change from Burstable to BestEffort: a Burstable pod must have`},
+			wantErrs: []string{`spec.containers: Invalid value: "BestEffort": the QoS class of the pod cannot change from Burstable to BestEffort: a Burstable pod must have`},
 		},
 		"the only container that is not guaranteed is removed": {
 			old:      change("main", guaranteed),
 			update:   remove("side"),
-			wantErrs: []string{`spec.containers: Forbidden: the QoS class of the pod cannot change from Burstable to Guaranteed: a Burstable pod must have`},
+			wantErrs: []string{`spec.containers: Invalid value: "Guaranteed": the QoS class of the pod cannot change from Burstable to Guaranteed: a Burstable pod must have`},
 		},
 		"an image changes in a pod whose status has the wrong QoS class": {
 			old:    func(pod *core.Pod) { pod.Status.QOSClass = core.PodQOSGuaranteed },
