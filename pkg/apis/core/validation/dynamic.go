@@ -18,6 +18,7 @@ package validation
 
 import (
 	"fmt"
+	"iter"
 	"maps"
 	"reflect"
 	"slices"
@@ -240,8 +241,11 @@ func validateAddedContainer(index int, newPod, oldPod *core.Pod, path *field.Pat
 		allErrs = append(allErrs, field.Forbidden(path.Child("ports").Index(j).Child("hostPort"), msg))
 	}
 
-	allErrs = append(allErrs, validateOnlyResizableResources(&ctr.Resources, path.Child("resources"),
-		"containers added to a running pod can only request cpu and memory; create a new pod instead")...)
+	for resourcePath, name := range unresizableResources(&ctr.Resources, path.Child("resources")) {
+		err := field.NotSupported(resourcePath, name, sets.List(supportedResizeResources))
+		err.Detail = "containers added to a running pod can only request cpu and memory; create a new pod instead"
+		allErrs = append(allErrs, err)
+	}
 	return allErrs
 }
 
@@ -267,22 +271,22 @@ func statusFieldWithContainer(status *core.PodStatus, name string) string {
 	return ""
 }
 
-// validateOnlyResizableResources validates that the requests and limits contain only cpu and
-// memory. msg is the detail of each error. Claims are ignored because they belong to the pod, so
-// referencing a claim requires nothing new from the node.
-func validateOnlyResizableResources(resources *core.ResourceRequirements, path *field.Path, msg string) field.ErrorList {
-	var allErrs field.ErrorList
-	for _, list := range []struct {
-		name string
-		core.ResourceList
-	}{{"limits", resources.Limits}, {"requests", resources.Requests}} {
-		for _, name := range sortedResourceNames(list.ResourceList) {
-			if !supportedResizeResources.Has(name) {
-				allErrs = append(allErrs, field.Forbidden(path.Child(list.name).Key(string(name)), msg))
+// unresizableResources yields the path and the name of each request and limit other than cpu and
+// memory. Claims are ignored because they belong to the pod, so referencing a claim requires
+// nothing new from the node.
+func unresizableResources(resources *core.ResourceRequirements, path *field.Path) iter.Seq2[*field.Path, core.ResourceName] {
+	return func(yield func(*field.Path, core.ResourceName) bool) {
+		for _, list := range []struct {
+			name string
+			core.ResourceList
+		}{{"limits", resources.Limits}, {"requests", resources.Requests}} {
+			for _, name := range sortedResourceNames(list.ResourceList) {
+				if !supportedResizeResources.Has(name) && !yield(path.Child(list.name).Key(string(name)), name) {
+					return
+				}
 			}
 		}
 	}
-	return allErrs
 }
 
 func sortedResourceNames(lists ...core.ResourceList) []core.ResourceName {
@@ -363,7 +367,9 @@ func validateRemovedContainer(removed *core.Container, refs []string, oldPod *co
 		// The resource may come from a LimitRange default that the user is unaware of.
 		msg += fmt.Sprintf(" (%s)", defaults)
 	}
-	allErrs = append(allErrs, validateOnlyResizableResources(&removed.Resources, path.Child("resources"), msg)...)
+	for resourcePath := range unresizableResources(&removed.Resources, path.Child("resources")) {
+		allErrs = append(allErrs, field.Forbidden(resourcePath, msg))
+	}
 	if claims := oldPod.Status.ExtendedResourceClaimStatus; claims != nil {
 		for i := range claims.RequestMappings {
 			if claims.RequestMappings[i].ContainerName == removed.Name {

@@ -65,20 +65,20 @@ func TestValidatePodDynamicUpdateResources(t *testing.T) {
 			old:    change("main", requests("cpu=100m")),
 			update: add("new", limits("cpu=100m,hugepages-2Mi=2Mi")),
 			wantErrs: []string{
-				`spec.containers[2].resources.limits[hugepages-2Mi]: Forbidden: containers added to a running pod can only request cpu and memory`,
-				`spec.containers[2].resources.requests[hugepages-2Mi]: Forbidden: containers added to a running pod can only request cpu and memory`,
+				`spec.containers[2].resources.limits[hugepages-2Mi]: Unsupported value: "hugepages-2Mi": containers added to a running pod can only request cpu and memory`,
+				`spec.containers[2].resources.requests[hugepages-2Mi]: Unsupported value: "hugepages-2Mi": containers added to a running pod can only request cpu and memory`,
 			},
 		},
 		"an added container requests an extended resource": {
 			update: add("new", limits("example.com/gpu=1")),
 			wantErrs: []string{
-				`spec.containers[2].resources.limits[example.com/gpu]: Forbidden`,
-				`spec.containers[2].resources.requests[example.com/gpu]: Forbidden`,
+				`spec.containers[2].resources.limits[example.com/gpu]: Unsupported value`,
+				`spec.containers[2].resources.requests[example.com/gpu]: Unsupported value`,
 			},
 		},
 		"an added container requests ephemeral storage": {
 			update:   add("new", requests("ephemeral-storage=1Gi")),
-			wantErrs: []string{`spec.containers[2].resources.requests[ephemeral-storage]: Forbidden`},
+			wantErrs: []string{`spec.containers[2].resources.requests[ephemeral-storage]: Unsupported value`},
 		},
 		"an added container requests more than the pod-level request": {
 			opts:     func(opts *PodValidationOptions) { opts.PodLevelResourcesEnabled = true },
