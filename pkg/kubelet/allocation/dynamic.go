@@ -438,9 +438,11 @@ func (h *podResizesAdmitHandler) disallowContainerChanges(pod, allocatedPod *v1.
 		return true, fmt.Sprintf("Container %q cannot be added: the %s feature gate is disabled on this node", added[0].Name, features.DynamicContainers), "dynamic_containers_disabled"
 	}
 
-	for c := range podutil.ContainerIter(&pod.Spec, podutil.InitContainers|podutil.Containers) {
+	// As for a resize, only the containers that change matter. The swap limit of a container depends
+	// only on its own memory request, and the pod cgroup has no swap limit.
+	for _, c := range added {
 		if h.containerRuntime.GetContainerSwapBehavior(pod, c) != kubetypes.NoSwap {
-			return true, fmt.Sprintf("Container %q cannot be added: container %q can use swap, and adding containers to a pod that can use swap is not supported", added[0].Name, c.Name), "swap_limitation"
+			return true, fmt.Sprintf("Container %q cannot be added: it can use swap, which is not supported for added containers; set its memory limit equal to its memory request", c.Name), "swap_limitation"
 		}
 	}
 

@@ -334,8 +334,7 @@ func TestAllocateDynamicContainers(t *testing.T) {
 			wantMessage: []string{`Container "new" cannot be added`},
 		},
 		"added container in a pod with another container that can use swap": {
-			update: []func(*v1.Pod){added("")}, swap: map[string]kubetypes.SwapBehavior{"main": kubetypes.LimitedSwap}, wantPending: v1.PodReasonInfeasible,
-			wantMessage: []string{`container "main" can use swap`},
+			update: []func(*v1.Pod){added("")}, swap: map[string]kubetypes.SwapBehavior{"main": kubetypes.LimitedSwap}, wantInProgress: true,
 		},
 		"removed container that can use swap": {
 			update: []func(*v1.Pod){removed}, swap: map[string]kubetypes.SwapBehavior{"w": kubetypes.LimitedSwap}, wantInProgress: true,
