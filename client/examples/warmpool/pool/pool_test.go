@@ -1,0 +1,287 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package pool
+
+import (
+	"context"
+	"errors"
+	"io"
+	"strings"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"dynamic-containers/client/dynamiccontainers"
+	v1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/client-go/kubernetes/fake"
+	clienttesting "k8s.io/client-go/testing"
+	"k8s.io/component-helpers/podcontainers"
+)
+
+// idlePod returns a pod that is labeled Idle and has the given Ready condition.
+func idlePod(name string, ready v1.ConditionStatus) *v1.Pod {
+	return &v1.Pod{
+		ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: name, Labels: map[string]string{Label: Idle}},
+		Spec:       v1.PodSpec{Containers: []v1.Container{{Name: "idle"}}},
+		Status:     v1.PodStatus{Phase: v1.PodRunning, Conditions: []v1.PodCondition{{Type: v1.PodReady, Status: ready}}},
+	}
+}
+
+func TestClaimConflict(t *testing.T) {
+	clientset := fake.NewClientset(idlePod("a", v1.ConditionTrue), idlePod("b", v1.ConditionTrue), idlePod("unready", v1.ConditionFalse))
+	var tried []string
+	clientset.PrependReactor("patch", "pods", func(action clienttesting.Action) (bool, runtime.Object, error) {
+		tried = append(tried, action.(clienttesting.PatchAction).GetName())
+		return len(tried) == 1, nil, apierrors.NewConflict(v1.Resource("pods"), tried[0], errors.New("the object has been modified"))
+	})
+	pool, err := New(t.Context(), clientset, "ns")
+	if err != nil {
+		t.Fatal(err)
+	}
+	pod, err := pool.Claim(t.Context(), v1.Container{Name: "work"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if len(tried) != 2 || pod.Name != tried[1] || pod.Name == tried[0] || pod.Name == "unready" {
+		t.Errorf("got pod %s after trying %v", pod.Name, tried)
+	}
+	if pod.Labels[Label] != Claimed || podcontainers.Find(pod.Spec.Containers, "work") == nil || podcontainers.Find(pod.Spec.Containers, "idle") == nil {
+		t.Errorf("the pod was not claimed: %+v", pod)
+	}
+	if policy := podcontainers.Find(pod.Spec.Containers, "work").RestartPolicy; policy == nil || *policy != v1.ContainerRestartPolicyNever {
+		t.Errorf("got restart policy %v, want Never", policy)
+	}
+}
+
+func TestRejectedClaims(t *testing.T) {
+	pods := v1.Resource("pods")
+	for name, tc := range map[string]struct {
+		err error
+		// rejections is the number of requests that return err.
+		rejections int
+		wantError  func(error) bool
+	}{
+		"forbidden for one pod":              {err: apierrors.NewForbidden(pods, "", errors.New("no")), rejections: 1},
+		"invalid for one pod":                {err: apierrors.NewInvalid(schema.GroupKind{Kind: "Pod"}, "", nil), rejections: 1},
+		"API server temporarily unavailable": {err: syscall.ECONNREFUSED, rejections: 2},
+		"forbidden for all pods":             {err: apierrors.NewForbidden(pods, "", errors.New("no")), rejections: 2, wantError: apierrors.IsForbidden},
+		"subresource not served":             {err: apierrors.NewNotFound(pods, ""), rejections: 100, wantError: func(err error) bool { return errors.Is(err, dynamiccontainers.ErrNotServed) }},
+	} {
+		t.Run(name, func(t *testing.T) {
+			clientset := fake.NewClientset(idlePod("a", v1.ConditionTrue), idlePod("b", v1.ConditionTrue))
+			requests := 0
+			clientset.PrependReactor("patch", "pods", func(clienttesting.Action) (bool, runtime.Object, error) {
+				requests++
+				return requests <= tc.rejections, nil, tc.err
+			})
+			ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+			defer cancel()
+			pool, err := New(ctx, clientset, "ns")
+			if err != nil {
+				t.Fatal(err)
+			}
+			if _, err := pool.Claim(ctx, v1.Container{Name: "work"}); tc.wantError == nil && err != nil || tc.wantError != nil && !tc.wantError(err) {
+				t.Errorf("unexpected error %v", err)
+			}
+		})
+	}
+}
+
+// TestClaimWithLostResponse validates that Claim detects a successful update whose response was
+// lost, and does not run the workload in a second pod.
+func TestClaimWithLostResponse(t *testing.T) {
+	clientset := fake.NewClientset(idlePod("a", v1.ConditionTrue), idlePod("b", v1.ConditionTrue))
+	requests := 0
+	// The first get request is denied, as by an API server whose RBAC caches have not synced.
+	rejections := []error{apierrors.NewForbidden(v1.Resource("pods"), "", errors.New(`User "u" cannot get resource "pods"`))}
+	clientset.PrependReactor("get", "pods", func(clienttesting.Action) (bool, runtime.Object, error) {
+		if len(rejections) == 0 {
+			return false, nil, nil
+		}
+		rejection := rejections[0]
+		rejections = nil
+		return true, nil, rejection
+	})
+	clientset.PrependReactor("patch", "pods", func(action clienttesting.Action) (bool, runtime.Object, error) {
+		requests++
+		if _, _, err := clienttesting.ObjectReaction(clientset.Tracker())(action); err != nil {
+			t.Error(err)
+		}
+		return true, nil, io.ErrUnexpectedEOF
+	})
+	pool, err := New(t.Context(), clientset, "ns")
+	if err != nil {
+		t.Fatal(err)
+	}
+	pod, err := pool.Claim(t.Context(), v1.Container{Name: "work"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if requests != 1 || podcontainers.Find(pod.Spec.Containers, "work") == nil {
+		t.Errorf("got pod %s with containers %v after %d requests", pod.Name, pod.Spec.Containers, requests)
+	}
+}
+
+func TestClaimAfterRestart(t *testing.T) {
+	clientset := fake.NewClientset(idlePod("a", v1.ConditionTrue), idlePod("b", v1.ConditionTrue))
+	var claimed []string
+	for range 2 {
+		pool, err := New(t.Context(), clientset, "ns")
+		if err != nil {
+			t.Fatal(err)
+		}
+		pod, err := pool.Claim(t.Context(), v1.Container{Name: "work"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		claimed = append(claimed, pod.Name)
+	}
+	if claimed[0] != claimed[1] {
+		t.Errorf("the same workload was assigned to pods %v", claimed)
+	}
+}
+
+func TestRelease(t *testing.T) {
+	clientset := fake.NewClientset(idlePod("a", v1.ConditionTrue))
+	pool, err := New(t.Context(), clientset, "ns")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range []string{"work-1", "work-2"} {
+		pod, err := pool.Claim(t.Context(), v1.Container{Name: name})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if len(pod.Spec.Containers) != 2 || pod.Labels[Label] != Claimed {
+			t.Errorf("want a claimed pod with only the new workload, got: %+v", pod)
+		}
+		if err := pool.Release(t.Context(), pod, name); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// TestReleaseWithLostResponse validates that a retry does not release a pod that another client
+// claimed after the first attempt.
+func TestReleaseWithLostResponse(t *testing.T) {
+	pod := idlePod("a", v1.ConditionTrue)
+	pod.Labels[Label] = Claimed
+	pod.Spec.Containers = append(pod.Spec.Containers, v1.Container{Name: "work"})
+	clientset := fake.NewClientset(pod)
+	requests := 0
+	clientset.PrependReactor("patch", "pods", func(clienttesting.Action) (bool, runtime.Object, error) {
+		requests++
+		next := pod.DeepCopy()
+		next.Spec.Containers[1].Name = "next"
+		if err := clientset.Tracker().Update(v1.SchemeGroupVersion.WithResource("pods"), next, "ns"); err != nil {
+			t.Error(err)
+		}
+		return true, nil, syscall.ECONNRESET
+	})
+	pool, err := New(t.Context(), clientset, "ns")
+	if err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	defer cancel()
+	if err := pool.Release(ctx, pod, "work"); err != nil || requests != 1 {
+		t.Errorf("got error %v after %d patch requests, want no error and 1 request", err, requests)
+	}
+}
+
+func TestReleaseTimesOutWithoutAPIServer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		clientset := fake.NewClientset()
+		clientset.PrependReactor("*", "pods", func(clienttesting.Action) (bool, runtime.Object, error) {
+			return true, nil, syscall.ECONNREFUSED
+		})
+		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+		defer cancel()
+		pool := &Pool{client: clientset}
+		if err := pool.Release(ctx, idlePod("a", v1.ConditionTrue), "work"); !errors.Is(err, syscall.ECONNREFUSED) || ctx.Err() != nil {
+			t.Errorf("got error %v and context error %v, want the request error before the context is done", err, ctx.Err())
+		}
+	})
+}
+
+func TestClaimOfReleasedWorkload(t *testing.T) {
+	clientset := fake.NewClientset(idlePod("a", v1.ConditionTrue))
+	pool, err := New(t.Context(), clientset, "ns")
+	if err != nil {
+		t.Fatal(err)
+	}
+	// Simulate an informer that has not observed the release yet.
+	old := idlePod("a", v1.ConditionTrue)
+	old.Labels[Label] = Claimed
+	old.Spec.Containers = append(old.Spec.Containers, v1.Container{Name: "work"})
+	if err := pool.pods.GetStore().Update(old); err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+	defer cancel()
+	if pod, err := pool.Claim(ctx, v1.Container{Name: "work"}); err == nil {
+		t.Errorf("got a pod with containers %v, want an error because the workload was released", pod.Spec.Containers)
+	}
+}
+
+func TestIsIdle(t *testing.T) {
+	for name, tc := range map[string]struct {
+		change func(*v1.Pod)
+		want   bool
+	}{
+		"idle":      {change: func(*v1.Pod) {}, want: true},
+		"claimed":   {change: func(pod *v1.Pod) { pod.Labels[Label] = Claimed }},
+		"not ready": {change: func(pod *v1.Pod) { pod.Status.Conditions[0].Status = v1.ConditionFalse }},
+		"release not yet observed by the kubelet": {change: func(pod *v1.Pod) { pod.Generation = 3; pod.Status.ObservedGeneration = 2 }},
+		"previous workload is terminating": {change: func(pod *v1.Pod) {
+			pod.Status.ContainerStatuses = []v1.ContainerStatus{{Name: "work", State: v1.ContainerState{Running: &v1.ContainerStateRunning{}}}}
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			pod := idlePod("a", v1.ConditionTrue)
+			tc.change(pod)
+			if got := isIdle(pod); got != tc.want {
+				t.Errorf("got %v, want %v", got, tc.want)
+			}
+		})
+	}
+}
+
+// TestPodIsDeletedIfWorkloadDoesNotStart validates that the kubelet cannot start a workload after
+// FirstOutput has reported a start failure.
+func TestPodIsDeletedIfWorkloadDoesNotStart(t *testing.T) {
+	pod := idlePod("a", v1.ConditionTrue)
+	pod.Spec.Containers = append(pod.Spec.Containers, v1.Container{Name: "work"})
+	pod.Status.ContainerStatuses = []v1.ContainerStatus{{Name: "work", State: v1.ContainerState{Waiting: &v1.ContainerStateWaiting{Reason: "ErrImagePull"}}}}
+	clientset := fake.NewClientset(pod)
+	pool, err := New(t.Context(), clientset, "ns")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, err = pool.FirstOutput(t.Context(), pod, "work")
+	if want := `container "work" failed: ErrImagePull`; !errors.Is(err, ErrNotStarted) || !strings.HasSuffix(err.Error(), want) {
+		t.Errorf("got error %v, want %s", err, want)
+	}
+	if _, err := clientset.CoreV1().Pods("ns").Get(t.Context(), "a", metav1.GetOptions{}); !apierrors.IsNotFound(err) {
+		t.Errorf("got error %v, want NotFound for the deleted pod", err)
+	}
+}

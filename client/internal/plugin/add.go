@@ -1,0 +1,128 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package plugin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"dynamic-containers/client/dynamiccontainers"
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/cli-runtime/pkg/genericiooptions"
+	cmdutil "k8s.io/kubectl/pkg/cmd/util"
+	"k8s.io/kubectl/pkg/util/completion"
+	"k8s.io/kubectl/pkg/util/i18n"
+	"k8s.io/kubectl/pkg/util/templates"
+)
+
+var (
+	addLong = templates.LongDesc(i18n.T(`
+		Add a container to a running pod.
+
+		The container uses the pod's restart policy unless it specifies its own. After the kubelet allocates the container,
+		the pod is not ready until the container is ready. You cannot reuse the name of a removed container while the pod
+		retains its status. Use "kubectl dynamic list" to see which names are in use.`))
+
+	addExample = templates.Examples(i18n.T(`
+		# Add a container named shell to the pod web
+		kubectl dynamic add web shell --image=busybox -- sleep 3600
+
+		# Add a container with requests, limits and a volume mount, and wait for it to start
+		kubectl dynamic add web worker --image=worker:1.2 --requests=cpu=100m,memory=64Mi --limits=memory=128Mi --volume-mount=data:/data --wait
+
+		# Add a container that is defined in a file
+		kubectl dynamic add web worker -f container.yaml
+
+		# Print the resulting pod without updating it
+		kubectl dynamic add web worker -f container.yaml --dry-run=server -o yaml`))
+)
+
+// AddOptions holds the options for "kubectl dynamic add".
+type AddOptions struct {
+	updateOptions
+	containerFlags
+	Wait bool
+
+	Container *corev1.Container
+}
+
+// NewAddOptions returns AddOptions with default values.
+func NewAddOptions(streams genericiooptions.IOStreams) *AddOptions {
+	return &AddOptions{updateOptions: newUpdateOptions(streams, time.Minute)}
+}
+
+// NewCmdAdd returns the "kubectl dynamic add" command.
+func NewCmdAdd(f cmdutil.Factory, streams genericiooptions.IOStreams) *cobra.Command {
+	o := NewAddOptions(streams)
+	cmd := &cobra.Command{
+		Use:                   "add (POD | TYPE/NAME) CONTAINER (--image=IMAGE | -f FILE) [-- COMMAND [args...]]",
+		DisableFlagsInUseLine: true,
+		Short:                 i18n.T("Add a container to a running pod"),
+		Long:                  addLong,
+		Example:               addExample,
+		ValidArgsFunction:     completion.PodResourceNameCompletionFunc(f),
+		Run: func(cmd *cobra.Command, args []string) {
+			cmdutil.CheckErr(o.Complete(f, cmd, args))
+			cmdutil.CheckErr(o.Run(cmd.Context()))
+		},
+	}
+	o.containerFlags.addFlags(cmd)
+	o.containerFlags.addFilenameFlag(cmd)
+	cmd.Flags().BoolVar(&o.Wait, "wait", o.Wait, i18n.T("If true, wait for the container to start."))
+	o.updateOptions.addFlags(cmd, "The length of time to wait for the container to start when --wait is set.")
+	o.updateOptions.addOutputFlags(cmd)
+	return cmd
+}
+
+// Complete parses the arguments and gets the pod.
+func (o *AddOptions) Complete(f cmdutil.Factory, cmd *cobra.Command, args []string) error {
+	names, command := splitCommand(cmd, args)
+	if len(names) != 2 {
+		return cmdutil.UsageErrorf(cmd, "a pod and a container name are required")
+	}
+	var err error
+	if o.Container, err = o.containerFlags.container(o.In, command); err != nil {
+		return err
+	}
+	o.Container.Name = names[1]
+	if err := o.completeOutput(cmd); err != nil {
+		return err
+	}
+	if o.Wait && o.DryRunStrategy != cmdutil.DryRunNone {
+		return errors.New("--wait cannot be used with --dry-run")
+	}
+	return o.complete(f, names[0])
+}
+
+// Run adds the container.
+func (o *AddOptions) Run(ctx context.Context) error {
+	pod, err := o.replace(ctx, nil, *o.Container)
+	if err != nil {
+		return err
+	}
+	if o.Wait {
+		if pod, err = o.wait(ctx, pod, o.Container.Name, dynamiccontainers.Started); err != nil {
+			return fmt.Errorf("%w\nThe container is still in the pod spec and might start later. To remove it, run: kubectl dynamic remove %s %s -n %s",
+				err, pod.Name, o.Container.Name, pod.Namespace)
+		}
+	}
+	return o.print(pod, "container %s added", o.Container.Name)
+}

@@ -1,0 +1,142 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package plugin
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/distribution/reference"
+	"github.com/spf13/cobra"
+	"sigs.k8s.io/yaml"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
+	cmdenv "k8s.io/kubectl/pkg/cmd/set/env"
+	"k8s.io/kubectl/pkg/util/i18n"
+)
+
+// containerFlags holds the flags that define a container.
+type containerFlags struct {
+	Filename     string
+	Image        string
+	Env          []string
+	Ports        []int32
+	Requests     map[string]string
+	Limits       map[string]string
+	VolumeMounts []string
+}
+
+func (f *containerFlags) addFlags(cmd *cobra.Command) {
+	flags := cmd.Flags()
+	flags.StringVar(&f.Image, "image", f.Image, i18n.T("The image for the container to run."))
+	flags.StringArrayVar(&f.Env, "env", f.Env, i18n.T("An environment variable to set in the container, as KEY=VALUE. Can be repeated."))
+	flags.Int32SliceVar(&f.Ports, "port", f.Ports, i18n.T("A port that the container exposes. Can be repeated."))
+	flags.StringToStringVar(&f.Requests, "requests", f.Requests, i18n.T("The resource requests of the container, for example cpu=100m,memory=64Mi."))
+	flags.StringToStringVar(&f.Limits, "limits", f.Limits, i18n.T("The resource limits of the container, for example cpu=200m,memory=128Mi."))
+	flags.StringArrayVar(&f.VolumeMounts, "volume-mount", f.VolumeMounts, i18n.T("An existing pod volume to mount, as VOLUME:PATH or VOLUME:PATH:ro. Can be repeated."))
+}
+
+// addFilenameFlag adds --filename, for commands that do not copy an existing container.
+func (f *containerFlags) addFilenameFlag(cmd *cobra.Command) {
+	cmd.Flags().StringVarP(&f.Filename, "filename", "f", f.Filename, i18n.T("A YAML or JSON file that defines the container, in the format of a spec.containers entry. Use - for standard input. Other flags override the file."))
+}
+
+// container builds a container from the file, if there is one, and then applies the other flags.
+func (f *containerFlags) container(stdin io.Reader, command []string) (*corev1.Container, error) {
+	container := &corev1.Container{}
+	if f.Filename != "" {
+		data, err := f.read(stdin)
+		if err != nil {
+			return nil, err
+		}
+		if err := yaml.UnmarshalStrict(data, container); err != nil {
+			return nil, fmt.Errorf("%s is not a valid container definition: %w", f.Filename, err)
+		}
+	}
+	if err := f.applyTo(container, command); err != nil {
+		return nil, err
+	}
+	if container.Image == "" {
+		return nil, errors.New("--image is required")
+	}
+	return container, nil
+}
+
+func (f *containerFlags) read(stdin io.Reader) ([]byte, error) {
+	if f.Filename == "-" {
+		return io.ReadAll(stdin)
+	}
+	return os.ReadFile(f.Filename)
+}
+
+// applyTo applies the flags and the command to the container.
+func (f *containerFlags) applyTo(container *corev1.Container, command []string) error {
+	if f.Image != "" {
+		if !reference.ReferenceRegexp.MatchString(f.Image) {
+			return fmt.Errorf("invalid image name %q: %w", f.Image, reference.ErrReferenceInvalidFormat)
+		}
+		container.Image = f.Image
+	}
+	if len(command) > 0 {
+		container.Command, container.Args = command, nil
+	}
+
+	env, removed, _, err := cmdenv.ParseEnv(f.Env, nil)
+	if err != nil {
+		return err
+	}
+	container.Env = slices.DeleteFunc(container.Env, func(old corev1.EnvVar) bool {
+		return slices.Contains(removed, old.Name) || slices.ContainsFunc(env, func(e corev1.EnvVar) bool { return e.Name == old.Name })
+	})
+	container.Env = append(container.Env, env...)
+
+	for _, port := range f.Ports {
+		if !slices.ContainsFunc(container.Ports, func(p corev1.ContainerPort) bool { return p.ContainerPort == port }) {
+			container.Ports = append(container.Ports, corev1.ContainerPort{ContainerPort: port})
+		}
+	}
+	for _, mount := range f.VolumeMounts {
+		parts := strings.Split(mount, ":")
+		if len(parts) < 2 || len(parts) > 3 || len(parts) == 3 && parts[2] != "ro" {
+			return fmt.Errorf("invalid --volume-mount %q: expected VOLUME:PATH or VOLUME:PATH:ro", mount)
+		}
+		container.VolumeMounts = append(container.VolumeMounts, corev1.VolumeMount{Name: parts[0], MountPath: parts[1], ReadOnly: len(parts) == 3})
+	}
+	if err := setResources(&container.Resources.Requests, f.Requests, "--requests"); err != nil {
+		return err
+	}
+	return setResources(&container.Resources.Limits, f.Limits, "--limits")
+}
+
+func setResources(list *corev1.ResourceList, quantities map[string]string, flag string) error {
+	for name, value := range quantities {
+		quantity, err := resource.ParseQuantity(value)
+		if err != nil {
+			return fmt.Errorf("invalid %s %s=%s: %w", flag, name, value, err)
+		}
+		if *list == nil {
+			*list = corev1.ResourceList{}
+		}
+		(*list)[corev1.ResourceName(name)] = quantity
+	}
+	return nil
+}

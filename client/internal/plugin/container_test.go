@@ -1,0 +1,95 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package plugin
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/spf13/cobra"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
+)
+
+func TestContainerFlags(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "container.yaml")
+	if err := os.WriteFile(file, []byte("image: file\ncommand: [a]\nargs: [b]\nenv:\n- {name: A, value: file}\n- {name: B, value: file}\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	cpu := corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("100m")}
+	for name, tc := range map[string]struct {
+		flags     []string
+		command   []string
+		stdin     string
+		want      corev1.Container
+		wantError string // A substring of the error message.
+	}{
+		"image only": {flags: []string{"--image=i"}, want: corev1.Container{Image: "i"}},
+		"all flags": {
+			flags:   []string{"--image=i", "--env=A=1,2", "--env=B=", "--port=80,81", "--requests=cpu=100m", "--limits=cpu=100m", "--volume-mount=v:/v", "--volume-mount=w:/w:ro"},
+			command: []string{"sh", "-c", "x"},
+			want: corev1.Container{
+				Image: "i", Command: []string{"sh", "-c", "x"}, Env: []corev1.EnvVar{{Name: "A", Value: "1,2"}, {Name: "B"}},
+				Ports:        []corev1.ContainerPort{{ContainerPort: 80}, {ContainerPort: 81}},
+				Resources:    corev1.ResourceRequirements{Requests: cpu, Limits: cpu},
+				VolumeMounts: []corev1.VolumeMount{{Name: "v", MountPath: "/v"}, {Name: "w", MountPath: "/w", ReadOnly: true}},
+			},
+		},
+		"file": {
+			flags: []string{"-f", file},
+			want:  corev1.Container{Image: "file", Command: []string{"a"}, Args: []string{"b"}, Env: []corev1.EnvVar{{Name: "A", Value: "file"}, {Name: "B", Value: "file"}}},
+		},
+		"flags override the file": {
+			flags: []string{"-f", file, "--image=i", "--env=A=1", "--env=B-"}, command: []string{"c"},
+			want: corev1.Container{Image: "i", Command: []string{"c"}, Env: []corev1.EnvVar{{Name: "A", Value: "1"}}},
+		},
+		"standard input":                    {flags: []string{"-f", "-"}, stdin: `{"image": "stdin"}`, want: corev1.Container{Image: "stdin"}},
+		"no image":                          {wantError: "--image is required"},
+		"invalid image":                     {flags: []string{"--image=:"}, wantError: `invalid image name ":"`},
+		"unknown field":                     {flags: []string{"-f", "-"}, stdin: `{"img": "stdin"}`, wantError: `unknown field "img"`},
+		"invalid volume mount":              {flags: []string{"--image=i", "--volume-mount=v"}, wantError: `invalid --volume-mount "v": expected VOLUME:PATH`},
+		"invalid quantity":                  {flags: []string{"--image=i", "--limits=memory=much"}, wantError: "invalid --limits memory=much"},
+		"invalid environment variable name": {flags: []string{"--image=i", "--env=="}, wantError: `"" is not a valid key name`},
+	} {
+		t.Run(name, func(t *testing.T) {
+			flags := containerFlags{}
+			cmd := &cobra.Command{}
+			flags.addFlags(cmd)
+			flags.addFilenameFlag(cmd)
+			if err := cmd.ParseFlags(tc.flags); err != nil {
+				t.Fatal(err)
+			}
+			got, err := flags.container(strings.NewReader(tc.stdin), tc.command)
+			if tc.wantError != "" {
+				if err == nil || !strings.Contains(err.Error(), tc.wantError) {
+					t.Errorf("got error %v, want %q", err, tc.wantError)
+				}
+				return
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+			if diff := cmp.Diff(&tc.want, got); diff != "" {
+				t.Errorf("unexpected container (-want +got):\n%s", diff)
+			}
+		})
+	}
+}

@@ -1,0 +1,127 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package plugin
+
+import (
+	"strconv"
+	"testing"
+	"time"
+
+	"dynamic-containers/client/dynamiccontainers"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/watch"
+	"k8s.io/cli-runtime/pkg/genericiooptions"
+	"k8s.io/client-go/kubernetes/fake"
+	clienttesting "k8s.io/client-go/testing"
+	"k8s.io/component-helpers/podcontainers"
+)
+
+var (
+	unallocated = corev1.ContainerStatus{State: corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: corev1.ContainerReasonUnallocated}}}
+	running     = corev1.ContainerStatus{State: corev1.ContainerState{Running: &corev1.ContainerStateRunning{}}}
+	ready       = corev1.ContainerStatus{State: running.State, Ready: true}
+)
+
+func failing(reason, message string) corev1.ContainerStatus {
+	return corev1.ContainerStatus{State: corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: reason, Message: message}}}
+}
+
+func exited(code int32) corev1.ContainerStatus {
+	return corev1.ContainerStatus{State: corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{ExitCode: code, Reason: "Error"}}}
+}
+
+func newPod(containers ...string) *corev1.Pod {
+	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "p", UID: "uid", ResourceVersion: "1"}}
+	for _, name := range containers {
+		pod.Spec.Containers = append(pod.Spec.Containers, corev1.Container{Name: name, Image: name + ":1"})
+	}
+	return pod
+}
+
+// fakeNode is a fake client that simulates an API server and a kubelet with a single pod.
+type fakeNode struct {
+	*fake.Clientset
+	t *testing.T
+}
+
+// newFakeNode returns a fakeNode that reports the given statuses for each added container, one
+// status per second.
+func newFakeNode(t *testing.T, pod *corev1.Pod, statuses ...corev1.ContainerStatus) *fakeNode {
+	node := &fakeNode{Clientset: fake.NewClientset(pod), t: t}
+	start := time.Now()
+	original := pod.DeepCopy()
+	node.PrependWatchReactor("pods", func(action clienttesting.Action) (bool, watch.Interface, error) {
+		// The resource version starts at 1 and increases by 1 with each status update.
+		seen, err := strconv.Atoi(action.(clienttesting.WatchActionImpl).ListOptions.ResourceVersion)
+		if err != nil {
+			t.Error(err)
+		}
+		watcher := watch.NewRaceFreeFake()
+		go func() {
+			for i := seen - 1; i < len(statuses) && !watcher.IsStopped(); i++ {
+				time.Sleep(time.Until(start.Add(time.Duration(i+1) * time.Second)))
+				pod := node.pod()
+				pod.ResourceVersion = strconv.Itoa(i + 2)
+				for _, container := range pod.Spec.Containers {
+					if podcontainers.Find(original.Spec.Containers, container.Name) == nil {
+						status := statuses[i]
+						status.Name = container.Name
+						pod.Status.ContainerStatuses = append(pod.Status.ContainerStatuses, status)
+					}
+				}
+				watcher.Modify(pod)
+			}
+		}()
+		return true, watcher, nil
+	})
+	return node
+}
+
+// logs sets the response to log requests.
+func (n *fakeNode) logs(output string) {
+	n.PrependReactor("get", "pods", func(action clienttesting.Action) (bool, runtime.Object, error) {
+		return action.GetSubresource() == "log", &runtime.Unknown{Raw: []byte(output)}, nil
+	})
+}
+
+func (n *fakeNode) pod() *corev1.Pod {
+	pod, err := n.CoreV1().Pods("ns").Get(n.t.Context(), "p", metav1.GetOptions{})
+	if err != nil {
+		n.t.Error(err)
+		return &corev1.Pod{}
+	}
+	return pod.DeepCopy()
+}
+
+// containers returns the names of the containers in the pod spec.
+func (n *fakeNode) containers() []string {
+	var names []string
+	for _, container := range n.pod().Spec.Containers {
+		names = append(names, container.Name)
+	}
+	return names
+}
+
+// options returns updateOptions for the fake pod.
+func (n *fakeNode) options(streams genericiooptions.IOStreams) updateOptions {
+	options := newUpdateOptions(streams, 10*time.Second)
+	options.Client = dynamiccontainers.Client{Pods: n.CoreV1()}
+	options.Pod = n.pod()
+	return options
+}

@@ -1,0 +1,200 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package plugin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"dynamic-containers/client/dynamiccontainers"
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/cli-runtime/pkg/genericclioptions"
+	"k8s.io/cli-runtime/pkg/genericiooptions"
+	"k8s.io/component-helpers/podcontainers"
+	cmdutil "k8s.io/kubectl/pkg/cmd/util"
+	"k8s.io/kubectl/pkg/polymorphichelpers"
+	"k8s.io/kubectl/pkg/scheme"
+)
+
+// getPodTimeout is how long to wait for a workload that is specified as TYPE/NAME to have a pod.
+const getPodTimeout = 20 * time.Second
+
+// getPod returns the named pod, or one of the pods of a workload that is specified as TYPE/NAME.
+func getPod(f cmdutil.Factory, name string) (*corev1.Pod, error) {
+	namespace, _, err := f.ToRawKubeConfigLoader().Namespace()
+	if err != nil {
+		return nil, err
+	}
+	object, err := f.NewBuilder().
+		WithScheme(scheme.Scheme, scheme.Scheme.PrioritizedVersionsAllGroups()...).
+		NamespaceParam(namespace).DefaultNamespace().
+		ResourceNames("pods", name).
+		Do().Object()
+	if err != nil {
+		return nil, err
+	}
+	return polymorphichelpers.AttachablePodForObjectFn(f, object, getPodTimeout)
+}
+
+// updateOptions holds the options that are common to the commands that update a pod.
+type updateOptions struct {
+	genericiooptions.IOStreams
+	PrintFlags     *genericclioptions.PrintFlags
+	DryRunStrategy cmdutil.DryRunStrategy
+	Timeout        time.Duration
+
+	Client dynamiccontainers.Client
+	Pod    *corev1.Pod
+}
+
+func newUpdateOptions(streams genericiooptions.IOStreams, timeout time.Duration) updateOptions {
+	return updateOptions{
+		IOStreams:  streams,
+		PrintFlags: genericclioptions.NewPrintFlags("").WithTypeSetter(scheme.Scheme),
+		Timeout:    timeout,
+	}
+}
+
+// addFlags adds the flags that are common to the commands that update a pod.
+func (o *updateOptions) addFlags(cmd *cobra.Command, timeoutUsage string) {
+	cmd.Flags().DurationVar(&o.Timeout, "timeout", o.Timeout, timeoutUsage+" Zero means no timeout.")
+	cmdutil.AddFieldManagerFlagVar(cmd, &o.Client.FieldManager, "kubectl-dynamic")
+}
+
+// addOutputFlags adds the output and dry-run flags, for commands that print the pod.
+func (o *updateOptions) addOutputFlags(cmd *cobra.Command) {
+	o.PrintFlags.AddFlags(cmd)
+	cmdutil.AddDryRunFlag(cmd)
+}
+
+// complete creates the client and gets the pod.
+func (o *updateOptions) complete(f cmdutil.Factory, podName string) error {
+	clientset, err := f.KubernetesClientSet()
+	if err != nil {
+		return err
+	}
+	o.Client.Pods = clientset.CoreV1()
+	o.Pod, err = getPod(f, podName)
+	return err
+}
+
+// completeOutput parses the flags that addOutputFlags adds.
+func (o *updateOptions) completeOutput(cmd *cobra.Command) error {
+	// Reject an invalid output format before the pod is updated.
+	_, err := o.PrintFlags.ToPrinter()
+	if err != nil {
+		return err
+	}
+	o.DryRunStrategy, err = cmdutil.GetDryRunStrategy(cmd)
+	o.Client.DryRun = o.DryRunStrategy == cmdutil.DryRunServer
+	return err
+}
+
+// replace removes and adds containers in a single update. A client-side dry run returns a modified
+// copy of the pod instead.
+func (o *updateOptions) replace(ctx context.Context, removed []string, added ...corev1.Container) (*corev1.Pod, error) {
+	if o.DryRunStrategy == cmdutil.DryRunClient {
+		pod := o.Pod.DeepCopy()
+		isRemoved := func(c corev1.Container) bool { return slices.Contains(removed, c.Name) }
+		insertAt := slices.IndexFunc(pod.Spec.Containers, isRemoved)
+		pod.Spec.Containers = slices.DeleteFunc(pod.Spec.Containers, isRemoved)
+		if insertAt < 0 {
+			insertAt = len(pod.Spec.Containers)
+		}
+		pod.Spec.Containers = slices.Insert(pod.Spec.Containers, insertAt, added...)
+		return pod, nil
+	}
+	pod, err := o.Client.Replace(ctx, o.Pod, removed, added...)
+	return pod, withHint(err, o.Pod)
+}
+
+// mayHaveAdded returns true if the request that returned err added the container, or might have
+// added it before the response was lost.
+func (o *updateOptions) mayHaveAdded(name string, err error) bool {
+	return err == nil || !dynamiccontainers.IsRejected(err) && podcontainers.Find(o.Pod.Spec.Containers, name) == nil
+}
+
+// wait waits up to --timeout for the milestone, and reports progress if the wait is long.
+func (o *updateOptions) wait(ctx context.Context, pod *corev1.Pod, name string, milestone dynamiccontainers.Milestone) (*corev1.Pod, error) {
+	if o.Timeout > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeoutCause(ctx, o.Timeout, fmt.Errorf("timed out after %v", o.Timeout))
+		defer cancel()
+	}
+	progress := newProgress(o.ErrOut)
+	defer progress.stop()
+	return o.Client.Wait(ctx, pod, name, func(pod *corev1.Pod, name string) (bool, error) {
+		progress.report(name, podcontainers.Explain(pod, name))
+		return milestone(pod, name)
+	})
+}
+
+// print prints the pod in the requested output format. The default is the pod name followed by the
+// formatted message.
+func (o *updateOptions) print(pod *corev1.Pod, format string, args ...any) error {
+	o.PrintFlags.NamePrintFlags.Operation = fmt.Sprintf(format, args...)
+	printer, err := cmdutil.PrintFlagsWithDryRunStrategy(o.PrintFlags, o.DryRunStrategy).ToPrinter()
+	if err != nil {
+		return err
+	}
+	return printer.PrintObj(pod, o.Out)
+}
+
+// withHint appends a suggested fix to API errors that do not include one.
+func withHint(err error, pod *corev1.Pod) error {
+	var status *apierrors.StatusError
+	if !errors.As(err, &status) {
+		return err
+	}
+	hinted := *status
+	switch {
+	case apierrors.IsForbidden(err) && strings.Contains(status.ErrStatus.Message, `cannot patch resource "pods/dynamic"`):
+		hinted.ErrStatus.Message += "; by default, only roles with wildcard permissions allow this; ask your cluster administrator to grant the patch verb on pods/dynamic"
+	case apierrors.IsAlreadyExists(err):
+		hinted.ErrStatus.Message += fmt.Sprintf(" in pod %s; use another name", pod.Name)
+	default:
+		return err
+	}
+	return &hinted
+}
+
+// findContainer returns the named regular container, or an error that lists the valid names.
+func findContainer(pod *corev1.Pod, name string) (*corev1.Container, error) {
+	if container := podcontainers.Find(pod.Spec.Containers, name); container != nil {
+		return container, nil
+	}
+	var names []string
+	for _, container := range pod.Spec.Containers {
+		names = append(names, container.Name)
+	}
+	return nil, fmt.Errorf("pod %s has no container %q; valid names: %s", pod.Name, name, strings.Join(names, ", "))
+}
+
+// splitCommand returns the arguments before and after "--".
+func splitCommand(cmd *cobra.Command, args []string) ([]string, []string) {
+	if dash := cmd.ArgsLenAtDash(); dash >= 0 {
+		return args[:dash], args[dash:]
+	}
+	return args, nil
+}

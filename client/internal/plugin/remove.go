@@ -1,0 +1,121 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package plugin
+
+import (
+	"context"
+	"errors"
+	"math"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"dynamic-containers/client/dynamiccontainers"
+	"k8s.io/cli-runtime/pkg/genericiooptions"
+	cmdutil "k8s.io/kubectl/pkg/cmd/util"
+	"k8s.io/kubectl/pkg/util/i18n"
+	"k8s.io/kubectl/pkg/util/templates"
+)
+
+var (
+	removeLong = templates.LongDesc(i18n.T(`
+		Remove containers from a running pod.
+
+		The kubelet terminates the containers gracefully, using the pod's termination grace period. It retains the statuses
+		and logs of up to ten removed containers.`))
+
+	removeExample = templates.Examples(i18n.T(`
+		# Remove the container shell from the pod web
+		kubectl dynamic remove web shell
+
+		# Remove two containers in a single update, and wait for them to terminate
+		kubectl dynamic remove web worker-1 worker-2 --wait`))
+)
+
+// RemoveOptions holds the options for "kubectl dynamic remove".
+type RemoveOptions struct {
+	updateOptions
+	Wait bool
+
+	Names []string
+}
+
+// NewRemoveOptions returns RemoveOptions with default values.
+func NewRemoveOptions(streams genericiooptions.IOStreams) *RemoveOptions {
+	return &RemoveOptions{updateOptions: newUpdateOptions(streams, 5*time.Minute)}
+}
+
+// NewCmdRemove returns the "kubectl dynamic remove" command.
+func NewCmdRemove(f cmdutil.Factory, streams genericiooptions.IOStreams) *cobra.Command {
+	o := NewRemoveOptions(streams)
+	cmd := &cobra.Command{
+		Use:                   "remove (POD | TYPE/NAME) CONTAINER...",
+		DisableFlagsInUseLine: true,
+		Short:                 i18n.T("Remove containers from a running pod"),
+		Long:                  removeLong,
+		Example:               removeExample,
+		ValidArgsFunction:     podAndContainersCompletionFunc(f, math.MaxInt),
+		Run: func(cmd *cobra.Command, args []string) {
+			cmdutil.CheckErr(o.Complete(f, cmd, args))
+			cmdutil.CheckErr(o.Run(cmd.Context()))
+		},
+	}
+	cmd.Flags().BoolVar(&o.Wait, "wait", o.Wait, i18n.T("If true, wait for the containers to terminate."))
+	o.updateOptions.addFlags(cmd, "The length of time to wait for each container to terminate when --wait is set.")
+	o.updateOptions.addOutputFlags(cmd)
+	return cmd
+}
+
+// Complete parses the arguments and gets the pod.
+func (o *RemoveOptions) Complete(f cmdutil.Factory, cmd *cobra.Command, args []string) error {
+	if len(args) < 2 {
+		return cmdutil.UsageErrorf(cmd, "a pod and at least one container name are required")
+	}
+	o.Names = args[1:]
+	if err := o.completeOutput(cmd); err != nil {
+		return err
+	}
+	if o.Wait && o.DryRunStrategy != cmdutil.DryRunNone {
+		return errors.New("--wait cannot be used with --dry-run")
+	}
+	return o.complete(f, args[0])
+}
+
+// Run removes the containers.
+func (o *RemoveOptions) Run(ctx context.Context) error {
+	for _, name := range o.Names {
+		if _, err := findContainer(o.Pod, name); err != nil {
+			return err
+		}
+	}
+	pod, err := o.replace(ctx, o.Names)
+	if err != nil {
+		return err
+	}
+	if o.Wait {
+		for _, name := range o.Names {
+			if pod, err = o.wait(ctx, pod, name, dynamiccontainers.Removed); err != nil {
+				return err
+			}
+		}
+	}
+	if len(o.Names) == 1 {
+		return o.print(pod, "container %s removed", o.Names[0])
+	}
+	return o.print(pod, "containers %s removed", strings.Join(o.Names, ", "))
+}

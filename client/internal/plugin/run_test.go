@@ -1,0 +1,271 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package plugin
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net/url"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/cli-runtime/pkg/genericiooptions"
+	restclient "k8s.io/client-go/rest"
+	clienttesting "k8s.io/client-go/testing"
+	"k8s.io/client-go/tools/remotecommand"
+	"k8s.io/kubectl/pkg/scheme"
+	uexec "k8s.io/utils/exec"
+)
+
+// closedPipe simulates stdout after the reader, such as "head", has exited.
+type closedPipe struct{}
+
+func (closedPipe) Write([]byte) (int, error) { return 0, syscall.EPIPE }
+
+// TestRunWithoutPermissionForLogs validates that the command warns and finishes promptly if the
+// user is not allowed to read logs.
+func TestRunWithoutPermissionForLogs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		node := newFakeNode(t, newPod("main"), exited(0))
+		node.PrependReactor("get", "pods", func(action clienttesting.Action) (bool, runtime.Object, error) {
+			return action.GetSubresource() == "log", nil, apierrors.NewForbidden(corev1.Resource("pods"), "p", errors.New(`User "u" cannot get resource "pods/log"`))
+		})
+		streams, _, _, errOut := genericiooptions.NewTestIOStreams()
+		o := NewRunOptions(streams)
+		o.updateOptions = node.options(streams)
+		o.Container = &corev1.Container{Name: "w", Image: "image"}
+		start := time.Now()
+		if err := o.Run(t.Context()); err != nil {
+			t.Error(err)
+		}
+		if took := time.Since(start); took > 5*time.Second {
+			t.Errorf("Run took %v, want at most 5s", took)
+		}
+		if !strings.Contains(errOut.String(), "cannot get resource") {
+			t.Errorf("got warnings %q, want a warning that explains the missing output", errOut)
+		}
+	})
+}
+
+// TestRunWhenAllUpdatesFail validates that the command fails promptly if an unavailable webhook
+// blocks both the addition and the removal.
+func TestRunWhenAllUpdatesFail(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		node := newFakeNode(t, newPod("main"))
+		down := apierrors.NewInternalError(errors.New("failed calling webhook"))
+		node.PrependReactor("patch", "pods", func(clienttesting.Action) (bool, runtime.Object, error) { return true, nil, down })
+		streams, _, _, errOut := genericiooptions.NewTestIOStreams()
+		o := NewRunOptions(streams)
+		o.updateOptions = node.options(streams)
+		o.Container = &corev1.Container{Name: "w", Image: "image"}
+		start := time.Now()
+		if err := o.Run(t.Context()); !errors.Is(err, down) {
+			t.Errorf("got error %v, want %v", err, down)
+		}
+		if took := time.Since(start); took > 5*time.Second {
+			t.Errorf("Run took %v, want at most 5s", took)
+		}
+		if errOut.String() != "" {
+			t.Errorf("got warnings %q", errOut)
+		}
+	})
+}
+
+// TestRunWithBlockedReader validates that the command keeps reading logs, and can be interrupted,
+// while writes to stdout block.
+func TestRunWithBlockedReader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		node := newFakeNode(t, newPod("main"), running)
+		start := time.Now()
+		node.PrependReactor("get", "pods", func(action clienttesting.Action) (bool, runtime.Object, error) {
+			line := time.Now().Format(time.RFC3339Nano) + " " + time.Since(start).String() + "\n"
+			return action.GetSubresource() == "log", &runtime.Unknown{Raw: []byte(line)}, nil
+		})
+		reader, writer := io.Pipe()
+		defer reader.Close() //nolint:errcheck
+		o := NewRunOptions(genericiooptions.IOStreams{Out: writer, ErrOut: io.Discard})
+		o.updateOptions = node.options(o.IOStreams)
+		o.Container = &corev1.Container{Name: "w", Image: "image"}
+		ctx, interrupt := context.WithCancel(t.Context())
+		go o.Run(ctx) //nolint:errcheck
+
+		time.Sleep(10 * time.Second)
+		const want = "1s\n2s\n3s\n"
+		got := make([]byte, len(want))
+		if _, err := io.ReadFull(reader, got); err != nil || string(got) != want {
+			t.Errorf("got output %q and error %v, want %q", got, err, want)
+		}
+		interrupt()
+		synctest.Wait()
+		if got := node.containers(); !slices.Equal(got, []string{"main"}) {
+			t.Errorf("the pod has containers %v", got)
+		}
+	})
+}
+
+func TestRun(t *testing.T) {
+	for name, tc := range map[string]struct {
+		statuses []corev1.ContainerStatus
+		keep     bool
+		// interruptAfter, if nonzero, is the delay after which the command is interrupted.
+		interruptAfter time.Duration
+		out            io.Writer
+		wantExitCode   int
+		wantError      string // A substring of the error message.
+		wantProgress   string
+		wantOutput     string
+		wantContainers []string
+	}{
+		"container succeeds": {statuses: []corev1.ContainerStatus{running, exited(0)}, wantOutput: "hello\n"},
+		"container fails":    {statuses: []corev1.ContainerStatus{running, exited(7)}, wantExitCode: 7, wantError: "container w terminated with exit code 7: Error", wantOutput: "hello\n"},
+		"container exits before it is reported as running": {statuses: []corev1.ContainerStatus{exited(7)}, wantExitCode: 7, wantOutput: "hello\n"},
+		"container is not removed with --rm=false":         {statuses: []corev1.ContainerStatus{exited(0)}, keep: true, wantOutput: "hello\n", wantContainers: []string{"main", "w"}},
+		"image does not exist":                             {statuses: []corev1.ContainerStatus{failing("ErrImagePull", "manifest unknown")}, wantError: `container "w" failed: ErrImagePull: manifest unknown`},
+		"container is never allocated": {
+			statuses: []corev1.ContainerStatus{unallocated}, wantError: `timed out after 10s while waiting for container "w": Unallocated`,
+			wantProgress: "waiting for container w: Unallocated\n",
+		},
+		"interrupted while the container is waiting":   {statuses: []corev1.ContainerStatus{unallocated}, interruptAfter: 1500 * time.Millisecond, wantError: "canceled"},
+		"interrupted while the container is running":   {statuses: []corev1.ContainerStatus{running}, interruptAfter: 3 * time.Second, wantError: "canceled", wantOutput: "hello\n"},
+		"stdout closed while the container is running": {statuses: []corev1.ContainerStatus{running}, interruptAfter: time.Minute, out: closedPipe{}, wantError: "failed to write output: broken pipe"},
+		"stdout closed after the container exits":      {statuses: []corev1.ContainerStatus{exited(0)}, out: closedPipe{}, wantError: "failed to write output: broken pipe"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				node := newFakeNode(t, newPod("main"), tc.statuses...)
+				node.logs("2026-01-01T00:00:00.000000001Z hello\n")
+				streams, _, out, errOut := genericiooptions.NewTestIOStreams()
+				if tc.out != nil {
+					streams.Out = tc.out
+				}
+				o := NewRunOptions(streams)
+				o.updateOptions = node.options(streams)
+				o.Container = &corev1.Container{Name: "w", Image: "image"}
+				o.Remove = !tc.keep
+
+				ctx, cancel := context.WithCancel(t.Context())
+				defer cancel()
+				if tc.interruptAfter > 0 {
+					time.AfterFunc(tc.interruptAfter, cancel)
+				}
+				err := o.Run(ctx)
+				var exit uexec.CodeExitError
+				if errors.As(err, &exit); exit.Code != tc.wantExitCode {
+					t.Errorf("got exit code %d, want %d", exit.Code, tc.wantExitCode)
+				}
+				if (err != nil) != (tc.wantError != "" || tc.wantExitCode != 0) || err != nil && !strings.Contains(err.Error(), tc.wantError) {
+					t.Errorf("got error %v, want %q", err, tc.wantError)
+				}
+				if out.String() != tc.wantOutput {
+					t.Errorf("got output %q, want %q", out, tc.wantOutput)
+				}
+				if errOut.String() != tc.wantProgress {
+					t.Errorf("got progress %q, want %q", errOut, tc.wantProgress)
+				}
+				if tc.wantContainers == nil {
+					tc.wantContainers = []string{"main"}
+				}
+				if got := node.containers(); !slices.Equal(got, tc.wantContainers) {
+					t.Errorf("the pod has containers %v, want %v", got, tc.wantContainers)
+				}
+			})
+		})
+	}
+}
+
+// fakeAttach reads all of stdin, or returns err if it is set.
+type fakeAttach struct {
+	url   string
+	tty   bool
+	stdin string
+	err   error
+}
+
+func (a *fakeAttach) Attach(url *url.URL, _ *restclient.Config, stdin io.Reader, stdout, stderr io.Writer, _ bool, _ remotecommand.TerminalSizeQueue) error {
+	a.url = url.String()
+	if !a.tty && (stdout != nil || stderr != nil) {
+		return errors.New("stdout and stderr must not be attached without a TTY")
+	}
+	if a.err != nil {
+		return a.err
+	}
+	data, err := io.ReadAll(stdin)
+	a.stdin = string(data)
+	return err
+}
+
+func TestRunPassesStdin(t *testing.T) {
+	for name, tc := range map[string]struct {
+		statuses  []corev1.ContainerStatus
+		tty       bool
+		attachErr error
+		wantStdin string
+		wantError string // A substring of the error message.
+	}{
+		"container reads stdin":              {statuses: []corev1.ContainerStatus{running, exited(0)}, wantStdin: "input"},
+		"container exits before attach":      {statuses: []corev1.ContainerStatus{running, exited(0)}, attachErr: errors.New("not running")},
+		"attach forbidden":                   {statuses: []corev1.ContainerStatus{running}, attachErr: errors.New("forbidden"), wantError: "failed to forward stdin: forbidden"},
+		"TTY, container reads stdin":         {tty: true, statuses: []corev1.ContainerStatus{running, exited(0)}, wantStdin: "input"},
+		"TTY, container exits before attach": {tty: true, statuses: []corev1.ContainerStatus{running, exited(0)}, attachErr: errors.New("not running")},
+		"TTY, attach forbidden":              {tty: true, statuses: []corev1.ContainerStatus{running}, attachErr: errors.New("forbidden"), wantError: "failed to attach the terminal: forbidden"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				node := newFakeNode(t, newPod("main"), tc.statuses...)
+				streams, in, _, _ := genericiooptions.NewTestIOStreams()
+				in.WriteString("input")
+				attach := &fakeAttach{tty: tc.tty, err: tc.attachErr}
+				o := NewRunOptions(streams)
+				o.updateOptions = node.options(streams)
+				o.Attach = attach
+				o.Config = &restclient.Config{Host: "http://localhost", APIPath: "/api", ContentConfig: restclient.ContentConfig{
+					GroupVersion: &corev1.SchemeGroupVersion, NegotiatedSerializer: scheme.Codecs,
+				}}
+				o.Container = &corev1.Container{Name: "w", Image: "image", Stdin: true, TTY: tc.tty}
+				o.Stdin, o.TTY = true, tc.tty
+
+				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+				defer cancel()
+				err := o.Run(ctx)
+				if (err != nil) != (tc.wantError != "") || err != nil && !strings.Contains(err.Error(), tc.wantError) {
+					t.Errorf("got error %v, want %q", err, tc.wantError)
+				}
+				if attach.stdin != tc.wantStdin {
+					t.Errorf("got stdin %q, want %q", attach.stdin, tc.wantStdin)
+				}
+				want := "/api/v1/namespaces/ns/pods/p/attach?container=w&stdin=true"
+				if tc.tty {
+					want = "/api/v1/namespaces/ns/pods/p/attach?container=w&stderr=true&stdin=true&stdout=true"
+				}
+				if !strings.HasSuffix(attach.url, want) {
+					t.Errorf("attached to %s, want %s", attach.url, want)
+				}
+				if got := node.containers(); !slices.Equal(got, []string{"main"}) {
+					t.Errorf("the pod has containers %v", got)
+				}
+			})
+		})
+	}
+}

@@ -1,0 +1,240 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package plugin
+
+import (
+	"errors"
+	"regexp"
+	"strings"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/util/intstr"
+	"k8s.io/apimachinery/pkg/util/validation/field"
+	"k8s.io/cli-runtime/pkg/genericiooptions"
+	clienttesting "k8s.io/client-go/testing"
+)
+
+func TestSwap(t *testing.T) {
+	for name, tc := range map[string]struct {
+		statuses       []corev1.ContainerStatus
+		inPlace        bool
+		rejected       bool   // The API server rejects the removal of the old container.
+		lost           bool   // The response to the removal is lost, and the retry is rejected.
+		removedByOther string // Another client removes this container before the first status update.
+		wantContainers string // A regular expression.
+		wantOutput     string
+		wantError      string // A regular expression.
+	}{
+		"new container becomes ready":           {statuses: []corev1.ContainerStatus{running, ready}, wantContainers: "new main", wantOutput: "pod/p container old replaced by new\n"},
+		"in place, new container becomes ready": {statuses: []corev1.ContainerStatus{running, ready}, inPlace: true, wantContainers: "new main", wantOutput: "pod/p container old replaced by new\n"},
+		"in place, new container fails once":    {statuses: []corev1.ContainerStatus{exited(1), ready}, inPlace: true, wantContainers: "new main", wantOutput: "pod/p container old replaced by new\n"},
+		"new container fails": {
+			statuses: []corev1.ContainerStatus{running, exited(1)}, wantContainers: "old main",
+			wantError: `exit code 1 \(Error\) before it was ready\nContainer new was removed; container old keeps running$`,
+		},
+		"in place, new container fails": {
+			statuses: []corev1.ContainerStatus{failing("ErrImagePull", "")}, inPlace: true, wantContainers: "old-..... main",
+			wantError: `ErrImagePull\nContainer new was removed; container old-..... was added as a copy of old$`,
+		},
+		"removal of the old container is rejected": {
+			statuses: []corev1.ContainerStatus{running, ready}, rejected: true, wantContainers: "old main",
+			wantError: `the downward API references its resources\nContainer new was removed; container old keeps running$`,
+		},
+		"response to the removal is lost and the retry is rejected": {
+			statuses: []corev1.ContainerStatus{running, ready}, lost: true, wantContainers: "new main",
+			wantOutput: "pod/p container old replaced by new\n",
+		},
+		"another client replaces the old container": {
+			statuses: []corev1.ContainerStatus{running, ready}, removedByOther: "old", wantContainers: "main new",
+			wantError: `^container new is ready, but another client removed or replaced old`,
+		},
+		"another client removes the old container and the new container fails": {
+			statuses: []corev1.ContainerStatus{exited(1)}, removedByOther: "old", wantContainers: "main", wantError: `container old is also missing`,
+		},
+		"in place, another client removes the new container": {
+			statuses: []corev1.ContainerStatus{running}, inPlace: true, removedByOther: "new", wantContainers: "main", wantError: `container old is also missing`,
+		},
+		"new container times out": {statuses: []corev1.ContainerStatus{running}, wantContainers: "old main", wantError: `timed out after 10s`},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				node := newFakeNode(t, newPod("old", "main"), tc.statuses...)
+				patches := 0
+				node.PrependReactor("patch", "pods", func(action clienttesting.Action) (bool, runtime.Object, error) {
+					if patches++; tc.lost && patches == 2 {
+						_, _, err := clienttesting.ObjectReaction(node.Tracker())(action)
+						return true, nil, errors.Join(err, syscall.ECONNRESET)
+					}
+					patch := string(action.(clienttesting.PatchAction).GetPatch())
+					rejected := tc.rejected && strings.Contains(patch, `"value":"old"`) || tc.lost && patches == 3
+					return rejected, nil, apierrors.NewInvalid(corev1.SchemeGroupVersion.WithKind("Pod").GroupKind(), "p", field.ErrorList{
+						field.Forbidden(field.NewPath("spec", "containers"), "the downward API references its resources"),
+					})
+				})
+				streams, _, out, _ := genericiooptions.NewTestIOStreams()
+				o := NewSwapOptions(streams)
+				o.updateOptions = node.options(streams)
+				o.InPlace = tc.inPlace
+				o.Old = &o.Pod.Spec.Containers[0]
+				o.New = &corev1.Container{Name: "new", Image: "image"}
+
+				if tc.removedByOther != "" {
+					time.AfterFunc(time.Millisecond, func() {
+						if _, err := o.Client.Remove(t.Context(), o.Pod, tc.removedByOther); err != nil {
+							t.Error(err)
+						}
+					})
+				}
+				err := o.Run(t.Context())
+				if (err != nil) != (tc.wantError != "") || err != nil && !regexp.MustCompile(tc.wantError).MatchString(err.Error()) {
+					t.Errorf("got error %v, want %q", err, tc.wantError)
+				}
+				if out.String() != tc.wantOutput {
+					t.Errorf("got output %q, want %q", out, tc.wantOutput)
+				}
+				if got := strings.Join(node.containers(), " "); !regexp.MustCompile("^" + tc.wantContainers + "$").MatchString(got) {
+					t.Errorf("the pod has containers %s, want %s", got, tc.wantContainers)
+				}
+				for _, container := range node.pod().Spec.Containers {
+					if strings.HasPrefix(container.Name, "old") && container.Image != "old:1" {
+						t.Errorf("container %s has image %s", container.Name, container.Image)
+					}
+				}
+			})
+		})
+	}
+}
+
+func TestSwapDoesNotWaitForARemovedContainer(t *testing.T) {
+	pod := newPod("main")
+	pod.Status.ContainerStatuses = []corev1.ContainerStatus{{Name: "new", State: running.State}}
+	if _, err := (&SwapOptions{InPlace: true}).ready(pod, "new"); err == nil {
+		t.Error("got no error for a removed container, want a failure")
+	}
+}
+
+func TestSwapInPlaceRequiresRollback(t *testing.T) {
+	node := newFakeNode(t, newPod("old", "main"))
+	node.PrependReactor("patch", "pods", func(action clienttesting.Action) (bool, runtime.Object, error) {
+		patch := action.(clienttesting.PatchActionImpl)
+		if len(patch.PatchOptions.DryRun) == 0 {
+			t.Errorf("got a patch that is not a dry run: %s", patch.Patch)
+		}
+		if strings.Contains(string(patch.Patch), "old:1") {
+			return true, nil, apierrors.NewForbidden(corev1.Resource("pods"), "p", errors.New("the image is no longer allowed"))
+		}
+		return true, newPod("new", "main"), nil
+	})
+	o := &SwapOptions{updateOptions: node.options(genericiooptions.NewTestIOStreamsDiscard()), InPlace: true, New: &corev1.Container{Name: "new"}}
+	o.Old = &o.Pod.Spec.Containers[0]
+	if err := o.checkRollback(t.Context()); err == nil || !strings.Contains(err.Error(), "could not be restored") {
+		t.Errorf("got error %v", err)
+	}
+}
+
+func TestValidateSwap(t *testing.T) {
+	named := corev1.Container{Name: "old", Ports: []corev1.ContainerPort{{Name: "metrics", ContainerPort: 9100}}}
+	unnamed := corev1.Container{Name: "old", Ports: []corev1.ContainerPort{{ContainerPort: 9100}}}
+	probed := corev1.Container{Name: "old", ReadinessProbe: &corev1.Probe{ProbeHandler: corev1.ProbeHandler{GRPC: &corev1.GRPCAction{Port: 80}}}}
+	for name, tc := range map[string]struct {
+		old                    corev1.Container
+		hostNetwork, inPlace   bool
+		wantError, wantWarning string
+	}{
+		"named port":                     {old: named},
+		"named port with host network":   {old: named, hostNetwork: true, wantError: "Services would permanently lose the named port metrics"},
+		"unnamed port with host network": {old: unnamed, hostNetwork: true, wantWarning: "port 9100"},
+		"probed port":                    {old: probed, wantError: "use --in-place"},
+		"probed port, in place":          {old: probed, inPlace: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			streams, _, _, warnings := genericiooptions.NewTestIOStreams()
+			o := NewSwapOptions(streams)
+			o.Pod, o.Old, o.InPlace = newPod("old"), &tc.old, tc.inPlace
+			o.Pod.Spec.HostNetwork = tc.hostNetwork
+			if err := o.Validate(); (err != nil) != (tc.wantError != "") || err != nil && !strings.Contains(err.Error(), tc.wantError) {
+				t.Errorf("got error %v, want %q", err, tc.wantError)
+			}
+			if got := warnings.String(); (got != "") != (tc.wantWarning != "") || !strings.Contains(got, tc.wantWarning) {
+				t.Errorf("got warnings %q, want %q", got, tc.wantWarning)
+			}
+		})
+	}
+}
+
+func TestCopyAs(t *testing.T) {
+	limitOf := func(container string) *corev1.EnvVarSource {
+		return &corev1.EnvVarSource{ResourceFieldRef: &corev1.ResourceFieldSelector{ContainerName: container, Resource: "limits.cpu"}}
+	}
+	old := &corev1.Container{
+		Name:  "old",
+		Ports: []corev1.ContainerPort{{ContainerPort: 9100, HostPort: 9100}},
+		Env: []corev1.EnvVar{
+			{Name: "VALUE", Value: "old"}, {Name: "OWN_LIMIT", ValueFrom: limitOf("old")}, {Name: "OTHER_LIMIT", ValueFrom: limitOf("main")},
+		},
+	}
+	for name, tc := range map[string]struct {
+		hostNetwork bool
+		wantPorts   []corev1.ContainerPort
+	}{
+		"pod network":  {wantPorts: old.Ports},
+		"host network": {hostNetwork: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			want := &corev1.Container{
+				Name: "new", Ports: tc.wantPorts,
+				Env: []corev1.EnvVar{
+					{Name: "VALUE", Value: "old"}, {Name: "OWN_LIMIT", ValueFrom: limitOf("new")}, {Name: "OTHER_LIMIT", ValueFrom: limitOf("main")},
+				},
+			}
+			before := old.DeepCopy()
+			got := copyAs("new", old, &corev1.Pod{Spec: corev1.PodSpec{HostNetwork: tc.hostNetwork}})
+			if diff := cmp.Diff(want, got); diff != "" {
+				t.Errorf("unexpected copy (-want +got):\n%s", diff)
+			}
+			if diff := cmp.Diff(before, old); diff != "" {
+				t.Errorf("the original has changed (-before +after):\n%s", diff)
+			}
+		})
+	}
+}
+
+func TestProbedPort(t *testing.T) {
+	port := intstr.FromString("http")
+	for name, tc := range map[string]struct {
+		handler corev1.ProbeHandler
+		want    string
+	}{
+		"exec": {handler: corev1.ProbeHandler{Exec: &corev1.ExecAction{}}},
+		"http": {handler: corev1.ProbeHandler{HTTPGet: &corev1.HTTPGetAction{Port: port}}, want: "http"},
+		"tcp":  {handler: corev1.ProbeHandler{TCPSocket: &corev1.TCPSocketAction{Port: port}}, want: "http"},
+		"grpc": {handler: corev1.ProbeHandler{GRPC: &corev1.GRPCAction{Port: 80}}, want: "80"},
+	} {
+		container := &corev1.Container{ReadinessProbe: &corev1.Probe{}, LivenessProbe: &corev1.Probe{ProbeHandler: tc.handler}}
+		if got := probedPort(container); got != tc.want {
+			t.Errorf("%s: got port %q, want %q", name, got, tc.want)
+		}
+	}
+}
