@@ -15,8 +15,8 @@ limitations under the License.
 */
 
 // Package dynamiccontainers is a client for the pods/dynamic subresource. Controllers and tools use
-// it to add and remove regular containers in running pods and to wait for the result. To interpret
-// container statuses, use k8s.io/component-helpers/podcontainers.
+// it to add and remove regular containers in running pods and to wait for the result. It works with
+// this project's Kubernetes 1.37 and with Kubernetes 1.38.
 //
 // A controller calls Apply with a separate field manager for each unit of work in a pod, such as a
 // warm pool claim or a job step:
@@ -26,7 +26,7 @@ limitations under the License.
 //	...
 //	pod, err = step.Wait(ctx, pod, name, dynamiccontainers.Exited)
 //	...
-//	exit := dynamiccontainers.LastExit(podcontainers.FindStatus(pod, name))
+//	exit := dynamiccontainers.LastExit(dynamiccontainers.FindStatus(pod, name))
 //	_, err = step.Apply(ctx, pod) // Removes the field manager's containers.
 package dynamiccontainers
 
@@ -49,7 +49,6 @@ import (
 	corev1ac "k8s.io/client-go/applyconfigurations/core/v1"
 	corev1client "k8s.io/client-go/kubernetes/typed/core/v1"
 	"k8s.io/client-go/util/retry"
-	"k8s.io/component-helpers/podcontainers"
 )
 
 // ErrNotServed is returned if the API server does not serve the pods/dynamic subresource.
@@ -156,7 +155,7 @@ func (c Client) Replace(ctx context.Context, pod *v1.Pod, names []string, contai
 			}
 		}
 		for _, name := range names {
-			if len(containers) > 0 && podcontainers.Find(current.Spec.Containers, name) == nil {
+			if len(containers) > 0 && FindContainer(current.Spec.Containers, name) == nil {
 				return apierrors.NewNotFound(v1.Resource("containers"), name)
 			}
 		}
@@ -169,7 +168,7 @@ func (c Client) Replace(ctx context.Context, pod *v1.Pod, names []string, contai
 	}
 	if current, getErr := c.get(ctx, pod); getErr == nil {
 		for i := range containers {
-			if name := containers[i].Name; !slices.Contains(names, name) && podcontainers.Find(current.Spec.Containers, name) != nil {
+			if name := containers[i].Name; !slices.Contains(names, name) && FindContainer(current.Spec.Containers, name) != nil {
 				return nil, apierrors.NewAlreadyExists(v1.Resource("containers"), name)
 			}
 		}
@@ -205,7 +204,7 @@ func replacementPatch(pod *v1.Pod, removed []string, added []v1.Container) []jso
 	}
 	// Iterate backward so that the lower indices stay valid.
 	for i, name := range slices.Backward(slices.Clone(currentNames)) {
-		if slices.Contains(removed, name) && podcontainers.Find(added, name) == nil {
+		if slices.Contains(removed, name) && FindContainer(added, name) == nil {
 			operations = append(operations, jsonPatchOperation{Op: "remove", Path: path(i)})
 			currentNames = slices.Delete(currentNames, i, i+1)
 		}
@@ -282,7 +281,7 @@ func GenerateName(pod *v1.Pod, prefix string) string {
 	prefix = prefix[:min(len(prefix), validation.DNS1123LabelMaxLength-randomLength)]
 	for {
 		name := prefix + rand.String(randomLength)
-		if podcontainers.Find(pod.Spec.Containers, name) == nil && podcontainers.FindStatus(pod, name) == nil {
+		if FindContainer(pod.Spec.Containers, name) == nil && FindStatus(pod, name) == nil {
 			return name
 		}
 	}

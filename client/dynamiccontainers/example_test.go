@@ -20,10 +20,11 @@ import (
 	"context"
 	"fmt"
 
-	"dynamic-containers/client/dynamiccontainers"
 	v1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes/fake"
+
+	"dynamic-containers/client/dynamiccontainers"
 )
 
 // Two controllers manage containers in the same pod without coordination. Each controller applies

@@ -29,7 +29,6 @@ import (
 	"k8s.io/apimachinery/pkg/watch"
 	"k8s.io/client-go/tools/cache"
 	watchtools "k8s.io/client-go/tools/watch"
-	"k8s.io/component-helpers/podcontainers"
 	"k8s.io/utils/ptr"
 )
 
@@ -81,7 +80,7 @@ func (c Client) Wait(ctx context.Context, pod *v1.Pod, name string, milestone Mi
 		}
 		if ctx.Err() != nil && err != nil {
 			err = fmt.Errorf("%w while waiting for container %q", context.Cause(ctx), name)
-			if explanation := podcontainers.Explain(pod, name); explanation != "" {
+			if explanation := Explain(pod, name); explanation != "" {
 				err = fmt.Errorf("%w: %s", err, explanation)
 			}
 		}
@@ -118,7 +117,7 @@ func (f *Failure) Error() string {
 
 // Started is the milestone for a container that is running or has run.
 func Started(pod *v1.Pod, name string) (bool, error) {
-	status := podcontainers.FindStatus(pod, name)
+	status := FindStatus(pod, name)
 	if status != nil && (status.State.Running != nil || hasRun(status)) {
 		return true, nil
 	}
@@ -128,7 +127,7 @@ func Started(pod *v1.Pod, name string) (bool, error) {
 // Ready is the milestone for a container that is ready. It returns a Failure if the container is
 // not ready and has exited at least once.
 func Ready(pod *v1.Pod, name string) (bool, error) {
-	status := podcontainers.FindStatus(pod, name)
+	status := FindStatus(pod, name)
 	if status != nil && status.Ready {
 		return true, nil
 	}
@@ -146,14 +145,14 @@ func Ready(pod *v1.Pod, name string) (bool, error) {
 // pod was deleted or evicted. It also returns a Failure if the container is still running after it
 // was removed from the spec.
 func Exited(pod *v1.Pod, name string) (bool, error) {
-	status := podcontainers.FindStatus(pod, name)
+	status := FindStatus(pod, name)
 	if status == nil || !hasRun(status) && status.State.Running == nil {
 		return false, startFailure(pod, name, status)
 	}
 	if terminationStart := terminationStartTime(pod); !terminationStart.IsZero() && !(hasRun(status) && LastExit(status).FinishedAt.Time.Before(terminationStart)) {
 		return false, &Failure{Container: name, Explanation: "the pod was deleted or evicted before the container exited"}
 	}
-	if !hasRun(status) && podcontainers.Find(pod.Spec.Containers, name) == nil {
+	if !hasRun(status) && FindContainer(pod.Spec.Containers, name) == nil {
 		return false, &Failure{Container: name, Explanation: "the container was removed before it exited"}
 	}
 	return hasRun(status), nil
@@ -178,12 +177,12 @@ func terminationStartTime(pod *v1.Pod) (start time.Time) {
 //
 // See KEP-5972, "Container Termination".
 func Removed(pod *v1.Pod, name string) (bool, error) {
-	if podcontainers.Find(pod.Spec.Containers, name) != nil {
+	if FindContainer(pod.Spec.Containers, name) != nil {
 		return false, nil
 	}
-	status := podcontainers.FindStatus(pod, name)
+	status := FindStatus(pod, name)
 	switch {
-	case status == nil || podcontainers.IsUnallocated(status):
+	case status == nil || isUnallocated(status):
 		// The kubelet might have started the container after the last status update, so wait until the
 		// kubelet has observed the removal.
 		return pod.Status.ObservedGeneration >= pod.Generation, nil
@@ -194,7 +193,7 @@ func Removed(pod *v1.Pod, name string) (bool, error) {
 	// the kubelet could restart it. An Infeasible update blocks the removal unless the kubelet has
 	// already allocated the removal, which is possible if PodResizeInProgress is set.
 	updateInProgress := slices.ContainsFunc(pod.Status.Conditions, func(c v1.PodCondition) bool { return c.Type == v1.PodResizeInProgress })
-	if pending := podcontainers.PendingUpdate(pod); pending != nil && pending.Reason == v1.PodReasonInfeasible && !updateInProgress {
+	if pending := PendingUpdate(pod); pending != nil && pending.Reason == v1.PodReasonInfeasible && !updateInProgress {
 		return false, &Failure{Container: name, Explanation: "the kubelet cannot remove the container until an Infeasible update is reverted: " + pending.Message}
 	}
 	return false, nil
@@ -229,18 +228,18 @@ var startFailureReasons = []string{
 // startFailure returns a Failure if a container that has not run yet is not expected to start
 // without intervention.
 func startFailure(pod *v1.Pod, name string, status *v1.ContainerStatus) error {
-	pending := podcontainers.PendingUpdate(pod)
+	pending := PendingUpdate(pod)
 	switch {
-	case podcontainers.Find(pod.Spec.Containers, name) == nil:
+	case FindContainer(pod.Spec.Containers, name) == nil:
 		return &Failure{Container: name, Explanation: "the container is no longer in the pod spec"}
 	case pod.DeletionTimestamp != nil && (status == nil || status.State.Running == nil):
 		return &Failure{Container: name, Explanation: "the pod is being deleted"}
 	case status == nil || status.State.Waiting == nil && LastExit(status) == nil:
 		return nil
-	case LastExit(status) != nil, podcontainers.IsUnallocated(status) && pending != nil && pending.Reason == v1.PodReasonInfeasible:
-		return &Failure{Container: name, Explanation: podcontainers.Explain(pod, name)}
+	case LastExit(status) != nil, isUnallocated(status) && pending != nil && pending.Reason == v1.PodReasonInfeasible:
+		return &Failure{Container: name, Explanation: Explain(pod, name)}
 	case slices.Contains(startFailureReasons, status.State.Waiting.Reason):
-		return &Failure{Container: name, Explanation: podcontainers.Explain(pod, name), Retryable: true}
+		return &Failure{Container: name, Explanation: Explain(pod, name), Retryable: true}
 	}
 	return nil
 }

@@ -74,7 +74,7 @@ var (
 
 func TestMilestones(t *testing.T) {
 	milestones := map[string]Milestone{"started": Started, "ready": Ready, "exited": Exited, "removed": Removed}
-	unallocated := func() *v1.Pod { return withStatus(waiting(v1.ContainerReasonUnallocated)) }
+	unallocated := func() *v1.Pod { return withStatus(waiting(ReasonUnallocated)) }
 	for name, tc := range map[string]struct {
 		pod *v1.Pod
 		// reached and failed are space-separated lists of milestone names.
@@ -196,7 +196,7 @@ func TestWait(t *testing.T) {
 		},
 		"timeout": {
 			pod:    withStatus(creating),
-			events: []watch.Event{{Type: watch.Modified, Object: version(with(withStatus(waiting(v1.ContainerReasonUnallocated)), pending(v1.PodReasonDeferred, 2)), "2")}},
+			events: []watch.Event{{Type: watch.Modified, Object: version(with(withStatus(waiting(ReasonUnallocated)), pending(v1.PodReasonDeferred, 2)), "2")}},
 			want:   "2", wantError: `context deadline exceeded while waiting for container "w": Deferred: no cpu`,
 		},
 	} {

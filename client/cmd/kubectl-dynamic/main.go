@@ -20,13 +20,14 @@ package main
 import (
 	"os"
 
-	"dynamic-containers/client/internal/plugin"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 	"k8s.io/component-base/cli"
 	"k8s.io/kubectl/pkg/cmd/util"
 
 	// Import to initialize client auth plugins.
 	_ "k8s.io/client-go/plugin/pkg/client/auth"
+
+	"dynamic-containers/client/internal/plugin"
 )
 
 func main() {

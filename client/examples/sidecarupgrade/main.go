@@ -31,11 +31,12 @@ import (
 	"syscall"
 	"time"
 
-	exampleclient "dynamic-containers/client/examples/internal/client"
-	"dynamic-containers/client/examples/sidecarupgrade/controller"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/util/yaml"
 	"k8s.io/klog/v2"
+
+	exampleclient "dynamic-containers/client/examples/internal/client"
+	"dynamic-containers/client/examples/sidecarupgrade/controller"
 )
 
 func main() {

@@ -29,10 +29,11 @@ import (
 	"os/signal"
 	"syscall"
 
-	exampleclient "dynamic-containers/client/examples/internal/client"
-	"dynamic-containers/client/examples/steps/runner"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/yaml"
+
+	exampleclient "dynamic-containers/client/examples/internal/client"
+	"dynamic-containers/client/examples/steps/runner"
 )
 
 func main() {

@@ -30,14 +30,14 @@ import (
 	"syscall"
 	"time"
 
-	"dynamic-containers/client/dynamiccontainers"
-	exampleclient "dynamic-containers/client/examples/internal/client"
-	"dynamic-containers/client/examples/warmpool/pool"
 	v1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/rand"
 	corev1client "k8s.io/client-go/kubernetes/typed/core/v1"
-	"k8s.io/component-helpers/podcontainers"
+
+	"dynamic-containers/client/dynamiccontainers"
+	exampleclient "dynamic-containers/client/examples/internal/client"
+	"dynamic-containers/client/examples/warmpool/pool"
 )
 
 func main() {
@@ -108,7 +108,7 @@ func waitForSuccess(ctx context.Context, pods corev1client.PodsGetter, pod *v1.P
 	if err != nil {
 		return err
 	}
-	if code := dynamiccontainers.LastExit(podcontainers.FindStatus(pod, workload)).ExitCode; code != 0 {
+	if code := dynamiccontainers.LastExit(dynamiccontainers.FindStatus(pod, workload)).ExitCode; code != 0 {
 		return fmt.Errorf("pod/%s: the workload exited with code %d", pod.Name, code)
 	}
 	return nil

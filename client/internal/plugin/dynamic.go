@@ -14,7 +14,7 @@ See the License for the specific language governing permissions and
 limitations under the License.
 */
 
-// Package dynamic implements the kubectl-dynamic plugin, which adds and removes containers in
+// Package plugin implements the kubectl-dynamic plugin, which adds and removes containers in
 // running pods.
 package plugin
 

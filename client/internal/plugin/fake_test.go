@@ -21,7 +21,6 @@ import (
 	"testing"
 	"time"
 
-	"dynamic-containers/client/dynamiccontainers"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -29,11 +28,12 @@ import (
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 	"k8s.io/client-go/kubernetes/fake"
 	clienttesting "k8s.io/client-go/testing"
-	"k8s.io/component-helpers/podcontainers"
+
+	"dynamic-containers/client/dynamiccontainers"
 )
 
 var (
-	unallocated = corev1.ContainerStatus{State: corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: corev1.ContainerReasonUnallocated}}}
+	unallocated = corev1.ContainerStatus{State: corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: dynamiccontainers.ReasonUnallocated}}}
 	running     = corev1.ContainerStatus{State: corev1.ContainerState{Running: &corev1.ContainerStateRunning{}}}
 	ready       = corev1.ContainerStatus{State: running.State, Ready: true}
 )
@@ -79,7 +79,7 @@ func newFakeNode(t *testing.T, pod *corev1.Pod, statuses ...corev1.ContainerStat
 				pod := node.pod()
 				pod.ResourceVersion = strconv.Itoa(i + 2)
 				for _, container := range pod.Spec.Containers {
-					if podcontainers.Find(original.Spec.Containers, container.Name) == nil {
+					if dynamiccontainers.FindContainer(original.Spec.Containers, container.Name) == nil {
 						status := statuses[i]
 						status.Name = container.Name
 						pod.Status.ContainerStatuses = append(pod.Status.ContainerStatuses, status)

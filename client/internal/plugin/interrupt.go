@@ -24,8 +24,9 @@ import (
 	"syscall"
 	"time"
 
-	"dynamic-containers/client/dynamiccontainers"
 	uexec "k8s.io/utils/exec"
+
+	"dynamic-containers/client/dynamiccontainers"
 )
 
 // interruptedExitCode is the conventional exit code of an interrupted command (128 + SIGINT).

@@ -24,7 +24,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"dynamic-containers/client/dynamiccontainers"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -32,12 +31,13 @@ import (
 	"k8s.io/cli-runtime/pkg/genericclioptions"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 	"k8s.io/cli-runtime/pkg/printers"
-	"k8s.io/component-helpers/podcontainers"
 	cmdutil "k8s.io/kubectl/pkg/cmd/util"
 	"k8s.io/kubectl/pkg/scheme"
 	"k8s.io/kubectl/pkg/util/completion"
 	"k8s.io/kubectl/pkg/util/i18n"
 	"k8s.io/kubectl/pkg/util/templates"
+
+	"dynamic-containers/client/dynamiccontainers"
 )
 
 var (
@@ -126,20 +126,22 @@ func printContainers(object runtime.Object, out io.Writer) error {
 		{Name: "Reason", Type: "string"},
 	}}
 	for _, container := range pod.Spec.Containers {
-		status := podcontainers.FindStatus(pod, container.Name)
+		status := dynamiccontainers.FindStatus(pod, container.Name)
 		if status == nil {
 			status = &corev1.ContainerStatus{Name: container.Name}
 		}
 		table.Rows = append(table.Rows, containerRow(pod, status, container.Image))
 	}
-	for _, status := range podcontainers.Statuses(pod, podcontainers.Removing, podcontainers.Removed) {
-		table.Rows = append(table.Rows, containerRow(pod, status, status.Image))
+	for _, status := range pod.Status.ContainerStatuses {
+		if !hasContainer(pod, status.Name) {
+			table.Rows = append(table.Rows, containerRow(pod, &status, status.Image))
+		}
 	}
 	if err := printers.NewTablePrinter(printers.PrintOptions{}).PrintObj(table, out); err != nil {
 		return err
 	}
 	// The table does not show a pending update to a running container, such as a resize.
-	if pending := podcontainers.PendingUpdate(pod); pending != nil {
+	if pending := dynamiccontainers.PendingUpdate(pod); pending != nil {
 		_, err := fmt.Fprintf(out, "\nThe kubelet has not allocated the latest update: %s: %s\n", pending.Reason, pending.Message)
 		return err
 	}
@@ -156,16 +158,16 @@ func containerRow(pod *corev1.Pod, status *corev1.ContainerStatus, image string)
 		age = ageOf(status.State.Running.StartedAt)
 	}
 	return metav1.TableRow{Cells: []any{
-		status.Name, stateOf(pod, status), status.Ready, status.RestartCount, exitCode, age, image, podcontainers.Explain(pod, status.Name),
+		status.Name, stateOf(pod, status), status.Ready, status.RestartCount, exitCode, age, image, dynamiccontainers.Explain(pod, status.Name),
 	}}
 }
 
 // stateOf returns the value of the STATE column. An allocated container is shown as Running,
 // Terminated or Waiting.
 func stateOf(pod *corev1.Pod, status *corev1.ContainerStatus) string {
-	state := podcontainers.StateOf(pod, status)
+	state := dynamiccontainers.StateOf(pod, status)
 	switch {
-	case state != podcontainers.Allocated:
+	case state != dynamiccontainers.StateAllocated:
 		return string(state)
 	case status.State.Running != nil:
 		return "Running"

@@ -27,13 +27,14 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dynamic-containers/client/dynamiccontainers"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 	corev1client "k8s.io/client-go/kubernetes/typed/core/v1"
+
+	"dynamic-containers/client/dynamiccontainers"
 )
 
 // catchUpThreshold is the output size, in bytes, above which catchUp waits for the log stream. It

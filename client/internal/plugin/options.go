@@ -26,15 +26,15 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"dynamic-containers/client/dynamiccontainers"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/cli-runtime/pkg/genericclioptions"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
-	"k8s.io/component-helpers/podcontainers"
 	cmdutil "k8s.io/kubectl/pkg/cmd/util"
 	"k8s.io/kubectl/pkg/polymorphichelpers"
 	"k8s.io/kubectl/pkg/scheme"
+
+	"dynamic-containers/client/dynamiccontainers"
 )
 
 // getPodTimeout is how long to wait for a workload that is specified as TYPE/NAME to have a pod.
@@ -132,7 +132,7 @@ func (o *updateOptions) replace(ctx context.Context, removed []string, added ...
 // mayHaveAdded returns true if the request that returned err added the container, or might have
 // added it before the response was lost.
 func (o *updateOptions) mayHaveAdded(name string, err error) bool {
-	return err == nil || !dynamiccontainers.IsRejected(err) && podcontainers.Find(o.Pod.Spec.Containers, name) == nil
+	return err == nil || !dynamiccontainers.IsRejected(err) && dynamiccontainers.FindContainer(o.Pod.Spec.Containers, name) == nil
 }
 
 // wait waits up to --timeout for the milestone, and reports progress if the wait is long.
@@ -145,7 +145,7 @@ func (o *updateOptions) wait(ctx context.Context, pod *corev1.Pod, name string, 
 	progress := newProgress(o.ErrOut)
 	defer progress.stop()
 	return o.Client.Wait(ctx, pod, name, func(pod *corev1.Pod, name string) (bool, error) {
-		progress.report(name, podcontainers.Explain(pod, name))
+		progress.report(name, dynamiccontainers.Explain(pod, name))
 		return milestone(pod, name)
 	})
 }
@@ -181,7 +181,7 @@ func withHint(err error, pod *corev1.Pod) error {
 
 // findContainer returns the named regular container, or an error that lists the valid names.
 func findContainer(pod *corev1.Pod, name string) (*corev1.Container, error) {
-	if container := podcontainers.Find(pod.Spec.Containers, name); container != nil {
+	if container := dynamiccontainers.FindContainer(pod.Spec.Containers, name); container != nil {
 		return container, nil
 	}
 	var names []string

@@ -24,14 +24,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"dynamic-containers/client/dynamiccontainers"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 	"k8s.io/cli-runtime/pkg/printers"
 	restclient "k8s.io/client-go/rest"
-	"k8s.io/component-helpers/podcontainers"
 	"k8s.io/kubectl/pkg/cmd/attach"
 	cmdutil "k8s.io/kubectl/pkg/cmd/util"
 	"k8s.io/kubectl/pkg/util/completion"
@@ -39,6 +37,8 @@ import (
 	"k8s.io/kubectl/pkg/util/templates"
 	uexec "k8s.io/utils/exec"
 	"k8s.io/utils/ptr"
+
+	"dynamic-containers/client/dynamiccontainers"
 )
 
 var (
@@ -161,9 +161,9 @@ func (o *RunOptions) Run(ctx context.Context) error {
 	if pod, err = o.stream(ctx, pod); err != nil {
 		return err
 	}
-	if exit := dynamiccontainers.LastExit(podcontainers.FindStatus(pod, name)); exit.ExitCode != 0 {
+	if exit := dynamiccontainers.LastExit(dynamiccontainers.FindStatus(pod, name)); exit.ExitCode != 0 {
 		return uexec.CodeExitError{
-			Err:  fmt.Errorf("container %s terminated with exit code %d: %s", name, exit.ExitCode, podcontainers.Explain(pod, name)),
+			Err:  fmt.Errorf("container %s terminated with exit code %d: %s", name, exit.ExitCode, dynamiccontainers.Explain(pod, name)),
 			Code: int(exit.ExitCode),
 		}
 	}
@@ -178,7 +178,7 @@ func (o *RunOptions) remove(ctx context.Context, name string) {
 			// The removal can fail for the same reason as the addition. Ignore the error if there is nothing
 			// to remove.
 			current, getErr := o.Client.Pods.Pods(o.Pod.Namespace).Get(ctx, o.Pod.Name, metav1.GetOptions{})
-			if apierrors.IsNotFound(getErr) || getErr == nil && podcontainers.Find(current.Spec.Containers, name) == nil {
+			if apierrors.IsNotFound(getErr) || getErr == nil && dynamiccontainers.FindContainer(current.Spec.Containers, name) == nil {
 				return nil
 			}
 		}

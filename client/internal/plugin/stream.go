@@ -23,12 +23,13 @@ import (
 	"fmt"
 	"time"
 
-	"dynamic-containers/client/dynamiccontainers"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 	"k8s.io/kubectl/pkg/cmd/attach"
 	"k8s.io/kubectl/pkg/cmd/exec"
 	"k8s.io/kubectl/pkg/util/interrupt"
+
+	"dynamic-containers/client/dynamiccontainers"
 )
 
 // exitReportDelay is how long to wait for the pod status to report an exit after the container's

@@ -24,14 +24,14 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"dynamic-containers/client/dynamiccontainers"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
-	"k8s.io/component-helpers/podcontainers"
 	cmdutil "k8s.io/kubectl/pkg/cmd/util"
 	"k8s.io/kubectl/pkg/util/i18n"
 	"k8s.io/kubectl/pkg/util/templates"
+
+	"dynamic-containers/client/dynamiccontainers"
 )
 
 var (
@@ -258,7 +258,7 @@ func (o *SwapOptions) removeOld(ctx context.Context) (pod *corev1.Pod, err error
 
 // hasContainer returns true if the pod spec has a regular container with the given name.
 func hasContainer(pod *corev1.Pod, name string) bool {
-	return podcontainers.Find(pod.Spec.Containers, name) != nil
+	return dynamiccontainers.FindContainer(pod.Spec.Containers, name) != nil
 }
 
 // ready is the milestone for the new container. An in-place swap tolerates exits, because the

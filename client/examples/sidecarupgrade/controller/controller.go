@@ -27,7 +27,6 @@ import (
 	"strings"
 	"time"
 
-	"dynamic-containers/client/dynamiccontainers"
 	v1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
@@ -36,8 +35,9 @@ import (
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/tools/cache"
 	"k8s.io/client-go/util/workqueue"
-	"k8s.io/component-helpers/podcontainers"
 	"k8s.io/klog/v2"
+
+	"dynamic-containers/client/dynamiccontainers"
 )
 
 // FailedAnnotation marks a pod in which an upgrade failed. The value is the name of the container
@@ -168,7 +168,7 @@ func (c *Controller) sync(ctx context.Context, pods []*v1.Pod) (next time.Durati
 		switch {
 		case len(old) == 0 || pod.DeletionTimestamp != nil || pod.Status.Phase != v1.PodRunning:
 			// The pod does not need an upgrade or cannot be updated.
-		case podcontainers.Find(pod.Spec.Containers, c.Container.Name) != nil:
+		case dynamiccontainers.FindContainer(pod.Spec.Containers, c.Container.Name) != nil:
 			ready, remaining, failure := c.progress(pod)
 			if ready {
 				err := c.removeOldSidecars(ctx, pod, old)
@@ -229,7 +229,7 @@ func (c *Controller) progress(pod *v1.Pod) (ready bool, remaining time.Duration,
 		failure = nil
 	}
 	if !ready && failure == nil && remaining <= 0 {
-		failure = fmt.Errorf("container %q is not ready after %s: %s", c.Container.Name, c.Timeout, cmp.Or(podcontainers.Explain(pod, c.Container.Name), "its probes have not succeeded"))
+		failure = fmt.Errorf("container %q is not ready after %s: %s", c.Container.Name, c.Timeout, cmp.Or(dynamiccontainers.Explain(pod, c.Container.Name), "its probes have not succeeded"))
 	}
 	return ready, remaining, failure
 }

@@ -24,13 +24,13 @@ import (
 	"slices"
 	"time"
 
-	"dynamic-containers/client/dynamiccontainers"
 	v1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	corev1client "k8s.io/client-go/kubernetes/typed/core/v1"
-	"k8s.io/component-helpers/podcontainers"
 	"k8s.io/klog/v2"
 	"k8s.io/utils/ptr"
+
+	"dynamic-containers/client/dynamiccontainers"
 )
 
 // logTimeout limits the time to fetch the log of a step that has exited.
@@ -143,7 +143,7 @@ func (r *Runner) runStep(ctx, groupCtx context.Context, step *Step) (*Result, er
 	if err != nil {
 		return nil, err
 	}
-	exit := dynamiccontainers.LastExit(podcontainers.FindStatus(pod, step.Name))
+	exit := dynamiccontainers.LastExit(dynamiccontainers.FindStatus(pod, step.Name))
 	// A missing log does not fail the step. The kubelet might have garbage collected the log.
 	logCtx, cancel := context.WithTimeout(ctx, logTimeout)
 	defer cancel()
@@ -177,14 +177,14 @@ func (r *Runner) waitForExit(ctx context.Context, step *Step) (*v1.Pod, error) {
 	}
 	startCtx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
-	resumed := podcontainers.FindStatus(pod, step.Name) != nil
+	resumed := dynamiccontainers.FindStatus(pod, step.Name) != nil
 	if pod, err = client.Wait(startCtx, pod, step.Name, startedIgnoringRetryable); startCtx.Err() != nil && ctx.Err() == nil {
 		pod, err = client.Wait(ctx, pod, step.Name, dynamiccontainers.Started)
 	}
 	if err != nil {
 		return nil, err
 	}
-	if running := podcontainers.FindStatus(pod, step.Name).State.Running; running != nil && step.Timeout.Duration > 0 {
+	if running := dynamiccontainers.FindStatus(pod, step.Name).State.Running; running != nil && step.Timeout.Duration > 0 {
 		// If another Runner started the step, use the start time that the kubelet reported.
 		startTime := time.Now()
 		if resumed {

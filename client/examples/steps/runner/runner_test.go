@@ -31,7 +31,8 @@ import (
 	"k8s.io/apimachinery/pkg/util/yaml"
 	"k8s.io/client-go/kubernetes/fake"
 	clienttesting "k8s.io/client-go/testing"
-	"k8s.io/component-helpers/podcontainers"
+
+	"dynamic-containers/client/dynamiccontainers"
 )
 
 // newClientset returns a fake client that simulates a kubelet. An added container exits immediately
@@ -46,7 +47,7 @@ func newClientset(pod *v1.Pod, exitCodes map[string]int32, started *[]string) *f
 		}
 		pod := object.(*v1.Pod)
 		for _, container := range pod.Spec.Containers {
-			if podcontainers.FindStatus(pod, container.Name) == nil {
+			if dynamiccontainers.FindStatus(pod, container.Name) == nil {
 				*started = append(*started, container.Name)
 				pod.Status.ContainerStatuses = append(pod.Status.ContainerStatuses, v1.ContainerStatus{Name: container.Name, State: stateOf(exitCodes, container.Name)})
 			}
@@ -186,7 +187,7 @@ func TestStepExitsAfterAnotherStepFails(t *testing.T) {
 				t.Error(err)
 				return
 			}
-			podcontainers.FindStatus(current, "failing").State = stateOf(map[string]int32{"failing": 7}, "failing")
+			dynamiccontainers.FindStatus(current, "failing").State = stateOf(map[string]int32{"failing": 7}, "failing")
 			if _, err := clientset.CoreV1().Pods("ns").UpdateStatus(t.Context(), current, metav1.UpdateOptions{}); err != nil {
 				t.Error(err)
 			}
@@ -200,7 +201,7 @@ func TestStepExitsAfterAnotherStepFails(t *testing.T) {
 					return true, nil, err
 				}
 				updated := current.(*v1.Pod).DeepCopy()
-				podcontainers.FindStatus(updated, "exiting").State = stateOf(map[string]int32{"exiting": 0}, "exiting")
+				dynamiccontainers.FindStatus(updated, "exiting").State = stateOf(map[string]int32{"exiting": 0}, "exiting")
 				if err := clientset.Tracker().Update(action.GetResource(), updated, "ns"); err != nil {
 					t.Error(err)
 				}
@@ -276,7 +277,7 @@ func TestStepStartFailure(t *testing.T) {
 							t.Error(err)
 							return
 						}
-						podcontainers.FindStatus(current, "a").State = stateOf(map[string]int32{"a": 0}, "a")
+						dynamiccontainers.FindStatus(current, "a").State = stateOf(map[string]int32{"a": 0}, "a")
 						if _, err := clientset.CoreV1().Pods("ns").UpdateStatus(t.Context(), current, metav1.UpdateOptions{}); err != nil {
 							t.Error(err)
 						}
@@ -307,7 +308,7 @@ func TestNameConflict(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if podcontainers.Find(current.Spec.Containers, "idle") == nil {
+	if dynamiccontainers.FindContainer(current.Spec.Containers, "idle") == nil {
 		t.Error("CleanUp removed a container that the runner did not add")
 	}
 }

@@ -29,7 +29,6 @@ import (
 	"strings"
 	"time"
 
-	"dynamic-containers/client/dynamiccontainers"
 	v1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -38,8 +37,9 @@ import (
 	"k8s.io/client-go/informers"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/tools/cache"
-	"k8s.io/component-helpers/podcontainers"
 	"k8s.io/utils/ptr"
+
+	"dynamic-containers/client/dynamiccontainers"
 )
 
 const (
@@ -195,14 +195,17 @@ func (p *Pool) Release(ctx context.Context, pod *v1.Pod, container string) error
 
 // hasWorkload returns true if the pod has the named container and is not being deleted.
 func hasWorkload(pod *v1.Pod, container string) bool {
-	return pod.DeletionTimestamp == nil && podcontainers.Find(pod.Spec.Containers, container) != nil
+	return pod.DeletionTimestamp == nil && dynamiccontainers.FindContainer(pod.Spec.Containers, container) != nil
 }
 
 // isIdle returns true if the pod can be claimed: it is labeled Idle and ready, the kubelet has
 // observed the latest update, and the previous workload has terminated.
 func isIdle(pod *v1.Pod) bool {
 	return pod.Labels[Label] == Idle && pod.DeletionTimestamp == nil &&
-		pod.Status.ObservedGeneration >= pod.Generation && len(podcontainers.Statuses(pod, podcontainers.Removing)) == 0 &&
+		pod.Status.ObservedGeneration >= pod.Generation &&
+		!slices.ContainsFunc(pod.Status.ContainerStatuses, func(status v1.ContainerStatus) bool {
+			return dynamiccontainers.StateOf(pod, &status) == dynamiccontainers.StateRemoving
+		}) &&
 		slices.ContainsFunc(pod.Status.Conditions, func(condition v1.PodCondition) bool {
 			return condition.Type == v1.PodReady && condition.Status == v1.ConditionTrue
 		})

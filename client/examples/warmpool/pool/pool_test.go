@@ -26,7 +26,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dynamic-containers/client/dynamiccontainers"
 	v1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -34,7 +33,8 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/kubernetes/fake"
 	clienttesting "k8s.io/client-go/testing"
-	"k8s.io/component-helpers/podcontainers"
+
+	"dynamic-containers/client/dynamiccontainers"
 )
 
 // idlePod returns a pod that is labeled Idle and has the given Ready condition.
@@ -64,10 +64,10 @@ func TestClaimConflict(t *testing.T) {
 	if len(tried) != 2 || pod.Name != tried[1] || pod.Name == tried[0] || pod.Name == "unready" {
 		t.Errorf("got pod %s after trying %v", pod.Name, tried)
 	}
-	if pod.Labels[Label] != Claimed || podcontainers.Find(pod.Spec.Containers, "work") == nil || podcontainers.Find(pod.Spec.Containers, "idle") == nil {
+	if pod.Labels[Label] != Claimed || dynamiccontainers.FindContainer(pod.Spec.Containers, "work") == nil || dynamiccontainers.FindContainer(pod.Spec.Containers, "idle") == nil {
 		t.Errorf("the pod was not claimed: %+v", pod)
 	}
-	if policy := podcontainers.Find(pod.Spec.Containers, "work").RestartPolicy; policy == nil || *policy != v1.ContainerRestartPolicyNever {
+	if policy := dynamiccontainers.FindContainer(pod.Spec.Containers, "work").RestartPolicy; policy == nil || *policy != v1.ContainerRestartPolicyNever {
 		t.Errorf("got restart policy %v, want Never", policy)
 	}
 }
@@ -136,7 +136,7 @@ func TestClaimWithLostResponse(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if requests != 1 || podcontainers.Find(pod.Spec.Containers, "work") == nil {
+	if requests != 1 || dynamiccontainers.FindContainer(pod.Spec.Containers, "work") == nil {
 		t.Errorf("got pod %s with containers %v after %d requests", pod.Name, pod.Spec.Containers, requests)
 	}
 }

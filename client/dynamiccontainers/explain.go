@@ -14,7 +14,7 @@ See the License for the specific language governing permissions and
 limitations under the License.
 */
 
-package podcontainers
+package dynamiccontainers
 
 import (
 	"fmt"
@@ -42,7 +42,7 @@ func PendingUpdate(pod *v1.Pod) *v1.PodCondition {
 func Explain(pod *v1.Pod, name string) string {
 	status := FindStatus(pod, name)
 	if status == nil {
-		if Find(pod.Spec.Containers, name) == nil {
+		if FindContainer(pod.Spec.Containers, name) == nil {
 			return "container not found in the pod"
 		}
 		for _, condition := range pod.Status.Conditions {
@@ -53,7 +53,7 @@ func Explain(pod *v1.Pod, name string) string {
 		return "no status reported yet"
 	}
 	switch pending := PendingUpdate(pod); {
-	case pending != nil && (IsUnallocated(status) || StateOf(pod, status) == Removing):
+	case pending != nil && (isUnallocated(status) || StateOf(pod, status) == StateRemoving):
 		return explain(pending.Reason, pending.Message)
 	case status.State.Waiting != nil:
 		return explain(status.State.Waiting.Reason, status.State.Waiting.Message)

@@ -14,7 +14,7 @@ See the License for the specific language governing permissions and
 limitations under the License.
 */
 
-package podcontainers
+package dynamiccontainers
 
 import (
 	"testing"
@@ -26,6 +26,7 @@ import (
 func TestExplain(t *testing.T) {
 	pulling := v1.ContainerState{Waiting: &v1.ContainerStateWaiting{Reason: "ErrImagePull", Message: "manifest unknown"}}
 	failed := v1.ContainerState{Terminated: &v1.ContainerStateTerminated{Reason: "Error"}}
+	unallocated := waiting(ReasonUnallocated)
 	for name, tc := range map[string]struct {
 		inSpec, reported bool
 		state            v1.ContainerState
