@@ -25,7 +25,6 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
-	"github.com/spf13/cobra"
 
 	v1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -43,14 +42,6 @@ import (
 // kubectl runs kubectl in-process in the namespace. It returns stdout, stderr, and an error if the
 // command fails.
 func kubectl(t *testing.T, config *rest.Config, namespace string, args ...string) (stdout, stderr string, err error) {
-	t.Helper()
-	return runCommand(t, config, namespace, func(streams genericiooptions.IOStreams) *cobra.Command {
-		return kubectlcmd.NewKubectlCommand(kubectlcmd.KubectlOptions{ConfigFlags: genericclioptions.NewConfigFlags(true), IOStreams: streams})
-	}, args...)
-}
-
-// runCommand is like kubectl, but runs the kubectl-style command that newCommand returns.
-func runCommand(t *testing.T, config *rest.Config, namespace string, newCommand func(genericiooptions.IOStreams) *cobra.Command, args ...string) (stdout, stderr string, err error) {
 	t.Helper()
 	home := t.TempDir()
 	t.Setenv("HOME", home) // Isolate the command from the user's configuration.
@@ -73,7 +64,8 @@ func runCommand(t *testing.T, config *rest.Config, namespace string, newCommand 
 
 	var out, errOut bytes.Buffer
 	defer func() { stdout, stderr = out.String(), errOut.String() }()
-	cmd := newCommand(genericiooptions.IOStreams{In: &bytes.Buffer{}, Out: &out, ErrOut: &errOut})
+	streams := genericiooptions.IOStreams{In: &bytes.Buffer{}, Out: &out, ErrOut: &errOut}
+	cmd := kubectlcmd.NewKubectlCommand(kubectlcmd.KubectlOptions{ConfigFlags: genericclioptions.NewConfigFlags(true), IOStreams: streams})
 	cmd.SetArgs(append([]string{"--kubeconfig=" + file, "--namespace=" + namespace}, args...))
 	cmd.SetOut(&out)
 	cmd.SetErr(&errOut)
