@@ -66,6 +66,9 @@ var replaceBackoff = wait.Backoff{Steps: 20, Duration: 5 * time.Millisecond, Fac
 // was deleted, the method returns a NotFound error, even if a new pod has the same name. If the
 // subresource is disabled, an update returns ErrNotServed.
 //
+// Kubernetes 1.38 rejects the removal of a container that has no status yet. In that case, the
+// methods wait up to 20 seconds for the status and then retry.
+//
 // See KEP-5972, "Dynamic Subresource".
 type Client struct {
 	Pods corev1client.PodsGetter
@@ -94,11 +97,16 @@ func (c Client) Apply(ctx context.Context, pod *v1.Pod, containers ...v1.Contain
 		}
 		list = append(list, container)
 	}
-	return c.patch(ctx, pod, types.ApplyYAMLPatchType, map[string]any{
-		"apiVersion": "v1",
-		"kind":       "Pod",
-		"metadata":   map[string]any{"name": pod.Name, "namespace": pod.Namespace, "uid": pod.UID},
-		"spec":       map[string]any{"containers": list},
+	removed := func(current *v1.Pod) []string {
+		return slices.DeleteFunc(appliedContainers(current, c.FieldManager), isIn(containers))
+	}
+	return c.retryRemoval(ctx, pod, removed, func() (*v1.Pod, error) {
+		return c.patch(ctx, pod, types.ApplyYAMLPatchType, map[string]any{
+			"apiVersion": "v1",
+			"kind":       "Pod",
+			"metadata":   map[string]any{"name": pod.Name, "namespace": pod.Namespace, "uid": pod.UID},
+			"spec":       map[string]any{"containers": list},
+		})
 	})
 }
 
@@ -132,9 +140,11 @@ func (c Client) Remove(ctx context.Context, pod *v1.Pod, names ...string) (*v1.P
 	for _, name := range names {
 		deletions = append(deletions, map[string]string{"name": name, "$patch": "delete"})
 	}
-	return c.patch(ctx, pod, types.StrategicMergePatchType, map[string]any{
-		"metadata": map[string]any{"uid": pod.UID},
-		"spec":     map[string]any{"containers": deletions},
+	return c.retryRemoval(ctx, pod, func(*v1.Pod) []string { return names }, func() (*v1.Pod, error) {
+		return c.patch(ctx, pod, types.StrategicMergePatchType, map[string]any{
+			"metadata": map[string]any{"uid": pod.UID},
+			"spec":     map[string]any{"containers": deletions},
+		})
 	})
 }
 
@@ -145,6 +155,11 @@ func (c Client) Remove(ctx context.Context, pod *v1.Pod, names ...string) (*v1.P
 // containers to add, it returns a NotFound error when a container to remove is not in the spec. As
 // a result, only one of two concurrent calls can replace the same container.
 func (c Client) Replace(ctx context.Context, pod *v1.Pod, names []string, containers ...v1.Container) (*v1.Pod, error) {
+	removed := func(*v1.Pod) []string { return slices.DeleteFunc(slices.Clone(names), isIn(containers)) }
+	return c.retryRemoval(ctx, pod, removed, func() (*v1.Pod, error) { return c.replace(ctx, pod, names, containers) })
+}
+
+func (c Client) replace(ctx context.Context, pod *v1.Pod, names []string, containers []v1.Container) (*v1.Pod, error) {
 	current := pod
 	var updated *v1.Pod
 	err := retry.OnError(replaceBackoff, isStalePatch, func() error {

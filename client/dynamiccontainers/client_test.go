@@ -210,6 +210,9 @@ func TestServerErrors(t *testing.T) {
 			if _, err := client.Apply(t.Context(), newPod("a")); !tc.want(err) {
 				t.Errorf("Apply: unexpected error %v", err)
 			}
+			if _, err := client.Add(t.Context(), newPod("a"), newContainer("w", "image")); !tc.want(err) {
+				t.Errorf("Add: unexpected error %v", err)
+			}
 		})
 	}
 }

@@ -18,10 +18,11 @@ limitations under the License.
 package main
 
 import (
+	"flag"
 	"os"
 
 	"k8s.io/cli-runtime/pkg/genericiooptions"
-	"k8s.io/component-base/cli"
+	"k8s.io/klog/v2"
 	"k8s.io/kubectl/pkg/cmd/util"
 
 	// Import to initialize client auth plugins.
@@ -32,8 +33,9 @@ import (
 
 func main() {
 	command := plugin.NewPlugin(genericiooptions.IOStreams{In: os.Stdin, Out: os.Stdout, ErrOut: os.Stderr})
-	if err := cli.RunNoErrOutput(command); err != nil {
-		// Pretty-print the error and exit with an error.
-		util.CheckErr(err)
-	}
+	// Avoid k8s.io/component-base/cli, which would link Prometheus and OpenTelemetry for one flag.
+	klog.InitFlags(nil)
+	command.PersistentFlags().AddGoFlag(flag.Lookup("v"))
+	command.SilenceErrors, command.SilenceUsage = true, true
+	util.CheckErr(command.Execute())
 }

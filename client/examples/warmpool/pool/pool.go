@@ -189,6 +189,10 @@ func (p *Pool) Release(ctx context.Context, pod *v1.Pod, container string) error
 			return err
 		}
 		_, err = p.client.CoreV1().Pods(pod.Namespace).Patch(ctx, pod.Name, types.StrategicMergePatchType, patch, metav1.PatchOptions{}, "dynamic")
+		if apierrors.IsInvalid(err) && dynamiccontainers.FindStatus(current, container) == nil {
+			// Do not wrap the rejection, so that Retry continues.
+			return fmt.Errorf("container %s has no status yet, and Kubernetes 1.38 cannot remove it until the kubelet reports one", container)
+		}
 		return err
 	})
 }
