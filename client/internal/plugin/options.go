@@ -145,8 +145,15 @@ func (o *updateOptions) wait(ctx context.Context, pod *corev1.Pod, name string, 
 	progress := newProgress(o.ErrOut)
 	defer progress.stop()
 	return o.Client.Wait(ctx, pod, name, func(pod *corev1.Pod, name string) (bool, error) {
-		progress.report(name, dynamiccontainers.Explain(pod, name))
-		return milestone(pod, name)
+		reached, err := milestone(pod, name)
+		explanation := dynamiccontainers.Explain(pod, name)
+		// The exit reason of a removed container does not explain why the command is waiting.
+		status := dynamiccontainers.FindStatus(pod, name)
+		if reached || err != nil || status != nil && dynamiccontainers.StateOf(pod, status) == dynamiccontainers.StateRemoved {
+			explanation = ""
+		}
+		progress.report(name, explanation)
+		return reached, err
 	})
 }
 

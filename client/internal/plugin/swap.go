@@ -106,9 +106,6 @@ func (o *SwapOptions) Complete(f cmdutil.Factory, cmd *cobra.Command, args []str
 	if len(names) != 3 {
 		return cmdutil.UsageErrorf(cmd, "a pod, the old container name and the new container name are required")
 	}
-	if names[1] == names[2] {
-		return cmdutil.UsageErrorf(cmd, "the new container must have a different name; to change only the image, run: kubectl set image pod/%s %s=IMAGE", names[0], names[1])
-	}
 	if err := o.completeOutput(cmd); err != nil {
 		return err
 	}
@@ -123,9 +120,12 @@ func (o *SwapOptions) Complete(f cmdutil.Factory, cmd *cobra.Command, args []str
 	return o.containerFlags.applyTo(o.New, command)
 }
 
-// Validate returns an error if a copy of the old container cannot take over its ports. It prints a
-// warning for each port that the copy cannot declare.
+// Validate returns an error if the name does not change, or if a copy of the old container cannot
+// take over its ports. It prints a warning for each port that the copy cannot declare.
 func (o *SwapOptions) Validate() error {
+	if o.New.Name == o.Old.Name {
+		return fmt.Errorf("the new container must have a different name; to change only the image, run: kubectl set image pod/%s %s=IMAGE", o.Pod.Name, o.Old.Name)
+	}
 	if port := probedPort(o.Old); port != "" && !o.InPlace {
 		return fmt.Errorf("container %s has a probe on port %s and would also answer the probes of the new container; use --in-place, or add a container that uses a different port and then remove %s",
 			o.Old.Name, port, o.Old.Name)

@@ -163,6 +163,7 @@ func TestValidateSwap(t *testing.T) {
 		hostNetwork, inPlace   bool
 		wantError, wantWarning string
 	}{
+		"same name":                      {old: corev1.Container{Name: "new"}, wantError: "kubectl set image pod/p new=IMAGE"},
 		"named port":                     {old: named},
 		"named port with host network":   {old: named, hostNetwork: true, wantError: "Services would permanently lose the named port metrics"},
 		"unnamed port with host network": {old: unnamed, hostNetwork: true, wantWarning: "port 9100"},
@@ -173,6 +174,7 @@ func TestValidateSwap(t *testing.T) {
 			streams, _, _, warnings := genericiooptions.NewTestIOStreams()
 			o := NewSwapOptions(streams)
 			o.Pod, o.Old, o.InPlace = newPod("old"), &tc.old, tc.inPlace
+			o.New = &corev1.Container{Name: "new"}
 			o.Pod.Spec.HostNetwork = tc.hostNetwork
 			if err := o.Validate(); (err != nil) != (tc.wantError != "") || err != nil && !strings.Contains(err.Error(), tc.wantError) {
 				t.Errorf("got error %v, want %q", err, tc.wantError)

@@ -1,0 +1,77 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package plugin
+
+import (
+	"errors"
+	"strconv"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/watch"
+	"k8s.io/cli-runtime/pkg/genericiooptions"
+	clienttesting "k8s.io/client-go/testing"
+
+	"dynamic-containers/client/dynamiccontainers"
+)
+
+// TestRemoveDoesNotReportExitAsProgress validates that --wait does not print the exit reason as if
+// it were the reason for waiting.
+func TestRemoveDoesNotReportExitAsProgress(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		pod := newPod("main", "server")
+		pod.Status.ContainerStatuses = []corev1.ContainerStatus{{Name: "server", State: running.State}}
+		node := newFakeNode(t, pod)
+		node.PrependWatchReactor("pods", func(clienttesting.Action) (bool, watch.Interface, error) {
+			watcher := watch.NewRaceFreeFake()
+			go func() {
+				// The kubelet can report the exit before it releases the resources.
+				for i, resources := range []*corev1.ResourceRequirements{{}, nil} {
+					time.Sleep(2 * progressDelay)
+					pod := node.pod()
+					pod.ResourceVersion = strconv.Itoa(i + 2)
+					pod.Status.ContainerStatuses = []corev1.ContainerStatus{{Name: "server", State: exited(137).State, Resources: resources}}
+					watcher.Modify(pod)
+				}
+			}()
+			return true, watcher, nil
+		})
+		streams, _, _, errOut := genericiooptions.NewTestIOStreams()
+		o := &RemoveOptions{updateOptions: node.options(streams), Wait: true, Names: []string{"server"}}
+		if err := o.Run(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		if errOut.String() != "" {
+			t.Errorf("got progress %q, want none", errOut)
+		}
+	})
+}
+
+func TestRemoveWithFeatureDisabled(t *testing.T) {
+	node := newFakeNode(t, newPod("main", "server"))
+	node.PrependReactor("patch", "pods", func(clienttesting.Action) (bool, runtime.Object, error) {
+		return true, nil, apierrors.NewNotFound(corev1.Resource("pods"), "p")
+	})
+	o := &RemoveOptions{updateOptions: node.options(genericiooptions.NewTestIOStreamsDiscard()), Names: []string{"server"}}
+	if err := o.Run(t.Context()); !errors.Is(err, dynamiccontainers.ErrNotServed) {
+		t.Errorf("got error %v, want ErrNotServed", err)
+	}
+}
