@@ -106,6 +106,10 @@ test-e2e: build ## Run e2e specs on the local cluster (FOCUS=<regexp>)
 test-e2e-kind: build ## Run e2e specs on a kind cluster (FOCUS=<regexp>)
 	@hack/test-e2e-kind.sh $(if $(FOCUS),'$(FOCUS)')
 
+.PHONY: test-client
+test-client: build ## Test the client library, the plugin and the examples on the local cluster (FLAGS=<flags>)
+	@hack/test-client.sh $(FLAGS)
+
 .PHONY: test-docs
 test-docs: build ## Run the commands in the documentation on the local cluster
 	@hack/test-docs.sh

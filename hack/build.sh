@@ -14,7 +14,7 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# Builds binaries and images from the composed tree and from hack/tools.
+# Builds binaries and images from the composed tree, client and hack/tools.
 #
 # Usage: hack/build.sh [target...]
 #
@@ -191,13 +191,20 @@ build::test() {
   build::go "$1" test "${TREE}" -vet=off -ldflags "all=$(build::ldflags)" -c -o "${GO_OUT}/$1" "$2"
 }
 
-# build::tree builds the named binaries from the tree.
+# build::plugin builds kubectl-dynamic, which does not need the tree.
+build::plugin() {
+  build::go kubectl-dynamic build "${REPO_ROOT}/client" ${GOGCFLAGS:+"-gcflags=${GOGCFLAGS}"} -ldflags "all=$(build::ldflags)" -o "${GO_OUT}/" ./cmd/kubectl-dynamic
+  install "${REPO_ROOT}/client/cmd/kubectl-dynamic/kubectl_complete-dynamic" "${GO_OUT}/"
+}
+
+# build::tree builds the named Kubernetes binaries.
 build::tree() {
   local name packages=()
   for name in "$@"; do
     case "${name}" in
       ginkgo) packages+=(github.com/onsi/ginkgo/v2/ginkgo) ;;
       dynamic_perf) packages+=(./test/dynamic_perf) ;;
+      kubectl-dynamic) ;;
       kube*) packages+=("./cmd/${name}") ;;
     esac
   done
@@ -208,7 +215,7 @@ build::tree() {
   fi
   for name in "$@"; do
     case "${name}" in
-      kubectl-dynamic) install "${TREE}/cmd/kubectl-dynamic/kubectl_complete-dynamic" "${GO_OUT}/" ;;
+      kubectl-dynamic) build::plugin ;;
       e2e.test) build::test e2e.test ./test/e2e ;;
       dynamic_model) build::test dynamic_model.test ./test/dynamic_model ;;
     esac

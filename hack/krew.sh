@@ -40,7 +40,6 @@ VERSION=$(version::default)
 VERSION=${VERSION/+/-}
 
 cd "${REPO_ROOT}"
-go run ./hack/tree compose
 rm -rf "${KREW_OUT}"
 mkdir -p "${KREW_OUT}"
 cat >"${KREW_OUT}/dynamic.yaml" <<END

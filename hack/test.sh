@@ -17,6 +17,7 @@
 # Runs the following test groups in order, even if one fails, and prints a summary:
 #   unit, integration   Go tests
 #   e2e                 e2e specs on the local cluster
+#   client              the client module's tests, on the local cluster
 #   docs                the commands in the documentation, on the local cluster
 #   model               model-based tests with a fixed seed, on the local cluster
 #   e2e-kind            e2e specs on a kind cluster, if Docker is available
@@ -61,7 +62,7 @@ test::count() {
 }
 
 deps::require libxml2-utils
-groups=(unit integration e2e docs model)
+groups=(unit integration e2e client docs model)
 not_run=()
 feature_specs='\[sig-node\] Dynamic Containers'
 feature_specs_on_local=${feature_specs}
@@ -86,6 +87,7 @@ else
 fi
 not_run+=(
   "slow specs: make test-e2e FOCUS='Dynamic Containers.*Slow'"
+  "slow client tests: make test-client"
   "model-based tests beyond the first two sequences: make test-model"
   "version skew tests: make test-skew"
   "upstream's conformance suite: make test-conformance"
@@ -95,6 +97,7 @@ for group in "${groups[@]}"; do
   started=${SECONDS} arguments=() run=() reports=("${TEST_OUT}/${group}.xml")
   case "${group}" in
     e2e) arguments=("${on_local[@]}") ;;
+    client) arguments=(-short) ;;
     integration) reports+=("${TEST_OUT}/integration-controllers.xml") ;;
     model)
       # Runs the first two sequences, which take three minutes in total.

@@ -20,7 +20,7 @@
 #
 #   quick      checks that take less than a minute each (default)
 #   upstream   upstream's slow checks
-#   all        both groups, plus golangci-lint, generated files, alerts and vulnerabilities
+#   all        both groups, plus linters, generated files, alerts and vulnerabilities
 
 set -o errexit -o nounset -o pipefail
 
@@ -110,7 +110,15 @@ verify::quick() {
 
 # verify::platforms type-checks the packages that upstream also builds for Windows and macOS.
 verify::platforms() {
-  go run -C _output/tree ./test/typecheck --platform=windows/amd64,darwin/arm64 ./cmd/kubelet ./cmd/kubectl ./cmd/kubectl-dynamic ./pkg/kubelet/kuberuntime ./test/e2e
+  go run -C _output/tree ./test/typecheck --platform=windows/amd64,darwin/arm64 ./cmd/kubelet ./cmd/kubectl ./pkg/kubelet/kuberuntime ./test/e2e
+}
+
+# verify::client checks the client module, which takes minutes per platform with a cold cache.
+# Upstream's faster typecheck does not work here, because it ignores errors in a package whose
+# import path has no dot.
+verify::client() {
+  ! gofmt -l client | grep . && go -C client mod tidy -diff && go -C client vet ./... &&
+    GOOS=windows GOARCH=amd64 go -C client build ./... && GOOS=darwin GOARCH=arm64 go -C client build ./...
 }
 
 SLOW=(import-aliases import-boss testing-import test-code)
@@ -122,6 +130,7 @@ case "${1:-quick}" in
     verify::quick
     verify::upstream "${SLOW[@]}"
     check "golangci-lint" hack/verify-lint.sh
+    check "client: gofmt, go mod tidy, go vet, Windows and macOS" verify::client
     check "generated files" hack/verify-codegen.sh
     check "alerts" hack/verify-alerts.sh
     check "vulnerabilities" hack/verify-vulnerabilities.sh ;;

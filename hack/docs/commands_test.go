@@ -108,7 +108,7 @@ func run(t *testing.T, root, commands string) {
 	if err := os.WriteFile(filepath.Join(dir, "web.yaml"), []byte(web), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	for _, name := range []string{"_output", "docs", "test"} {
+	for _, name := range []string{"_output", "client", "docs", "test"} {
 		if err := os.Symlink(filepath.Join(root, name), filepath.Join(dir, name)); err != nil {
 			t.Fatal(err)
 		}

@@ -179,12 +179,8 @@
   - staging/src/k8s.io/endpointslice/
 
 - message: |
-    kubectl: add, remove and show containers of running pods
-
-    Add the 'kubectl dynamic' plugin and its client library, which controllers can also use.
+    kubectl: handle added and removed containers
   files:
-  - cmd/kubectl-dynamic/
-  - staging/src/k8s.io/component-helpers/dynamiccontainers/
   - staging/src/k8s.io/kubectl/
 
 - message: |

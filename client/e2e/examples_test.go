@@ -1,0 +1,362 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package e2e
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	appsv1 "k8s.io/api/apps/v1"
+	v1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/util/rand"
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"dynamic-containers/client/dynamiccontainers"
+	sidecarupgrade "dynamic-containers/client/examples/sidecarupgrade/controller"
+	steps "dynamic-containers/client/examples/steps/runner"
+	warmpool "dynamic-containers/client/examples/warmpool/pool"
+)
+
+var workMount = v1.VolumeMount{Name: "work", MountPath: "/work"}
+
+func step(name, script string) steps.Step {
+	return steps.Step{Container: v1.Container{
+		Name: name, Image: busybox, Command: []string{"sh", "-c", script}, WorkingDir: workMount.MountPath, VolumeMounts: []v1.VolumeMount{workMount},
+	}}
+}
+
+// newRunner returns a runner for a new pod, and the results that the runner has reported.
+func newRunner(f *fixture, groups ...[]steps.Step) (*steps.Runner, *[]steps.Result) {
+	pod := newPod("idle")
+	pod.Spec.Volumes = []v1.Volume{{Name: workMount.Name, VolumeSource: v1.VolumeSource{EmptyDir: &v1.EmptyDirVolumeSource{}}}}
+	pod.Spec.Containers[0].VolumeMounts = []v1.VolumeMount{workMount}
+	var results []steps.Result
+	report := func(result steps.Result) { results = append(results, result) }
+	return &steps.Runner{Pods: f.client.CoreV1(), Pod: f.start(pod), Groups: groups, Report: report}, &results
+}
+
+func TestStepsRunOnceAfterCrash(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	ctx, cancel := context.WithTimeout(t.Context(), timeout)
+	defer cancel()
+	runner, results := newRunner(f,
+		[]steps.Step{step("first", "echo first >>runs; until [ -e go ]; do sleep 0.1; done")},
+		// These steps wait for each other, so they must run concurrently.
+		[]steps.Step{step("ping", "touch ping; until [ -e pong ]; do sleep 0.1; done"), step("pong", "touch pong; until [ -e ping ]; do sleep 0.1; done")},
+		[]steps.Step{step("last", "cat runs")},
+	)
+	crashingRunner := *runner
+	crashing, crash := context.WithCancel(ctx)
+	defer crash()
+	crashed := make(chan error, 1)
+	go func() { crashed <- crashingRunner.Run(crashing) }()
+	f.waitFor(runner.Pod, "first", dynamiccontainers.Started)
+	crash()
+	if err := <-crashed; !errors.Is(err, context.Canceled) || len(*results) > 0 {
+		t.Fatalf("got error %v and results %v, want a cancellation and no results", err, *results)
+	}
+	f.must(f.command("kubectl", "exec", runner.Pod.Name, "--container=idle", "--", "touch", "/work/go").Run())
+
+	f.must(runner.Run(ctx))
+	if got := *results; len(got) != 4 || got[0].Step != "first" || !cmp.Equal(got[3], steps.Result{Step: "last", Log: []byte("first\n")}) {
+		t.Errorf("got results %+v, want four steps, of which the last shows that the first ran once", got)
+	}
+	f.must(runner.CleanUp(ctx))
+	f.expectContainers(runner.Pod, "idle")
+}
+
+func TestStepsStopAtFirstFailure(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	ctx, cancel := context.WithTimeout(t.Context(), timeout)
+	defer cancel()
+	runner, _ := newRunner(f,
+		[]steps.Step{step("endless", "touch started; sleep 3600"), step("failing", "until [ -e started ]; do sleep 0.1; done; echo sorry; exit 7")},
+		[]steps.Step{step("never", "true")},
+	)
+	var exit *steps.ExitError
+	if err := runner.Run(ctx); !errors.As(err, &exit) {
+		t.Fatalf("got error %v, want an ExitError", err)
+	}
+	if diff := cmp.Diff(steps.ExitError{Step: "failing", ExitCode: 7, Log: []byte("sorry\n")}, *exit); diff != "" {
+		t.Errorf("unexpected error (-want +got):\n%s", diff)
+	}
+	f.must(runner.CleanUp(ctx))
+	f.expectContainers(runner.Pod, "idle")
+	if pod := f.waitFor(runner.Pod, "endless", dynamiccontainers.Removed); dynamiccontainers.FindStatus(pod, "never") != nil {
+		t.Error("the step after the failed step was added")
+	}
+
+	late := step("late", "sleep 3600")
+	late.Timeout.Duration = time.Second
+	runner.Groups = [][]steps.Step{{late}}
+	if err := runner.Run(ctx); err == nil || !strings.Contains(err.Error(), "timed out after 1s") {
+		t.Errorf("got error %v, want a timeout", err)
+	}
+	f.must(runner.CleanUp(ctx))
+	f.expectContainers(runner.Pod, "idle")
+	f.waitFor(runner.Pod, "late", dynamiccontainers.Removed)
+}
+
+// TestSidecarUpgrade validates that the controller upgrades one pod at a time, survives a restart,
+// and rolls back if the new sidecar fails.
+func TestSidecarUpgrade(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	// sidecar returns a container that becomes ready shortly after it starts and stays ready on a busy
+	// node.
+	sidecar := func(name string) v1.Container {
+		c := sleeper(name)
+		c.ReadinessProbe = &v1.Probe{
+			ProbeHandler:  v1.ProbeHandler{Exec: &v1.ExecAction{Command: []string{"true"}}},
+			PeriodSeconds: 5, TimeoutSeconds: 60, FailureThreshold: 60,
+		}
+		return c
+	}
+	var before []*v1.Pod
+	for range 3 {
+		pod := newPod("main")
+		pod.Labels = labels.Set{"app": "web"}
+		pod.Spec.Containers = append(pod.Spec.Containers, sidecar("proxy-1"))
+		before = append(before, f.start(pod))
+	}
+	defer watchSidecars(f)()
+
+	upgradeTo := func(container v1.Container) (stop func()) {
+		ctx, cancel := context.WithCancel(t.Context())
+		controller := sidecarupgrade.New(ctx, f.client, sidecarupgrade.Upgrade{
+			Namespace: f.namespace, Selector: "app=web", Prefix: "proxy", Container: container, MaxUnavailable: 1, Timeout: timeout,
+		})
+		done := make(chan error, 1)
+		go func() { done <- controller.Run(ctx) }()
+		return func() {
+			cancel()
+			f.must(<-done)
+		}
+	}
+	// count counts the pods per list of container names, the ready pods, and the pods that are
+	// annotated with a failed upgrade.
+	count := func() map[string]int {
+		counts := map[string]int{}
+		for _, pod := range f.list("app=web") {
+			counts[strings.Join(containerNames(&pod), " ")]++
+			if isReady(&pod) {
+				counts["ready"]++
+			}
+			if failed := pod.Annotations[sidecarupgrade.FailedAnnotation]; failed != "" {
+				counts[failed+" failed"]++
+			}
+		}
+		return counts
+	}
+
+	stop := upgradeTo(sidecar("proxy-2"))
+	f.eventually("the upgrade to start", func() bool { return count()["main proxy-1"] < 3 })
+	stop()
+	stop = upgradeTo(sidecar("proxy-2"))
+	f.eventually("the upgrade to complete", func() bool { return maps.Equal(count(), map[string]int{"main proxy-2": 3, "ready": 3}) })
+	stop()
+
+	failing := sidecar("proxy-3")
+	failing.Command, failing.ReadinessProbe.Exec.Command = []string{"false"}, []string{"false"}
+	rolledBack := map[string]int{"main proxy-2": 3, "ready": 3, "proxy-3 failed": 1}
+	stop = upgradeTo(failing)
+	f.eventually("the rollback", func() bool { return maps.Equal(count(), rolledBack) })
+	stop()
+	stop = upgradeTo(failing)
+	for range 50 {
+		if diff := cmp.Diff(rolledBack, count()); diff != "" {
+			t.Fatalf("the restarted controller retried the failed upgrade (-want +got):\n%s", diff)
+		}
+		time.Sleep(100 * time.Millisecond)
+	}
+	stop()
+	for _, pod := range before {
+		f.expectUntouched(pod, "main")
+	}
+}
+
+// watchSidecars watches the pods until the returned function is called. It fails the test if more
+// than one pod is not ready, or if a pod has no ready sidecar.
+func watchSidecars(f *fixture) (stop func()) {
+	watcher, err := f.pods.Watch(f.t.Context(), metav1.ListOptions{})
+	f.must(err)
+	var wg sync.WaitGroup
+	wg.Go(func() {
+		notReady := sets.New[string]()
+		for event := range watcher.ResultChan() {
+			pod, ok := event.Object.(*v1.Pod)
+			if !ok {
+				continue
+			}
+			notReady.Delete(pod.Name)
+			if !isReady(pod) {
+				notReady.Insert(pod.Name)
+			}
+			if len(notReady) > 1 {
+				f.t.Errorf("more than one pod is not ready: %v", sets.List(notReady))
+			}
+			if !slices.ContainsFunc(pod.Status.ContainerStatuses, func(status v1.ContainerStatus) bool {
+				return strings.HasPrefix(status.Name, "proxy") && status.Ready && dynamiccontainers.StateOf(pod, &status) == dynamiccontainers.StateAllocated
+			}) {
+				f.t.Errorf("pod %s has no ready sidecar: %v", pod.Name, pod.Status.ContainerStatuses)
+			}
+		}
+	})
+	return func() {
+		watcher.Stop()
+		wg.Wait()
+	}
+}
+
+var idle = labels.Set{warmpool.Label: warmpool.Idle}
+
+// newPool creates a Deployment with the given selector, and waits for its pods.
+func newPool(f *fixture, size int, selector labels.Set) *warmpool.Pool {
+	_, err := f.client.AppsV1().Deployments(f.namespace).Create(f.t.Context(), &appsv1.Deployment{
+		ObjectMeta: metav1.ObjectMeta{Name: "warm"},
+		Spec: appsv1.DeploymentSpec{
+			Replicas: new(int32(size)),
+			Selector: &metav1.LabelSelector{MatchLabels: selector},
+			Template: v1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: labels.Merge(selector, idle)}, Spec: newPod("idle").Spec},
+		},
+	}, metav1.CreateOptions{})
+	f.must(err)
+	waitForIdlePods(f, size)
+	pool, err := warmpool.New(f.t.Context(), f.client, f.namespace)
+	f.must(err)
+	return pool
+}
+
+func waitForIdlePods(f *fixture, size int) {
+	f.t.Helper()
+	f.eventually("the idle pods", func() bool {
+		return len(slices.DeleteFunc(f.list(idle.String()), func(pod v1.Pod) bool { return !isReady(&pod) })) == size
+	})
+}
+
+// claim runs the script in a pod of the pool, and returns the time until its first output.
+func claim(ctx context.Context, pool *warmpool.Pool, name, script string) (*v1.Pod, time.Duration, error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	start := time.Now()
+	pod, err := pool.Claim(ctx, v1.Container{Name: name, Image: busybox, Command: []string{"sh", "-c", script}})
+	if err != nil {
+		return nil, 0, err
+	}
+	started, err := pool.FirstOutput(ctx, pod, name)
+	return pod, started.Sub(start), err
+}
+
+func TestWarmPoolIsRefilled(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	const size = 2
+	pool := newPool(f, size, idle)
+
+	// Claim more pods than are idle.
+	var pods [size + 1]*v1.Pod
+	var errs [size + 1]error
+	var wg sync.WaitGroup
+	for i := range pods {
+		wg.Go(func() {
+			pods[i], _, errs[i] = claim(t.Context(), pool, fmt.Sprintf("work-%d", i), "echo working; sleep 3600")
+		})
+	}
+	wg.Wait()
+	f.must(errors.Join(errs[:]...))
+	waitForIdlePods(f, size)
+	claimed := sets.New[string]()
+	for i, pod := range pods {
+		claimed.Insert(pod.Name)
+		f.waitFor(pod, fmt.Sprintf("work-%d", i), dynamiccontainers.Ready)
+		f.expectUntouched(pod, "idle")
+	}
+	if len(claimed) != len(pods) {
+		t.Errorf("%d claims got only the pods %v", len(pods), sets.List(claimed))
+	}
+
+	// A completed workload must not be restarted.
+	pod, _, err := claim(t.Context(), pool, "work", "echo working")
+	f.must(err)
+	completed := f.waitFor(pod, "work", dynamiccontainers.Exited)
+	time.Sleep(5 * time.Second)
+	f.expectUntouched(completed, "idle", "work")
+}
+
+// claimAndRelease claims a pod from the pool at each interval and releases the pod after the first
+// output. It verifies that no claim causes a new pod to be created.
+func claimAndRelease(f *fixture, pool *warmpool.Pool, claims int, interval time.Duration) {
+	before := f.list("app=warm")
+	latencies, errs := make([]time.Duration, claims), make([]error, claims)
+	var wg sync.WaitGroup
+	for i := range claims {
+		wg.Go(func() {
+			name := "work-" + rand.String(8)
+			var pod *v1.Pod
+			if pod, latencies[i], errs[i] = claim(f.t.Context(), pool, name, "echo working"); errs[i] == nil {
+				errs[i] = pool.Release(f.t.Context(), pod, name)
+			}
+		})
+		time.Sleep(interval)
+	}
+	wg.Wait()
+	f.must(errors.Join(errs...))
+	slices.Sort(latencies)
+	f.t.Logf("Latency from claim to first output: median %s, 95th percentile %s, maximum %s", latencies[claims/2], latencies[claims*95/100], latencies[claims-1])
+	if after := f.list("app=warm"); len(after) != len(before) {
+		f.t.Errorf("got %d pods, want %d", len(after), len(before))
+	}
+	for _, pod := range before {
+		f.expectUntouched(&pod, "idle")
+	}
+}
+
+func TestWarmPoolIsReused(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	pool := newPool(f, 2, labels.Set{"app": "warm"})
+	claimAndRelease(f, pool, 6, 0)
+
+	// Release a pod before the kubelet can report a status for the workload.
+	pod, err := pool.Claim(t.Context(), sleeper("canceled"))
+	f.must(err)
+	f.must(pool.Release(t.Context(), pod, "canceled"))
+	f.expectContainers(pod, "idle")
+}
+
+func TestWarmPoolUnderLoad(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes several minutes; omit -short")
+	}
+	f := newFixture(t)
+	const size = 30
+	pool := newPool(f, size, labels.Set{"app": "warm"})
+	claimAndRelease(f, pool, size, 0)
+	claimAndRelease(f, pool, 180, time.Second/3)
+}

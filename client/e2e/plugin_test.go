@@ -1,0 +1,225 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package e2e
+
+import (
+	"bytes"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+
+	v1 "k8s.io/api/core/v1"
+	rbacv1 "k8s.io/api/rbac/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"dynamic-containers/client/dynamiccontainers"
+)
+
+const imageFlag = "--image=" + busybox
+
+func TestRun(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	pod := f.start(newPod("main"))
+	for name, tc := range map[string]struct {
+		args         []string
+		stdin        string
+		wantOutput   string
+		wantError    string // A regular expression.
+		wantExitCode int
+	}{
+		"command fails":             {args: []string{imageFlag, "--", "sh", "-c", "echo out; sleep 1; echo err >&2; exit 7"}, wantOutput: "out\nerr\n", wantExitCode: 7},
+		"command exits immediately": {args: []string{imageFlag, "--", "true"}},
+		"command is slow":           {args: []string{imageFlag, "--", "sh", "-c", "for i in 1 2 3; do echo $i; sleep 1; done"}, wantOutput: "1\n2\n3\n"},
+		"command reads stdin":       {args: []string{imageFlag, "-i", "--", "sh", "-c", "echo before; cat"}, stdin: "some\ninput\n", wantOutput: "before\nsome\ninput\n"},
+		"-it without a terminal":    {args: []string{imageFlag, "-it", "--", "sh"}, stdin: "echo out\n", wantOutput: "out\n"},
+		"command does not exist":    {args: []string{imageFlag, "--", "/no/such/command"}, wantError: "/no/such/command", wantExitCode: 1},
+		"image does not exist":      {args: []string{"--image=" + missingImage}, wantError: "ErrImagePull|ImagePullBackOff", wantExitCode: 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := *f
+			f.t = t
+			stdout, stderr, exitCode := f.plugin(tc.stdin, append([]string{"run", pod.Name, "--timeout=" + timeout.String()}, tc.args...)...)
+			if stdout != tc.wantOutput || exitCode != tc.wantExitCode || !regexp.MustCompile(tc.wantError).MatchString(stderr) {
+				t.Errorf("got output %q, error %q and exit code %d, want %q, %q and %d", stdout, stderr, exitCode, tc.wantOutput, tc.wantError, tc.wantExitCode)
+			}
+			f.expectContainers(pod, "main")
+		})
+	}
+}
+
+func TestRunIsInterrupted(t *testing.T) {
+	t.Parallel()
+	for name, when := range map[string]func(*v1.Pod) bool{
+		"right after the addition": func(pod *v1.Pod) bool { return len(pod.Spec.Containers) > 1 },
+		"while the container is running": func(pod *v1.Pod) bool {
+			started, _ := dynamiccontainers.Started(pod, "w")
+			return started
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t)
+			pod := f.start(newPod("main"))
+			// Polling would be too slow to interrupt the command before the container has a status.
+			watcher, err := f.pods.Watch(t.Context(), metav1.ListOptions{TimeoutSeconds: new(int64(timeout.Seconds()))})
+			f.must(err)
+			defer watcher.Stop()
+			var stderr bytes.Buffer
+			command := f.command("kubectl-dynamic", "run", pod.Name, "w", imageFlag, "--", "sleep", "3600")
+			command.Stderr = &stderr
+			f.must(command.Start())
+			for event := range watcher.ResultChan() {
+				if pod, ok := event.Object.(*v1.Pod); ok && when(pod) {
+					break
+				}
+			}
+			f.must(command.Process.Signal(os.Interrupt))
+			if err := command.Wait(); command.ProcessState.ExitCode() != 130 {
+				t.Errorf("got %v, want exit code 130\n%s", err, &stderr)
+			}
+			f.expectContainers(pod, "main")
+		})
+	}
+}
+
+func TestRunWithClosedStdout(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	pod := f.start(newPod("main"))
+	command := f.command("kubectl-dynamic", "run", pod.Name, imageFlag, "--", "sh", "-c", "while echo out; do sleep 1; done")
+	stdout, err := command.StdoutPipe()
+	f.must(err)
+	f.must(command.Start())
+	_, err = stdout.Read(make([]byte, len("out\n")))
+	f.must(err)
+	f.must(stdout.Close())
+	if err := command.Wait(); command.ProcessState.ExitCode() != 1 {
+		t.Errorf("got %v, want exit code 1", err)
+	}
+	f.expectContainers(pod, "main")
+}
+
+func TestCommands(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	pod := f.start(newPod("a", "b"))
+	placeholders := strings.NewReplacer("POD", pod.Name, "BUSYBOX", busybox, "MISSING", missingImage, "PULL", "(ErrImagePull|ImagePullBackOff)")
+	matches := func(pattern, text string) bool {
+		return regexp.MustCompile(placeholders.Replace(pattern)).MatchString(text)
+	}
+
+	// The steps run in order on the same pod.
+	for _, step := range []struct {
+		command string
+		// wantOutput, wantError and want, the names in the spec, are regular expressions.
+		wantOutput, wantError, want string
+		// wantReady is a container that must be ready when the command exits.
+		wantReady string
+		// settle waits for the pod to become ready, and for w2 to terminate, before the command.
+		settle bool
+	}{
+		{command: "add POD w --image=BUSYBOX --dry-run=client", wantOutput: `^pod/POD container w added \(dry run\)\n$`, want: "a b"},
+		{command: "add POD w --image=BUSYBOX --dry-run=server -o jsonpath={.spec.containers[*].name}", wantOutput: `^a b w$`, want: "a b"},
+		{command: "add POD w --image=BUSYBOX --env=A=B --wait -- sleep 3600", wantOutput: `^pod/POD container w added\n$`, want: "a b w", wantReady: "w"},
+		{command: "add POD w --image=BUSYBOX", wantError: `containers "w" already exists in pod POD; use another name`, want: "a b w"},
+		{command: "add pod/POD x --image=BUSYBOX --requests=cpu=1", wantError: `(?i)QoS`, want: "a b w"},
+		{command: "add POD broken --image=MISSING --wait", wantError: `PULL: .*\n.*kubectl dynamic remove POD broken`, want: "a b w broken"},
+		{command: "remove POD broken x", wantError: `pod POD has no container "x"; valid names: a, b, w, broken`, want: "a b w broken"},
+		{command: "remove POD broken --wait", wantOutput: `^pod/POD container broken removed\n$`, want: "a b w"},
+		{command: "swap pod/POD w w", wantError: `kubectl set image pod/POD w=IMAGE`, want: "a b w"},
+		{command: "swap POD w w2 --env=A=C", wantOutput: `^pod/POD container w replaced by w2\n$`, want: "a b w2", wantReady: "w2"},
+		{command: "swap POD w2 w3 --in-place", wantOutput: `^pod/POD container w2 replaced by w3\n$`, want: "a b w3", wantReady: "w3"},
+		{command: "swap POD w3 no-image --image=MISSING", wantError: `PULL: .*\n.*container w3 keeps running`, want: "a b w3"},
+		{command: "swap POD w3 no-command -- /no/such/command", wantError: `container w3 keeps running`, want: "a b w3"},
+		{command: "swap POD w3 in-place --image=MISSING --in-place", wantError: `was added as a copy of w3`, want: "a b w3-....."},
+		{command: "add POD w --image=BUSYBOX", wantError: `spec.containers\[3\].name`, want: "a b w3-....."},
+		{command: "remove POD a b --dry-run=server -o name", wantOutput: `^pod/POD\n$`, want: "a b w3-....."},
+		{command: "list POD", settle: true, wantOutput: `(?s)^NAME .*\na +Running +true .*\nw3-..... +Running +true .* BUSYBOX .*\nw2 +Removed +false +0 +137 `, want: "a b w3-....."},
+		{command: "list POD -o name", wantOutput: `^pod/POD\n$`, want: "a b w3-....."},
+		{command: "list missing", wantError: `pods "missing" not found`, want: "a b w3-....."},
+		{command: "__complete remove POD ", wantOutput: `^a\nb\nw3-.....\n:4\n`, want: "a b w3-....."},
+		{command: "__complete list POD", wantOutput: `^POD\n:4\n`, want: "a b w3-....."},
+		{command: "remove POD b --wait", wantOutput: `^pod/POD container b removed\n$`, want: "a w3-....."},
+		{command: "list POD", wantOutput: `\nb +Removed +false +0 +0 .* Completed`, want: "a w3-....."},
+	} {
+		if step.settle {
+			f.eventually("the pod to become ready", func() bool {
+				pod := f.waitFor(pod, "w2", dynamiccontainers.Removed)
+				ready, _ := dynamiccontainers.Ready(pod, pod.Spec.Containers[2].Name)
+				return ready && isReady(pod)
+			})
+		}
+		stdout, stderr, exitCode := f.plugin("", strings.Split(placeholders.Replace(step.command), " ")...)
+		if wantExitCode := min(len(step.wantError), 1); exitCode != wantExitCode || !matches(step.wantError, stderr) {
+			t.Errorf("%s: got exit code %d and error %q, want %d and %q", step.command, exitCode, stderr, wantExitCode, step.wantError)
+		}
+		if !matches(step.wantOutput, stdout) {
+			t.Errorf("%s: got output\n%s\nwant %q", step.command, stdout, step.wantOutput)
+		}
+		current := f.get(pod)
+		if names := strings.Join(containerNames(current), " "); !matches("^"+step.want+"$", names) {
+			t.Fatalf("%s: the pod has containers %s, want %s", step.command, names, step.want)
+		}
+		if ready, _ := dynamiccontainers.Ready(current, step.wantReady); step.wantReady != "" && !ready {
+			t.Errorf("%s: container %s is not ready", step.command, step.wantReady)
+		}
+	}
+	f.expectUntouched(pod, "a")
+}
+
+// TestRemoveTargetOfEphemeralContainer validates that the removal either succeeds, or fails with an
+// error that names the limitation. Discovery cannot tell which of the two a cluster does.
+func TestRemoveTargetOfEphemeralContainer(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	pod := f.start(newPod("main", "w"))
+	if output, err := f.command("kubectl", "debug", pod.Name, "--container=debugger", "--target=w", "--profile=baseline", imageFlag, "--", "true").CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, output)
+	}
+	_, stderr, exitCode := f.plugin("", "remove", pod.Name, "w")
+	if exitCode == 0 {
+		f.expectContainers(pod, "main")
+	} else if want := `ephemeral container "debugger" targets container "w", and Kubernetes 1.38`; !strings.Contains(stderr, want) {
+		t.Errorf("got error %q, want %q", stderr, want)
+	}
+}
+
+func TestAddWithoutPermission(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	pod := f.start(newPod("main"))
+	for user, resources := range map[string][]string{"reader": {"pods"}, "writer": {"pods", "pods/dynamic"}} {
+		meta := metav1.ObjectMeta{Name: user}
+		_, err := f.client.RbacV1().Roles(f.namespace).Create(t.Context(), &rbacv1.Role{
+			ObjectMeta: meta, Rules: []rbacv1.PolicyRule{{Verbs: []string{"get", "patch"}, APIGroups: []string{""}, Resources: resources}},
+		}, metav1.CreateOptions{})
+		f.must(err)
+		_, err = f.client.RbacV1().RoleBindings(f.namespace).Create(t.Context(), &rbacv1.RoleBinding{
+			ObjectMeta: meta, RoleRef: rbacv1.RoleRef{Kind: "Role", Name: user}, Subjects: []rbacv1.Subject{{Kind: rbacv1.UserKind, Name: user}},
+		}, metav1.CreateOptions{})
+		f.must(err)
+		f.eventually("the role binding to take effect", func() bool { return f.command("kubectl", "get", "pod", pod.Name, "--as="+user).Run() == nil })
+	}
+	if _, stderr, _ := f.plugin("", "add", pod.Name, "w", imageFlag, "--as=reader"); !strings.Contains(stderr, "grant the patch verb on pods/dynamic") {
+		t.Errorf("got error %q, want an error that names the missing permission", stderr)
+	}
+	if _, stderr, exitCode := f.plugin("", "add", pod.Name, "w", imageFlag, "--as=writer"); exitCode != 0 {
+		t.Errorf("got exit code %d: %s", exitCode, stderr)
+	}
+	f.expectContainers(pod, "main", "w")
+}

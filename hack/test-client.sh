@@ -1,0 +1,54 @@
+#!/usr/bin/env bash
+
+# Copyright The Kubernetes Authors.
+#
+# Licensed under the Apache License, Version 2.0 (the "License");
+# you may not use this file except in compliance with the License.
+# You may obtain a copy of the License at
+#
+#     http://www.apache.org/licenses/LICENSE-2.0
+#
+# Unless required by applicable law or agreed to in writing, software
+# distributed under the License is distributed on an "AS IS" BASIS,
+# WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+# See the License for the specific language governing permissions and
+# limitations under the License.
+
+# Runs the client module's unit tests, and the tests in client/e2e against a cluster. By default,
+# that is the local cluster. If it is not running, the script starts it and stops it afterward.
+#
+# Usage: hack/test-client.sh [go test flag...]
+#
+# Pass -short to skip the slow tests. Writes a JUnit report to _output/test/client.xml.
+#
+# Environment:
+#   CLIENT_KUBECONFIG   use this cluster instead of the local cluster
+#   GO_OUT              directory with kubectl, kubectl-dynamic and gotestsum (default: _output/bin)
+
+set -o errexit -o nounset -o pipefail
+
+# shellcheck source=hack/lib/common.sh
+source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
+# shellcheck source=hack/lib/gotest.sh
+source "${REPO_ROOT}/hack/lib/gotest.sh"
+
+for binary in gotestsum kubectl kubectl-dynamic; do
+  [[ -x ${GO_OUT}/${binary} ]] || log::die "${binary} not found in ${GO_OUT}; run: make build"
+done
+if [[ -z ${CLIENT_KUBECONFIG:-} ]]; then
+  LOCAL_UP_CLUSTER=$(realpath "${LOCAL_UP_CLUSTER:-${REPO_ROOT}/hack/local-up-cluster.sh}")
+  cluster::exists "${LOCAL_UP_CLUSTER}" || trap '"${LOCAL_UP_CLUSTER}" down' EXIT
+  # If the cluster is already running, this restarts components that were rebuilt.
+  "${LOCAL_UP_CLUSTER}" up
+  CLIENT_KUBECONFIG=$("${LOCAL_UP_CLUSTER}" status -o json | jq --raw-output .kubeconfig)
+fi
+# The tests run in another directory.
+CLIENT_KUBECONFIG=$(realpath "${CLIENT_KUBECONFIG}")
+export CLIENT_KUBECONFIG GO_OUT
+mkdir -p "${TEST_OUT}"
+cd "${REPO_ROOT}/client"
+log::step "running the client tests"
+# Skip vet, which is slow with a cold cache. 'make verify-all' runs it. The e2e tests mostly wait,
+# so run more of them concurrently than there are cores.
+"${GO_OUT}/gotestsum" --format=pkgname --format-hide-empty-pkg --junitfile="${TEST_OUT}/client.xml" -- \
+  -count=1 -vet=off -parallel=4 -timeout=30m "$@" ./...
