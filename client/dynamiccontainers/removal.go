@@ -51,7 +51,7 @@ func (c Client) retryRemoval(ctx context.Context, pod *v1.Pod, removed func(*v1.
 	}
 	for _, container := range current.Spec.EphemeralContainers {
 		if slices.Contains(names, container.TargetContainerName) {
-			return nil, fmt.Errorf("%w; ephemeral container %q targets container %q, and Kubernetes 1.38 can remove such a container only by deleting the pod",
+			return nil, fmt.Errorf("%w; ephemeral container %q targets container %q, and Kubernetes 1.38 cannot remove such a container; to stop it, delete the pod",
 				err, container.Name, container.TargetContainerName)
 		}
 	}

@@ -213,9 +213,9 @@ func LastExit(status *v1.ContainerStatus) *v1.ContainerStateTerminated {
 // start the container.
 func hasRun(status *v1.ContainerStatus) bool {
 	exit := LastExit(status)
-	// StartedAt is the Unix epoch if the container never started. It is unset if the kubelet can no
-	// longer find the runtime container.
-	return exit != nil && (exit.StartedAt.IsZero() || exit.StartedAt.Unix() > 0)
+	// StartedAt is the Unix epoch if the container never started, and unset if the kubelet can no
+	// longer find the runtime container. In Kubernetes 1.38, it is unset in both cases.
+	return exit != nil && exit.Reason != "StartError" && (exit.StartedAt.IsZero() || exit.StartedAt.Unix() > 0)
 }
 
 // startFailureReasons are the waiting reasons that mean that a container failed to start. The

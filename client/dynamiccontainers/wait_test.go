@@ -92,6 +92,10 @@ func TestMilestones(t *testing.T) {
 		"image pull failure":                {pod: withStatus(waiting("ErrImagePull")), failed: "started ready exited"},
 		"waiting after a start failure":     {pod: withStatus(waiting("RunContainerError")), failed: "started ready exited"},
 		"terminated after a start failure":  {pod: withStatus(notStarted), failed: "started ready exited"},
+		"terminated after a start failure, without a start time": {
+			pod:    withStatus(v1.ContainerState{Terminated: &v1.ContainerStateTerminated{ExitCode: 128, Reason: "StartError"}}),
+			failed: "started ready exited",
+		},
 		"backing off after a start failure": {
 			pod:    with(withStatus(waiting("CrashLoopBackOff")), func(_ *v1.Pod, w *v1.ContainerStatus) { w.LastTerminationState = notStarted }),
 			failed: "started ready exited",
