@@ -48,6 +48,7 @@ func NewCmdDynamic(f cmdutil.Factory, streams genericiooptions.IOStreams) *cobra
 		NewCmdRemove(f, streams),
 		NewCmdSwap(f, streams),
 		NewCmdList(f, streams),
+		NewCmdCheck(f, streams),
 	)
 	return cmd
 }

@@ -1,0 +1,86 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package preflight
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/version"
+	"k8s.io/client-go/discovery"
+)
+
+// enforcement is how the API server treats a webhook or policy that intercepts pods but not
+// pods/dynamic.
+type enforcement int
+
+const (
+	unknownEnforcement enforcement = iota
+	failClosed
+	failOpen
+)
+
+// checkAPI reports which subresources the API server serves, and returns its enforcement.
+func checkAPI(client discovery.DiscoveryInterface) ([]Result, enforcement) {
+	info, err := client.ServerVersion()
+	if err != nil {
+		return failures(err), unknownEnforcement
+	}
+	serverVersion, err := version.ParseMajorMinor(info.Major + "." + info.Minor)
+	if err != nil {
+		return failures(fmt.Errorf("parsing the version of the API server: %w", err)), unknownEnforcement
+	}
+	// Fail-closed admission is not discoverable. The absence of pods/allocated does not identify
+	// Kubernetes 1.38, because the patched API server can disable that subresource.
+	var results []Result
+	mode := failClosed
+	if serverVersion.AtLeast(version.MajorMinor(1, 38)) {
+		mode = failOpen
+		results = append(results, Result{
+			Status:  Warning,
+			Message: fmt.Sprintf("Kubernetes %s is assumed to have no fail-closed admission, like v1.38.0-rc.0", serverVersion),
+			Fix:     "Before you grant access to pods/dynamic, verify that every webhook and policy for pods also checks added containers.",
+		})
+	}
+
+	list, err := client.ServerResourcesForGroupVersion("v1")
+	if err != nil {
+		return append(results, failures(err)...), mode
+	}
+	serves := func(name string) bool {
+		return slices.ContainsFunc(list.APIResources, func(resource metav1.APIResource) bool { return resource.Name == name })
+	}
+	// For the core group, the discovery client turns some errors into an empty list.
+	if !serves("pods") {
+		return append(results, failures(errors.New("discovery of /api/v1 does not list pods"))...), mode
+	}
+	for _, name := range []string{"pods/dynamic", "pods/allocated"} {
+		result := Result{Status: OK, Object: name, Message: "served"}
+		switch {
+		case serves(name):
+		case name == "pods/allocated" && mode == failOpen:
+			result.Status, result.Message = Info, "not served; Kubernetes v1.38.0-rc.0 does not implement it"
+		default:
+			result.Status, result.Message = Warning, "not served"
+			result.Fix = "Enable the DynamicContainers feature gate on the API server, and check --disable-pod-subresources."
+		}
+		results = append(results, result)
+	}
+	return results, mode
+}

@@ -1,0 +1,39 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package preflight
+
+import (
+	"context"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/client-go/kubernetes"
+)
+
+// checkNodes reports for each node whether it declares the feature.
+func checkNodes(ctx context.Context, client kubernetes.Interface) []Result {
+	var results []Result
+	err := each(ctx, client.CoreV1().Nodes().List, func(node *corev1.Node) {
+		result := Result{Status: OK, Object: node.Name, Message: "declares DynamicContainers"}
+		if !slices.Contains(node.Status.DeclaredFeatures, "DynamicContainers") {
+			result.Status, result.Message = Warning, "does not declare DynamicContainers"
+			result.Fix = "Enable the DynamicContainers feature gate on the kubelet. Until then, the node's pods cannot add or remove containers."
+		}
+		results = append(results, result)
+	})
+	return append(results, failures(err)...)
+}

@@ -1,0 +1,145 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package preflight
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
+	"k8s.io/client-go/kubernetes"
+
+	"dynamic-containers/client/dynamiccontainers"
+)
+
+// hazards are the pod states that are unsafe under Kubernetes 1.38 or an unpatched component. See
+// docs/operations/upgrades.md.
+var hazards = []struct {
+	// find returns the names of the affected containers or volumes.
+	find         func(*corev1.Pod) []string
+	message, fix string
+	// affectsFinished is true if the hazard also applies to terminal and terminating pods.
+	affectsFinished bool
+}{{
+	find:    unallocatedContainers,
+	message: "containers are not allocated",
+	fix:     "Before you replace the kubelet, remove the unallocated containers or drain the node. Otherwise, the new kubelet can fail this pod or another pod.",
+}, {
+	find:    unfinishedRemovals,
+	message: "removal might not be complete",
+	fix: "Before you replace the kubelet or the API server, revert any deferred update and wait for the removed containers to terminate. " +
+		"Otherwise, they can keep running unreported, or the pod's status can stop updating.",
+}, {
+	find:    unmountedEmptyDirs,
+	message: "emptyDir volumes might hold data of removed containers",
+	fix:     "Before you replace the kubelet, copy the data or add a container that mounts the volume. The new kubelet deletes an emptyDir that no container mounts.",
+}, {
+	find:            orphanedEphemeralContainers,
+	message:         "ephemeral containers target removed containers",
+	fix:             "Before you replace the API server, delete the pod. The new API server rejects every update to it, including the removal of finalizers.",
+	affectsFinished: true,
+}}
+
+// checkPods reports the pods that are unsafe to upgrade to Kubernetes 1.38 or to downgrade.
+func checkPods(ctx context.Context, client kubernetes.Interface) []Result {
+	var results []Result
+	err := each(ctx, client.CoreV1().Pods(metav1.NamespaceAll).List, func(pod *corev1.Pod) {
+		finished := pod.DeletionTimestamp != nil || pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodFailed
+		for _, hazard := range hazards {
+			if names := hazard.find(pod); len(names) > 0 && (!finished || hazard.affectsFinished) {
+				results = append(results, Result{
+					Status:  Warning,
+					Object:  pod.Namespace + "/" + pod.Name,
+					Message: hazard.message + ": " + strings.Join(names, ", "),
+					Fix:     hazard.fix,
+				})
+			}
+		}
+	})
+	return append(results, failures(err)...)
+}
+
+// unallocatedContainers includes added containers that the kubelet has not reported yet.
+func unallocatedContainers(pod *corev1.Pod) []string {
+	var names []string
+	for _, container := range pod.Spec.Containers {
+		status := dynamiccontainers.FindStatus(pod, container.Name)
+		if status == nil && pod.Status.Phase == corev1.PodRunning ||
+			status != nil && dynamiccontainers.StateOf(pod, status) == dynamiccontainers.StateUnallocated {
+			names = append(names, container.Name)
+		}
+	}
+	return names
+}
+
+func unfinishedRemovals(pod *corev1.Pod) []string {
+	// While an update is pending, a terminated container can still be allocated and restart. Its
+	// status looks the same as a retained status.
+	pending := slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool { return c.Type == corev1.PodResizePending })
+	var names []string
+	for _, status := range removedStatuses(pod) {
+		if dynamiccontainers.StateOf(pod, &status) == dynamiccontainers.StateRemoving || pending && status.State.Terminated != nil {
+			names = append(names, status.Name)
+		}
+	}
+	return names
+}
+
+// unmountedEmptyDirs does not use the mounts in the retained statuses, because the status of the
+// container that wrote the data might have been garbage collected.
+func unmountedEmptyDirs(pod *corev1.Pod) []string {
+	if len(removedStatuses(pod)) == 0 {
+		return nil
+	}
+	containers := slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers)
+	for _, container := range pod.Spec.EphemeralContainers {
+		containers = append(containers, corev1.Container(container.EphemeralContainerCommon))
+	}
+	mounted := sets.New[string]()
+	for _, container := range containers {
+		for _, mount := range container.VolumeMounts {
+			mounted.Insert(mount.Name)
+		}
+	}
+	var names []string
+	for _, volume := range pod.Spec.Volumes {
+		if volume.EmptyDir != nil && !mounted.Has(volume.Name) {
+			names = append(names, volume.Name)
+		}
+	}
+	return names
+}
+
+func orphanedEphemeralContainers(pod *corev1.Pod) []string {
+	var names []string
+	for _, container := range pod.Spec.EphemeralContainers {
+		target := container.TargetContainerName
+		if target != "" && dynamiccontainers.FindContainer(slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers), target) == nil {
+			names = append(names, container.Name)
+		}
+	}
+	return names
+}
+
+func removedStatuses(pod *corev1.Pod) []corev1.ContainerStatus {
+	return slices.DeleteFunc(slices.Clone(pod.Status.ContainerStatuses), func(status corev1.ContainerStatus) bool {
+		return dynamiccontainers.FindContainer(pod.Spec.Containers, status.Name) != nil
+	})
+}
