@@ -40,7 +40,7 @@ var hazards = []struct {
 }{{
 	find:    unallocatedContainers,
 	message: "containers are not allocated",
-	fix:     "Before you replace the kubelet, remove the unallocated containers or drain the node. Otherwise, the new kubelet can fail this pod or another pod.",
+	fix:     "Before you replace the kubelet or the API server, remove the unallocated containers or free capacity. Otherwise, the new kubelet can fail this pod or another pod.",
 }, {
 	find:    unfinishedRemovals,
 	message: "removal might not be complete",
