@@ -126,6 +126,10 @@ test-e2e-vm: build ## Run e2e specs on the VM cluster (FOCUS=<regexp>)
 test-skew: build ## Test version skew between patched and unpatched components on kind
 	@hack/test-skew.sh
 
+.PHONY: test-upstream
+test-upstream: build ## Test compatibility with Kubernetes 1.38 (UPSTREAM_VERSION=<version>)
+	@hack/test-upstream.sh
+
 .PHONY: test-conformance
 test-conformance: build ## Compare conformance results of patched and unpatched clusters (FOCUS=<regexp>)
 	@hack/test-conformance.sh $(if $(FOCUS),'$(FOCUS)')

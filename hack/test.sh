@@ -46,21 +46,6 @@ failed=()
 table=$(printf '%-12s %7s %7s %8s %8s %7s' group tests passed failed skipped seconds)
 passed_total=0 failed_total=0 skipped_total=0
 
-# test::count prints the number of tests that match the XPath predicate $1 in the given JUnit files.
-# It ignores two kinds of e2e entries: unselected specs, which are reported as skipped with zero
-# duration, and suite setup and teardown nodes, unless they failed.
-test::count() {
-  local tests="//testcase[not(@status='skipped' and @time='0')]"
-  tests+="[not(starts-with(@name, '[')) or starts-with(@name, '[It]') or failure or error]"
-  local report total=0
-  for report in "${@:2}"; do
-    if [[ -f ${report} ]]; then
-      total=$((total + $(xmllint --huge --xpath "count(${tests}$1)" "${report}" || echo 0)))
-    fi
-  done
-  echo "${total}"
-}
-
 deps::require libxml2-utils
 groups=(unit integration e2e client docs model)
 not_run=()
@@ -90,6 +75,7 @@ not_run+=(
   "slow client tests: make test-client"
   "model-based tests beyond the first two sequences: make test-model"
   "version skew tests: make test-skew"
+  "compatibility with Kubernetes 1.38: make test-upstream"
   "upstream's conformance suite: make test-conformance"
   "linters (including go vet), generated files and vulnerability scan: make verify-all"
 )

@@ -72,6 +72,21 @@ e2e::known_failures() {
   awk -F '\t' -v cluster="$1" '!/^(#|$)/ && ($2 == "any" || index("," $2 ",", "," cluster ","))' "${REPO_ROOT}/hack/e2e-known-failures.txt"
 }
 
+# test::count prints the number of tests that match the XPath predicate $1 in the given JUnit files.
+# It ignores two kinds of e2e entries: unselected specs, which are reported as skipped with zero
+# duration, and suite setup and teardown nodes, unless they failed.
+test::count() {
+  local tests="//testcase[not(@status='skipped' and @time='0')]"
+  tests+="[not(starts-with(@name, '[')) or starts-with(@name, '[It]') or failure or error]"
+  local report total=0
+  for report in "${@:2}"; do
+    if [[ -f ${report} ]]; then
+      total=$((total + $(xmllint --huge --xpath "count(${tests}$1)" "${report}" || echo 0)))
+    fi
+  done
+  echo "${total}"
+}
+
 # deps::require ensures that the named Debian packages are installed. As root, it installs missing
 # packages. Otherwise, it prints the install command and exits.
 deps::require() {
