@@ -177,7 +177,7 @@ verify-alerts: ## Test the alerting rules and dashboard queries with promtool
 	@hack/verify-alerts.sh
 
 .PHONY: verify-vulnerabilities
-verify-vulnerabilities: tree ## Scan the binaries for known vulnerabilities
+verify-vulnerabilities: tree ## Scan the source for reachable vulnerabilities
 	@hack/verify-vulnerabilities.sh
 
 ##@ Other

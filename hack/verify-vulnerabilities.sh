@@ -14,11 +14,10 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# Scans the release binaries with govulncheck and fails on any vulnerable function that is not
-# listed in hack/known-vulnerabilities.txt. The script uses the latest database from the module
-# proxy, so it can start failing without any change to this repository.
-#
-# Usage: hack/verify-vulnerabilities.sh [binary...]
+# Scans the source of the release binaries and of the client module with govulncheck. The script
+# lists every reachable vulnerability, and fails if one of them has a fixed version. It uses the
+# latest database from the module proxy, so it can start failing without any change to this
+# repository.
 
 set -o errexit -o nounset -o pipefail
 
@@ -26,31 +25,29 @@ set -o errexit -o nounset -o pipefail
 source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 
 GO_OUT=${GO_OUT:-${REPO_ROOT}/_output/bin}
-KNOWN=${REPO_ROOT}/hack/known-vulnerabilities.txt
-WORK=${REPO_ROOT}/_output/vulnerabilities
-BINARIES=(kube-apiserver kube-controller-manager kube-scheduler kube-proxy kubelet kubeadm kubectl kubectl-convert kubectl-dynamic)
+TREE=${TREE:-${REPO_ROOT}/_output/tree}
+BINARIES=(kube-apiserver kube-controller-manager kube-scheduler kube-proxy kubelet kubeadm kubectl kubectl-convert)
 
 deps::require jq
 "${REPO_ROOT}/hack/build.sh" govulncheck
-# Build with the release toolchain, because the standard library is scanned too. Do not strip the
-# binaries, because govulncheck needs their symbols.
-GOTOOLCHAIN=$(version::toolchain) GOTAGS=notest GO_OUT=${WORK} STRIP=false "${REPO_ROOT}/hack/build.sh" "${@:-${BINARIES[@]}}"
-database=$(cd "${WORK}" && GOFLAGS='' go mod download -json golang.org/x/vulndb@latest | jq --raw-output .Dir)
+database=$(GOFLAGS='' go -C / mod download -json golang.org/x/vulndb@latest | jq --raw-output .Dir)
 log::step "vulnerability database version: ${database##*@}"
 
+# vulnerabilities::scan prints govulncheck's JSON report for the packages in the directory $1. It
+# uses the release toolchain, because the standard library is scanned too.
+vulnerabilities::scan() {
+  log::step "scanning $1" >&2
+  GOTOOLCHAIN=$(version::toolchain) "${GO_OUT}/govulncheck" -C "$1" -db="file://${database}/data/osv" -format=json "${@:2}"
+}
+
 found=$(
-  for binary in "${@:-${BINARIES[@]}}"; do
-    "${GO_OUT}/govulncheck" -db="file://${database}/data/osv" -mode=binary -format=json "${WORK}/${binary}" || exit
-  done | jq --raw-output --slurp '
-    (map(.osv // empty | {key: .id, value: .summary}) | from_entries) as $summaries |
-    map(.finding // empty | select(.trace[0].function)) | group_by(.osv, .trace[0].module == "stdlib")[] | .[0] |
-    "\(.osv) \(.trace[0].module)@\(.trace[0].version), fixed in \(.fixed_version // "none"): \($summaries[.osv])"'
+  { vulnerabilities::scan "${TREE}" "${BINARIES[@]/#/./cmd/}" && vulnerabilities::scan "${REPO_ROOT}/client" ./...; } |
+    jq --raw-output --slurp '
+      (map(.osv // empty | {key: .id, value: .summary}) | from_entries) as $summaries |
+      map(.finding // empty | select(.trace[0].function)) | unique_by(.osv, .trace[0].module)[] |
+      "\(.osv) \(.trace[0].module)@\(.trace[0].version), fixed in \(.fixed_version // "none"): \($summaries[.osv])"'
 )
-# An ID can cover both a module and its copy in the standard library. Always report the standard
-# library finding, because upgrading Go fixes it.
-new=$(awk 'NR == FNR { known[$1]; next } !($1 in known) || $2 ~ /^stdlib@/' "${KNOWN}" - <<<"${found}")
-log::step "$(grep --count . <<<"${found}" || true) vulnerabilities, $(grep --count . <<<"${new}" || true) of them not listed in ${KNOWN#"${REPO_ROOT}/"}"
-if [[ -n ${new} ]]; then
-  echo "${new}"
-  exit 1
-fi
+[[ -z ${found} ]] || echo "${found}"
+fixable=$(grep --count ', fixed in v' <<<"${found}" || true)
+log::step "$(grep --count . <<<"${found}" || true) reachable vulnerabilities, ${fixable} with a fixed version"
+(( fixable == 0 )) || log::die "upgrade the modules above; see \"Override a dependency\" in docs/development/bump.md"
