@@ -41,21 +41,15 @@ func (*fakeKubelet) TranslatePodUID(podUID types.UID) types.UID {
 
 func TestAllocatedPodsAreServedWithEitherGate(t *testing.T) {
 	for name, tc := range map[string]struct {
-		gates string
+		gates featuregatetesting.FeatureOverrides
 		want  int
 	}{
 		"no gate":                           {want: http.StatusNotFound},
-		"only DynamicContainers":            {gates: "DynamicContainers=true", want: http.StatusOK},
-		"only KubeletAllocatedPodsEndpoint": {gates: "KubeletAllocatedPodsEndpoint=true", want: http.StatusOK},
+		"only DynamicContainers":            {gates: featuregatetesting.FeatureOverrides{features.DynamicContainers: true}, want: http.StatusOK},
+		"only KubeletAllocatedPodsEndpoint": {gates: featuregatetesting.FeatureOverrides{features.KubeletAllocatedPodsEndpoint: true}, want: http.StatusOK},
 	} {
 		t.Run(name, func(t *testing.T) {
-			// Parse the flag as a component does, which also checks the dependencies of the gates.
-			gate := utilfeature.DefaultMutableFeatureGate.DeepCopy()
-			require.NoError(t, gate.Set(tc.gates))
-			featuregatetesting.SetFeatureGatesDuringTest(t, utilfeature.DefaultFeatureGate, featuregatetesting.FeatureOverrides{
-				features.DynamicContainers:            gate.Enabled(features.DynamicContainers),
-				features.KubeletAllocatedPodsEndpoint: gate.Enabled(features.KubeletAllocatedPodsEndpoint),
-			})
+			featuregatetesting.SetFeatureGatesDuringTest(t, utilfeature.DefaultFeatureGate, tc.gates)
 			fw := newServerTest(ktesting.Init(t))
 			defer fw.testHTTPServer.Close()
 			fw.fakeKubelet.allocatedPodByNameFunc = func(string, string) *v1.Pod { return &v1.Pod{} }
