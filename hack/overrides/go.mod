@@ -13,7 +13,7 @@ require (
 	// GO-2026-6603, 6610, 6611, 6612, 6617 (HTTP/2); 6860, 6866 (HTML)
 	golang.org/x/net v0.62.0
 	// GO-2026-6348, 6443
-	google.golang.org/grpc v1.83.1
+	google.golang.org/grpc v1.83.2
 )
 
 require (
