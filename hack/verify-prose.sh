@@ -30,6 +30,10 @@ GO_OUT=${GO_OUT:-${REPO_ROOT}/_output/bin}
 
 "${REPO_ROOT}/hack/build.sh" vale
 files=("$@")
+for file in "$@"; do
+  # Vale treats an argument that is not a file as the text to check.
+  [[ -f ${file} ]] || log::die "file not found: ${file}"
+done
 if (( $# == 0 )); then
   cd "${REPO_ROOT}"
   # Generated patches contain upstream's text. Include pkg/kubelet after its redesign.
