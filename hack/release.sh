@@ -20,6 +20,7 @@
 #                                         usable with 'kind build node-image --type file'
 #   kubernetes-client-<platform>.tar.gz   kubectl, kubectl-convert and kubectl-dynamic
 #   kubernetes-<platform>.spdx.json       software bill of materials
+#   kubectl-dynamic-src.tar.gz            the client module
 #   SHA256SUMS
 #
 # The output is reproducible for the same commit and the same versions of Go, pigz and (for the
@@ -72,6 +73,8 @@ release::source() {
   realpath "${TREE}/.git/objects" >"${repository}/objects/info/alternates"
   git -C "${repository}" update-ref "refs/tags/${KUBE_GIT_VERSION}" "$(git -C "${TREE}" rev-parse "composed^{commit}")"
   git -C "${repository}" archive "refs/tags/${KUBE_GIT_VERSION}" | release::compress >"${archive}"
+  # The release also has kubectl-dynamic, whose source is not in the composed tree.
+  git -C "${REPO_ROOT}" archive HEAD client LICENSE | release::compress >"${RELEASE_OUT}/kubectl-dynamic-src.tar.gz"
   tar --extract --to-stdout --file="${archive}" hack/lib/version.sh | grep --fixed-strings "'tag: ${KUBE_GIT_VERSION}'" >/dev/null ||
     log::die "hack/lib/version.sh in the source archive does not contain the tag ${KUBE_GIT_VERSION}"
 }
