@@ -18,6 +18,9 @@
 # lists every reachable vulnerability, and fails if one of them has a fixed version. It uses the
 # latest database from the module proxy, so it can start failing without any change to this
 # repository.
+#
+# govulncheck skips the Kubernetes modules themselves, because they have no version in the composed
+# tree. For those modules, follow upstream's security advisories and patch releases.
 
 set -o errexit -o nounset -o pipefail
 
