@@ -55,8 +55,8 @@ interrupt() {
   fi
   exit 130
 }
-# run runs a command that interrupt can terminate. The command gets its own process group so that
-# Ctrl-C does not signal it twice.
+# run runs a command so that the interrupt function can terminate it. The command gets its own
+# process group so that Ctrl-C does not signal it twice.
 run() {
   set -o monitor
   "$@" &

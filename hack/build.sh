@@ -259,8 +259,8 @@ build::main() {
   command -v go >/dev/null || log::die "go not found in PATH; install it from https://go.dev/dl/"
   mkdir -p "${GO_OUT}" "${IMAGES_OUT}"
 
-  # Build concurrently, so that one build uses the CPU while the other downloads or links. Use a
-  # pipeline because background jobs do not receive Ctrl-C.
+  # Build the tools and the tree concurrently, so that one build uses the CPU while the other
+  # downloads or links. Use a pipeline because background jobs do not receive Ctrl-C.
   { build::tools "${tools[@]}" >&3 | build::tree "${kubernetes[@]}" "${e2e[@]}"; } 3>&1
 
   if [[ -n ${images} ]]; then

@@ -124,8 +124,8 @@ END
   fi
 }
 
-# kind::patch prints a patch for the kubeadm configuration of kind $1. The remaining arguments are
-# the lines of the patch. If there are none, it prints nothing.
+# kind::patch prints a patch for the kubeadm configuration whose 'kind' field is $1. The remaining
+# arguments are the lines of the patch. If there are none, it prints nothing.
 kind::patch() {
   local kind=$1
   shift
@@ -152,8 +152,8 @@ kind::create() {
     kind::config >"${KIND_CONFIG}"
   fi
   if [[ $(docker info --format='{{.Driver}}') == fuse-overlayfs ]]; then
-    # kind would select the fuse-overlayfs snapshotter, but containerd's data is on a volume, where
-    # overlayfs works.
+    # Override the fuse-overlayfs snapshotter that kind would select, because containerd's data is
+    # on a volume, where overlayfs works.
     export KIND_EXPERIMENTAL_CONTAINERD_SNAPSHOTTER=overlayfs
   fi
   docker network inspect kind >/dev/null 2>&1 || touch "${KIND_DIR}/network"
@@ -295,7 +295,8 @@ kind::status_json() {
   node=$(kind::node)
   init=$(docker inspect --format='{{.State.Pid}}' "${node}")
   for name in "${COMPONENTS[@]}"; do
-    # 'pgrep --ns' would require root to read the namespaces of root's processes.
+    # Use 'docker top', because 'pgrep --ns' would require root to read the namespaces of root's
+    # processes.
     echo "${name} $(docker top "${node}" -eo pid,comm | awk -v name="${name}" '$2 == name && !found++ { print $1 }')"
   done | jq --raw-input --null-input --arg kubeconfig "${KUBECONFIG_FILE}" --arg root "/proc/${init}/root" --argjson workers "$(kind::nodes | grep -vc control-plane || true)" '
     {

@@ -85,7 +85,8 @@ release::images() {
   iptables::files | sed 's|^/||' | tar --create --sort=name --format=gnu --mtime=@0 --owner=0 --group=0 --numeric-owner --dereference \
     --directory=/ --files-from=- >"${WORK}/iptables.tar"
   go build -C "${REPO_ROOT}/build/images" -o "${WORK}/assemble" .
-  # Pass an empty -out directory. Any e2e images in it would be bundled with the kube-proxy image.
+  # Point -out at an empty directory, because assemble bundles any e2e images in that directory with
+  # the kube-proxy image.
   mkdir -p "${WORK}/none"
   "${WORK}/assemble" -server "$2" -bin "$1" -iptables "${WORK}/iptables.tar" -out "${WORK}/none"
   local image

@@ -50,7 +50,8 @@ run::e2e() {
   socket=$("${LOCAL_UP_CLUSTER}" status -o json | jq --raw-output .runtimeEndpoint)
   ctr+=(--address="${socket#unix://}")
   local -x CONTAINERD_SUPPRESS_DEPRECATION_WARNINGS=true
-  # The specs use a newer agnhost, and there may be no registry. The local image is close enough.
+  # The specs use a newer agnhost image, and there may be no registry to pull it from. Give the
+  # local agnhost image the newer tag, because the two versions are similar enough.
   image=$("${ctr[@]}" images list --quiet | grep /agnhost:)
   "${GO_OUT}/e2e.test" --list-images | grep e2e-test-images/agnhost: | xargs "${ctr[@]}" images tag --force "${image}" >/dev/null &&
     "${REPO_ROOT}/hack/test-e2e.sh" '\[sig-node\] DynamicContainers'
@@ -62,8 +63,8 @@ run::client() {
     "${REPO_ROOT}/hack/test-client.sh" -short
 }
 
-# group starts cluster $1 with upstream's version of the binaries in the list $2, runs the tests
-# that the remaining arguments name, and adds their results to the table.
+# group starts cluster $1, runs tests on it, and adds their results to the table. $2 lists the
+# binaries to take from the upstream release. The remaining arguments name the tests: e2e or client.
 group() {
   local cluster=$1 binary tests up=true status started all fail skip pass
   # The client's report also has unit tests, which say nothing about compatibility.

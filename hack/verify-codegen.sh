@@ -58,7 +58,7 @@ codegen::run() {
   fi
 }
 
-# Upstream's generators are built with GOPROXY=off.
+# Download the modules first, because upstream builds its generators with GOPROXY=off.
 codegen::run go list -deps k8s.io/code-generator/... k8s.io/kube-openapi/cmd/... ./cmd/...
 codegen::run hack/update-codegen.sh validation swagger client applyconfigs openapi
 codegen::run hack/update-featuregates.sh

@@ -36,7 +36,8 @@ for file in "$@"; do
 done
 if (( $# == 0 )); then
   cd "${REPO_ROOT}"
-  # Generated patches contain upstream's text. Include pkg/kubelet after its redesign.
+  # Skip generated patches, because they contain upstream's text. Skip pkg/kubelet until it is
+  # redesigned.
   while IFS= read -r -d '' file; do
     if [[ -f ${file} ]] && ! grep --quiet '^Generated-by:' "${file}"; then
       files+=("${file}")

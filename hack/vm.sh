@@ -222,7 +222,8 @@ vm::up() {
     if [[ ! -f ${VM_DISK_LAYER} ]]; then
       qemu-img create -q -f qcow2 -F raw -b "${VM_IMAGE}" "${VM_DISK_LAYER}"
       truncate --size=1G "${VM_DIR}/swap.img"
-      # Suppress the warning about holes, which matter for a swap file but not for a virtual disk.
+      # Suppress mkswap's warning that the file is sparse. Holes matter for a swap file but not for
+      # a virtual disk.
       mkswap "${VM_DIR}/swap.img" >/dev/null 2>&1
     fi
     vm::boot

@@ -149,7 +149,8 @@ func (c Client) Remove(ctx context.Context, pod *v1.Pod, names ...string) (*v1.P
 }
 
 // Replace atomically removes the named containers and inserts the given containers at the position
-// of the first removed container. A container that is listed in both arguments is only moved.
+// of the first removed container. A container that is in both names and containers is moved but not
+// otherwise changed.
 //
 // Replace returns an AlreadyExists error if the name of a new container is in use. If there are
 // containers to add, it returns a NotFound error when a container to remove is not in the spec. As

@@ -55,7 +55,8 @@ func (c Client) retryRemoval(ctx context.Context, pod *v1.Pod, removed func(*v1.
 				err, container.Name, container.TargetContainerName)
 		}
 	}
-	// Only a running pod can be updated, so a status would not change the result.
+	// If the pod is not running or is being deleted, the API server rejects the update even after the
+	// container has a status, so do not wait.
 	if current.Status.Phase != v1.PodRunning || current.DeletionTimestamp != nil {
 		return nil, err
 	}

@@ -190,8 +190,9 @@ func Removed(pod *v1.Pod, name string) (bool, error) {
 		return true, nil
 	}
 	// If an exited container's status still reports resources, the container is still allocated and
-	// the kubelet could restart it. An Infeasible update blocks the removal unless the kubelet has
-	// already allocated the removal, which is possible if PodResizeInProgress is set.
+	// the kubelet could restart it. An Infeasible update blocks a removal that the kubelet has not
+	// allocated yet. If PodResizeInProgress is set, the kubelet might have allocated the removal
+	// already, so keep waiting.
 	updateInProgress := slices.ContainsFunc(pod.Status.Conditions, func(c v1.PodCondition) bool { return c.Type == v1.PodResizeInProgress })
 	if pending := PendingUpdate(pod); pending != nil && pending.Reason == v1.PodReasonInfeasible && !updateInProgress {
 		return false, &Failure{Container: name, Explanation: "the kubelet cannot remove the container until an Infeasible update is reverted: " + pending.Message}

@@ -39,7 +39,7 @@ import (
 	"dynamic-containers/client/internal/preflight"
 )
 
-// These tests do not run in parallel, because the command covers the whole cluster.
+// These tests do not run in parallel, because "kubectl dynamic check" covers the whole cluster.
 
 // runCheck returns the results and the exit code of "kubectl dynamic check".
 func runCheck(f *fixture, args ...string) ([]preflight.Result, int) {
@@ -171,7 +171,7 @@ func createForTest[T metav1.Object](f *fixture, client interface {
 }
 
 // createInterceptor creates a pod, and a webhook or policy that selects only that pod and always
-// fails to run. It returns the name of the webhook or binding in the output of the check.
+// fails to run. It returns the name that "kubectl dynamic check" prints for the webhook or binding.
 func createInterceptor(f *fixture, kind, podName string, tc admissionCase, failurePolicy admissionv1.FailurePolicyType) string {
 	f.t.Helper()
 	pod := newPod("main")
@@ -250,7 +250,8 @@ func TestCheckAgreesWithAdmission(t *testing.T) {
 				_, err := f.pods.Patch(t.Context(), pod, types.MergePatchType, []byte("{}"), metav1.PatchOptions{DryRun: []string{metav1.DryRunAll}}, "dynamic")
 				return err
 			}
-			// The API server loads objects in order, so it has loaded all cases once the last one fails.
+			// The API server loads objects in order, so it has loaded all cases once an update of the pod
+			// "barrier" fails.
 			createInterceptor(f, kind, "barrier", admissionCase{rules: admissionRule("UPDATE", "pods/dynamic")}, admissionv1.Fail)
 			f.eventually("the API server to load the configuration", func() bool { return update("barrier") != nil })
 

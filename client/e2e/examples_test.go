@@ -159,8 +159,8 @@ func TestSidecarUpgrade(t *testing.T) {
 			f.must(<-done)
 		}
 	}
-	// count counts the pods per list of container names, the ready pods, and the pods that are
-	// annotated with a failed upgrade.
+	// count returns the number of pods that have each list of container names. It also counts the
+	// ready pods and the pods that are annotated with a failed upgrade.
 	count := func() map[string]int {
 		counts := map[string]int{}
 		for _, pod := range f.list("app=web") {

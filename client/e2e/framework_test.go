@@ -158,7 +158,8 @@ func (f *fixture) expectContainers(pod *v1.Pod, want ...string) {
 	}
 }
 
-// expectUntouched checks that neither the pod nor the named containers have restarted since before.
+// expectUntouched checks that neither the pod nor the named containers have restarted, compared
+// with the earlier version of the pod in the before argument.
 func (f *fixture) expectUntouched(before *v1.Pod, containers ...string) {
 	f.t.Helper()
 	identity := func(pod *v1.Pod) []any {
@@ -179,7 +180,8 @@ func (f *fixture) command(binary string, args ...string) *exec.Cmd {
 	f.t.Helper()
 	ctx, cancel := context.WithTimeout(f.t.Context(), 2*timeout)
 	f.t.Cleanup(cancel)
-	// The flag must follow __complete and precede "--".
+	// Insert --namespace as the second argument, because it must follow the __complete subcommand and
+	// precede "--".
 	command := exec.CommandContext(ctx, filepath.Join(os.Getenv("GO_OUT"), binary), slices.Insert(slices.Clone(args), 1, "--namespace="+f.namespace)...)
 	command.Env = append(os.Environ(), "KUBECONFIG="+os.Getenv("CLIENT_KUBECONFIG"))
 	return command

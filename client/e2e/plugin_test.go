@@ -126,7 +126,7 @@ func TestCommands(t *testing.T) {
 	// The steps run in order on the same pod.
 	for _, step := range []struct {
 		command string
-		// wantOutput, wantError and want, the names in the spec, are regular expressions.
+		// These fields are regular expressions. want matches the container names in the spec.
 		wantOutput, wantError, want string
 		// wantReady is a container that must be ready when the command exits.
 		wantReady string
@@ -183,7 +183,8 @@ func TestCommands(t *testing.T) {
 }
 
 // TestRemoveTargetOfEphemeralContainer validates that the removal either succeeds, or fails with an
-// error that names the limitation. Discovery cannot tell which of the two a cluster does.
+// error that names the Kubernetes 1.38 limitation. The test accepts both, because API discovery
+// does not show whether a cluster has that limitation.
 func TestRemoveTargetOfEphemeralContainer(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)

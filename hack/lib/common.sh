@@ -50,8 +50,8 @@ version::default() {
   printf '%s+dynamic.1\n' "$(sed -n 's/^[[:space:]]*k8s\.io\/kubernetes //p' "${REPO_ROOT}/go.mod")"
 }
 
-# version::toolchain prints the GOTOOLCHAIN value for release builds: the version that the caller
-# set, or else the Go version of the upstream release.
+# version::toolchain prints the GOTOOLCHAIN value for release builds: GOTOOLCHAIN itself if it names
+# a version, or else the Go version of the upstream release.
 version::toolchain() {
   # Ignore 'local', which many hosts set by default.
   if [[ ${GOTOOLCHAIN:-} == go* ]]; then

@@ -59,7 +59,7 @@ kind::debian() {
   mkdir -p "${KIND_DIR}"
   exec {lock}>"${KIND_DIR}/debian.lock"
   flock "${lock}"
-  # systemd in the next Debian release does not boot with cgroup v1.
+  # Use Debian 12 (bookworm), because systemd in Debian 13 does not boot with cgroup v1.
   packages="bookworm $*"
   if [[ $(docker image inspect --format='{{.Config.Labels.packages}}' "${image}" 2>/dev/null) == "${packages}" ]]; then
     return 0

@@ -208,7 +208,7 @@ func (b *benchmark) reportTimeToIdle(ctx context.Context, scenario string, end t
 			return err
 		}
 		if cores[machine] <= coresBefore+0.1*float64(runtime.NumCPU()) {
-			b.report.measure(scenario, "at rest after the load", max(since, 0).Seconds(), "s")
+			b.report.measure(scenario, "time from end of load to idle", max(since, 0).Seconds(), "s")
 			return nil
 		}
 	}

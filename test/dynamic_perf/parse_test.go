@@ -168,8 +168,8 @@ func TestUsagePerCycle(t *testing.T) {
 		{"churn", "POST events", 1, "per cycle"},
 		{"churn", "etcd database", 409.6, "bytes/cycle"},
 		{"churn", "CPU of etcd", 0.25, "cores"},
-		{"churn", "CPU of etcd at rest", 0.1, "cores"},
-		{"churn", "CPU of etcd above that", 60, "ms/cycle"},
+		{"churn", "CPU of etcd when idle", 0.1, "cores"},
+		{"churn", "CPU of etcd above idle", 60, "ms/cycle"},
 		{"churn", "memory of etcd before", 1, "MiB"},
 		{"churn", "memory of etcd after", 3, "MiB"},
 	}

@@ -108,7 +108,7 @@ const (
 	machine = "machine"
 	// runtimeProcesses labels the usage of containerd and its shims, including their exited children
 	// (runc or crun, and containers).
-	runtimeProcesses = "containerd with all that it ran"
+	runtimeProcesses = "containerd and child processes"
 )
 
 func (b *benchmark) readProcesses() (map[string]processUsage, error) {
@@ -294,8 +294,8 @@ func (r *report) usage(scenario string, before, after *usage, idleCores map[stri
 	for _, name := range slices.Sorted(maps.Keys(after.processes)) {
 		previous, current := before.processes[name], after.processes[name]
 		r.measure(scenario, "CPU of "+name, current.since(previous).Seconds()/elapsed.Seconds(), "cores")
-		r.measure(scenario, "CPU of "+name+" at rest", idleCores[name], "cores")
-		perCycle("CPU of "+name+" above that", milliseconds(current.since(previous)-seconds(idleCores[name]*elapsed.Seconds())), "ms/cycle")
+		r.measure(scenario, "CPU of "+name+" when idle", idleCores[name], "cores")
+		perCycle("CPU of "+name+" above idle", milliseconds(current.since(previous)-seconds(idleCores[name]*elapsed.Seconds())), "ms/cycle")
 		r.measure(scenario, "memory of "+name+" before", previous.memoryBytes/mebibyte, "MiB")
 		r.measure(scenario, "memory of "+name+" after", current.memoryBytes/mebibyte, "MiB")
 	}

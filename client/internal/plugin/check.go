@@ -130,7 +130,8 @@ func (o *CheckOptions) Run(ctx context.Context) error {
 	return nil
 }
 
-// checkFailed gives an error an exit code that scripts cannot mistake for findings.
+// checkFailed wraps err with checkFailedExitCode, so that scripts can distinguish a check that
+// could not run from a check that reported warnings.
 func checkFailed(err error) error {
 	if err == nil {
 		return nil
@@ -171,8 +172,8 @@ func printCheckTable(out io.Writer, results []preflight.Result) error {
 	return table.Flush()
 }
 
-// escapeCell prevents names, which RBAC does not restrict, from forging rows or sending escape
-// sequences to the terminal.
+// escapeCell prevents a value from forging table rows or sending escape sequences to the terminal.
+// The names of RBAC subjects can contain any character.
 func escapeCell(value string) string {
 	return printers.EscapeTerminal(strings.NewReplacer("\n", " ", "\t", " ", "\f", " ", "\v", " ").Replace(value))
 }

@@ -94,8 +94,8 @@ func (l *containerLogs) printRemaining(ctx context.Context) {
 	err := dynamiccontainers.Retry(retryCtx, func(context.Context) error {
 		err := l.stream(ctx, l.Out, false)
 		if apierrors.IsForbidden(err) {
-			// An API server that is still starting also denies reading the pod. If the pod is readable, the
-			// user lacks permission for logs, and retrying does not help.
+			// An API server that is still starting denies requests for both the logs and the pod. If the pod
+			// is readable, the user lacks permission for logs, and retrying does not help.
 			if _, getErr := l.pods.Get(ctx, l.pod, metav1.GetOptions{}); getErr == nil {
 				denied = err
 				return nil
@@ -161,8 +161,8 @@ func (l *containerLogs) stream(ctx context.Context, out io.Writer, follow bool) 
 }
 
 // isRemainder returns true if the first line of a connection is the tail of a line that was already
-// read. If the log is rotated in the middle of a line, a following stream gets the whole line, but
-// a later request gets the tail as a separate line with its own timestamp.
+// read. If the log is rotated in the middle of a line, a stream opened with Follow gets the whole
+// line, but a later request gets the tail as a separate line with its own timestamp.
 func (l *containerLogs) isRemainder(first logLine) bool {
 	prefix, isSuffix := bytes.CutSuffix(l.last.text, first.text)
 	return first.timestamp.Before(l.last.timestamp) || isSuffix && len(prefix) > 0 && string(first.text) != "\n"

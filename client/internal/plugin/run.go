@@ -175,8 +175,8 @@ func (o *RunOptions) remove(ctx context.Context, name string) {
 	err := cleanUp(ctx, func(ctx context.Context) error {
 		_, err := o.Client.Remove(ctx, o.Pod, name)
 		if err != nil {
-			// The removal can fail for the same reason as the addition. Ignore the error if there is nothing
-			// to remove.
+			// If the request to add the container failed, the removal can fail for the same reason. Ignore
+			// the error if the pod or the container does not exist.
 			current, getErr := o.Client.Pods.Pods(o.Pod.Namespace).Get(ctx, o.Pod.Name, metav1.GetOptions{})
 			if apierrors.IsNotFound(getErr) || getErr == nil && dynamiccontainers.FindContainer(current.Spec.Containers, name) == nil {
 				return nil

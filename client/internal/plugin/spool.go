@@ -27,8 +27,9 @@ import (
 // maxSpooled is the maximum size of the buffered output, in bytes.
 const maxSpooled = 128 << 20
 
-// spool buffers output in memory and writes it to Out asynchronously. A container does not block on
-// a slow reader, so without the buffer the kubelet could rotate the logs before they are read.
+// spool buffers output in memory and writes it to Out asynchronously. The container keeps writing
+// logs even if Out is slow. Without the buffer, the kubelet could rotate the logs before the
+// command reads them.
 type spool struct {
 	genericiooptions.IOStreams
 	// canceled is closed when the command is canceled. The spool calls cancel if a write fails.

@@ -261,8 +261,9 @@ func hasContainer(pod *corev1.Pod, name string) bool {
 	return dynamiccontainers.FindContainer(pod.Spec.Containers, name) != nil
 }
 
-// ready is the milestone for the new container. An in-place swap tolerates exits, because the
-// terminating old container might still hold the port.
+// ready is the milestone for the new container. In an in-place swap, an exit of the new container
+// is not a failure, because the terminating old container might still hold a port that the new
+// container needs.
 func (o *SwapOptions) ready(pod *corev1.Pod, name string) (bool, error) {
 	ready, err := dynamiccontainers.Ready(pod, name)
 	if ready || !o.InPlace || !hasContainer(pod, name) {

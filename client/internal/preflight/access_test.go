@@ -71,7 +71,7 @@ func TestCheckAccessRoleBindings(t *testing.T) {
 		&rbacv1.Role{ObjectMeta: metav1.ObjectMeta{Namespace: "a", Name: "local"}, Rules: rules},
 		binding("a", "Role", "local"),
 		binding("b", "ClusterRole", "global"),
-		// These roles do not exist.
+		// These bindings refer to Roles that do not exist in their namespaces.
 		binding("c", "Role", "local"),
 		binding("d", "Role", "global"),
 	)

@@ -42,7 +42,8 @@ var (
 
 const (
 	dynamicRule = `{apiGroups: [""], apiVersions: ["v1"], operations: ["UPDATE"], resources: ["pods/dynamic"]}`
-	// unlistedPod stands for the pods that no resourceNames list. It is not a valid name.
+	// unlistedPod stands for any pod whose name is not in the resourceNames of a rule. The value is
+	// not a valid pod name.
 	unlistedPod = "/"
 )
 
@@ -119,8 +120,8 @@ func checkAdmission(ctx context.Context, client kubernetes.Interface, mode enfor
 	return append(results, errs...)
 }
 
-// check returns a Warning if, for any pod, the interceptor matches an equivalent request but not
-// pods/dynamic. Otherwise, it returns an Info result if the interceptor matches pods/dynamic.
+// check returns a Warning if, for any pod, the interceptor matches one of equivalentRequests but
+// not pods/dynamic. Otherwise, it returns an Info result if the interceptor matches pods/dynamic.
 func (i interceptor) check(mode enforcement) []Result {
 	pods := sets.New(unlistedPod)
 	var scope []string
@@ -149,7 +150,7 @@ func (i interceptor) check(mode enforcement) []Result {
 		message, fix := advice(mode, strings.Join(sets.List(missing), " and to "))
 		return []Result{{Status: Warning, Object: i.name, Message: message, Scope: append(scope, nameScope(uncovered, pods)...), Fix: fix}}
 	case len(covered) > 0:
-		// A wildcard rule can match pods/dynamic although the code behind it skips updates.
+		// A wildcard rule can match pods/dynamic even if the webhook or policy ignores UPDATE requests.
 		message := "matches pods/dynamic; verify that it checks added containers on UPDATE"
 		return []Result{{Status: Info, Object: i.name, Message: message, Scope: append(scope, nameScope(covered, pods)...)}}
 	}
@@ -158,7 +159,8 @@ func (i interceptor) check(mode enforcement) []Result {
 
 // advice returns the message and the fix for an interceptor that lacks a rule in the given fields.
 func advice(mode enforcement, fields string) (message, fix string) {
-	// Adding the rule disables the fail-closed check, so the warning comes first.
+	// After the rule is added, the API server no longer blocks pods/dynamic for this interceptor. The
+	// fix therefore states the risk before it suggests the rule.
 	fix = "If it belongs to a policy engine, such as Gatekeeper or Kyverno, do not add pods/dynamic to it: added containers could then bypass its policies. " +
 		"Otherwise, verify that it checks added containers on UPDATE, then add " + dynamicRule + " to " + fields + "."
 	const restrict = "Until it checks added containers, revoke access to pods/dynamic or disable the feature. "

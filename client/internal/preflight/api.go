@@ -46,8 +46,9 @@ func checkAPI(client discovery.DiscoveryInterface) ([]Result, enforcement) {
 	if err != nil {
 		return failures(fmt.Errorf("parsing the version of the API server: %w", err)), unknownEnforcement
 	}
-	// Fail-closed admission is not discoverable. The absence of pods/allocated does not identify
-	// Kubernetes 1.38, because the patched API server can disable that subresource.
+	// Infer the enforcement from the version, because discovery does not report it. The absence of
+	// pods/allocated does not identify Kubernetes 1.38, because the patched API server can disable
+	// that subresource.
 	var results []Result
 	mode := failClosed
 	if serverVersion.AtLeast(version.MajorMinor(1, 38)) {

@@ -76,7 +76,8 @@ func checkPods(ctx context.Context, client kubernetes.Interface) []Result {
 	return append(results, failures(err)...)
 }
 
-// unallocatedContainers includes added containers that the kubelet has not reported yet.
+// unallocatedContainers returns the names of the Unallocated containers. In a running pod, it also
+// returns the containers that have no status yet.
 func unallocatedContainers(pod *corev1.Pod) []string {
 	var names []string
 	for _, container := range pod.Spec.Containers {
@@ -102,8 +103,9 @@ func unfinishedRemovals(pod *corev1.Pod) []string {
 	return names
 }
 
-// unmountedEmptyDirs does not use the mounts in the retained statuses, because the status of the
-// container that wrote the data might have been garbage collected.
+// unmountedEmptyDirs returns the emptyDir volumes that no container mounts, if the pod has the
+// status of a removed container. It does not check which volumes the removed containers mounted,
+// because the status of the container that wrote the data might have been garbage collected.
 func unmountedEmptyDirs(pod *corev1.Pod) []string {
 	if len(removedStatuses(pod)) == 0 {
 		return nil

@@ -45,7 +45,7 @@ daemon::start() {
   printf '%s\n' "--- $(date -u +%FT%TZ) $*" >>"${LOG_DIR}/${name}.log"
   (
     echo "${BASHPID}" >"${DAEMONS_CGROUP}/cgroup.procs"
-    # Close descriptor 9 so that the daemon does not inherit the lock.
+    # Close descriptor 9 so that the daemon does not inherit the lock from cluster::lock.
     exec setsid "$@" </dev/null >>"${LOG_DIR}/${name}.log" 2>&1 9>&-
   ) &
   pid=$!

@@ -82,7 +82,7 @@ host::prepare() {
 }
 
 # host::prepare_after_reboot restores the host state that a reboot discards. Only the 'start'
-# command calls it, because 'up' creates a new cluster instead.
+# command calls it, because after a reboot, 'up' creates a new cluster instead.
 host::prepare_after_reboot() {
   [[ $(<"${BEFORE_DIR}/boot_id") != "$(</proc/sys/kernel/random/boot_id)" ]] || return 0
   log::step "preparing the host after a reboot"
@@ -94,7 +94,7 @@ host::prepare_after_reboot() {
 }
 
 # host::absent prints the paths that did not exist before the cluster started. The cluster's kubelet
-# does not use /var/lib/kubelet/pods, so that directory indicates another kubelet on the host. In
+# does not use /var/lib/kubelet/pods, so if that directory exists, the host has another kubelet. In
 # that case, the function omits the paths that the other kubelet needs.
 host::absent() {
   if [[ -d /var/lib/kubelet/pods ]]; then

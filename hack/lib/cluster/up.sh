@@ -68,7 +68,7 @@ cluster::start() {
   done
 }
 
-# cluster::objects creates the same initial API objects as upstream's script.
+# cluster::objects creates the same initial API objects as upstream's hack/local-up-cluster.sh.
 cluster::objects() {
   {
     cat <<END

@@ -197,8 +197,8 @@ func (c *Controller) sync(ctx context.Context, pods []*v1.Pod) (next time.Durati
 		klog.FromContext(ctx).Info("Upgrade progress", "selectedPods", state.selected, "remainingPods", state.remaining, "failedPod", state.failedPod)
 	}
 	for _, pod := range toUpgrade {
-		// A failure in one pod is likely to repeat in the others. Upgrading a pod that is already not
-		// ready does not reduce availability.
+		// Upgrade no more pods after a failure, because it is likely to repeat. MaxUnavailable limits
+		// only ready pods, because upgrading a pod that is not ready does not reduce availability.
 		if failed || isReady(pod) && unavailable >= c.MaxUnavailable {
 			continue
 		}

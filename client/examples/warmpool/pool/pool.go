@@ -149,7 +149,8 @@ func (p *Pool) Claim(ctx context.Context, container v1.Container) (*v1.Pod, erro
 					claimed = current
 					return true, nil
 				}
-				// The get request reached the API server, so retry if the patch failed with a connection error.
+				// The pod was not claimed. If the patch failed with a connection error, retry, because the get
+				// request shows that the API server is reachable again.
 				var status apierrors.APIStatus
 				shouldRetry = shouldRetry || !errors.As(lastErr, &status)
 			}
@@ -190,7 +191,7 @@ func (p *Pool) Release(ctx context.Context, pod *v1.Pod, container string) error
 		}
 		_, err = p.client.CoreV1().Pods(pod.Namespace).Patch(ctx, pod.Name, types.StrategicMergePatchType, patch, metav1.PatchOptions{}, "dynamic")
 		if apierrors.IsInvalid(err) && dynamiccontainers.FindStatus(current, container) == nil {
-			// Do not wrap the rejection, so that Retry continues.
+			// Return a new error without wrapping err, because Retry stops at an Invalid error.
 			return fmt.Errorf("container %s has no status yet, and Kubernetes 1.38 cannot remove it until the kubelet reports one", container)
 		}
 		return err

@@ -22,9 +22,9 @@ import (
 )
 
 // subresourceToDelete returns the subresource on which a user needs the delete permission to change
-// owner references. An owner reference that is written through pods/dynamic can get the pod itself
-// deleted, so it requires the same permission as on the main resource. Otherwise, a role with all
-// verbs on only pods/dynamic could delete pods.
+// owner references. For pods/dynamic, it returns "" (the main resource), because an owner reference
+// can cause the garbage collector to delete the pod. Otherwise, a role with all verbs on only
+// pods/dynamic could delete pods.
 func subresourceToDelete(a admission.Attributes) string {
 	if podadmission.IsDynamicUpdate(a) {
 		return ""
