@@ -76,8 +76,9 @@ type removedContainer struct {
 	// sharesLogs is set while there is another instance of the container that runs, or is kept: their logs are in one directory.
 	sharesLogs bool
 
-	// deletion is held while the container is deleted from the runtime.
-	deletion sync.Mutex
+	// deletion is held while the container is deleted from the runtime. It is a channel, because
+	// waiting for a mutex would stop the virtual time of tests.
+	deletion chan struct{}
 	deleted  bool
 }
 
@@ -159,7 +160,7 @@ func (r *removedContainers) setMemoryLimit(podUID types.UID, limit int64) {
 
 // newRemovedContainer returns a container whose removal goes on as recorded, if it is.
 func newRemovedContainer(record removalRecord) *removedContainer {
-	return &removedContainer{since: record.Since, preStopDone: record.PreStopDone}
+	return &removedContainer{since: record.Since, preStopDone: record.PreStopDone, deletion: make(chan struct{}, 1)}
 }
 
 func (c *removedContainer) isKilling() bool {
@@ -343,8 +344,8 @@ func (m *kubeGenericRuntimeManager) deleteRemovedContainer(ctx context.Context, 
 		// It is not in the runtime any more.
 		return nil
 	}
-	container.deletion.Lock()
-	defer container.deletion.Unlock()
+	container.deletion <- struct{}{}
+	defer func() { <-container.deletion }()
 	if container.deleted {
 		return nil
 	}
