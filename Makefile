@@ -93,6 +93,15 @@ test-unit: tree ## Run the unit tests of every package that the overlay changes
 	@hack/build.sh gotestsum
 	@hack/test-unit.sh
 
+.PHONY: test-sim
+test-sim: tree ## Run the kubelet simulator (FLAGS='-duration=5m -seed=1')
+	@hack/build.sh gotestsum dynamic_sim
+	@hack/test-sim.sh $(FLAGS)
+
+.PHONY: test-sim-runtime
+test-sim-runtime: build ## Compare the simulator's container runtime with containerd
+	@hack/test-sim-runtime.sh
+
 .PHONY: test-integration
 test-integration: tree ## Run integration tests against etcd and kube-apiserver
 	@hack/build.sh gotestsum etcd

@@ -24,7 +24,7 @@
 #   cluster     the binaries that hack/local-up-cluster.sh runs, and the images
 #   kubernetes  kube-apiserver kubelet kube-controller-manager kube-scheduler
 #               kube-proxy kubectl kubectl-dynamic kubeadm
-#   e2e         e2e.test ginkgo dynamic_perf dynamic_model
+#   e2e         e2e.test ginkgo dynamic_perf dynamic_model dynamic_sim
 #   tools       etcd containerd containerd-shim-runc-v2 ctr runc crictl gotestsum
 #               metrics-server and the CNI plugins (hack/tools/<name>/go.mod pins
 #               the versions), and crun with RUNTIME=crun
@@ -56,7 +56,7 @@ IMAGES_OUT=$(realpath -m "${IMAGES_OUT:-${REPO_ROOT}/_output/images}")
 
 CLUSTER=(kube-apiserver kubelet kube-controller-manager kube-scheduler kube-proxy kubectl kubectl-dynamic)
 KUBERNETES=("${CLUSTER[@]}" kubeadm)
-E2E=(ginkgo e2e.test dynamic_perf dynamic_model)
+E2E=(ginkgo e2e.test dynamic_perf dynamic_model dynamic_sim)
 CONTAINERD=(containerd containerd-shim-runc-v2 ctr)
 CLUSTER_TOOLS=(etcd "${CONTAINERD[@]}" runc crictl cni)
 TOOLS=("${CLUSTER_TOOLS[@]}" gotestsum metrics-server)
@@ -217,7 +217,7 @@ build::tree() {
     case "${name}" in
       kubectl-dynamic) build::plugin ;;
       e2e.test) build::test e2e.test ./test/e2e ;;
-      dynamic_model) build::test dynamic_model.test ./test/dynamic_model ;;
+      dynamic_model|dynamic_sim) build::test "${name}.test" "./test/${name}" ;;
     esac
   done
 }

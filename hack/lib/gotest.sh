@@ -40,3 +40,16 @@ gotest::run() {
   "${GO_OUT}/gotestsum" --format pkgname --format-hide-empty-pkg --junitfile "${TEST_OUT}/${group}.xml" -- \
     -vet=off -timeout 1h "$@"
 }
+
+# gotest::run_binary runs the test binary of the package test/$2 with the remaining arguments, and
+# prints its log. $1 names the JUnit report.
+gotest::run_binary() {
+  local group=$1 name=$2 binary
+  shift 2
+  for binary in gotestsum "${name}.test"; do
+    [[ -x ${GO_OUT}/${binary} ]] || log::die "${binary} not found in ${GO_OUT}; run: make build"
+  done
+  mkdir -p "${TEST_OUT}"
+  "${GO_OUT}/gotestsum" --format=standard-verbose --hide-summary=output --junitfile="${TEST_OUT}/${group}.xml" --raw-command -- \
+    go tool test2json -t -p "test/${name}" "${GO_OUT}/${name}.test" -test.v=test2json -test.timeout=0 "$@"
+}

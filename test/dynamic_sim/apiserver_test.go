@@ -1,0 +1,255 @@
+//go:build linux
+
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package dynamicsim
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"maps"
+	"slices"
+	"strconv"
+	"time"
+
+	v1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/strategicpatch"
+	"k8s.io/apiserver/pkg/endpoints/request"
+	"k8s.io/apiserver/pkg/registry/rest"
+	"k8s.io/client-go/kubernetes/fake"
+	corev1client "k8s.io/client-go/kubernetes/typed/core/v1"
+	api "k8s.io/kubernetes/pkg/apis/core"
+	_ "k8s.io/kubernetes/pkg/apis/core/install"
+	apiv1 "k8s.io/kubernetes/pkg/apis/core/v1"
+	registrypod "k8s.io/kubernetes/pkg/registry/core/pod"
+)
+
+// strategies are the update strategies of the pod resource and its subresources.
+var strategies = map[string]rest.RESTUpdateStrategy{
+	"":                    registrypod.Strategy,
+	"status":              registrypod.StatusStrategy,
+	"resize":              registrypod.ResizeStrategy,
+	"ephemeralcontainers": registrypod.EphemeralContainersStrategy,
+	"dynamic":             registrypod.DynamicStrategy,
+}
+
+// apiServer stores pods. It runs the real defaulting, strategies and validation, but no admission.
+type apiServer struct {
+	// pods holds the pods by name. A stored pod is never modified.
+	pods            map[string]*v1.Pod
+	resourceVersion int
+	// changed is called after each write. The pod is nil if it was deleted.
+	changed func(name string, pod *v1.Pod)
+}
+
+func requestContext(verb, subresource string) context.Context {
+	return request.WithRequestInfo(request.NewDefaultContext(), &request.RequestInfo{
+		IsResourceRequest: true, Verb: verb, APIVersion: "v1", Resource: "pods", Subresource: subresource,
+	})
+}
+
+func toInternal(pod *v1.Pod) *api.Pod {
+	internal := &api.Pod{}
+	must(apiv1.Convert_v1_Pod_To_core_Pod(pod, internal, nil))
+	return internal
+}
+
+func (a *apiServer) store(internal *api.Pod) *v1.Pod {
+	a.resourceVersion++
+	internal.ResourceVersion = strconv.Itoa(a.resourceVersion)
+	// Timestamps lose their fractions of a second in etcd.
+	internal.CreationTimestamp = internal.CreationTimestamp.Rfc3339Copy()
+	if internal.DeletionTimestamp != nil {
+		internal.DeletionTimestamp = new(internal.DeletionTimestamp.Rfc3339Copy())
+	}
+	pod := &v1.Pod{}
+	must(apiv1.Convert_core_Pod_To_v1_Pod(internal, pod, nil))
+	a.pods[pod.Name] = pod
+	a.changed(pod.Name, pod)
+	return pod
+}
+
+func (a *apiServer) get(name string) (*v1.Pod, error) {
+	if pod := a.pods[name]; pod != nil {
+		return pod.DeepCopy(), nil
+	}
+	return nil, apierrors.NewNotFound(v1.Resource("pods"), name)
+}
+
+func (a *apiServer) create(pod *v1.Pod) error {
+	apiv1.SetObjectDefaults_Pod(pod)
+	pod.CreationTimestamp = metav1.Now()
+	internal := toInternal(pod)
+	if err := rest.BeforeCreate(registrypod.Strategy, requestContext("create", ""), internal); err != nil {
+		return err
+	}
+	a.store(internal)
+	return nil
+}
+
+// update applies a change to the stored pod through the subresource.
+func (a *apiServer) update(name, subresource string, change func(*v1.Pod) error) (*v1.Pod, error) {
+	pod, err := a.get(name)
+	if err != nil {
+		return nil, err
+	}
+	if err := change(pod); err != nil {
+		return nil, err
+	}
+	apiv1.SetObjectDefaults_Pod(pod)
+	internal := toInternal(pod)
+	if err := rest.BeforeUpdate(strategies[subresource], requestContext("update", subresource), internal, toInternal(a.pods[name])); err != nil {
+		return nil, err
+	}
+	return a.store(internal), nil
+}
+
+func (a *apiServer) delete(name string, options metav1.DeleteOptions) error {
+	pod, err := a.get(name)
+	if err != nil {
+		return err
+	}
+	internal := toInternal(pod)
+	graceful, pending, err := rest.BeforeDelete(registrypod.Strategy, requestContext("delete", ""), internal, &options)
+	switch {
+	case err != nil || pending:
+	case graceful && *options.GracePeriodSeconds > 0:
+		a.store(internal)
+	default:
+		delete(a.pods, name)
+		a.changed(name, nil)
+	}
+	return err
+}
+
+// apiClient is one kubelet's connection to the API server. A fake clientset without latency serves
+// all resources except pods.
+type apiClient struct {
+	*fake.Clientset
+	w *world
+	// connection is done after the kubelet has crashed.
+	connection context.Context
+}
+
+type coreClient struct {
+	corev1client.CoreV1Interface
+	client *apiClient
+}
+
+// podClient panics on calls to the methods that it does not implement.
+type podClient struct {
+	corev1client.PodInterface
+	*apiClient
+}
+
+func (c *apiClient) CoreV1() corev1client.CoreV1Interface {
+	return coreClient{c.Clientset.CoreV1(), c}
+}
+
+func (c coreClient) Pods(string) corev1client.PodInterface {
+	return podClient{apiClient: c.client}
+}
+
+func (c *apiClient) serve(ctx context.Context, method, name string, effect func() error) error {
+	c.w.mu.Lock()
+	defer c.w.mu.Unlock()
+	return c.w.serve(ctx, &call{method: method, pod: name, client: c.connection, server: context.Background()}, effect)
+}
+
+func (c podClient) Get(ctx context.Context, name string, _ metav1.GetOptions) (pod *v1.Pod, err error) {
+	err = c.serve(ctx, "GetPod", name, func() (err error) {
+		pod, err = c.w.api.get(name)
+		return err
+	})
+	return ifSucceeded(pod, err)
+}
+
+func (c podClient) Delete(ctx context.Context, name string, options metav1.DeleteOptions) error {
+	return c.serve(ctx, "DeletePod", name, func() error { return c.w.api.delete(name, options) })
+}
+
+// Patch applies a strategic merge patch to pods/status.
+func (c podClient) Patch(ctx context.Context, name string, _ types.PatchType, patch []byte, _ metav1.PatchOptions, _ ...string) (pod *v1.Pod, err error) {
+	err = c.serve(ctx, "PatchStatus", name, func() (err error) {
+		c.w.checker.observeAllocations()
+		pod, err = c.w.api.update(name, "status", func(pod *v1.Pod) error { return patchStatus(pod, patch) })
+		if apierrors.IsInvalid(err) {
+			c.w.checker.statusRejected(name, err)
+		}
+		return err
+	})
+	return ifSucceeded(pod.DeepCopy(), err)
+}
+
+func patchStatus(pod *v1.Pod, patch []byte) error {
+	// Serializing the spec would take a large part of the simulation's time.
+	original, err := json.Marshal(&v1.Pod{ObjectMeta: metav1.ObjectMeta{ResourceVersion: pod.ResourceVersion}, Status: pod.Status})
+	must(err)
+	data, err := strategicpatch.StrategicMergePatch(original, patch, &v1.Pod{})
+	if err != nil {
+		return err
+	}
+	var patched v1.Pod
+	if err := json.Unmarshal(data, &patched); err != nil {
+		return err
+	}
+	if patched.ResourceVersion != pod.ResourceVersion {
+		return apierrors.NewConflict(v1.Resource("pods"), pod.Name, errors.New("the object has been modified"))
+	}
+	pod.Status = patched.Status
+	return nil
+}
+
+// podEvent is a watch event. The pod is nil if it was deleted.
+type podEvent struct {
+	name string
+	pod  *v1.Pod
+}
+
+// watchPods passes all pods to send, and does so again after each event, with the latency of a
+// watch. It returns when the kubelet crashes. Like a reflector, it retries failed calls.
+func (c *apiClient) watchPods(pods map[string]*v1.Pod, events <-chan podEvent, send func([]*v1.Pod)) {
+	for name, pod := range pods {
+		pods[name] = pod.DeepCopy()
+	}
+	for subject := "list"; c.connection.Err() == nil; {
+		if c.serve(c.connection, "WatchPods", subject, func() error { return nil }) != nil {
+			time.Sleep(time.Second)
+			continue
+		}
+		var list []*v1.Pod
+		for _, name := range slices.Sorted(maps.Keys(pods)) {
+			list = append(list, pods[name])
+		}
+		send(list)
+		// Each event can cause an allocation.
+		c.w.after(time.Nanosecond, c.w.checker.observeAllocations)
+
+		select {
+		case <-c.connection.Done():
+		case event := <-events:
+			delete(pods, event.name)
+			if event.pod != nil {
+				pods[event.name], subject = event.pod.DeepCopy(), event.name+strconv.FormatInt(event.pod.Generation, 10)
+			}
+		}
+	}
+}

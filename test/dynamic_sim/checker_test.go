@@ -1,0 +1,547 @@
+//go:build linux
+
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package dynamicsim
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	v1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
+	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
+	"k8s.io/utils/ptr"
+)
+
+// checker records what crosses the API and the CRI, and reports violations. This file maintains the
+// history. The rules are in safety_test.go, progress_test.go and differential_test.go.
+type checker struct {
+	w    *world
+	pods map[string]*podHistory
+	// attempts has an entry for each runtime container that was ever created.
+	attempts map[*container]*attempt
+
+	kubeletStartedAt time.Time
+	// disruptedUntil is the end of the last injected failure of a call or of the runtime.
+	disruptedUntil time.Time
+	// evictionsUntil is the end of the last period in which the kubelet could evict pods.
+	evictionsUntil time.Time
+
+	obligations map[obligationKey]*obligation
+	// effects are the mutating calls since the last step of a differential trace.
+	effects []effect
+}
+
+type podHistory struct {
+	name string
+	// pod is the last version in the API server.
+	pod     *v1.Pod
+	gone    bool
+	evicted bool
+	// desired has each generation of the pod, starting with the one that is allocated.
+	desired     []*v1.Pod
+	allocations []allocation
+	specs       map[string]*specHistory
+
+	// dynamicAt is when the kubelet first allocated an addition or a removal.
+	dynamicAt     time.Time
+	deletedAt     time.Time
+	sandboxLostAt time.Time
+	lastCallAt    time.Time
+	// sandboxes counts the attempts to create a sandbox.
+	sandboxes int
+	// deferred has the specIDs in each generation that was reported as Deferred.
+	deferred sets.Set[string]
+	// mayBeTerminal is true if the kubelet could have seen the pod complete since its last start.
+	mayBeTerminal bool
+	wasBlocked    bool
+	pullFailures  map[string]period
+
+	callCounts        map[string]int
+	callsCountedSince time.Time
+}
+
+type period struct {
+	first, last time.Time
+}
+
+// allocation is a result of pods/allocated.
+type allocation struct {
+	pod *v1.Pod
+	// replacedAt is zero for the current allocation.
+	replacedAt time.Time
+}
+
+// specHistory is a container of a pod, from its allocation on.
+type specHistory struct {
+	// Container is the last allocated version.
+	*v1.Container
+	kind podutil.ContainerType
+	// added is true for a regular container that the pod was not created with.
+	added     bool
+	removed   bool
+	removedAt time.Time
+	attempts  []*attempt
+}
+
+// attempt is the history of a runtime container.
+type attempt struct {
+	*container
+	spec *specHistory
+	// postStartReturned is also true if the container has no hook.
+	postStartReturned, postStartFailed bool
+	// startInterrupted is true if a crash or a failed call could have skipped the postStart hook.
+	startInterrupted bool
+	// stopBeganAt is the time of the first preStop or StopContainer call.
+	stopBeganAt time.Time
+	// outdatedAtStop is true if the stop began because of an image update or a resize.
+	outdatedAtStop bool
+	preStopCalls   int
+	// preStopInterrupted is true if the kubelet cannot know the result of the last preStop call.
+	preStopInterrupted bool
+	failedLiveness     bool
+	// terminalStatusSeen is true once the API server has shown the container as terminated.
+	terminalStatusSeen bool
+	deletedExternally  bool
+}
+
+func newChecker(w *world) *checker {
+	return &checker{w: w, pods: map[string]*podHistory{}, attempts: map[*container]*attempt{}, obligations: map[obligationKey]*obligation{}}
+}
+
+// violatedUpstream are the rules that Kubernetes 1.37 itself violates; see README.md. G1 requires
+// the same behavior, so they apply only to pods that have had an addition or a removal.
+var violatedUpstream = []string{"G5/ContainerCgroupMismatch", "G5/PodCgroupMismatch"}
+
+// report records the first violation of each rule.
+func (k *checker) report(pod, rule, format string, args ...any) {
+	if !k.pods[pod].isDynamic() && slices.Contains(violatedUpstream, rule) {
+		return
+	}
+	if _, reported := k.w.result.violation(rule); !reported {
+		message := fmt.Sprintf(format, args...)
+		k.w.result.Violations = append(k.w.result.Violations, violation{Rule: rule, Pod: pod, Message: message})
+		k.w.log(pod, violationSource, "%s: %s", rule, message)
+	}
+}
+
+// findSpec returns the container with the specID, or nil.
+func findSpec(pod *v1.Pod, id string) *v1.Container {
+	for c := range podutil.ContainerIter(&pod.Spec, podutil.AllContainers) {
+		if specID(c) == id {
+			return c
+		}
+	}
+	return nil
+}
+
+// sameAllocation compares the fields that the simulator changes and the kubelet allocates.
+func sameAllocation(a, b *v1.Pod) bool {
+	same := func(a, b v1.Container) bool {
+		return specID(&a) == specID(&b) && a.Image == b.Image && limitsOfSpec(&a.Resources) == limitsOfSpec(&b.Resources)
+	}
+	return slices.EqualFunc(a.Spec.Containers, b.Spec.Containers, same) &&
+		slices.EqualFunc(a.Spec.InitContainers, b.Spec.InitContainers, same) &&
+		limitsOfSpec(a.Spec.Resources) == limitsOfSpec(b.Spec.Resources)
+}
+
+// allocated returns the allocated pod, or nil if the kubelet has not admitted the pod.
+func (p *podHistory) allocated() *v1.Pod {
+	if len(p.allocations) == 0 {
+		return nil
+	}
+	return p.allocations[len(p.allocations)-1].pod
+}
+
+func (p *podHistory) isDynamic() bool {
+	return !p.dynamicAt.IsZero()
+}
+
+func (p *podHistory) gracePeriod() time.Duration {
+	return time.Duration(*p.pod.Spec.TerminationGracePeriodSeconds) * time.Second
+}
+
+func (p *podHistory) restartPolicy(s *specHistory) v1.RestartPolicy {
+	return v1.RestartPolicy(ptr.Deref(s.RestartPolicy, v1.ContainerRestartPolicy(p.pod.Spec.RestartPolicy)))
+}
+
+func (s *specHistory) isSidecar() bool {
+	return s.kind == podutil.InitContainers && s.RestartPolicy != nil
+}
+
+// last returns the newest attempt, or nil.
+func (s *specHistory) last() *attempt {
+	if len(s.attempts) == 0 {
+		return nil
+	}
+	return s.attempts[len(s.attempts)-1]
+}
+
+// running returns the running attempt, or nil.
+func (s *specHistory) running() *attempt {
+	return find(s.attempts, func(a *attempt) bool { return a.isRunning() })
+}
+
+// isOutdated returns true if the attempt needs a restart to match the spec.
+func (a *attempt) isOutdated(spec *v1.Container) bool {
+	return spec.Image != a.image() ||
+		len(spec.ResizePolicy) > 0 && limitsOfSpec(&spec.Resources).memoryLimit != limitsOf(a.resources).memoryLimit
+}
+
+// wasOutdated returns true if any allocation since the attempt's creation required a restart.
+func (p *podHistory) wasOutdated(a *attempt) bool {
+	return slices.ContainsFunc(p.allocations, func(allocation allocation) bool {
+		spec := findSpec(allocation.pod, a.script.name)
+		return spec != nil && a.isOutdated(spec) && (allocation.replacedAt.IsZero() || allocation.replacedAt.After(a.createdAt))
+	})
+}
+
+// needsStart returns true if the container is not running, but its restart policy requires it to.
+func (p *podHistory) needsStart(s *specHistory) bool {
+	last := s.last()
+	if s.removed || s.running() != nil {
+		return false
+	}
+	if s.kind == podutil.EphemeralContainers {
+		return last == nil
+	}
+	return last == nil || !last.hasExited() || p.restarts(s, last.exitCode)
+}
+
+func (p *podHistory) restarts(s *specHistory, exitCode int32) bool {
+	policy := p.restartPolicy(s)
+	return policy == v1.RestartPolicyAlways || policy == v1.RestartPolicyOnFailure && exitCode != 0
+}
+
+// isComplete returns true if no allocated regular container is running or needs to.
+func (p *podHistory) isComplete() bool {
+	for _, s := range p.specs {
+		if s.kind != podutil.Containers || s.removed {
+			continue
+		}
+		// The kubelet does not wait for a container that it will kill and not restart.
+		if a := s.running(); p.needsStart(s) || a != nil && (!a.failedLiveness || p.restarts(s, exitCodeKilled)) {
+			return false
+		}
+	}
+	return true
+}
+
+// mayBeTerminating returns true if the kubelet may have a reason to stop all containers of the pod.
+func (k *checker) mayBeTerminating(p *podHistory) bool {
+	return !p.deletedAt.IsZero() || p.mayBeTerminal || p.pod.Spec.ActiveDeadlineSeconds != nil ||
+		podutil.IsPodTerminal(p.pod) || k.mayBeEvicted(p)
+}
+
+// mayBeEvicted returns true during memory pressure. Which pods the kubelet evicts becomes visible
+// only after it has stopped their containers.
+func (k *checker) mayBeEvicted(p *podHistory) bool {
+	return p.evicted || time.Now().Before(k.evictionsUntil)
+}
+
+// observeAllocations reads pods/allocated for each pod.
+func (k *checker) observeAllocations() {
+	if k.w.kubelet == nil {
+		return
+	}
+	for name := range k.w.api.pods {
+		pod, err := k.w.kubelet.GetAllocatedPodByName(metav1.NamespaceDefault, name)
+		must(err)
+		p := k.pods[name]
+		if old := p.allocated(); pod != nil && pod != old {
+			k.observeAllocation(p, old, pod)
+		}
+	}
+}
+
+func (k *checker) observeAllocation(p *podHistory, old, pod *v1.Pod) {
+	if old != nil && sameAllocation(old, pod) && len(old.Spec.EphemeralContainers) == len(pod.Spec.EphemeralContainers) {
+		p.allocations[len(p.allocations)-1].pod = pod
+		return
+	}
+	if old != nil {
+		p.allocations[len(p.allocations)-1].replacedAt = time.Now()
+	}
+	p.allocations = append(p.allocations, allocation{pod: pod})
+
+	changed := false
+	var names []string
+	for c, kind := range podutil.ContainerIter(&pod.Spec, podutil.AllContainers) {
+		if p.specs[specID(c)] == nil {
+			p.specs[specID(c)] = &specHistory{kind: kind, added: old != nil && kind == podutil.Containers}
+			changed = changed || p.specs[specID(c)].added
+		}
+		p.specs[specID(c)].Container = c
+		names = append(names, c.Name)
+	}
+	for id, s := range p.specs {
+		if !s.removed && findSpec(pod, id) == nil {
+			s.removed, s.removedAt, changed = true, time.Now(), true
+		}
+	}
+	if changed && !p.isDynamic() {
+		p.dynamicAt = time.Now()
+	}
+	p.mayBeTerminal = p.mayBeTerminal || p.isComplete()
+	k.w.log(p.name, "kubelet", "allocated %s", strings.Join(names, ", "))
+	k.checkAllocation(p)
+}
+
+func (k *checker) podChanged(name string, pod *v1.Pod) {
+	p := k.pods[name]
+	if p == nil {
+		p = &podHistory{name: name, specs: map[string]*specHistory{}, pullFailures: map[string]period{}, deferred: sets.New[string]()}
+		p.pod, p.desired = pod, []*v1.Pod{pod}
+		k.pods[name] = p
+	}
+	if pod == nil || pod.DeletionTimestamp != nil {
+		p.deletedAt = cmp.Or(p.deletedAt, time.Now())
+	}
+	if pod == nil {
+		p.gone = true
+		k.w.log(name, "api", "the pod is gone")
+		return
+	}
+	old := p.pod
+	p.pod, p.evicted = pod, p.evicted || pod.Status.Reason == "Evicted"
+	if pod.Generation != old.Generation {
+		p.desired = append(p.desired, pod)
+		return
+	}
+	if k.w.options.Timeline && describeStatus(pod) != describeStatus(old) {
+		k.w.log(name, "status", "%s", describeStatus(pod))
+	}
+	if pending := p.resizePending(); pending != nil && pending.Reason == v1.PodReasonDeferred && pending.ObservedGeneration == pod.Generation {
+		for i := range pod.Spec.Containers {
+			p.deferred.Insert(specID(&pod.Spec.Containers[i]))
+		}
+	}
+	k.checkStatus(p, old)
+}
+
+// describeStatus summarizes the parts of a pod's status that the rules check.
+func describeStatus(pod *v1.Pod) string {
+	parts := []string{string(pod.Status.Phase) + pod.Status.Reason, fmt.Sprintf("generation=%d/%d", pod.Status.ObservedGeneration, pod.Generation)}
+	for _, c := range pod.Status.Conditions {
+		if c.Status == v1.ConditionTrue && (c.Type == v1.PodReady || c.Type == v1.PodResizePending || c.Type == v1.PodResizeInProgress) {
+			parts = append(parts, strings.TrimSuffix(string(c.Type)+"/"+c.Reason, "/"))
+		}
+	}
+	for _, s := range containerStatuses(pod) {
+		state := "Running"
+		switch {
+		case s.State.Waiting != nil:
+			state = s.State.Waiting.Reason
+		case s.State.Terminated != nil:
+			state = fmt.Sprintf("Exited(%d)", s.State.Terminated.ExitCode)
+		case s.Ready:
+			state = "Ready"
+		}
+		parts = append(parts, s.Name+"="+state)
+	}
+	return strings.Join(parts, " ")
+}
+
+func containerStatuses(pod *v1.Pod) []v1.ContainerStatus {
+	return slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses, pod.Status.EphemeralContainerStatuses)
+}
+
+// status returns the attempt's entry in the pod's status, or nil.
+func (p *podHistory) status(a *attempt) *v1.ContainerStatus {
+	for _, statuses := range [][]v1.ContainerStatus{p.pod.Status.ContainerStatuses, p.pod.Status.InitContainerStatuses, p.pod.Status.EphemeralContainerStatuses} {
+		for i := range statuses {
+			if strings.TrimPrefix(statuses[i].ContainerID, "containerd://") == a.id {
+				return &statuses[i]
+			}
+		}
+	}
+	return nil
+}
+
+func (k *checker) statusRejected(pod string, err error) {
+	// Kubernetes 1.37 can report a deleted container of a terminating pod as waiting.
+	if !k.mayBeTerminating(k.pods[pod]) {
+		k.report(pod, "G5/StatusRejected", "the API server rejected the status: %v", err)
+	}
+}
+
+func (k *checker) callBegan(c *call) {
+	k.observeAllocations()
+	k.w.log(c.pod, "cri", "%s %s %s", c.method, c.subject, c.argument)
+	k.recordEffect(c, c.argument)
+	p := k.pods[c.pod]
+	if p == nil {
+		return
+	}
+	k.checkConcurrency(c)
+	k.checkCallRate(p, c)
+	if c.method == "RunPodSandbox" {
+		p.sandboxes++
+	}
+	if a := k.attempts[c.container]; a != nil && a.isRunning() && (c.method == preStop || c.method == "StopContainer") {
+		if a.stopBeganAt.IsZero() {
+			a.stopBeganAt, a.outdatedAtStop = time.Now(), a.isOutdated(a.spec.Container)
+			k.checkReasonToStop(p, a)
+		}
+		if c.method == preStop {
+			k.checkPreStopOnce(p, a)
+			a.preStopCalls++
+		}
+	}
+}
+
+func (k *checker) callReturned(c *call, err error) {
+	if err != nil {
+		k.w.log(c.pod, "cri", "%s %s failed: %v", c.method, c.subject, err)
+	} else if time.Since(c.began) > time.Second || c.method == postStart || c.method == preStop {
+		k.w.log(c.pod, "cri", "%s %s returned", c.method, c.subject)
+	}
+	// The kubelet does not always wait for a preStop hook.
+	if c.method != preStop {
+		k.recordEffect(c, fmt.Sprintf("returned success=%t", err == nil))
+	}
+	p, a := k.pods[c.pod], k.attempts[c.container]
+	if p == nil {
+		return
+	}
+	p.lastCallAt = time.Now()
+	if c.began.Before(k.evictionsUntil) && time.Since(c.began) > promptBound {
+		// An eviction waits for the sync that is in progress.
+		k.evictionsUntil = latest(k.evictionsUntil, time.Now().Add(recoveryBound))
+	}
+	switch {
+	case c.method == "PullImage" && err != nil:
+		p.pullFailures[c.subject] = period{cmp.Or(p.pullFailures[c.subject].first, time.Now()), time.Now()}
+	case c.method == "PullImage" || c.method == "CreateContainer":
+		p.mayBeTerminal = p.mayBeTerminal && p.isComplete()
+	case a == nil:
+	case c.method == "StartContainer" && err != nil:
+		a.startInterrupted = true
+	case c.method == postStart:
+		a.postStartReturned, a.postStartFailed = true, err != nil
+	case c.method == preStop:
+		a.preStopInterrupted = a.preStopInterrupted || errors.Is(err, errUnavailable)
+	}
+}
+
+func (k *checker) containerCreated(c *container) {
+	p := k.pods[c.pod()]
+	if p == nil {
+		return
+	}
+	s := p.specs[c.script.name]
+	if s == nil {
+		if !p.gone {
+			k.report(p.name, "Allocation/CreatedUnallocated", "%s was created, but pods/allocated never had it", c.id)
+		}
+		return
+	}
+	if len(s.attempts) == 0 && s.added && c.config.Metadata.Attempt > 0 {
+		k.report(p.name, "Lifecycle/InheritedRestartCount", "%s is a new container, but has restart count %d", c.id, c.config.Metadata.Attempt)
+	}
+	a := &attempt{container: c, spec: s, postStartReturned: !hasHook(s.Container, postStart)}
+	s.attempts = append(s.attempts, a)
+	k.attempts[c] = a
+}
+
+func (k *checker) containerStarted(c *container) {
+	if a := k.attempts[c]; a != nil {
+		k.checkStart(k.pods[c.pod()], a)
+	}
+}
+
+func (k *checker) containerResized(c *container, old limits) {
+	if a := k.attempts[c]; a != nil && c.isRunning() {
+		k.checkWithinAllocation(k.pods[c.pod()], a, old)
+	}
+}
+
+func (k *checker) containerSignaled(c *container) {
+	if a := k.attempts[c]; a != nil {
+		k.checkPreStopRan(k.pods[c.pod()], a)
+	}
+}
+
+func (k *checker) containerKilled(c *container) {
+	k.w.log(c.pod(), "runtime", "SIGKILL to %s", c.id)
+	if a := k.attempts[c]; a != nil {
+		k.checkKill(k.pods[c.pod()], a)
+	}
+}
+
+func (k *checker) containerExited(c *container) {
+	k.w.log(c.pod(), "runtime", "%s exited with %d", c.id, c.exitCode)
+	if p := k.pods[c.pod()]; p != nil {
+		p.mayBeTerminal = p.mayBeTerminal || p.isComplete()
+	}
+}
+
+func (k *checker) probeFailed(c *container, probe string) {
+	if a := k.attempts[c]; a != nil && probe != readiness && !a.failedLiveness {
+		k.w.log(c.pod(), "cri", "%s probe of %s failed", probe, c.id)
+		a.failedLiveness = true
+		p := k.pods[c.pod()]
+		p.mayBeTerminal = p.mayBeTerminal || p.isComplete()
+	}
+}
+
+func (k *checker) sandboxLost(pod string) {
+	p := k.pods[pod]
+	p.sandboxLostAt = time.Now()
+	// The kubelet does not create another sandbox for a pod that runs once.
+	p.mayBeTerminal = p.mayBeTerminal || p.pod.Spec.RestartPolicy != v1.RestartPolicyAlways
+}
+
+// deleteExternally returns true if the container was removed from its pod. The caller deletes it.
+func (k *checker) deleteExternally(c *container) bool {
+	a := k.attempts[c]
+	if a != nil && a.spec.removed {
+		a.deletedExternally = true
+	}
+	return a != nil && a.deletedExternally
+}
+
+func (k *checker) disrupted(duration time.Duration) {
+	k.disruptedUntil = latest(k.disruptedUntil, time.Now().Add(duration))
+}
+
+func (k *checker) memoryPressureBegan(duration time.Duration) {
+	k.evictionsUntil = time.Now().Add(duration + recoveryBound)
+}
+
+func (k *checker) kubeletCrashed() {
+	for _, a := range k.attempts {
+		a.startInterrupted = true
+		// The kubelet checkpoints a stop only if the container was removed.
+		a.preStopInterrupted = a.preStopInterrupted || !a.spec.removed
+	}
+}
+
+func (k *checker) kubeletStarted() {
+	k.w.log("", "kubelet", "started")
+	k.kubeletStartedAt = time.Now()
+}
+
+func latest(times ...time.Time) time.Time {
+	return slices.MaxFunc(times, time.Time.Compare)
+}

@@ -1,0 +1,442 @@
+//go:build linux
+
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package dynamicsim
+
+import (
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	v1 "k8s.io/api/core/v1"
+)
+
+const (
+	stepsPerTrace             = 100
+	stepsPerDifferentialTrace = 6
+	// differentialShare makes every seed that it divides a differential trace.
+	differentialShare = 5
+)
+
+// generator chooses the steps of a trace. It does not see their results, so some are rejected.
+//
+// Each trace uses a random subset of the operations and behaviors ("swarm testing"). A failure
+// that is present in every trace would hide the bugs that need its absence.
+type generator struct {
+	*rand.Rand
+	trace    trace
+	now      time.Duration
+	features map[string]bool
+	pods     []*generatedPod
+	serial   int
+}
+
+type generatedPod struct {
+	name                string
+	containers, removed []string
+	sidecars            []string
+	hasResources        bool
+	restart             v1.RestartPolicy
+}
+
+// operation is a kind of step. The generator chooses among them in proportion to their weight.
+type operation struct {
+	name   string
+	weight int
+	// always exempts the operation from the choice of features.
+	always bool
+	// comparable allows the operation in differential traces.
+	comparable bool
+}
+
+var operations = []operation{
+	{name: "add", weight: 100, always: true},
+	{name: "remove", weight: 100, always: true},
+	{name: "swap", weight: 50},
+	{name: "resize", weight: 80, comparable: true},
+	{name: "setImage", weight: 50, comparable: true},
+	{name: "revert", weight: 20},
+	{name: "debug", weight: 6, comparable: true},
+	{name: "delete", weight: 8, comparable: true},
+	{name: "forceDelete", weight: 2},
+	{name: "expire", weight: 2, comparable: true},
+	{name: "evict", weight: 3, comparable: true},
+	{name: "exit", weight: 30, comparable: true},
+	{name: "failProbe", weight: 20, comparable: true},
+	{name: "useMemory", weight: 5},
+	{name: "deleteRemoved", weight: 4},
+	{name: "killSandbox", weight: 4, comparable: true},
+	{name: "stopSandbox", weight: 4, comparable: true},
+	{name: "memoryPressure", weight: 1},
+	{name: "crashKubelet", weight: 12, comparable: true},
+	{name: "crashRuntime", weight: 4},
+	{name: "fail", weight: 15},
+	{name: "loseResponse", weight: 10},
+	{name: "stall", weight: 10},
+}
+
+// generate returns the trace of a seed.
+func generate(seed uint64) trace {
+	g := &generator{Rand: rand.New(rand.NewPCG(seed, 0)), features: map[string]bool{}}
+	g.trace = trace{Seed: seed, Differential: seed%differentialShare == 0}
+	pods, steps := 1+g.IntN(3), stepsPerTrace
+	if g.trace.Differential {
+		pods, steps = 1, stepsPerDifferentialTrace
+	}
+	var choices []string
+	for _, op := range operations {
+		if g.trace.Differential && op.comparable || !g.trace.Differential && (op.always || g.uses(op.name)) {
+			choices = append(choices, slices.Repeat([]string{op.name}, op.weight)...)
+		}
+	}
+	// Failed calls suspend the time limits, so most traces have none.
+	if g.IntN(3) > 0 {
+		choices = slices.DeleteFunc(choices, func(op string) bool {
+			return op == "fail" || op == "loseResponse" || op == "stall" || op == "crashRuntime"
+		})
+	}
+	if !g.trace.Differential && g.sometimes("fullNode", 2) {
+		// Updates are deferred until another pod shrinks.
+		g.append(step{Op: "create", Pod: "large", Containers: []containerSpec{{Name: "c", CPU: nodeCPUs*1000 - int64(pods)*750}}})
+	}
+	var p *generatedPod
+	for len(g.trace.Steps) < steps {
+		if len(g.pods) < pods {
+			p = g.create()
+			continue
+		}
+		// Consecutive steps tend to affect the same pod, so that they interact.
+		if !slices.Contains(g.pods, p) || g.IntN(3) == 0 {
+			p = oneOf(g, g.pods...)
+		}
+		s := g.step(oneOf(g, choices...), p)
+		g.append(s)
+		if !g.trace.Differential && len(s.Containers) > 0 && s.Op != "debug" && g.sometimes("shortLived", 2) {
+			g.removeWhileStarting(p, s.Containers)
+		}
+		g.now += g.pause()
+	}
+	// Let the pods complete, if their restart policy allows it.
+	for _, p := range g.pods {
+		if p.restart == v1.RestartPolicyNever || p.restart == v1.RestartPolicyOnFailure {
+			g.now += g.pause()
+			g.append(step{Op: "exit", Pod: p.name, Names: slices.Concat(p.containers, p.removed)})
+		}
+	}
+	return g.trace
+}
+
+func (g *generator) append(s step) {
+	if !g.trace.Differential {
+		s.At = g.now
+	}
+	g.trace.Steps = append(g.trace.Steps, s)
+}
+
+func oneOf[T any](g *generator, values ...T) T {
+	return values[g.IntN(len(values))]
+}
+
+// uses returns true if the trace uses the feature. It decides on the first call.
+func (g *generator) uses(feature string) bool {
+	if _, decided := g.features[feature]; !decided {
+		g.features[feature] = g.IntN(2) == 0
+	}
+	return g.features[feature]
+}
+
+// sometimes returns true once in n times, if the trace uses the feature.
+func (g *generator) sometimes(feature string, n int) bool {
+	return g.uses(feature) && g.IntN(n) == 0
+}
+
+func (g *generator) between(low, high time.Duration) time.Duration {
+	return (low + time.Duration(g.Int64N(int64(high-low)))).Round(time.Millisecond)
+}
+
+// pause returns the time between two steps. Most pauses are as short as a call or a sync, to race
+// with them. Some are long enough for a deadline to pass.
+func (g *generator) pause() time.Duration {
+	switch n := g.IntN(100); {
+	case n < 25:
+		return g.between(0, 30*time.Millisecond)
+	case n < 60:
+		return g.between(0, 400*time.Millisecond)
+	case n < 88:
+		return g.between(0, 3*time.Second)
+	case n < 98:
+		return g.between(0, 15*time.Second)
+	default:
+		return g.between(0, time.Minute)
+	}
+}
+
+// duration returns the duration of a hook, a pull or a stop.
+func (g *generator) duration() time.Duration {
+	switch n := g.IntN(40); {
+	case n < 20:
+		return g.between(time.Millisecond, 2*time.Second)
+	case n < 39:
+		return g.between(2*promptBound, 40*time.Second).Round(time.Second)
+	default:
+		// This is how a hook hangs. Kubernetes 1.37 would wait forever for one that never returns.
+		return 3 * time.Minute
+	}
+}
+
+func (g *generator) cpu() int64 {
+	// Multiples of 125m convert to CPU shares exactly.
+	if g.sometimes("largeRequests", 12) {
+		return oneOf[int64](g, 1500, 2000, 2500)
+	}
+	return oneOf[int64](g, 125, 250, 375)
+}
+
+func (g *generator) memory() int64 {
+	return oneOf[int64](g, 50, 80, 100, 120, 150, 200, 300, 500)
+}
+
+func (g *generator) image() string {
+	switch {
+	case g.sometimes("slowPulls", 5):
+		return "slow-" + g.duration().String()
+	case !g.trace.Differential && g.sometimes("failingPulls", 8):
+		return "failing-" + oneOf(g, g.between(time.Second, 30*time.Second), time.Hour).String()
+	default:
+		return fmt.Sprint("v", 2+g.IntN(98))
+	}
+}
+
+func (g *generator) name(prefix string) string {
+	g.serial++
+	return fmt.Sprint(prefix, g.serial)
+}
+
+// container returns a container that can be in a new pod.
+func (g *generator) container(p *generatedPod) containerSpec {
+	c := containerSpec{Name: g.name("c"), Image: g.image()}
+	if p.hasResources && g.IntN(4) > 0 {
+		c.CPU, c.Memory, c.RestartOnResize = g.cpu(), g.memory(), p.restart != v1.RestartPolicyNever && g.sometimes("restartOnResize", 4)
+	}
+	if g.sometimes("restartPolicy", 2) {
+		c.Restart = oneOf(g, v1.ContainerRestartPolicyNever, v1.ContainerRestartPolicyNever, v1.ContainerRestartPolicyOnFailure, v1.ContainerRestartPolicyAlways)
+	}
+	if g.sometimes("slowStops", 3) {
+		c.StopAfter = oneOf(g, g.duration(), time.Hour)
+	}
+	if g.sometimes(postStart, 3) {
+		c.PostStart = g.duration()
+	}
+	if g.uses(preStop) && g.IntN(4) > 0 {
+		c.PreStop = g.duration()
+	}
+	for _, probe := range []string{startup, liveness, readiness} {
+		if g.sometimes(probe, 2) {
+			c.Probes = append(c.Probes, probe)
+		}
+	}
+	// A differential trace needs containers that stop restarting.
+	if !g.trace.Differential {
+		c.PostStartFails = c.PostStart > 0 && g.sometimes("failingHooks", 4)
+		if g.sometimes("exitAfter", 3) {
+			c.ExitAfter, c.ExitCode = g.duration(), oneOf[int32](g, 0, 0, 1)
+		}
+	}
+	return c
+}
+
+// create appends the steps that create a pod.
+func (g *generator) create() *generatedPod {
+	p := &generatedPod{name: g.name("p"), hasResources: g.IntN(4) > 0}
+	s := step{Op: "create", Pod: p.name, Grace: oneOf[int64](g, 3, 15, 30, 60)}
+	if g.uses("podRestartPolicy") {
+		s.Restart = oneOf(g, v1.RestartPolicyAlways, v1.RestartPolicyOnFailure, v1.RestartPolicyNever, v1.RestartPolicyNever)
+		p.restart = s.Restart
+	}
+	if p.hasResources && g.sometimes("podResources", 2) {
+		s.CPU, s.Memory = 1250, 2000
+	}
+	if g.sometimes("initContainers", 3) {
+		s.Init = append(s.Init, containerSpec{Name: g.name("init"), ExitAfter: g.between(time.Millisecond, time.Second)})
+	}
+	// A pod has only one first update, so make sure that it often coincides with a restart.
+	restart := ""
+	if !g.trace.Differential {
+		restart = oneOf(g, "", "", "", "failProbe", "failProbe", "exit", "setImage")
+	}
+	// Containers can be added only after the pod has started, so most pods start quickly.
+	original := func() containerSpec {
+		c := g.container(p)
+		if !g.trace.Differential && g.IntN(4) > 0 {
+			c.Image, c.PostStart, c.PostStartFails, c.ExitAfter = "", min(c.PostStart, time.Second), false, 0
+		}
+		c.CPU = min(c.CPU, 250)
+		// In a new sandbox, Kubernetes 1.37 ignores a container's own restart policy.
+		c.Restart = ""
+		if restart == "failProbe" && !slices.Contains(c.Probes, liveness) {
+			c.Probes = append(c.Probes, liveness)
+		}
+		return c
+	}
+	if g.sometimes("sidecars", 3) {
+		c := original()
+		c.Restart = v1.ContainerRestartPolicyAlways
+		s.Init, p.sidecars = append(s.Init, c), []string{c.Name}
+	}
+	for range 1 + g.IntN(3) {
+		c := original()
+		s.Containers, p.containers = append(s.Containers, c), append(p.containers, c.Name)
+	}
+	if first := &s.Containers[0]; p.hasResources {
+		first.CPU, first.Memory = 125, g.memory()
+	}
+	g.pods = append(g.pods, p)
+	g.append(s)
+	g.now += g.between(3*time.Second, 7*time.Second)
+	if restart != "" {
+		g.append(g.step(restart, p))
+		g.now += g.between(0, 2*probePeriod)
+	}
+	return p
+}
+
+// some returns a few of the names, or sometimes many. It prefers the last ones, which are the
+// containers that may still be starting.
+func (g *generator) some(names []string) []string {
+	if len(names) == 0 {
+		return nil
+	}
+	switch n := g.IntN(10); {
+	case n < 4:
+		return []string{names[len(names)-1]}
+	case n < 8 && len(names) < 6:
+		return []string{oneOf(g, names...)}
+	default:
+		return slices.Clone(names[g.IntN(len(names)):])
+	}
+}
+
+func (g *generator) add(p *generatedPod) []containerSpec {
+	template := g.container(p)
+	if g.sometimes("volumes", 6) {
+		template.Volume = oneOf(g, "config", "config", missingVolume)
+	}
+	count := oneOf(g, 1, 1, 1, 1, 2, 3)
+	if g.sometimes("bursts", 20) {
+		count, template.CPU, template.Memory, template.RestartOnResize = oneOf(g, 6, 20), 0, 0, false
+	}
+	var added []containerSpec
+	for range count {
+		c := template
+		c.Name = g.name("c")
+		if len(p.removed) > 0 && g.sometimes("reuseNames", 10) {
+			c.Name, p.removed = p.removed[len(p.removed)-1], p.removed[:len(p.removed)-1]
+		}
+		added, p.containers = append(added, c), append(p.containers, c.Name)
+	}
+	return added
+}
+
+func (g *generator) remove(p *generatedPod) []string {
+	names := g.some(p.containers[1:])
+	switch {
+	case len(p.containers) > 12:
+		names = slices.Clone(p.containers[1+g.IntN(3):])
+	case len(p.containers) > 1 && !p.hasResources && g.IntN(10) == 0:
+		// In other pods, the first container determines the QoS class.
+		names = []string{p.containers[0]}
+	}
+	p.containers = slices.DeleteFunc(p.containers, func(name string) bool { return slices.Contains(names, name) })
+	return names
+}
+
+// removeWhileStarting appends the removal of containers that were just added.
+func (g *generator) removeWhileStarting(p *generatedPod, added []containerSpec) {
+	g.now += g.between(0, oneOf(g, 150*time.Millisecond, 500*time.Millisecond))
+	first := len(p.containers) - len(added)
+	g.append(step{Op: "remove", Pod: p.name, Names: slices.Clone(p.containers[first:])})
+	p.containers = p.containers[:first]
+}
+
+func (g *generator) step(op string, p *generatedPod) step {
+	// Keep the pod between one and about six containers, except after a burst.
+	switch {
+	case op == "remove" && len(p.containers) == 1:
+		op = "add"
+	case op == "add" && len(p.containers) > 6:
+		op = "remove"
+	case op == "resize" && !p.hasResources:
+		op = "setImage"
+	}
+	s := step{Op: op, Pod: p.name}
+	all := slices.Concat(p.sidecars, p.containers)
+	switch op {
+	case "add":
+		s.Containers = g.add(p)
+	case "remove", "swap":
+		s.Names = g.remove(p)
+		if op == "swap" {
+			s.Containers = g.add(p)
+			if p.hasResources && g.IntN(4) == 0 {
+				s.Updates = []containerSpec{{Name: p.containers[0], Memory: g.memory()}}
+			}
+		}
+		p.removed = append(p.removed, s.Names...)
+	case "resize":
+		for _, name := range g.some(all[max(len(all)-4, 0):]) {
+			s.Updates = append(s.Updates, oneOf(g, containerSpec{Name: name, CPU: g.cpu()}, containerSpec{Name: name, Memory: g.memory()}))
+		}
+		if g.sometimes("podResources", 4) {
+			s.CPU, s.Memory = oneOf[int64](g, 1000, 1250, 1500), oneOf[int64](g, 1500, 2000)
+		}
+	case "setImage":
+		names := g.some(all)
+		if g.trace.Differential && g.IntN(2) == 0 {
+			names = all
+		}
+		for _, name := range names {
+			s.Updates = append(s.Updates, containerSpec{Name: name, Image: g.image()})
+		}
+	case "debug":
+		s.Containers = []containerSpec{{Name: g.name("debug"), Image: g.image(), ExitAfter: oneOf(g, 0, time.Second)}}
+	case "delete", "forceDelete", "expire", "evict":
+		if op == "delete" {
+			s.Grace = oneOf[int64](g, 0, 0, 1, 5)
+		}
+		g.pods = slices.DeleteFunc(g.pods, func(other *generatedPod) bool { return other == p })
+	case "exit":
+		s.Names, s.ExitCode = oneOf(g, g.some(all), g.some(all), all), oneOf[int32](g, 0, 0, 1)
+	case "failProbe":
+		s.Names, s.Call = g.some(all), oneOf(g, liveness, liveness, readiness)
+		if g.trace.Differential {
+			// The order of several failures depends on timing.
+			s.Names = s.Names[:1]
+		}
+	case "useMemory":
+		s.Names = g.some(all)
+	case "memoryPressure":
+		s.Pod, s.For = "", 10*time.Second
+	case "crashKubelet", "crashRuntime":
+		s.Pod, s.For = "", g.between(100*time.Millisecond, 8*time.Second)
+	case "fail", "loseResponse", "stall":
+		s.Pod, s.Call, s.For = "", oneOf(g, slices.Sorted(maps.Keys(latencies))...), g.between(100*time.Millisecond, 15*time.Second)
+	}
+	return s
+}

@@ -1,0 +1,489 @@
+//go:build linux
+
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package dynamicsim
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	v1 "k8s.io/api/core/v1"
+	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
+)
+
+// The rules in this file say what must happen, and by when. Each periodic check lists the work that
+// the kubelet could do at that moment. A rule is violated if an item stays listed for too long.
+
+const (
+	checkPeriod = time.Second
+	// promptBound is the time for any step in a pod that has had an addition or a removal (G2). Slow
+	// hooks, pulls and stops take at least twice as long.
+	promptBound = 6 * time.Second
+	// recoveryBound is the time in other pods, and after a failed call. It covers one periodic sync.
+	recoveryBound = 2 * time.Minute
+	// syncBackoff is the longest time until the pod worker retries a failed sync.
+	syncBackoff = 15 * time.Second
+	// allocationRetryPeriod is the longest time until the kubelet retries a deferred update.
+	allocationRetryPeriod = 3 * time.Minute
+	maxImageBackoff       = 5 * time.Minute
+)
+
+type obligationKey struct {
+	pod, rule, subject string
+}
+
+// obligation is work that the kubelet has to do.
+type obligation struct {
+	since, seenAt time.Time
+	// blocker is another container's slow call that was in progress since the obligation began.
+	blocker *call
+}
+
+func (k *checker) checkPeriodically() {
+	// The offset keeps the checks from coinciding with the kubelet's timers.
+	k.w.after(checkPeriod+time.Nanosecond, func() {
+		k.observeAllocations()
+		for _, name := range slices.Sorted(maps.Keys(k.pods)) {
+			if k.w.kubelet != nil {
+				k.checkProgress(k.pods[name])
+			}
+		}
+		maps.DeleteFunc(k.obligations, func(_ obligationKey, o *obligation) bool { return time.Since(o.seenAt) > 0 })
+		k.checkPeriodically()
+	})
+}
+
+// isSettled returns true if the kubelet has nothing to do, apart from restarting containers.
+func (k *checker) isSettled() bool {
+	return k.w.kubelet != nil && len(k.obligations) == 0 && len(k.w.calls) == 0
+}
+
+// isRecovering returns true if a call has failed recently.
+func (k *checker) isRecovering() bool {
+	return time.Since(k.disruptedUntil) < recoveryBound
+}
+
+// overdue lists an obligation, and returns it if it has been listed for longer than bound.
+func (k *checker) overdue(p *podHistory, rule, subject string, bound time.Duration) *obligation {
+	key := obligationKey{p.name, rule, subject}
+	o := cmp.Or(k.obligations[key], &obligation{since: time.Now()})
+	k.obligations[key], o.seenAt = o, time.Now()
+	if c := k.callIn(p, func(c *call) bool { return time.Since(c.began) > promptBound/2 }); c != nil {
+		o.blocker = c
+	}
+	if time.Since(latest(o.since, k.kubeletStartedAt)) > bound && !k.isRecovering() {
+		return o
+	}
+	return nil
+}
+
+// expect reports the rule if the subject has been listed for longer than bound.
+func (k *checker) expect(p *podHistory, rule, subject string, bound time.Duration) {
+	if o := k.overdue(p, rule, subject, bound); o != nil {
+		k.report(p.name, rule, "still waiting for %s after %v", subject, time.Since(o.since).Round(time.Second))
+	}
+}
+
+// expectPromptly is expect for the work that G2 covers. delay is the time that the work may take in
+// addition. In other pods, the work may wait for any call in the pod.
+func (k *checker) expectPromptly(p *podHistory, rule, subject string, delay time.Duration) {
+	if !p.isDynamic() {
+		k.expectEventually(p, rule, subject)
+		return
+	}
+	o := k.overdue(p, rule, subject, promptBound+delay)
+	// A blocked pod worker delays all later work, so only the first delay in a pod is informative.
+	if o == nil || p.wasBlocked {
+		return
+	}
+	p.wasBlocked = true
+	message := fmt.Sprintf("still waiting for %s after %v", subject, time.Since(o.since).Round(time.Second))
+	if o.blocker != nil {
+		message += fmt.Sprintf(", behind %s %s", o.blocker.method, o.blocker.subject)
+	}
+	// G2 names two situations, in which one cause delays every kind of work.
+	switch {
+	case o.since.Before(p.dynamicAt.Add(checkPeriod)) || o.blocker != nil && o.blocker.began.Before(p.dynamicAt):
+		rule = "G2/BlockedAtFirstUpdate"
+	case p.sandboxes > 1:
+		rule = "G2/BlockedAfterNewSandbox"
+	default:
+		rule = "G2/" + strings.TrimPrefix(rule, "Progress/")
+	}
+	k.report(p.name, rule, "%s", message)
+}
+
+// expectEventually is expect for work that may wait for any call in the pod.
+func (k *checker) expectEventually(p *podHistory, rule, subject string) {
+	if k.callIn(p, func(*call) bool { return true }) == nil {
+		k.expect(p, rule, subject, recoveryBound)
+	}
+}
+
+// callIn returns a matching mutating call that is in progress in the pod, or nil.
+func (k *checker) callIn(p *podHistory, matches func(*call) bool) *call {
+	return find(k.w.calls, func(c *call) bool { return c.pod == p.name && matches(c) })
+}
+
+// isBusy returns true if the runtime is working on the container or pulling its image.
+func (k *checker) isBusy(p *podHistory, s *specHistory) bool {
+	return nil != k.callIn(p, func(c *call) bool {
+		return c.subject == s.Image || c.subject == specID(s.Container) || c.container != nil && c.container.name() == s.Name
+	})
+}
+
+// waitsForOrder returns true if the container may wait for the ordered restart of the pod's
+// original containers.
+func (k *checker) waitsForOrder(p *podHistory, s *specHistory) bool {
+	for _, other := range p.specs {
+		if !s.added && !other.added && !other.removed && k.isBusy(p, other) {
+			return true
+		}
+	}
+	// The image of a pull in progress may have been updated since.
+	return !s.added && k.callIn(p, func(c *call) bool {
+		return c.method == "PullImage" && p.hadImage(c.subject, func(other *specHistory) bool { return !other.added && !other.removed })
+	}) != nil
+}
+
+// waitsForSlot returns true if the runtime is busy with another call of a kind that G6 limits.
+func (k *checker) waitsForSlot(p *podHistory, method string) bool {
+	return k.callIn(p, func(c *call) bool { return c.method == method && !c.delivered }) != nil
+}
+
+// hadImage returns true if a matching container had the image in any allocation.
+func (p *podHistory) hadImage(image string, matches func(*specHistory) bool) bool {
+	for _, allocation := range p.allocations {
+		for c := range podutil.ContainerIter(&allocation.pod.Spec, podutil.AllContainers) {
+			if c.Image == image && matches(p.specs[specID(c)]) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// waitsForResources returns true if G3 allows an increase of the container's resources to wait.
+func (k *checker) waitsForResources(p *podHistory, s *specHistory, current limits) bool {
+	if p.allocated().Spec.Resources != nil || !exceeds(limitsOfSpec(&s.Resources), current) {
+		return false
+	}
+	for _, other := range p.specs {
+		a := other.running()
+		if other.removed && (a != nil || k.isBusy(p, other)) && limitsOfSpec(&other.Resources) != (limits{}) ||
+			a != nil && other != s && exceeds(limitsOf(a.resources), limitsOfSpec(&other.Resources)) {
+			return true
+		}
+	}
+	return false
+}
+
+func exceeds(a, b limits) bool {
+	return a.cpuRequest > b.cpuRequest || a.cpuLimit > b.cpuLimit || a.memoryLimit > b.memoryLimit
+}
+
+// usesTooMuchMemory returns true if the kubelet must reject the pod's resize, because a new memory
+// limit is below the usage.
+func (k *checker) usesTooMuchMemory(p *podHistory) bool {
+	for _, s := range p.specs {
+		if a, limit := s.running(), limitsOfSpec(&s.Resources).memoryLimit; a != nil && limit > 0 && a.memoryUsage >= limit*mebibyte {
+			return true
+		}
+	}
+	limit := limitsOfPodCgroup(newPodCgroup(p.allocated())).memoryLimit
+	return limit > 0 && k.w.memoryUsage(p.name) >= limit*mebibyte
+}
+
+// inImageBackoff returns true if the kubelet may still delay the next pull. Each failure doubles
+// the delay, so the delay is at most 10 seconds longer than the time since the first failure.
+func (p *podHistory) inImageBackoff(image string) bool {
+	failures, ok := p.pullFailures[image]
+	return ok && time.Since(failures.last) < min(failures.last.Sub(failures.first)+10*time.Second, maxImageBackoff)+syncBackoff
+}
+
+func (k *checker) checkProgress(p *podHistory) {
+	if p.gone {
+		k.expectCleanup(p)
+		return
+	}
+	specs := slices.SortedFunc(maps.Values(p.specs), func(a, b *specHistory) int { return cmp.Compare(specID(a.Container), specID(b.Container)) })
+	for _, s := range specs {
+		if s.removed {
+			k.expectRemoval(p, s)
+		}
+	}
+	k.expectRetentionLimit(p)
+	switch {
+	case !p.deletedAt.IsZero():
+		k.expectEventually(p, "Progress/DeletionLate", "the deletion of the pod")
+	case podutil.IsPodTerminal(p.pod) || k.mayBeEvicted(p):
+	case p.allocated() == nil:
+		k.expect(p, "Progress/AllocationLate", "the admission of the pod", recoveryBound)
+	case p.isComplete() || p.pod.Spec.ActiveDeadlineSeconds != nil:
+		k.expectEventually(p, "Progress/TerminalPhaseLate", "a terminal phase")
+	case !k.isInitialized(p):
+		if !slices.ContainsFunc(specs, func(s *specHistory) bool { return p.inImageBackoff(s.Image) }) && time.Since(p.lastCallAt) > checkPeriod {
+			k.expectEventually(p, "Progress/InitializationLate", "a sandbox and the init containers")
+		}
+	case !p.mayBeTerminal:
+		k.expectAllocation(p)
+		for _, s := range specs {
+			if !s.removed && (s.kind != podutil.InitContainers || s.isSidecar()) {
+				k.expectContainer(p, s)
+			}
+		}
+		k.expectPodState(p, specs)
+	}
+}
+
+// isInitialized returns true if regular containers can start.
+func (k *checker) isInitialized(p *podHistory) bool {
+	sandbox := k.w.runtime.readySandbox(p.name)
+	if sandbox == nil || len(p.pod.Spec.InitContainers) == 0 {
+		return sandbox != nil
+	}
+	created, sidecarsRun := false, true
+	for _, s := range p.specs {
+		if last := s.last(); s.kind == podutil.Containers && last != nil && last.sandbox == sandbox {
+			if last.isRunning() {
+				return true
+			}
+			created = true
+		}
+		if a := s.running(); s.isSidecar() && (a == nil || !a.postStartReturned) {
+			sidecarsRun = false
+		}
+	}
+	return created && sidecarsRun
+}
+
+func (k *checker) expectCleanup(p *podHistory) {
+	if k.w.cgroups[p.pod.UID] != nil || find(k.w.runtime.sandboxes, func(s *sandbox) bool { return s.config.Metadata.Name == p.name }) != nil {
+		k.expectEventually(p, "Progress/CleanupLate", "the removal of the pod's containers, sandbox and cgroup")
+	}
+}
+
+// expectRetentionLimit checks that the runtime containers of removed containers do not accumulate.
+func (k *checker) expectRetentionLimit(p *podHistory) {
+	var left []string
+	for _, c := range k.w.runtime.containers {
+		if a := k.attempts[c]; a != nil && c.pod() == p.name && a.spec.removed && !c.isRunning() {
+			left = append(left, c.id)
+		}
+	}
+	if len(left) > maxRetained {
+		k.expectEventually(p, "Retention/ContainersLeft", fmt.Sprintf("the deletion of some of %v", left))
+	}
+}
+
+func (k *checker) expectAllocation(p *podHistory) {
+	pending := p.resizePending()
+	switch {
+	case sameAllocation(p.allocated(), p.pod):
+		if pending != nil {
+			k.expectPromptly(p, "Progress/StatusLate", "the removal of PodResizePending", 0)
+		}
+	case pending == nil:
+		k.expectPromptly(p, "Progress/AllocationLate", fmt.Sprintf("an allocation of generation %d, or PodResizePending", p.pod.Generation), 0)
+	case k.fits(p):
+		k.expect(p, "Progress/DeferredAlthoughItFits", fmt.Sprintf("the allocation of generation %d", p.pod.Generation), allocationRetryPeriod+promptBound)
+	}
+}
+
+// fits returns true if the desired spec fits on the node by every way of counting the other pods.
+func (k *checker) fits(p *podHistory) bool {
+	total := cpuRequest(p.pod)
+	for _, other := range k.pods {
+		if other == p || other.gone || other.allocated() == nil || podutil.IsPodTerminal(other.pod) {
+			continue
+		}
+		total += max(cpuRequest(other.pod), cpuRequest(other.allocated()))
+		for _, s := range other.specs {
+			if a := s.running(); a != nil && (s.removed || exceeds(limitsOf(a.resources), limitsOfSpec(&s.Resources))) {
+				total += limitsOf(a.resources).cpuRequest
+			}
+		}
+	}
+	return total <= nodeCPUs*1000
+}
+
+// expectRemoval checks G2 and G4 for a removed container.
+func (k *checker) expectRemoval(p *podHistory, s *specHistory) {
+	a := cmp.Or(s.running(), s.last())
+	switch {
+	case a == nil || a.startedAt.IsZero() || k.mayBeEvicted(p):
+	case a.isRunning() && a.stopBeganAt.IsZero():
+		if !k.mayBeTerminating(p) && !k.waitsForSlot(p, "StopContainer") {
+			k.expectPromptly(p, "Progress/StopLate", "the stop of removed container "+a.id, 0)
+		}
+	case a.isRunning():
+		// The kubelet always allows 2 seconds after the preStop hook.
+		if time.Since(latest(a.stopBeganAt, s.removedAt)) > p.gracePeriod()+2*time.Second {
+			k.expect(p, "G4/GracePeriodExtended", "the kill of "+a.id+" at the end of its grace period", promptBound)
+		}
+	case !a.terminalStatusSeen && !a.stopBeganAt.IsZero() && k.mustRetain(p, a) && !podutil.IsPodTerminal(p.pod):
+		k.expectEventually(p, "G4/TerminalStatusMissing", "the terminal status of "+a.id)
+	}
+}
+
+// expectContainer checks an allocated container, other than a regular init container.
+func (k *checker) expectContainer(p *podHistory, s *specHistory) {
+	expect := k.expectPromptly
+	if s.kind == podutil.EphemeralContainers {
+		// G2 does not cover ephemeral containers.
+		expect = func(p *podHistory, rule, subject string, _ time.Duration) { k.expectEventually(p, rule, subject) }
+	}
+	if k.isBusy(p, s) {
+		return
+	}
+	a := s.running()
+	if a == nil {
+		last := s.last()
+		if p.needsStart(s) || k.lostRestart(p, s) {
+			switch {
+			case k.mayDelayStart(p, s):
+			case p.waitingReason(s) == "WaitingForResources":
+				k.expect(p, "G3/WaitsNeedlessly", "the start of "+s.Name+", which fits its pod's allocation,", promptBound)
+			case p.isDynamic() && !p.pullFailures[s.Image].last.IsZero() && strings.HasSuffix(p.waitingReason(s), "BackOff"):
+				k.expect(p, "Progress/PullBackoffTooLong", "the next pull for "+s.Name, promptBound)
+			default:
+				expect(p, "Progress/StartLate", fmt.Sprintf("attempt %d of %s", len(s.attempts)+1, s.Name), 0)
+			}
+		} else if status := p.status(last); (status == nil || status.State.Terminated == nil) && last.stopBeganAt.IsZero() && !last.startedAt.IsZero() {
+			expect(p, "Progress/StatusLate", "the terminal status of "+last.id, 0)
+		}
+		return
+	}
+
+	current, desired := limitsOf(a.resources), p.expectedLimits(a)
+	resizeMayWait := func() bool { return k.usesTooMuchMemory(p) || k.waitsForResources(p, s, current) }
+	unhealthy := s.LivenessProbe != nil && a.failingProbes.Has(liveness)
+	switch {
+	case a.isOutdated(s.Container) || unhealthy:
+		if !k.waitsForOrder(p, s) && (s.Image != a.image() || unhealthy || !resizeMayWait()) {
+			expect(p, "Progress/StopLate", "the restart of "+a.id, 2*probePeriod)
+		}
+		return
+	case current != desired && !resizeMayWait() && s.kind != podutil.EphemeralContainers:
+		expect(p, "Progress/ResizeLate", fmt.Sprintf("the resize of %s from %v to %v", a.id, current, desired), 0)
+	}
+
+	status := p.status(a)
+	switch ready := s.ReadinessProbe == nil || !a.failingProbes.Has(readiness); {
+	case !a.stopBeganAt.IsZero() || a.postStartFailed:
+	case status == nil || status.State.Running == nil:
+		expect(p, "Progress/StatusLate", "the running status of "+a.id, 0)
+	case status.Ready != ready && s.kind != podutil.EphemeralContainers:
+		expect(p, "Progress/StatusLate", fmt.Sprintf("ready=%t in the status of %s", ready, a.id), 2*probePeriod)
+	}
+}
+
+func (p *podHistory) waitingReason(s *specHistory) string {
+	status, _ := podutil.GetContainerStatus(containerStatuses(p.pod), s.Name)
+	if status.State.Waiting == nil {
+		return ""
+	}
+	return status.State.Waiting.Reason
+}
+
+// expectedLimits returns the allocated limits of the attempt's cgroup.
+func (p *podHistory) expectedLimits(a *attempt) limits {
+	spec := limitsOfSpec(&a.spec.Resources)
+	if p.allocated().Spec.Resources == nil {
+		return spec
+	}
+	// Pod-level limits apply to a container without limits. Its CPU shares are not specified.
+	pod := limitsOfSpec(p.allocated().Spec.Resources)
+	return limits{cmp.Or(spec.cpuRequest, limitsOf(a.resources).cpuRequest), cmp.Or(spec.cpuLimit, pod.cpuLimit), cmp.Or(spec.memoryLimit, pod.memoryLimit)}
+}
+
+// lostRestart returns true if the kubelet stopped the container for an update, and nothing could
+// have prevented it from starting the container again, regardless of the restart policy.
+func (k *checker) lostRestart(p *podHistory, s *specHistory) bool {
+	last := s.last()
+	interruptedAt := latest(k.disruptedUntil, k.kubeletStartedAt, p.sandboxLostAt)
+	for _, failures := range p.pullFailures {
+		interruptedAt = latest(interruptedAt, failures.last.Add(maxImageBackoff))
+	}
+	return last.outdatedAtStop && last.isOutdated(s.Container) && !last.postStartFailed && !last.failedLiveness && interruptedAt.Before(last.stopBeganAt)
+}
+
+// mayDelayStart returns true if the kubelet has a reason not to start the container yet.
+func (k *checker) mayDelayStart(p *podHistory, s *specHistory) bool {
+	for _, other := range p.specs {
+		if other.Name == s.Name && other.running() != nil {
+			return true
+		}
+	}
+	if last := s.last(); last != nil && (len(s.attempts) > 1 || last.postStartFailed || last.startedAt.IsZero()) &&
+		time.Since(last.finishedAt) < maxRestartBackoff+syncBackoff {
+		return true
+	}
+	return len(s.VolumeMounts) > 0 && s.VolumeMounts[0].Name == missingVolume ||
+		p.inImageBackoff(s.Image) || k.waitsForOrder(p, s) || k.waitsForSlot(p, "StartContainer") ||
+		s.last() == nil && k.waitsForResources(p, s, limits{})
+}
+
+// expectPodState checks the pod's readiness, and G5 for cgroups.
+func (k *checker) expectPodState(p *podHistory, specs []*specHistory) {
+	_, inProgress := podutil.GetPodCondition(&p.pod.Status, v1.PodResizeInProgress)
+	claimsResized := p.pod.Status.ObservedGeneration == p.pod.Generation && inProgress == nil && p.resizePending() == nil
+	ready, stable := true, true
+	for _, s := range specs {
+		a := s.running()
+		if s.removed || s.kind == podutil.EphemeralContainers || s.kind == podutil.InitContainers && !s.isSidecar() {
+			stable = stable && (!s.removed || a == nil)
+			continue
+		}
+		status, _ := podutil.GetContainerStatus(containerStatuses(p.pod), s.Name)
+		ready = ready && status.Ready
+		// Kubernetes 1.37 ignores the resize of a container that has completed.
+		stable = stable && !k.isBusy(p, s) && (a != nil || !p.needsStart(s) && limitsOf(s.last().resources) == p.expectedLimits(s.last()))
+		if status.State.Waiting != nil && status.State.Waiting.Reason == v1.ContainerReasonUnallocated {
+			k.expectPromptly(p, "Progress/StatusLate", "a status other than Unallocated for "+s.Name, 0)
+		}
+		stable = stable && (a == nil || limitsOf(a.resources) == p.expectedLimits(a))
+		if a == nil || !claimsResized || !a.stopBeganAt.IsZero() || a.isOutdated(s.Container) {
+			continue
+		}
+		if current, desired := limitsOf(a.resources), p.expectedLimits(a); current != desired && k.overdue(p, "G5/ContainerCgroupMismatch", a.id, checkPeriod) != nil {
+			k.report(p.name, "G5/ContainerCgroupMismatch", "the status is current and has no resize condition, but %s has %v instead of %v", a.id, current, desired)
+		}
+	}
+	if podutil.IsPodReady(p.pod) != ready {
+		k.expectPromptly(p, "Progress/StatusLate", fmt.Sprintf("the pod condition Ready=%t", ready), 0)
+	}
+	if p.pod.Status.ObservedGeneration != p.pod.Generation {
+		k.expectPromptly(p, "Progress/StatusLate", fmt.Sprintf("observedGeneration %d", p.pod.Generation), 0)
+	}
+	if !stable || k.usesTooMuchMemory(p) {
+		return
+	}
+	if inProgress != nil && p.isDynamic() {
+		k.expect(p, "Progress/ResizeConditionStuck", fmt.Sprintf("the removal of PodResizeInProgress for generation %d", inProgress.ObservedGeneration), promptBound)
+	}
+	if cgroup := k.w.cgroups[p.pod.UID]; cgroup != nil && claimsResized {
+		if current, desired := limitsOfPodCgroup(cgroup), limitsOfPodCgroup(newPodCgroup(p.allocated())); current != desired {
+			k.expect(p, "G5/PodCgroupMismatch", fmt.Sprintf("the pod cgroup to change from %v to %v", current, desired), promptBound)
+		}
+	}
+}

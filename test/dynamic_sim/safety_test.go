@@ -1,0 +1,328 @@
+//go:build linux
+
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package dynamicsim
+
+import (
+	"os"
+	"slices"
+	"time"
+
+	v1 "k8s.io/api/core/v1"
+	resourcehelper "k8s.io/component-helpers/resource"
+	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
+)
+
+// The rules in this file say what must never happen. Each is checked when the event occurs.
+
+const (
+	// maxConcurrentCalls limits the starts and the stops in one pod (G6). The containerd shim buffers
+	// 32 process exits, and a stop causes two.
+	maxConcurrentCalls = 16
+	// maxRepeatedCalls limits identical calls in callRateWindow. Each container in a pod may pull
+	// the same image.
+	maxRepeatedCalls = 200
+	callRateWindow   = 30 * time.Second
+	// hotLoop is the rule for repeated calls. A violation ends the simulation, which would be slow.
+	hotLoop = "Lifecycle/HotLoop"
+	// maxRetained is the number of removed containers whose status the kubelet retains.
+	maxRetained = 10
+	// graceRounding allows for grace periods being whole seconds.
+	graceRounding = 1500 * time.Millisecond
+)
+
+// checkAllocation checks that a new allocation is a whole generation of the pod, is not older than
+// the previous allocation, and fits on the node.
+func (k *checker) checkAllocation(p *podHistory) {
+	i := slices.IndexFunc(p.desired, func(desired *v1.Pod) bool { return sameAllocation(desired, p.allocated()) })
+	if i >= 0 {
+		p.desired = p.desired[i:]
+	} else if !k.w.trace.GateDisabled {
+		k.report(p.name, "Allocation/NotAtomic", "the allocated spec is not a generation of the pod since %d", p.desired[0].Generation)
+	}
+
+	pods, err := k.w.kubelet.GetAllocatedPods()
+	must(err)
+	var total int64
+	for _, pod := range pods {
+		total += cpuRequest(pod)
+	}
+	if total > nodeCPUs*1000 {
+		k.report(p.name, "Allocation/Overcommitted", "the kubelet has allocated %dm of %d CPUs", total, nodeCPUs)
+	}
+}
+
+func cpuRequest(pod *v1.Pod) int64 {
+	requests := resourcehelper.PodRequests(pod, resourcehelper.PodResourcesOptions{})
+	return requests.Cpu().MilliValue()
+}
+
+// checkConcurrency checks G6.
+func (k *checker) checkConcurrency(c *call) {
+	rules := map[string]string{"CreateContainer": "G6/TooManyStarts", "StartContainer": "G6/TooManyStarts", "StopContainer": "G6/TooManyStops"}
+	rule := rules[c.method]
+	if rule == "" || k.isRecovering() {
+		return
+	}
+	concurrent := 0
+	for _, other := range k.w.calls {
+		if other.pod == c.pod && rules[other.method] == rule && !other.delivered {
+			concurrent++
+		}
+	}
+	if concurrent > maxConcurrentCalls {
+		k.report(c.pod, rule, "the runtime is busy with %d such calls in one pod", concurrent)
+	}
+}
+
+// checkCallRate checks that the kubelet does not repeat a call without backoff.
+func (k *checker) checkCallRate(p *podHistory, c *call) {
+	if time.Since(p.callsCountedSince) > callRateWindow {
+		p.callsCountedSince, p.callCounts = time.Now(), map[string]int{}
+	}
+	if p.callCounts[c.method+c.subject]++; p.callCounts[c.method+c.subject] > maxRepeatedCalls {
+		k.report(p.name, hotLoop, "the kubelet called %s %s more than %d times in %v", c.method, c.subject, maxRepeatedCalls, callRateWindow)
+	}
+}
+
+func (k *checker) checkStart(p *podHistory, a *attempt) {
+	if other := find(k.w.runtime.containers, func(c *container) bool {
+		return c != a.container && c.isRunning() && c.pod() == p.name && c.name() == a.name()
+	}); other != nil {
+		k.report(p.name, "Lifecycle/TwoRunning", "%s started while %s is running", a.id, other.id)
+	}
+
+	var previous *attempt
+	for _, other := range a.spec.attempts {
+		if other != a && !other.startedAt.IsZero() {
+			previous = other
+		}
+	}
+	if previous == nil {
+		k.checkWithinAllocation(p, a, limits{})
+		return
+	}
+	policy := p.restartPolicy(a.spec)
+	completed := policy == v1.RestartPolicyNever ||
+		policy == v1.RestartPolicyOnFailure && previous.exitCode == 0 && previous.stopBeganAt.IsZero()
+	if completed && !p.wasOutdated(previous) && a.spec.kind == podutil.Containers {
+		k.report(p.name, "Lifecycle/RanTwice", "%s started after %s, although its restart policy is %s", a.id, previous.id, policy)
+	}
+}
+
+// checkWithinAllocation checks G3 after the attempt's limits have changed from old.
+func (k *checker) checkWithinAllocation(p *podHistory, a *attempt, old limits) {
+	if p.isDynamic() && limitsOf(a.resources).cpuRequest > old.cpuRequest {
+		k.checkWithinNode(p, a)
+	}
+	if !p.isDynamic() || p.allocated().Spec.Resources != nil || a.spec.kind == podutil.InitContainers && !a.spec.isSidecar() {
+		return
+	}
+	var running limits
+	for _, s := range p.specs {
+		if other := s.running(); other != nil {
+			running = running.plus(limitsOf(other.resources))
+		}
+	}
+	// The kubelet may have acted on any allocation that has these limits for the container. Memory
+	// requests do not cross the CRI, but they are always half of the limits.
+	current := limitsOf(a.resources)
+	for i, value := range current.values() {
+		var allowed int64
+		for _, allocation := range p.allocations {
+			if spec := findSpec(allocation.pod, a.script.name); spec != nil && limitsOfSpec(&spec.Resources).values()[i] == value {
+				allowed = max(allowed, totalLimits(allocation.pod).values()[i])
+			}
+		}
+		if value > old.values()[i] && running.values()[i] > allowed {
+			k.report(p.name, "G3/ExceedsAllocation", "with %s, the pod runs %v, but its allocation is %v", a.id, running, totalLimits(p.allocated()))
+		}
+	}
+}
+
+// checkWithinNode checks that the running containers, including terminating ones, fit on the node.
+func (k *checker) checkWithinNode(p *podHistory, a *attempt) {
+	var total int64
+	for _, other := range k.attempts {
+		// Kubernetes 1.37 releases the resources of a force-deleted pod at once.
+		if pod := k.pods[other.pod()]; other.isRunning() && !pod.gone && pod.pod.Spec.Resources == nil {
+			total += limitsOf(other.resources).cpuRequest
+		}
+	}
+	if total > nodeCPUs*1000 && p.pod.Spec.Resources == nil {
+		k.report(p.name, "G3/ExceedsNode", "with %s, the running containers request %dm of %d CPUs", a.id, total, nodeCPUs)
+	}
+}
+
+// totalLimits adds up the regular containers and sidecars.
+func totalLimits(pod *v1.Pod) (total limits) {
+	for c, kind := range podutil.ContainerIter(&pod.Spec, podutil.InitContainers|podutil.Containers) {
+		if kind == podutil.Containers || podutil.IsRestartableInitContainer(c) {
+			total = total.plus(limitsOfSpec(&c.Resources))
+		}
+	}
+	return total
+}
+
+// checkReasonToStop checks that the kubelet stops a container only for a reason.
+func (k *checker) checkReasonToStop(p *podHistory, a *attempt) {
+	if !a.spec.removed && !p.wasOutdated(a) && !a.failedLiveness && !a.postStartFailed && a.sandbox.isReady() && !k.mayBeTerminating(p) {
+		k.report(p.name, "Lifecycle/StoppedWithoutReason", "the kubelet stops %s, which is allocated, up to date and healthy", a.id)
+	}
+}
+
+// mustStopGracefully returns true if G4 applies to the attempt.
+func (k *checker) mustStopGracefully(p *podHistory, a *attempt) bool {
+	// If a call fails while the kubelet stops a whole pod, it stops the sandbox regardless.
+	stopsSandbox := k.isRecovering() && (k.mayBeTerminating(p) || !a.sandbox.isReady())
+	return a.spec.removed && !p.gone && !k.mayBeEvicted(p) && !stopsSandbox
+}
+
+func (k *checker) checkPreStopOnce(p *podHistory, a *attempt) {
+	if a.preStopCalls > 0 && !a.preStopInterrupted && k.mustStopGracefully(p, a) {
+		k.report(p.name, "G4/PreStopRepeated", "the preStop hook of %s runs again", a.id)
+	}
+	a.preStopInterrupted = false
+}
+
+func (k *checker) checkPreStopRan(p *podHistory, a *attempt) {
+	if hasHook(a.spec.Container, preStop) && a.preStopCalls == 0 && k.mustStopGracefully(p, a) {
+		k.report(p.name, "G4/PreStopSkipped", "%s was stopped without its preStop hook", a.id)
+	}
+}
+
+// checkKill checks a SIGKILL.
+func (k *checker) checkKill(p *podHistory, a *attempt) {
+	if a.stopBeganAt.IsZero() {
+		k.checkReasonToStop(p, a)
+	}
+	if !k.mustStopGracefully(p, a) {
+		return
+	}
+	k.checkPreStopRan(p, a)
+	deadline := a.stopBeganAt.Add(p.gracePeriod())
+	if deletion := p.pod.DeletionTimestamp; deletion != nil && deletion.Time.Before(deadline) {
+		deadline = deletion.Time
+	}
+	if a.sigtermAt.IsZero() {
+		k.report(p.name, "G4/StopSignalSkipped", "%s was killed without its stop signal", a.id)
+	} else if time.Until(deadline) > graceRounding {
+		k.report(p.name, "G4/GracePeriodShortened", "%s was killed %v before the end of its grace period", a.id, time.Until(deadline).Round(time.Second))
+	}
+}
+
+// checkStatus checks a status that the API server has just stored.
+func (k *checker) checkStatus(p *podHistory, old *v1.Pod) {
+	retained := 0
+	for _, s := range p.specs {
+		for _, a := range s.attempts {
+			status := p.status(a)
+			if status == nil {
+				if a.terminalStatusSeen && s.removed && !a.startedAt.IsZero() && k.mustRetain(p, a) {
+					k.report(p.name, "Retention/StatusLost", "the status of %s is gone, although it is one of the last %d", a.id, maxRetained)
+				}
+				continue
+			}
+			if status.Ready && !a.postStartReturned && !a.startInterrupted {
+				k.report(p.name, "G5/ReadyBeforePostStart", "%s is ready, but its postStart hook has not returned", a.id)
+			}
+			terminated := status.State.Terminated
+			if terminated == nil {
+				continue
+			}
+			if a.isRunning() {
+				k.report(p.name, "G5/TerminatedWhileRunning", "%s is reported as terminated (%s), but it is running", a.id, terminated.Reason)
+			} else if terminated.ExitCode != a.exitCode && terminated.Reason != "ContainerStatusUnknown" {
+				k.report(p.name, "G5/WrongExitCode", "%s exited with %d, but is reported with %d", a.id, a.exitCode, terminated.ExitCode)
+			}
+			if s.removed && findSpec(p.pod, a.script.name) == nil && !a.terminalStatusSeen && !a.startedAt.IsZero() && k.mustRetain(p, a) {
+				if _, err := os.Stat(a.logPath()); err != nil {
+					k.report(p.name, "G4/LogsLost", "%s has a terminal status, but no logs", a.id)
+				}
+			}
+			a.terminalStatusSeen = a.terminalStatusSeen || terminated.ExitCode == a.exitCode
+		}
+	}
+	for _, status := range p.pod.Status.ContainerStatuses {
+		if status.State.Terminated != nil && !slices.ContainsFunc(p.desired, func(pod *v1.Pod) bool { return hasContainer(pod, status.Name) }) {
+			retained++
+		}
+	}
+	if retained > maxRetained && p.pod.Status.ObservedGeneration == p.pod.Generation {
+		k.report(p.name, "Retention/TooManyStatuses", "the status has %d removed containers that have terminated", retained)
+	}
+
+	if p.pod.Status.ObservedGeneration < old.Status.ObservedGeneration {
+		k.report(p.name, "G5/ObservedGenerationDecreased", "observedGeneration went from %d to %d", old.Status.ObservedGeneration, p.pod.Status.ObservedGeneration)
+	}
+
+	running := find(k.w.runtime.containers, func(c *container) bool { return c.pod() == p.name && c.isRunning() })
+	switch phase := p.pod.Status.Phase; {
+	case phase == old.Status.Phase:
+	case podutil.IsPodPhaseTerminal(phase) && running != nil:
+		k.report(p.name, "G5/TerminalWhileRunning", "the pod is %s, but %s is running", phase, running.id)
+	case phase == v1.PodSucceeded:
+		k.checkSucceeded(p)
+	case len(p.pod.Spec.InitContainers) > 0 && (p.sandboxes > 1 || !p.sandboxLostAt.IsZero()):
+		// As in Kubernetes 1.37, the pod is Pending until its init containers have run again.
+	case phase == v1.PodPending && p.isDynamic():
+		k.report(p.name, "G5/PendingAgain", "the pod went from %s back to Pending", old.Status.Phase)
+	}
+}
+
+// checkSucceeded checks that every regular container in the spec ran and exited with 0.
+func (k *checker) checkSucceeded(p *podHistory) {
+	for i := range p.pod.Spec.Containers {
+		c := &p.pod.Spec.Containers[i]
+		switch s := p.specs[specID(c)]; {
+		case s == nil && p.deferred.Has(specID(c)) && p.deletedAt.IsZero():
+			k.report(p.name, "G5/SucceededWithDeferred", "the pod succeeded, but %s is Deferred and never ran", c.Name)
+		case s == nil || s.last() == nil:
+			k.report(p.name, "G5/SucceededWithoutRunning", "the pod succeeded, but %s never ran", c.Name)
+		case !slices.ContainsFunc(s.attempts, func(a *attempt) bool { return a.hasExited() && a.exitCode == 0 }):
+			k.report(p.name, "G5/SucceededWithoutRunning", "the pod succeeded, but %s did not exit with 0", c.Name)
+		}
+	}
+}
+
+// resizePending returns the PodResizePending condition, or nil.
+func (p *podHistory) resizePending() *v1.PodCondition {
+	_, condition := podutil.GetPodCondition(&p.pod.Status, v1.PodResizePending)
+	return condition
+}
+
+// mustRetain returns true if the kubelet has no reason to delete the status and logs of a removed
+// container.
+func (k *checker) mustRetain(p *podHistory, a *attempt) bool {
+	others := 0
+	for _, s := range p.specs {
+		if s.Name == a.name() && s.last() != a && (!s.removed || !s.removedAt.Before(a.spec.removedAt)) {
+			// The name was reused, or the container was restarted.
+			return false
+		}
+		// Finish times in the API are whole seconds.
+		if s != a.spec && s.removed && slices.ContainsFunc(s.attempts, func(other *attempt) bool { return other.finishedAt.After(a.finishedAt.Add(-time.Second)) }) {
+			others++
+		}
+	}
+	return others < maxRetained && !a.deletedExternally && p.deletedAt.IsZero() && !k.mayBeEvicted(p) && !hasContainer(p.pod, a.name())
+}
+
+func hasContainer(pod *v1.Pod, name string) bool {
+	return slices.ContainsFunc(pod.Spec.Containers, func(c v1.Container) bool { return c.Name == name })
+}

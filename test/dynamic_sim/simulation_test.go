@@ -1,0 +1,233 @@
+//go:build linux
+
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+// Package dynamicsim runs the real kubelet on virtual time, against an in-memory container runtime
+// and API server, and checks the guarantees of Dynamic Containers. See README.md.
+package dynamicsim
+
+import (
+	"cmp"
+	"flag"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+)
+
+var (
+	firstSeed = flag.Uint64("seed", 1, "Seed of the first trace. Each later trace increments the seed by one.")
+	duration  = flag.Duration("duration", 0, "How long to run new seeds. By default, a fixed number of seeds runs.")
+	replay    = flag.String("replay", "", "Run only the trace in this file, and print its timeline.")
+	kubeletV  = flag.Int("kubelet-v", 0, "With -replay, add the kubelet's log at this verbosity to the timeline.")
+	outputDir = flag.String("output-dir", os.TempDir(), "Directory for the shrunk traces of new violations.")
+)
+
+const (
+	// fixedSeeds is the number of seeds that run without -duration.
+	fixedSeeds = 200
+	// replays is how often a shrunk trace runs, to find out whether it is deterministic.
+	replays = 20
+	// knownViolations has a trace for each rule that the kubelet is known to violate.
+	knownViolations = "testdata/known-violations/*.yaml"
+	violationSource = "VIOLATION"
+)
+
+// finding summarizes the violations of one rule.
+type finding struct {
+	firstSeed uint64
+	message   string
+	foundIn   time.Duration
+	seeds     int
+}
+
+// TestSimulation runs random traces. It fails if one violates a rule that has no trace in
+// knownViolations.
+func TestSimulation(t *testing.T) {
+	if dir := os.Getenv(workerEnv); dir != "" {
+		serveRequests(t, dir)
+		return
+	}
+	if *replay != "" {
+		replayTrace(t, *replay)
+		return
+	}
+	known := readKnownViolations(t)
+	findings := search(t)
+	for _, rule := range slices.Sorted(maps.Keys(findings)) {
+		f := findings[rule]
+		_, isKnown := known[rule]
+		label := map[bool]string{true: "known", false: "NEW"}[isKnown]
+		t.Logf("%-5s %-36s %5d seeds, first seed %d after %v", label, rule, f.seeds, f.firstSeed, f.foundIn.Round(100*time.Millisecond))
+	}
+	for _, rule := range slices.Sorted(maps.Keys(findings)) {
+		if _, isKnown := known[rule]; !isKnown {
+			t.Run(rule, func(t *testing.T) {
+				t.Parallel()
+				t.Errorf("seed %d: %s", findings[rule].firstSeed, findings[rule].message)
+				t.Log(shrinkAndSave(rule, generate(findings[rule].firstSeed)))
+			})
+		}
+	}
+}
+
+// TestKnownViolations fails if a known violation no longer occurs.
+func TestKnownViolations(t *testing.T) {
+	var w worker
+	defer w.stop()
+	for rule, path := range readKnownViolations(t) {
+		t.Run(rule, func(t *testing.T) {
+			trace, err := readTrace(path)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if _, violated := w.run(trace, options{}).violation(rule); !violated {
+				t.Errorf("%s no longer violates %s; if you fixed the bug, delete the file", path, rule)
+			}
+		})
+	}
+}
+
+// readKnownViolations returns the paths of the traces by rule.
+func readKnownViolations(t *testing.T) map[string]string {
+	paths, err := filepath.Glob(knownViolations)
+	must(err)
+	known := map[string]string{}
+	for _, path := range paths {
+		trace, err := readTrace(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		known[trace.Violation] = path
+	}
+	return known
+}
+
+// search runs seeds on all CPUs, and returns the findings by rule.
+func search(t *testing.T) map[string]*finding {
+	began, workers := time.Now(), runtime.GOMAXPROCS(0)
+	var (
+		mu                sync.Mutex
+		wg                sync.WaitGroup
+		seeds, operations int
+		findings          = map[string]*finding{}
+		loggedAt          = began
+	)
+	next := func() (seed uint64, ok bool) {
+		mu.Lock()
+		defer mu.Unlock()
+		if *duration == 0 && seeds == fixedSeeds || *duration != 0 && time.Since(began) > *duration {
+			return 0, false
+		}
+		if time.Since(loggedAt) > time.Minute {
+			t.Logf("%d seeds so far violate %d rules", seeds, len(findings))
+			loggedAt = time.Now()
+		}
+		seeds++
+		return *firstSeed + uint64(seeds-1), true
+	}
+	record := func(seed uint64, r result) {
+		mu.Lock()
+		defer mu.Unlock()
+		operations += r.Operations
+		for _, v := range r.Violations {
+			findings[v.Rule] = cmp.Or(findings[v.Rule], &finding{firstSeed: seed, message: v.Message, foundIn: time.Since(began)})
+			findings[v.Rule].seeds++
+		}
+	}
+	for range workers {
+		wg.Go(func() {
+			var w worker
+			defer w.stop()
+			for seed, ok := next(); ok; seed, ok = next() {
+				record(seed, w.run(generate(seed), options{}))
+			}
+		})
+	}
+	wg.Wait()
+	elapsed := time.Since(began)
+	t.Logf("%d seeds, %d accepted user operations in %v on %d CPUs: %.0f operations per second per CPU",
+		seeds, operations, elapsed.Round(time.Second), workers, float64(operations)/elapsed.Seconds()/float64(workers))
+	if operations == 0 {
+		t.Error("no user operation ran")
+	}
+	return findings
+}
+
+// shrinkAndSave saves a small trace that violates the rule, and returns a report.
+func shrinkAndSave(rule string, original trace) string {
+	var w worker
+	defer w.stop()
+	shrunk := shrink(original, func(candidate trace) bool {
+		_, violated := w.run(candidate, options{StopAt: rule}).violation(rule)
+		return violated
+	})
+	shrunk.Violation = rule
+	path := filepath.Join(*outputDir, strings.ReplaceAll(rule, "/", "-")+".yaml")
+	must(os.WriteFile(path, []byte(shrunk.String()), 0o644))
+
+	timeline, reproduced := "", 0
+	for range replays {
+		r := w.run(shrunk, options{Timeline: true, StopAt: rule})
+		if _, violated := r.violation(rule); violated {
+			timeline = describe(r, rule)
+			reproduced++
+		}
+	}
+	return fmt.Sprintf("shrunk from %d to %d steps, which violate the rule in %d of %d runs:\n\n%s\n%s\nReplay with: make test-sim FLAGS=-replay=%s",
+		len(original.Steps), len(shrunk.Steps), reproduced, replays, shrunk, timeline, path)
+}
+
+// replayTrace prints the timeline of a trace, and fails the test for each violation.
+func replayTrace(t *testing.T, path string) {
+	trace, err := readTrace(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var w worker
+	defer w.stop()
+	r := w.run(trace, options{Timeline: true, KubeletVerbosity: *kubeletV})
+	t.Logf("timeline of %s:\n%s", path, describe(r, trace.Violation))
+	for _, v := range r.Violations {
+		t.Errorf("%s: %s", v.Rule, v.Message)
+	}
+}
+
+// describe returns the timeline. If the rule was violated, it is limited to the affected pod, and
+// ends with the violation.
+func describe(r result, rule string) string {
+	var out strings.Builder
+	v, violated := r.violation(rule)
+	for _, e := range r.Timeline {
+		if v.Pod == "" || e.Pod == "" || e.Pod == v.Pod || e.Source == "user" {
+			fmt.Fprintf(&out, "%9.3fs  %-9s %s\n", e.At.Seconds(), e.Source, strings.TrimSpace(e.Detail))
+		}
+		if e.Source == violationSource && strings.HasPrefix(e.Detail, rule+":") {
+			return out.String()
+		}
+	}
+	if violated {
+		fmt.Fprintf(&out, "%12s%s %s: %s\n", "", violationSource, rule, v.Message)
+	}
+	return out.String()
+}

@@ -1,0 +1,235 @@
+//go:build linux
+
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package dynamicsim
+
+import (
+	"errors"
+	"slices"
+	"time"
+
+	v1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
+	runtimeapi "k8s.io/cri-api/pkg/apis/runtime/v1"
+	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
+)
+
+// userOperations are requests to the API server.
+var userOperations = map[string]func(*world, step) error{
+	// create creates Pod from Restart, Grace, CPU, Memory, Init and Containers.
+	"create": (*world).createPod,
+	// add, remove and swap remove Names, add Containers and apply Updates, through pods/dynamic.
+	"add":    updateThrough("dynamic"),
+	"remove": updateThrough("dynamic"),
+	"swap":   updateThrough("dynamic"),
+	// resize applies Updates, CPU and Memory.
+	"resize": updateThrough("resize"),
+	// setImage applies Updates.
+	"setImage": updateThrough(""),
+	// revert undoes the last change to the pod's regular containers.
+	"revert": (*world).revert,
+	// debug adds Containers as ephemeral containers.
+	"debug": func(w *world, s step) error {
+		return w.updatePod(s.Pod, "ephemeralcontainers", func(pod *v1.Pod) {
+			for _, c := range s.Containers {
+				common := v1.EphemeralContainerCommon(c.build(int(pod.Generation)))
+				pod.Spec.EphemeralContainers = append(pod.Spec.EphemeralContainers, v1.EphemeralContainer{EphemeralContainerCommon: common})
+			}
+		})
+	},
+	// delete deletes the pod with Grace, or by default with the pod's grace period.
+	"delete": func(w *world, s step) error {
+		if s.Grace == 0 {
+			return w.api.delete(s.Pod, metav1.DeleteOptions{})
+		}
+		return w.api.delete(s.Pod, *metav1.NewDeleteOptions(s.Grace))
+	},
+	// expire sets an activeDeadlineSeconds that has passed.
+	"expire": func(w *world, s step) error {
+		return w.updatePod(s.Pod, "", func(pod *v1.Pod) { pod.Spec.ActiveDeadlineSeconds = new(int64(1)) })
+	},
+	"forceDelete": func(w *world, s step) error {
+		return w.api.delete(s.Pod, *metav1.NewDeleteOptions(0))
+	},
+	// evict does what pods/eviction does.
+	"evict": func(w *world, s step) error {
+		_, err := w.api.update(s.Pod, "status", func(pod *v1.Pod) error {
+			podutil.UpdatePodCondition(&pod.Status, &v1.PodCondition{Type: v1.DisruptionTarget, Status: v1.ConditionTrue, Reason: "EvictionByEvictionAPI"})
+			return nil
+		})
+		return errors.Join(err, w.api.delete(s.Pod, metav1.DeleteOptions{}))
+	},
+}
+
+// nodeEvents are events in containers and failures of the node's components.
+var nodeEvents = map[string]func(*world, step){
+	// exit makes Names exit with ExitCode.
+	"exit": inContainers(func(w *world, s step, c *container) { w.exit(c, s.ExitCode) }),
+	// failProbe makes the probe Call fail in Names until they restart.
+	"failProbe": inContainers(func(_ *world, s step, c *container) { c.failingProbes.Insert(s.Call) }),
+	// useMemory makes Names use nearly all of their memory limit.
+	"useMemory": inContainers(func(_ *world, _ step, c *container) {
+		c.memoryUsage = max(c.memoryUsage, c.resources.MemoryLimitInBytes-mebibyte)
+	}),
+	// deleteRemoved deletes the pod's terminating and retained containers, like "crictl rm --force".
+	"deleteRemoved": func(w *world, s step) {
+		w.runtime.containers = slices.DeleteFunc(w.runtime.containers, func(c *container) bool {
+			deleted := c.pod() == s.Pod && !c.starting && w.checker.deleteExternally(c)
+			if deleted {
+				w.exit(c, exitCodeKilled)
+			}
+			return deleted
+		})
+	},
+	// killSandbox kills the sandbox's process. The containers keep running.
+	"killSandbox": func(w *world, s step) { w.loseSandbox(s.Pod, false) },
+	// stopSandbox kills the sandbox and its containers, like "crictl stopp".
+	"stopSandbox": func(w *world, s step) { w.loseSandbox(s.Pod, true) },
+	// memoryPressure makes the kubelet evict pods.
+	"memoryPressure": func(w *world, s step) {
+		w.memoryPressureUntil = time.Now().Add(s.For)
+		w.checker.memoryPressureBegan(s.For)
+	},
+	// crashKubelet kills the kubelet, and starts a new one after For.
+	"crashKubelet": func(w *world, s step) {
+		if w.kubelet != nil {
+			w.checker.kubeletCrashed()
+			w.crashKubelet()
+			time.AfterFunc(s.For+time.Millisecond, w.startKubelet)
+		}
+	},
+	// crashRuntime kills the container runtime, and starts it again after For.
+	"crashRuntime": func(w *world, s step) {
+		if w.runtime.process.Err() == nil {
+			w.checker.disrupted(s.For)
+			w.runtime.exit()
+			w.after(s.For+time.Millisecond, w.runtime.start)
+		}
+	},
+	// For the duration For, each Call fails without effect, fails after its effect, or blocks.
+	"fail":         injectFault,
+	"loseResponse": injectFault,
+	"stall":        injectFault,
+}
+
+var errNoChange = errors.New("the step changes nothing")
+
+func (w *world) createPod(s step) error {
+	if w.checker.pods[s.Pod] != nil {
+		return errNoChange
+	}
+	// A pod must declare the volumes that later containers mount.
+	volumes := sets.New[string]()
+	for _, other := range w.trace.Steps {
+		for _, c := range other.Containers {
+			if other.Pod == s.Pod && c.Volume != "" {
+				volumes.Insert(c.Volume)
+			}
+		}
+	}
+	return w.api.create(buildPod(s, sets.List(volumes)))
+}
+
+// updatePod returns errNoChange if the update does not change the spec.
+func (w *world) updatePod(name, subresource string, change func(*v1.Pod)) error {
+	old := w.api.pods[name]
+	pod, err := w.api.update(name, subresource, func(pod *v1.Pod) error {
+		change(pod)
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	if pod.Generation == old.Generation {
+		return errNoChange
+	}
+	w.previous[name] = old
+	return nil
+}
+
+func updateThrough(subresource string) func(*world, step) error {
+	return func(w *world, s step) error {
+		return w.updatePod(s.Pod, subresource, func(pod *v1.Pod) {
+			pod.Spec.Containers = slices.DeleteFunc(pod.Spec.Containers, func(c v1.Container) bool { return slices.Contains(s.Names, c.Name) })
+			for _, c := range s.Containers {
+				pod.Spec.Containers = append(pod.Spec.Containers, c.build(int(pod.Generation)))
+			}
+			for c := range podutil.ContainerIter(&pod.Spec, podutil.InitContainers|podutil.Containers) {
+				for _, update := range s.Updates {
+					if update.Name != c.Name {
+						continue
+					}
+					setResources(&c.Resources, update.CPU, update.Memory)
+					if update.Image != "" {
+						c.Image = imageRepository + update.Image
+					}
+				}
+			}
+			if pod.Spec.Resources != nil {
+				setResources(pod.Spec.Resources, s.CPU, s.Memory)
+			}
+		})
+	}
+}
+
+func (w *world) revert(s step) error {
+	previous := w.previous[s.Pod]
+	if previous == nil {
+		return errNoChange
+	}
+	return w.updatePod(s.Pod, "dynamic", func(pod *v1.Pod) {
+		containers := previous.DeepCopy().Spec.Containers
+		for i := range containers {
+			// A container that was removed comes back as a new container.
+			if c := &containers[i]; findSpec(pod, specID(c)) == nil {
+				c.Command[3] = specID(new(containerSpec{Name: c.Name}.build(int(pod.Generation))))
+			}
+		}
+		pod.Spec.Containers = containers
+	})
+}
+
+// inContainers returns an event that happens in each running container of the step's Names.
+func inContainers(event func(*world, step, *container)) func(*world, step) {
+	return func(w *world, s step) {
+		for _, c := range w.runtime.containers {
+			if c.pod() == s.Pod && c.isRunning() && slices.Contains(s.Names, c.name()) {
+				event(w, s, c)
+			}
+		}
+	}
+}
+
+func (w *world) loseSandbox(pod string, killContainers bool) {
+	s := w.runtime.readySandbox(pod)
+	if s == nil {
+		return
+	}
+	s.state = runtimeapi.PodSandboxState_SANDBOX_NOTREADY
+	w.checker.sandboxLost(pod)
+	for _, c := range w.runtime.containers {
+		if killContainers && c.sandbox == s && c.isRunning() {
+			w.exit(c, exitCodeKilled)
+		}
+	}
+}
+
+func injectFault(w *world, s step) {
+	w.faults[s.Call] = fault{op: s.Op, until: time.Now().Add(s.For)}
+}

@@ -1,0 +1,186 @@
+//go:build linux
+
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package dynamicsim
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
+	"go.yaml.in/yaml/v2"
+
+	v1 "k8s.io/api/core/v1"
+)
+
+// trace is the complete input of one simulation.
+type trace struct {
+	// Violation is the rule that a saved trace violates.
+	Violation string `yaml:"violation,omitempty"`
+	// Seed determines the latency of each call, and thereby the order of concurrent calls.
+	Seed uint64 `yaml:"seed"`
+	// Differential runs the steps with the feature gate enabled and disabled, and compares the
+	// results. Each step then waits for the previous one to take effect, and At is ignored.
+	Differential bool `yaml:"differential,omitempty"`
+	// GateDisabled disables the DynamicContainers feature gate. Set it in a saved trace to find out
+	// whether a violation is upstream's behavior.
+	GateDisabled bool   `yaml:"gateDisabled,omitempty"`
+	Steps        []step `yaml:"steps,omitempty"`
+}
+
+// step is a user operation or an event on the node. A step that does not apply, such as a rejected
+// update, has no effect, so every subsequence of a trace is a valid trace.
+type step struct {
+	// At is the virtual time since the first kubelet started.
+	At time.Duration `yaml:"at,omitempty"`
+	// Op is a key of userOperations or nodeEvents, which describe the remaining fields.
+	Op  string `yaml:"op"`
+	Pod string `yaml:"pod,omitempty"`
+
+	Restart v1.RestartPolicy `yaml:"restart,omitempty"`
+	// Grace is a grace period in seconds.
+	Grace int64 `yaml:"grace,omitempty"`
+	// CPU and Memory are pod-level resources, in the units of containerSpec.
+	CPU    int64 `yaml:"cpu,omitempty"`
+	Memory int64 `yaml:"memory,omitempty"`
+
+	// Names are existing containers.
+	Names      []string        `yaml:"names,omitempty"`
+	Init       []containerSpec `yaml:"init,omitempty"`
+	Containers []containerSpec `yaml:"containers,omitempty"`
+	// Updates have the name of an existing container and its new image or resources.
+	Updates []containerSpec `yaml:"updates,omitempty"`
+
+	ExitCode int32         `yaml:"exitCode,omitempty"`
+	Call     string        `yaml:"call,omitempty"`
+	For      time.Duration `yaml:"for,omitempty"`
+}
+
+// containerSpec describes a container and its behavior. By default, a container has a cached image
+// and no resources, and runs until it receives SIGTERM.
+type containerSpec struct {
+	Name string `yaml:"name"`
+	// Image is an image tag. Pulling "slow-20s" takes 20 seconds. Pulling "failing-20s" fails until
+	// 20 seconds after the first attempt. All other images are cached.
+	Image string `yaml:"image,omitempty"`
+	// Volume is "config" to mount a ConfigMap, or "missing" to mount one that does not exist.
+	Volume  string                    `yaml:"volume,omitempty"`
+	Restart v1.ContainerRestartPolicy `yaml:"restart,omitempty"`
+	// CPU is the request in millicores. The limit is twice the request.
+	CPU int64 `yaml:"cpu,omitempty"`
+	// Memory is the limit in MiB. The request is half the limit.
+	Memory          int64 `yaml:"memory,omitempty"`
+	RestartOnResize bool  `yaml:"restartOnResize,omitempty"`
+
+	ExitAfter time.Duration `yaml:"exitAfter,omitempty"`
+	ExitCode  int32         `yaml:"exitCode,omitempty"`
+	// StopAfter is how long the container keeps running after SIGTERM.
+	StopAfter time.Duration `yaml:"stopAfter,omitempty"`
+
+	// PostStart and PreStop are the durations of the hooks, if any.
+	PostStart      time.Duration `yaml:"postStart,omitempty"`
+	PostStartFails bool          `yaml:"postStartFails,omitempty"`
+	PreStop        time.Duration `yaml:"preStop,omitempty"`
+	// Probes lists "startup", "liveness" and "readiness" probes. They succeed until a failProbe step.
+	Probes []string `yaml:"probes,omitempty"`
+}
+
+func (s step) String() string {
+	line := mustMarshal(struct {
+		Step step `yaml:"s,flow"`
+	}{s})
+	// Undo the library's line wrapping.
+	line = strings.Join(strings.Fields(strings.TrimPrefix(line, "s: ")), " ")
+	return strings.NewReplacer("[ ", "[", "{ ", "{").Replace(line)
+}
+
+// String returns the trace as YAML, with one step per line.
+func (t trace) String() string {
+	var out strings.Builder
+	steps := t.Steps
+	t.Steps = nil
+	fmt.Fprintf(&out, "%ssteps:\n", mustMarshal(t))
+	for _, s := range steps {
+		fmt.Fprintf(&out, "- %s\n", s)
+	}
+	return out.String()
+}
+
+func (t trace) clone() trace {
+	var clone trace
+	must(yaml.Unmarshal([]byte(mustMarshal(t)), &clone))
+	return clone
+}
+
+func (t trace) has(op string) bool {
+	return slices.ContainsFunc(t.Steps, func(s step) bool { return s.Op == op })
+}
+
+func readTrace(path string) (trace, error) {
+	var t trace
+	data, err := os.ReadFile(path)
+	if err != nil {
+		return t, err
+	}
+	if err := yaml.UnmarshalStrict(data, &t); err != nil {
+		return t, fmt.Errorf("%s: %w", path, err)
+	}
+	for i, s := range t.Steps {
+		if userOperations[s.Op] == nil && nodeEvents[s.Op] == nil {
+			return t, fmt.Errorf("%s: steps[%d].op: unknown operation %q", path, i, s.Op)
+		}
+		if _, ok := latencies[s.Call]; s.Call != "" && !ok {
+			return t, fmt.Errorf("%s: steps[%d].call: unknown call %q", path, i, s.Call)
+		}
+	}
+	return t, nil
+}
+
+func mustMarshal(value any) string {
+	data, err := yaml.Marshal(value)
+	must(err)
+	return string(data)
+}
+
+// must panics on an error that indicates a bug in the simulator or a broken host.
+func must(err error) {
+	if err != nil {
+		panic(err)
+	}
+}
+
+func TestTraceRoundTrip(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "trace.yaml")
+	for seed := range uint64(20) {
+		want := generate(seed)
+		must(os.WriteFile(path, []byte(want.String()), 0o644))
+		got, err := readTrace(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if diff := cmp.Diff(generate(seed), got, cmpopts.EquateEmpty()); diff != "" {
+			t.Errorf("seed %d changed (-generated +read):\n%s", seed, diff)
+		}
+	}
+}

@@ -1,0 +1,190 @@
+//go:build linux
+
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package dynamicsim
+
+import (
+	"bytes"
+	"context"
+	"encoding/gob"
+	"fmt"
+	"io"
+	"math/rand"
+	"os"
+	"os/exec"
+	"runtime"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/go-logr/logr"
+
+	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
+	utilfeature "k8s.io/apiserver/pkg/util/feature"
+	featuregatetesting "k8s.io/component-base/featuregate/testing"
+	"k8s.io/klog/v2"
+	"k8s.io/kubernetes/pkg/features"
+)
+
+// Simulations run in child processes, for three reasons: a kubelet sets global variables, its
+// goroutines never exit, and a panic or a deadlock must be reported like any other violation.
+
+const (
+	// workerEnv makes the test binary a worker. Its value is the worker's directory.
+	workerEnv = "DYNAMIC_SIM_WORKER_DIR"
+	// runsPerWorker bounds the memory that the goroutines of earlier kubelets hold.
+	runsPerWorker = 40
+	// runTimeout is the real time after which a simulation counts as deadlocked.
+	runTimeout = time.Minute
+)
+
+type workerRequest struct {
+	Trace   trace
+	Options options
+}
+
+// worker runs one simulation at a time in a child process. The zero value is ready to use.
+type worker struct {
+	cmd      *exec.Cmd
+	dir      string
+	output   bytes.Buffer
+	pipe     io.Closer
+	requests *gob.Encoder
+	results  *gob.Decoder
+	runs     int
+}
+
+// run simulates the trace. It runs a differential trace twice and compares the results.
+func (w *worker) run(t trace, o options) result {
+	enabled := w.runOnce(t, o)
+	if !t.Differential || len(enabled.Effects) != len(t.Steps) {
+		return enabled
+	}
+	t.GateDisabled = true
+	disabled := w.runOnce(t, options{})
+	if len(disabled.Effects) != len(t.Steps) {
+		return disabled
+	}
+	enabled.Violations = append(enabled.Violations, compareEffects(t, enabled.Effects, disabled.Effects)...)
+	return enabled
+}
+
+func (w *worker) runOnce(t trace, o options) (r result) {
+	if w.cmd == nil {
+		w.start()
+	}
+	err := w.requests.Encode(workerRequest{t, o})
+	if err == nil {
+		err = w.results.Decode(&r)
+	}
+	if w.runs++; err != nil || w.runs == runsPerWorker {
+		w.stop()
+	}
+	if err != nil {
+		r.Violations = []violation{{Rule: "Process/PanicOrDeadlock", Message: w.output.String()}}
+	}
+	return r
+}
+
+func (w *worker) start() {
+	// Checkpoints call fsync, so prefer a tmpfs.
+	dir, err := os.MkdirTemp("/dev/shm", "dynamic-sim")
+	if err != nil {
+		dir, err = os.MkdirTemp("", "dynamic-sim")
+	}
+	must(err)
+	executable, err := os.Executable()
+	must(err)
+	reader, writer, err := os.Pipe()
+	must(err)
+	*w = worker{cmd: exec.Command(executable, "-test.run=^TestSimulation$"), dir: dir, pipe: reader, results: gob.NewDecoder(reader)}
+	// With one thread, the kubelet's goroutines run in nearly the same order every time.
+	w.cmd.Env = append(os.Environ(), workerEnv+"="+dir, "GOMAXPROCS=1", "GODEBUG=randseednop=0", "GOGC=400")
+	w.cmd.Stdout, w.cmd.Stderr, w.cmd.ExtraFiles = &w.output, &w.output, []*os.File{writer}
+	stdin, err := w.cmd.StdinPipe()
+	must(err)
+	w.requests = gob.NewEncoder(stdin)
+	must(w.cmd.Start())
+	must(writer.Close())
+}
+
+func (w *worker) stop() {
+	if w.cmd == nil {
+		return
+	}
+	// The process may have exited already, and its exit status says nothing new.
+	_ = w.cmd.Process.Kill()
+	_ = w.cmd.Wait()
+	must(w.pipe.Close())
+	must(os.RemoveAll(w.dir))
+	w.cmd = nil
+}
+
+// serveRequests is the main function of a worker process.
+func serveRequests(t *testing.T, dir string) {
+	klog.SetLogger(logr.Discard())
+	// The default handlers limit their rate by real time, and would sleep for years of virtual time.
+	utilruntime.ErrorHandlers = []utilruntime.ErrorHandler{func(context.Context, error, string, ...any) {}}
+	requests, results := gob.NewDecoder(os.Stdin), gob.NewEncoder(os.NewFile(3, "results"))
+	for {
+		var request workerRequest
+		if requests.Decode(&request) != nil {
+			// The parent has exited, possibly without cleaning up.
+			must(os.RemoveAll(dir))
+			return
+		}
+		watchdog := time.AfterFunc(runTimeout, reportDeadlock)
+		must(results.Encode(simulate(t, request, dir)))
+		watchdog.Stop()
+	}
+}
+
+// simulate runs the request on virtual time.
+func simulate(t *testing.T, request workerRequest, dir string) (r result) {
+	dir, err := os.MkdirTemp(dir, "")
+	must(err)
+	finished := false
+	defer func() {
+		// synctest panics at the end, because some of the kubelet's goroutines never exit.
+		if finished {
+			_ = recover()
+		}
+		must(os.RemoveAll(dir))
+	}()
+	synctest.Test(t, func(t *testing.T) {
+		featuregatetesting.SetFeatureGateDuringTest(t, utilfeature.DefaultFeatureGate, features.DynamicContainers, !request.Trace.GateDisabled)
+		rand.Seed(int64(request.Trace.Seed)) //nolint:staticcheck // The kubelet's jitter uses the global source.
+		r = newWorld(request.Trace, request.Options, dir).run()
+		finished = true
+	})
+	return r
+}
+
+// reportDeadlock prints the goroutines that keep virtual time from advancing, and exits. The usual
+// cause is a goroutine that waits for a mutex that another one holds during a CRI or API call.
+func reportDeadlock() {
+	stacks := make([]byte, 1<<28)
+	fmt.Printf("virtual time has stopped, because these goroutines are not durably blocked:\n\n")
+	for stack := range strings.SplitSeq(string(stacks[:runtime.Stack(stacks, true)]), "\n\n") {
+		if header, _, _ := strings.Cut(stack, "\n"); strings.Contains(header, "synctest bubble") && !strings.Contains(header, "durable") {
+			fmt.Printf("%s\n\n", stack)
+		}
+	}
+	os.Exit(1)
+}

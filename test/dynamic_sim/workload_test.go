@@ -1,0 +1,176 @@
+//go:build linux
+
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package dynamicsim
+
+import (
+	"cmp"
+	"fmt"
+	"strconv"
+	"time"
+
+	v1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/utils/ptr"
+)
+
+// Containers, hooks and probes are shell scripts whose arguments determine their behavior. The fake
+// runtime interprets the arguments, and a real runtime runs the script with the same result.
+const (
+	mainScript  = `trap 'sleep $3 & wait $!; exit 0' TERM; sleep $1 & wait $!; exit $2`
+	hookScript  = `sleep $1; exit $2`
+	probeScript = `test ! -e /tmp/$0`
+)
+
+// The names of hooks and probes are the $0 of their scripts.
+const (
+	postStart = "postStart"
+	preStop   = "preStop"
+	startup   = "startup"
+	liveness  = "liveness"
+	readiness = "readiness"
+)
+
+const (
+	imageRepository = "registry.test/sim:"
+	missingVolume   = "missing"
+	probePeriod     = 5 * time.Second
+	forever         = 1000 * time.Hour
+	mebibyte        = 1 << 20
+)
+
+// script is the parsed command of a container, hook or probe.
+type script struct {
+	// name is the hook or probe. For a container, it is the specID.
+	name      string
+	duration  time.Duration
+	exitCode  int32
+	stopAfter time.Duration
+}
+
+func (s script) command(text string) []string {
+	seconds := func(d time.Duration) string { return strconv.FormatFloat(d.Seconds(), 'f', -1, 64) }
+	return []string{"sh", "-c", text, s.name, seconds(s.duration), strconv.Itoa(int(s.exitCode)), seconds(s.stopAfter)}
+}
+
+func parseScript(command []string) script {
+	duration, err := time.ParseDuration(command[4] + "s")
+	must(err)
+	exitCode, err := strconv.ParseInt(command[5], 10, 32)
+	must(err)
+	stopAfter, err := time.ParseDuration(command[6] + "s")
+	must(err)
+	return script{name: command[3], duration: duration, exitCode: int32(exitCode), stopAfter: stopAfter}
+}
+
+// specID identifies a container from its addition to its removal. Unlike its name, the ID is never
+// reused.
+func specID(c *v1.Container) string {
+	return c.Command[3]
+}
+
+// build returns the container. serial must be unique among the pod's containers with this name.
+func (s containerSpec) build(serial int) v1.Container {
+	main := script{
+		name:      fmt.Sprintf("%s#%d", s.Name, serial),
+		duration:  cmp.Or(s.ExitAfter, forever),
+		exitCode:  s.ExitCode,
+		stopAfter: s.StopAfter,
+	}
+	c := v1.Container{Name: s.Name, Image: imageRepository + cmp.Or(s.Image, "v1"), Command: main.command(mainScript)}
+	setResources(&c.Resources, s.CPU, s.Memory)
+	if s.Restart != "" {
+		c.RestartPolicy = &s.Restart
+	}
+	if s.RestartOnResize {
+		c.ResizePolicy = []v1.ContainerResizePolicy{{ResourceName: v1.ResourceMemory, RestartPolicy: v1.RestartContainer}}
+	}
+	if s.Volume != "" {
+		c.VolumeMounts = []v1.VolumeMount{{Name: s.Volume, MountPath: "/" + s.Volume}}
+	}
+	if s.PostStart > 0 || s.PreStop > 0 {
+		c.Lifecycle = &v1.Lifecycle{PostStart: hook(postStart, s.PostStart, s.PostStartFails), PreStop: hook(preStop, s.PreStop, false)}
+	}
+	probes := map[string]**v1.Probe{startup: &c.StartupProbe, liveness: &c.LivenessProbe, readiness: &c.ReadinessProbe}
+	for _, name := range s.Probes {
+		*probes[name] = &v1.Probe{
+			ProbeHandler:     v1.ProbeHandler{Exec: &v1.ExecAction{Command: script{name: name}.command(probeScript)}},
+			PeriodSeconds:    int32(probePeriod.Seconds()),
+			FailureThreshold: 1,
+		}
+	}
+	return c
+}
+
+func hook(name string, duration time.Duration, fails bool) *v1.LifecycleHandler {
+	if duration == 0 {
+		return nil
+	}
+	s := script{name: name, duration: duration}
+	if fails {
+		s.exitCode = 1
+	}
+	return &v1.LifecycleHandler{Exec: &v1.ExecAction{Command: s.command(hookScript)}}
+}
+
+func hasHook(c *v1.Container, name string) bool {
+	return c.Lifecycle != nil && (name == postStart && c.Lifecycle.PostStart != nil || name == preStop && c.Lifecycle.PreStop != nil)
+}
+
+// setResources sets the values that are not zero. See containerSpec for their meaning.
+func setResources(r *v1.ResourceRequirements, cpu, memory int64) {
+	if r.Requests == nil && cpu+memory > 0 {
+		r.Requests, r.Limits = v1.ResourceList{}, v1.ResourceList{}
+	}
+	if cpu > 0 {
+		r.Requests[v1.ResourceCPU] = *resource.NewMilliQuantity(cpu, resource.DecimalSI)
+		r.Limits[v1.ResourceCPU] = *resource.NewMilliQuantity(2*cpu, resource.DecimalSI)
+	}
+	if memory > 0 {
+		r.Requests[v1.ResourceMemory] = *resource.NewQuantity(memory*mebibyte/2, resource.BinarySI)
+		r.Limits[v1.ResourceMemory] = *resource.NewQuantity(memory*mebibyte, resource.BinarySI)
+	}
+}
+
+// buildPod returns the pod of a create step. The pod declares the given ConfigMap volumes.
+func buildPod(s step, volumes []string) *v1.Pod {
+	pod := &v1.Pod{
+		ObjectMeta: metav1.ObjectMeta{Name: s.Pod, Namespace: metav1.NamespaceDefault, UID: types.UID(s.Pod)},
+		Spec:       v1.PodSpec{NodeName: nodeName, RestartPolicy: s.Restart, EnableServiceLinks: ptr.To(false)},
+	}
+	if s.Grace > 0 {
+		pod.Spec.TerminationGracePeriodSeconds = &s.Grace
+	}
+	if s.CPU+s.Memory > 0 {
+		pod.Spec.Resources = &v1.ResourceRequirements{}
+		setResources(pod.Spec.Resources, s.CPU, s.Memory)
+	}
+	for _, c := range s.Init {
+		pod.Spec.InitContainers = append(pod.Spec.InitContainers, c.build(0))
+	}
+	for _, c := range s.Containers {
+		pod.Spec.Containers = append(pod.Spec.Containers, c.build(0))
+	}
+	for _, name := range volumes {
+		source := &v1.ConfigMapVolumeSource{LocalObjectReference: v1.LocalObjectReference{Name: name}}
+		pod.Spec.Volumes = append(pod.Spec.Volumes, v1.Volume{Name: name, VolumeSource: v1.VolumeSource{ConfigMap: source}})
+	}
+	return pod
+}

@@ -1,0 +1,223 @@
+//go:build linux
+
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package dynamicsim
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/go-logr/logr"
+	"github.com/go-logr/logr/funcr"
+
+	v1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/client-go/kubernetes/fake"
+	"k8s.io/klog/v2"
+	"k8s.io/kubernetes/pkg/kubelet/cm"
+)
+
+// world is everything outside the kubelet during one simulation.
+type world struct {
+	trace     trace
+	dir       string
+	began     time.Time
+	logger    klog.Logger
+	clientset *fake.Clientset
+
+	// mu guards the fields below and all that they refer to. It is never held while time passes.
+	mu      sync.Mutex
+	api     *apiServer
+	runtime *fakeRuntime
+	cgroups map[types.UID]*cm.ResourceConfig
+	// kubelet is nil while the kubelet is down.
+	kubelet *kubeletProcess
+	crashes int
+	// calls are the mutating CRI calls in progress.
+	calls               []*call
+	faults              map[string]fault
+	memoryPressureUntil time.Time
+	// previous holds each pod as it was before its last update.
+	previous map[string]*v1.Pod
+	checker  *checker
+
+	// resultMu guards result.Timeline, to which the kubelet can log at any time.
+	resultMu sync.Mutex
+	options  options
+	result   result
+}
+
+// options control how much a simulation runs and records.
+type options struct {
+	Timeline bool
+	// KubeletVerbosity adds the kubelet's log to the timeline if it is positive.
+	KubeletVerbosity int
+	// StopAt ends the simulation as soon as this rule is violated.
+	StopAt string
+}
+
+// result is the outcome of a simulation.
+type result struct {
+	// Violations has the first violation of each rule.
+	Violations []violation
+	// Operations counts the user operations that the API server accepted.
+	Operations int
+	Timeline   []event
+	// Effects has the calls and the resulting statuses of each step, if the trace is differential.
+	Effects [][]string
+}
+
+type violation struct {
+	Rule, Pod, Message string
+}
+
+// event is an entry in the timeline. Pod is empty if the event affects all pods.
+type event struct {
+	At                  time.Duration
+	Pod, Source, Detail string
+}
+
+func (r result) violation(rule string) (violation, bool) {
+	if i := slices.IndexFunc(r.Violations, func(v violation) bool { return v.Rule == rule }); i >= 0 {
+		return r.Violations[i], true
+	}
+	return violation{}, false
+}
+
+func newWorld(t trace, o options, dir string) *world {
+	// The node exists in advance, because the kubelet holds a mutex while it waits to register.
+	node := &v1.Node{ObjectMeta: metav1.ObjectMeta{Name: nodeName}}
+	configMap := &v1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceDefault, Name: "config"}}
+	w := &world{
+		trace:     t,
+		dir:       dir,
+		began:     time.Now(),
+		logger:    logr.Discard(),
+		clientset: fake.NewSimpleClientset(node, configMap),
+		runtime:   newFakeRuntime(),
+		cgroups:   map[types.UID]*cm.ResourceConfig{},
+		faults:    map[string]fault{},
+		previous:  map[string]*v1.Pod{},
+		options:   o,
+	}
+	w.checker = newChecker(w)
+	w.api = &apiServer{pods: map[string]*v1.Pod{}, changed: func(name string, pod *v1.Pod) {
+		w.checker.podChanged(name, pod)
+		if w.kubelet != nil {
+			w.kubelet.events <- podEvent{name, pod}
+		}
+	}}
+	if o.KubeletVerbosity > 0 {
+		w.logger = funcr.New(func(_, line string) { w.log("", "log", "%s", line) }, funcr.Options{Verbosity: o.KubeletVerbosity})
+	}
+	return w
+}
+
+func (w *world) log(pod, source, format string, args ...any) {
+	if w.options.Timeline {
+		w.resultMu.Lock()
+		defer w.resultMu.Unlock()
+		w.result.Timeline = append(w.result.Timeline, event{time.Since(w.began), pod, source, fmt.Sprintf(format, args...)})
+	}
+}
+
+// after calls f with w.mu held after the duration.
+func (w *world) after(duration time.Duration, f func()) {
+	time.AfterFunc(duration, func() {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		f()
+	})
+}
+
+// sleep releases w.mu for the duration.
+func (w *world) sleep(duration time.Duration) {
+	w.mu.Unlock()
+	defer w.mu.Lock()
+	time.Sleep(duration)
+}
+
+// run runs the trace, waits for its updates to take effect, and deletes the pods. It must be called
+// in a synctest bubble.
+func (w *world) run() result {
+	w.startKubelet()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.checker.checkPeriodically()
+
+	for _, s := range w.trace.Steps {
+		if w.isDone() {
+			break
+		}
+		// The offset keeps steps from coinciding with the kubelet's timers.
+		w.sleep(max(s.At-time.Since(w.began), 0) + time.Microsecond)
+		w.apply(s)
+		if w.trace.Differential {
+			w.checker.recordEffects()
+		}
+	}
+	// Wait long enough to see whether the first backoff ends in time.
+	lastStep := time.Now()
+	w.waitFor(func() bool { return w.checker.isSettled() && time.Since(lastStep) > 3*syncBackoff })
+	for _, name := range slices.Sorted(maps.Keys(w.api.pods)) {
+		w.log(name, "user", "end of the trace: delete")
+		must(w.api.delete(name, metav1.DeleteOptions{}))
+	}
+	w.waitFor(w.checker.isSettled)
+	if w.kubelet != nil {
+		w.kubelet.crash()
+	}
+	w.resultMu.Lock()
+	defer w.resultMu.Unlock()
+	return w.result
+}
+
+func (w *world) apply(s step) {
+	w.checker.observeAllocations()
+	if event := nodeEvents[s.Op]; event != nil {
+		w.log(s.Pod, "node", "%v", s)
+		event(w, s)
+		return
+	}
+	w.log(s.Pod, "user", "%v", s)
+	if err := userOperations[s.Op](w, s); err != nil {
+		w.log(s.Pod, "api", "rejected: %v", err)
+		return
+	}
+	w.result.Operations++
+}
+
+// waitFor waits until the condition is true, or until every deadline must have passed.
+func (w *world) waitFor(condition func() bool) {
+	for range 3 * recoveryBound / checkPeriod {
+		if w.isDone() {
+			return
+		}
+		if w.sleep(checkPeriod); condition() {
+			return
+		}
+	}
+}
+
+func (w *world) isDone() bool {
+	return slices.ContainsFunc(w.result.Violations, func(v violation) bool { return v.Rule == w.options.StopAt || v.Rule == hotLoop })
+}
