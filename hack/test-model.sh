@@ -15,17 +15,14 @@
 # limitations under the License.
 
 # Runs the model-based tests in test/dynamic_model. They apply random sequences of updates and
-# injected failures to the local cluster and compare the outcome with a model of the feature. If the
+# component restarts to the local cluster and check the behavior that needs real components. If the
 # cluster is not running, the script starts it and stops it afterward.
 #
 # Usage: hack/test-model.sh [flag...]
 #
 #   -duration=3m   how long to keep starting new sequences
 #   -seed=1        seed of the first sequence; incremented for each later sequence
-#   -steps=15      number of steps per sequence
-#   -pods=2        number of pods per sequence
 #   -replay=FILE   run only the steps in FILE
-#   -shrink=0      how long to search for a shorter failing sequence
 #
 # The run stops at the first sequence that violates the model. _output/test/model then contains a
 # file for -replay, the test log (model.log) and the component logs.

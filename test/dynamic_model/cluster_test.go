@@ -23,13 +23,17 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"os/signal"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	v1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/tools/clientcmd"
 	internalapi "k8s.io/cri-api/pkg/apis"
@@ -43,11 +47,8 @@ type cluster struct {
 	client    kubernetes.Interface
 	runtime   internalapi.RuntimeService
 	namespace string
-	history   *history
-	// restore undoes the currently injected failure, if any.
-	restore atomic.Pointer[func() error]
-	// nodeCPU is the node's allocatable CPU, in millicores.
-	nodeCPU int64
+	// killed is the component that the test must start again, if any.
+	killed atomic.Pointer[string]
 
 	Kubeconfig      string `json:"kubeconfig"`
 	RuntimeEndpoint string `json:"runtimeEndpoint"`
@@ -60,62 +61,66 @@ func newCluster(t *testing.T) *cluster {
 	if c.script == "" {
 		t.Skip("LOCAL_UP_CLUSTER is not set: run this test with hack/test-model.sh")
 	}
-	c.restoreOnInterrupt()
-	must := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
 	status, err := exec.Command(c.script, "status", "-o", "json").Output()
-	must(err)
-	must(json.Unmarshal(status, c))
+	require.NoError(t, err)
+	require.NoError(t, json.Unmarshal(status, c))
 	config, err := clientcmd.BuildConfigFromFlags("", c.Kubeconfig)
-	must(err)
+	require.NoError(t, err)
 	config.QPS = -1
 	c.client, err = kubernetes.NewForConfig(config)
-	must(err)
+	require.NoError(t, err)
 	c.runtime, err = cri.NewRemoteRuntimeServiceBuilder().WithEndpoint(c.RuntimeEndpoint).WithConnectionTimeout(time.Minute).WithTracerProvider(nil).Build(t.Context())
-	must(err)
+	require.NoError(t, err)
 
-	nodes, err := c.client.CoreV1().Nodes().List(t.Context(), metav1.ListOptions{})
-	must(err)
-	c.nodeCPU = nodes.Items[0].Status.Allocatable.Cpu().MilliValue()
 	namespace, err := c.client.CoreV1().Namespaces().Create(t.Context(), &v1.Namespace{ObjectMeta: metav1.ObjectMeta{GenerateName: "dynamic-model-"}}, metav1.CreateOptions{})
-	must(err)
+	require.NoError(t, err)
 	c.namespace = namespace.Name
-	t.Cleanup(func() { must(c.cleanup()) })
-	c.history = newHistory()
-	must(c.history.watch(t, c))
-	must(c.createStatusRejectionPolicy())
+	t.Cleanup(func() { require.NoError(t, c.cleanup()) })
+	signals := make(chan os.Signal, 1)
+	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
+	go func() {
+		<-signals
+		fmt.Println("Interrupted. Result of restoring the cluster:", c.cleanup())
+		os.Exit(1)
+	}()
 	return c
 }
 
-// cleanup deletes the objects that the test created. Deleting the namespace also deletes the pods,
-// which frees their capacity on the node.
+// cleanup undoes the test's changes, so that a preexisting cluster stays usable.
 func (c *cluster) cleanup() error {
-	if c.namespace == "" {
-		return nil
-	}
-	var errs []error
-	for _, remove := range []func(context.Context, string, metav1.DeleteOptions) error{
-		c.client.AdmissionregistrationV1().ValidatingAdmissionPolicyBindings().Delete,
-		c.client.AdmissionregistrationV1().ValidatingAdmissionPolicies().Delete,
-		c.client.CoreV1().Namespaces().Delete,
-	} {
-		if err := remove(context.Background(), c.namespace, metav1.DeleteOptions{}); !apierrors.IsNotFound(err) {
-			errs = append(errs, err)
-		}
-	}
-	return errors.Join(errs...)
+	return errors.Join(c.startKilled(), c.client.CoreV1().Namespaces().Delete(context.Background(), c.namespace, metav1.DeleteOptions{}))
 }
 
-// daemon runs the cluster script to start, stop or kill a component.
-func (c *cluster) daemon(command, name string, env ...string) error {
-	cmd := exec.Command(c.script, command, name)
-	cmd.Env = append(os.Environ(), env...)
-	if output, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("%s %s: %w: %s", command, name, err, output)
+// kill sends SIGKILL to a component.
+func (c *cluster) kill(component string) error {
+	c.killed.Store(&component)
+	return c.runScript("kill", component)
+}
+
+// startKilled starts the killed component, if any. It waits until the container runtime responds
+// and the API server accepts writes.
+func (c *cluster) startKilled() error {
+	component := c.killed.Load()
+	if component == nil {
+		return nil
+	}
+	if err := c.runScript("start", *component); err != nil {
+		return err
+	}
+	c.killed.Store(nil)
+	return eventually(func() error {
+		if _, err := c.runtime.Version(context.Background(), ""); err != nil {
+			return err
+		}
+		_, err := c.client.CoreV1().Namespaces().Patch(context.Background(), c.namespace, types.MergePatchType, []byte(`{"metadata": {"labels": {"dry": "run"}}}`),
+			metav1.PatchOptions{DryRun: []string{metav1.DryRunAll}})
+		return err
+	})
+}
+
+func (c *cluster) runScript(command, component string) error {
+	if output, err := exec.Command(c.script, command, component).CombinedOutput(); err != nil {
+		return fmt.Errorf("%s %s: %w: %s", command, component, err, output)
 	}
 	return nil
 }

@@ -14,10 +14,13 @@ See the License for the specific language governing permissions and
 limitations under the License.
 */
 
-// Package dynamicmodel is a model-based test for Dynamic Containers. It runs random sequences of
-// pod updates and injected failures on a real cluster. It compares the state that the API server,
-// the kubelet, the container runtime and the containers report with a model of the feature. See
-// hack/test-model.sh.
+// Package dynamicmodel tests the parts of Dynamic Containers that need real components: the
+// containerd shim, signals and hooks as a container observes them, restarts of processes,
+// EndpointSlices, pods/allocated over HTTP, and the files and cgroups that a deleted pod leaves on
+// the node. The test runs random sequences of steps on a cluster, and compares the outcome with a
+// model of the pod. See hack/test-model.sh.
+//
+// Checks of kubelet logic belong in test/dynamic_sim, which is deterministic and much faster.
 package dynamicmodel
 
 import (
@@ -35,35 +38,30 @@ import (
 var (
 	seed     = flag.Uint64("seed", 1, "Seed of the first sequence. Each later sequence increments the seed by one.")
 	duration = flag.Duration("duration", 3*time.Minute, "How long to keep starting new sequences.")
-	steps    = flag.Int("steps", 15, "Number of steps in a sequence.")
-	pods     = flag.Int("pods", 2, "Number of pods in a sequence.")
 	replay   = flag.String("replay", "", "Run only the steps in this file, which a failed run wrote.")
-	shrink   = flag.Duration("shrink", 0, "How long to search for a shorter failing sequence after a violation.")
 )
 
-// step is one action on one pod. All of its random choices derive from its own seed, so it can be
-// replayed without the preceding steps.
+// step is one action. All of its random choices derive from its own seed, so it can be replayed
+// without the preceding steps.
 type step struct {
 	action string
-	pod    int
 	seed   uint64
 }
 
 func (s step) String() string {
-	return fmt.Sprintf("%s %d %d", s.action, s.pod, s.seed)
+	return fmt.Sprintf("%s %d", s.action, s.seed)
 }
 
+// generateSteps returns every action once, in random order. Steps are slow, so a run is too short
+// to cover all actions by chance.
 func generateSteps(seed uint64) []step {
 	r := rand.New(rand.NewPCG(seed, 0))
-	var names []string
+	var steps []step
 	for _, name := range slices.Sorted(maps.Keys(actions)) {
-		names = append(names, slices.Repeat([]string{name}, max(weights[name], 1))...)
+		steps = append(steps, step{name, r.Uint64N(1e6)})
 	}
-	generated := make([]step, *steps)
-	for i := range generated {
-		generated[i] = step{names[r.IntN(len(names))], r.IntN(*pods), r.Uint64N(1e6)}
-	}
-	return generated
+	r.Shuffle(len(steps), func(i, j int) { steps[i], steps[j] = steps[j], steps[i] })
+	return steps
 }
 
 func readSteps(file string) ([]step, error) {
@@ -71,18 +69,18 @@ func readSteps(file string) ([]step, error) {
 	if err != nil {
 		return nil, err
 	}
-	var read []step
+	var steps []step
 	for line := range strings.Lines(string(data)) {
 		if strings.HasPrefix(line, "#") {
 			continue
 		}
 		var s step
-		if _, err := fmt.Sscan(line, &s.action, &s.pod, &s.seed); err != nil || actions[s.action] == nil || s.pod >= *pods {
+		if _, err := fmt.Sscan(line, &s.action, &s.seed); err != nil || actions[s.action] == nil {
 			return nil, fmt.Errorf("%s: invalid step %q (%v)", file, line, err)
 		}
-		read = append(read, s)
+		steps = append(steps, s)
 	}
-	return read, nil
+	return steps, nil
 }
 
 // writeSteps writes the steps in the format that -replay reads.
@@ -94,76 +92,53 @@ func writeSteps(file string, steps []step, violation error) error {
 	return os.WriteFile(file, []byte(strings.Join(lines, "\n")+"\n"), 0o644)
 }
 
-// shorten minimizes a failing sequence until the deadline. It removes chunks of decreasing size as
-// long as the remaining steps still fail.
-func shorten(steps []step, deadline time.Time, fails func([]step) bool) []step {
-	for size := (len(steps) + 1) / 2; size > 0; size /= 2 {
-		for i := 0; i < len(steps) && time.Now().Before(deadline); {
-			if shorter := slices.Delete(slices.Clone(steps), i, min(i+size, len(steps))); fails(shorter) {
-				steps = shorter
-			} else {
-				i += size
-			}
+// runSequence runs the steps against a new pod, deletes the pod, and returns the first violation.
+func runSequence(c *cluster, steps []step) (violation error) {
+	p, err := newPod(c)
+	if err != nil {
+		return err
+	}
+	defer func() {
+		if violation != nil {
+			p.logViolation(violation)
+		}
+	}()
+	if err := p.waitForConvergence(); err != nil {
+		return err
+	}
+	for _, s := range steps {
+		p.log("STEP %v", s)
+		if err := actions[s.action](p, rand.New(rand.NewPCG(s.seed, 0))); err != nil {
+			return fmt.Errorf("%v: %w", s, err)
 		}
 	}
-	return steps
+	return p.deleteDuringRemoval()
 }
 
-// TestSequences runs sequences of steps, each against new pods, until -duration expires or a
-// sequence finds a violation.
+// TestSequences runs sequences of steps until -duration expires or a sequence finds a violation.
 func TestSequences(t *testing.T) {
 	cluster := newCluster(t)
-	run := func(t *testing.T, name string, sequence []step) {
-		violation := cluster.runSequence(sequence)
-		if violation == nil {
-			return
-		}
-		file := strings.ReplaceAll(name, "=", "-") + ".steps"
-		report := func() {
+	run := func(t *testing.T, file string, steps []step) {
+		if violation := runSequence(cluster, steps); violation != nil {
 			t.Errorf("VIOLATION: %v", violation)
-			t.Logf("steps (saved to %s for -replay): %q", file, sequence)
-			if err := writeSteps(file, sequence, violation); err != nil {
+			t.Logf("steps (saved to %s for -replay): %q", file, steps)
+			if err := writeSteps(file, steps, violation); err != nil {
 				t.Error(err)
 			}
 		}
-		report()
-		if *shrink > 0 {
-			sequence = shorten(sequence, time.Now().Add(*shrink), func(shorter []step) bool {
-				err := cluster.runSequence(shorter)
-				if err != nil {
-					violation = err
-				}
-				return err != nil
-			})
-			report()
-		}
 	}
 	if *replay != "" {
-		sequence, err := readSteps(*replay)
+		steps, err := readSteps(*replay)
 		if err != nil {
 			t.Fatal(err)
 		}
-		run(t, "replay", sequence)
+		run(t, "replay.steps", steps)
 		return
 	}
 	sequences, start := 0, time.Now()
 	for ; !t.Failed() && (sequences == 0 || time.Since(start) < *duration); sequences++ {
-		name := fmt.Sprintf("seed=%d", *seed+uint64(sequences))
-		t.Run(name, func(t *testing.T) { run(t, name, generateSteps(*seed+uint64(sequences))) })
+		n := *seed + uint64(sequences)
+		t.Run(fmt.Sprint("seed=", n), func(t *testing.T) { run(t, fmt.Sprintf("seed-%d.steps", n), generateSteps(n)) })
 	}
-	t.Logf("%d sequences, %d steps, %.0f steps per minute", sequences, sequences**steps, float64(sequences**steps)/time.Since(start).Minutes())
-}
-
-func TestShorten(t *testing.T) {
-	var sequence []step
-	for seed := range uint64(15) {
-		sequence = append(sequence, step{"add", 0, seed})
-	}
-	needed := []step{sequence[2], sequence[9]}
-	got := shorten(sequence, time.Now().Add(time.Minute), func(steps []step) bool {
-		return slices.Contains(steps, needed[0]) && slices.Contains(steps, needed[1])
-	})
-	if !slices.Equal(got, needed) {
-		t.Errorf("got %v, want %v", got, needed)
-	}
+	t.Logf("%d sequences, %d steps in %v", sequences, sequences*len(actions), time.Since(start).Round(time.Second))
 }

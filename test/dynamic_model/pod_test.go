@@ -17,109 +17,77 @@ limitations under the License.
 package dynamicmodel
 
 import (
+	"context"
+	"encoding/json"
 	"fmt"
 	"slices"
-	"strings"
-	"sync"
 	"time"
 
 	v1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/intstr"
+	utilrand "k8s.io/apimachinery/pkg/util/rand"
 	imageutils "k8s.io/kubernetes/test/utils/image"
+	"k8s.io/utils/ptr"
 )
 
-// quickExitScript exits immediately on SIGTERM.
-const quickExitScript = "trap 'exit 0' TERM; while :; do sleep 3600 & wait; done"
+const (
+	// journalVolume holds one file per container, to which the container and its preStop hook append
+	// the events start, hook, term and exit.
+	journalVolume = "journal"
+	// hookVolume is mounted only by added containers, so the kubelet mounts it in a running pod.
+	hookVolume = "hook"
+	// portName is the name by which the pod's Service refers to the port of a container.
+	portName = "http"
+	// gracePeriod is the pod's termination grace period, in seconds.
+	gracePeriod = 10
+)
 
-// slowExitScript exits 7 seconds after SIGTERM. That is long enough for the kubelet to restart and,
-// together with a short preStop hook, less than the grace period.
-const slowExitScript = `trap 'echo "$1 term" >>/journal/$0; sleep 7; echo "$1 stop" >>/journal/$0; exit 0' TERM; while :; do sleep 3600 & wait; done`
-
-// ignoreTermScript logs SIGTERM but keeps running, so the container is killed when its grace period
-// expires.
-const ignoreTermScript = `trap 'echo "$1 term" >>/journal/$0' TERM; while :; do sleep 3600 & wait; done`
-
-// behaviors defines the kinds of test containers. A container appends its lifecycle events (start,
-// hook, term and stop), prefixed with its tag, to a journal file named after the container.
-var behaviors = map[string]struct {
-	script, preStop string
-	runs            bool
-}{
-	"quick":            {script: quickExitScript, runs: true},
-	"probed":           {script: quickExitScript, runs: true},
-	"ignore-term":      {script: "trap '' TERM; while :; do sleep 3600; done", runs: true},
-	"hook-ignore-term": {script: ignoreTermScript, preStop: "true", runs: true},
-	"hook":             {script: slowExitScript, preStop: "sleep 1", runs: true},
-	"slow-hook":        {script: slowExitScript, preStop: "sleep 60", runs: true},
-	"crash":            {script: "exit 3"},
-	"missing-image":    {}, // The image does not exist.
-	"hanging-pull":     {}, // The image pull never completes.
+// behavior defines how a container terminates.
+type behavior struct {
+	name    string
+	hasHook bool
+	// onTerm is the shell command that the container runs after it receives SIGTERM.
+	onTerm string
+	// events is the expected journal of a removed container.
+	events []string
 }
 
-const (
-	journalVolume = "journal"
-	lateVolume    = "late"
-	// gracePeriod is the termination grace period of the pods, in seconds.
-	gracePeriod = 10
+var (
+	quick      = behavior{name: "quick", onTerm: "exit 0", events: []string{"start", "term"}}
+	graceful   = behavior{name: "graceful", hasHook: true, onTerm: "sleep 2; echo exit >>/journal/$0; exit 0", events: []string{"start", "hook", "term", "exit"}}
+	ignoreTerm = behavior{name: "ignore-term", hasHook: true, onTerm: "true", events: []string{"start", "hook", "term"}}
 )
 
 // container is the model of a container.
 type container struct {
-	name, behavior string
-	// tag distinguishes containers that have the same name.
-	tag string
-	// isEphemeral is true for an ephemeral container, which is never restarted or removed.
-	isEphemeral bool
-	// port is the container's port, which is unique within the pod. 0 means no port.
+	name     string
+	behavior behavior
+	// port is unique within the pod. 0 means no port.
 	port int32
-	// reusesName is true if an earlier container had the same name. Until this container is running,
-	// the status may belong to the earlier container.
-	reusesName bool
-	removed    bool
-	// removedAt is when the removal request was sent.
-	removedAt time.Time
-	// terminatingSince is when the test first observed that the kubelet had allocated the removal.
-	terminatingSince time.Time
-	// removedUndisturbed is true if disturbed was false when the container was removed.
-	removedUndisturbed bool
-	// disturbed is true if something other than a removal may have stopped or restarted the container.
-	disturbed bool
-	// mayRestartUntil is the time until which the container may restart although it matches the spec.
-	// This happens if its image was changed and then changed back.
-	mayRestartUntil time.Time
-	// id and restarts are the values reported when the container was first observed running.
-	id       string
-	restarts int32
+	// id is the ID of the runtime container. It is empty until the pod has converged with this
+	// container.
+	id string
 }
 
-// spec returns the container's initial spec.
-func (c *container) spec(milliCPU int64) v1.Container {
+func (c *container) spec() v1.Container {
+	script := fmt.Sprintf("trap 'echo term >>/journal/$0; %s' TERM; echo start >>/journal/$0; while :; do sleep 3600 & wait; done", c.behavior.onTerm)
 	spec := v1.Container{
 		Name:         c.name,
 		Image:        imageutils.GetE2EImage(imageutils.BusyBox),
-		Command:      []string{"sh", "-c", `echo "$1 start" >>/journal/$0; ` + behaviors[c.behavior].script, c.name, c.tag},
+		Command:      []string{"sh", "-c", script, c.name},
 		VolumeMounts: []v1.VolumeMount{{Name: journalVolume, MountPath: "/journal"}},
-		Resources: v1.ResourceRequirements{
-			Requests: v1.ResourceList{v1.ResourceCPU: *resource.NewMilliQuantity(milliCPU, resource.DecimalSI)},
-		},
+		Resources:    v1.ResourceRequirements{Requests: v1.ResourceList{v1.ResourceCPU: resource.MustParse("5m")}},
 	}
 	if c.port != 0 {
 		spec.Ports = []v1.ContainerPort{{Name: portName, ContainerPort: c.port}}
 	}
-	switch c.behavior {
-	case "missing-image":
-		spec.Image = "registry.invalid/missing:1"
-	case "hanging-pull":
-		spec.Image = hangingRegistry() + "/slow:1"
-	}
-	if c.behavior == "probed" {
-		spec.ReadinessProbe = &v1.Probe{ProbeHandler: v1.ProbeHandler{Exec: &v1.ExecAction{Command: []string{"true"}}}, PeriodSeconds: 5, TimeoutSeconds: 30}
-	}
-	if preStop := behaviors[c.behavior].preStop; preStop != "" {
-		spec.VolumeMounts = append(spec.VolumeMounts, v1.VolumeMount{Name: lateVolume, MountPath: "/late"})
+	if c.behavior.hasHook {
+		spec.VolumeMounts = append(spec.VolumeMounts, v1.VolumeMount{Name: hookVolume, MountPath: "/hook"})
 		spec.Lifecycle = &v1.Lifecycle{PreStop: &v1.LifecycleHandler{
-			Exec: &v1.ExecAction{Command: []string{"sh", "-c", fmt.Sprintf("echo '%s hook' >>/journal/%s; %s", c.tag, c.name, preStop)}},
+			Exec: &v1.ExecAction{Command: []string{"sh", "-c", "echo hook >>/journal/$0", c.name}},
 		}}
 	}
 	return spec
@@ -127,83 +95,122 @@ func (c *container) spec(milliCPU int64) v1.Container {
 
 // pod is the model of a pod.
 type pod struct {
+	*cluster
 	name string
 	uid  types.UID
-	// lock serializes calls to recordAccepted.
-	lock sync.Mutex
-	// accepted holds the summary of each spec that the API server has accepted, by generation.
-	accepted map[int64]string
-	// generation and spec describe the latest accepted spec.
-	generation int64
-	spec       v1.PodSpec
-	// cpu is the latest CPU request of each container. runningCPU and allocatedCPU are the total
-	// requests of the running containers and of the allocated spec in the last snapshot. All values
-	// are in millicores.
-	cpu                      map[string]int64
-	runningCPU, allocatedCPU int64
-	// containers holds the current and removed containers, in the order in which they were added.
+	// containers holds the desired containers, in the order of the spec. The first container is never
+	// removed.
 	containers []*container
-	// allocated is the oldest generation that may still be allocated.
-	allocated int64
-	// inNewSandbox is true from when the test stops the sandbox until the pod converges. In a new
-	// sandbox, containers start in spec order, so a hanging image pull blocks all later containers.
-	inNewSandbox bool
+	// removed holds the containers that were removed since the pod last converged.
+	removed []*container
+	// interrupted is true if the kubelet or the runtime was killed since the pod last converged.
+	interrupted bool
+	// serial is the number in the name of the most recently created container.
+	serial int32
 }
 
-// summary returns a canonical string of the container fields that the test changes.
-func summary(containers []v1.Container) string {
-	var parts []string
-	for _, c := range containers {
-		tag := c.Command[len(c.Command)-1]
-		parts = append(parts, fmt.Sprintf("%s/%s=%s/%s", c.Name, tag, c.Image[strings.LastIndex(c.Image, "/")+1:], c.Resources.Requests.Cpu()))
+// newPod creates a pod, and a Service that targets the named port of containers that are added
+// later.
+func newPod(c *cluster) (*pod, error) {
+	p := &pod{cluster: c, name: "p-" + utilrand.String(5)}
+	p.containers = []*container{p.newContainer(quick, false)}
+	emptyDir := v1.VolumeSource{EmptyDir: &v1.EmptyDirVolumeSource{}}
+	meta := metav1.ObjectMeta{Name: p.name, Labels: map[string]string{"pod": p.name}}
+	created, err := c.client.CoreV1().Pods(c.namespace).Create(context.Background(), &v1.Pod{
+		ObjectMeta: meta,
+		Spec: v1.PodSpec{
+			Containers:                    []v1.Container{p.containers[0].spec()},
+			TerminationGracePeriodSeconds: ptr.To[int64](gracePeriod),
+			Volumes:                       []v1.Volume{{Name: journalVolume, VolumeSource: emptyDir}, {Name: hookVolume, VolumeSource: emptyDir}},
+		},
+	}, metav1.CreateOptions{})
+	if err != nil {
+		return nil, err
 	}
-	slices.Sort(parts)
-	return strings.Join(parts, " ")
+	p.uid = created.UID
+	_, err = c.client.CoreV1().Services(c.namespace).Create(context.Background(), &v1.Service{
+		ObjectMeta: meta,
+		Spec:       v1.ServiceSpec{Selector: meta.Labels, Ports: []v1.ServicePort{{Port: 80, TargetPort: intstr.FromString(portName)}}},
+	}, metav1.CreateOptions{})
+	return p, err
 }
 
-// recordAccepted updates the model with the API server's response to a successful request.
-func (p *pod) recordAccepted(response *v1.Pod) {
-	p.lock.Lock()
-	defer p.lock.Unlock()
-	p.accepted[response.Generation] = summary(response.Spec.Containers)
-	for _, c := range response.Spec.Containers {
-		p.cpu[c.Name] = c.Resources.Requests.Cpu().MilliValue()
+func (p *pod) newContainer(b behavior, hasPort bool) *container {
+	p.serial++
+	c := &container{name: fmt.Sprintf("c%d-%s", p.serial, b.name), behavior: b}
+	if hasPort {
+		c.port = 8000 + p.serial
 	}
-	if response.Generation >= p.generation {
-		p.generation, p.spec = response.Generation, response.Spec
-	}
+	return c
 }
 
-// find returns the latest container with the given name, or nil.
-func (p *pod) find(name string) *container {
-	for _, c := range slices.Backward(p.containers) {
-		if c.name == name {
+// update adds and removes containers in one request to pods/dynamic.
+func (p *pod) update(added, removed []*container) error {
+	p.log("add %v, remove %v", names(added), names(removed))
+	var entries []any
+	for _, c := range added {
+		entries = append(entries, c.spec())
+	}
+	for _, c := range removed {
+		entries = append(entries, map[string]string{"name": c.name, "$patch": "delete"})
+	}
+	p.removed = append(p.removed, removed...)
+	p.containers = slices.DeleteFunc(slices.Concat(p.containers, added), func(c *container) bool { return slices.Contains(removed, c) })
+	var order []map[string]string
+	for _, c := range p.containers {
+		order = append(order, map[string]string{"name": c.name})
+	}
+	patch, err := json.Marshal(map[string]any{"spec": map[string]any{"containers": entries, "$setElementOrder/containers": order}})
+	if err != nil {
+		return err
+	}
+	_, err = p.client.CoreV1().Pods(p.namespace).Patch(context.Background(), p.name, types.StrategicMergePatchType, patch, metav1.PatchOptions{}, "dynamic")
+	return err
+}
+
+// addAndWait adds the containers and waits until the pod has converged.
+func (p *pod) addAndWait(added ...*container) error {
+	if err := p.update(added, nil); err != nil {
+		return err
+	}
+	return p.waitForConvergence()
+}
+
+// removeAndWait removes the containers and waits until the pod has converged.
+func (p *pod) removeAndWait(removed ...*container) error {
+	if err := p.update(nil, removed); err != nil {
+		return err
+	}
+	return p.waitForConvergence()
+}
+
+// served returns the container that backs the pod's Service, or nil.
+func (p *pod) served() *container {
+	for _, c := range p.containers {
+		if c.port != 0 {
 			return c
 		}
 	}
 	return nil
 }
 
-// regularContainers returns the current and removed regular containers, starting with the pod's
-// first container.
-func (p *pod) regularContainers() []*container {
-	return slices.DeleteFunc(slices.Clone(p.containers), func(c *container) bool { return c.isEphemeral })
-}
-
-// current returns the regular containers in the desired spec, starting with the pod's first
-// container.
-func (p *pod) current() []*container {
-	return slices.DeleteFunc(p.regularContainers(), func(c *container) bool { return c.removed })
-}
-
-// disturb marks the containers that may be affected by a node failure that started at the given
-// time. A starting container may lose an attempt. A terminating container may skip or repeat its
-// preStop hook.
-func (m *machine) disturb(p *pod, since time.Time) {
-	for _, c := range p.containers {
-		termination, hasTerminated := m.history.terminatedState(c.id)
-		// API timestamps have a resolution of one second.
-		terminatedBefore := hasTerminated && termination.FinishedAt.Time.Before(since.Add(-time.Second))
-		c.disturbed = c.disturbed || c.id == "" || c.removed && !terminatedBefore
+func names(containers []*container) []string {
+	var all []string
+	for _, c := range containers {
+		all = append(all, c.name)
 	}
+	return all
+}
+
+// log prints a message immediately and with a timestamp, so that it can be correlated with the
+// component logs.
+func (p *pod) log(format string, args ...any) {
+	fmt.Printf("%s %s: %s\n", time.Now().Format("15:04:05.000"), p.name, fmt.Sprintf(format, args...))
+}
+
+// logViolation logs the error with the pod's status.
+func (p *pod) logViolation(err error) {
+	current, _ := p.client.CoreV1().Pods(p.namespace).Get(context.Background(), p.name, metav1.GetOptions{})
+	status, _ := json.MarshalIndent(current.Status, "", "  ")
+	p.log("VIOLATION: %v\n%s", err, status)
 }
