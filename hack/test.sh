@@ -16,6 +16,8 @@
 
 # Runs the following test groups in order, even if one fails, and prints a summary:
 #   unit, integration   Go tests
+#   sim                 the kubelet simulator, with fixed seeds
+#   sim-runtime         the contract of the simulator's runtime, against containerd
 #   e2e                 e2e specs on the local cluster
 #   client              the client module's tests, on the local cluster
 #   docs                the commands in the documentation, on the local cluster
@@ -37,7 +39,7 @@ source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 
 TEST_OUT=${TEST_OUT:-${REPO_ROOT}/_output/test}
 mkdir -p "${TEST_OUT}"
-# Preserve subdirectories: conformance/ holds hours of results, and model/ holds replay files.
+# Preserve subdirectories: conformance/ holds hours of results, and model/ and sim/ hold traces.
 rm -f "${TEST_OUT}"/*.{xml,log}
 
 # Tests handle Ctrl-C themselves, so the loop would otherwise continue with the next group.
@@ -47,7 +49,7 @@ table=$(printf '%-12s %7s %7s %8s %8s %7s' group tests passed failed skipped sec
 passed_total=0 failed_total=0 skipped_total=0
 
 deps::require libxml2-utils
-groups=(unit integration e2e client docs model)
+groups=(unit integration sim sim-runtime e2e client docs model)
 not_run=()
 feature_specs='\[sig-node\] Dynamic Containers'
 feature_specs_on_local=${feature_specs}
@@ -73,7 +75,8 @@ fi
 not_run+=(
   "slow specs: make test-e2e FOCUS='Dynamic Containers.*Slow'"
   "slow client tests: make test-client"
-  "model-based tests beyond the first two sequences: make test-model"
+  "more seeds of the simulator: make test-sim FLAGS='-duration=5m -seed=1000'"
+  "model-based tests beyond the first sequence: make test-model"
   "version skew tests: make test-skew"
   "compatibility with Kubernetes 1.38: make test-upstream"
   "upstream's conformance suite: make test-conformance"
@@ -86,7 +89,7 @@ for group in "${groups[@]}"; do
     client) arguments=(-short) ;;
     integration) reports+=("${TEST_OUT}/integration-controllers.xml") ;;
     model)
-      # Runs the first two sequences, which take three minutes in total.
+      # Runs the first sequence, which has every action once.
       arguments=(-seed=1 -duration=1m)
       # Run in an empty network namespace to simulate an offline host.
       (( EUID != 0 )) || cluster::exists "${REPO_ROOT}/hack/local-up-cluster.sh" ||
