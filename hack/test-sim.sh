@@ -15,16 +15,6 @@
 # limitations under the License.
 
 # Runs the kubelet simulator in test/dynamic_sim. It needs neither a cluster nor root.
-#
-# Usage: hack/test-sim.sh [flag...]
-#
-#   -duration=0    how long to run new seeds; by default, a fixed number of seeds runs
-#   -seed=1        seed of the first trace; incremented for each later trace
-#   -replay=FILE   run only the trace in FILE, and print its timeline
-#   -kubelet-v=0   with -replay, add the kubelet's log at this verbosity to the timeline
-#
-# Writes a shrunk trace for each new violation to _output/test/sim, and a JUnit report to
-# _output/test/sim.xml.
 
 set -o errexit -o nounset -o pipefail
 
@@ -33,16 +23,37 @@ source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 # shellcheck source=hack/lib/gotest.sh
 source "${REPO_ROOT}/hack/lib/gotest.sh"
 
-flags=()
+usage() {
+  cat <<END
+Usage:
+  hack/test-sim.sh                                   run fixed seeds and the simulator's own tests
+  hack/test-sim.sh [-duration=5m] [-seed=1]          run consecutive seeds for the duration
+  hack/test-sim.sh -replay=FILE [-kubelet-v=LEVEL]   print a trace's timeline and the kubelet's log
+
+The trace of each new violation is saved in _output/test/sim. See test/dynamic_sim/README.md.
+END
+}
+
+flags=(-output-dir="${TEST_OUT}/sim")
 for flag in "$@"; do
-  # Use an absolute path, because the test runs in another directory.
-  case "${flags[*]: -1}:${flag}" in
-    *:-replay=*|*:--replay=*) flags+=(-test.run=TestSimulation "-replay=$(realpath "${flag#*=}")") ;;
-    -replay:*|--replay:*) flags+=("$(realpath "${flag}")" -test.run=TestSimulation) ;;
-    *) flags+=("${flag}") ;;
-  esac
+  if [[ ${flag} =~ ^--?(duration=([0-9.]+[hms])+|(seed|kubelet-v)=[0-9]+)$ ]]; then
+    flags+=("${flag}")
+  elif [[ ${flag} =~ ^--?replay=(.+)$ ]]; then
+    # Use an absolute path, because the test runs in another directory.
+    flags+=(-replay="$(realpath --canonicalize-missing "${BASH_REMATCH[1]}")")
+  elif [[ ${flag} =~ ^--?h(elp)?$ ]]; then
+    usage
+    exit
+  else
+    usage >&2
+    log::die "invalid flag: ${flag}"
+  fi
 done
+[[ -x ${GO_OUT}/dynamic_sim.test ]] || log::die "dynamic_sim.test not found in ${GO_OUT}; run: make build"
 mkdir -p "${TEST_OUT}/sim"
 log::step "simulating the kubelet"
 cd "${TREE}/test/dynamic_sim"
-gotest::run_binary sim dynamic_sim -output-dir="${TEST_OUT}/sim" "${flags[@]}"
+if (( $# > 0 )); then
+  exec "${GO_OUT}/dynamic_sim.test" -test.run='^TestSimulation$' -test.v "${flags[@]}"
+fi
+gotest::run_binary sim dynamic_sim "${flags[@]}"

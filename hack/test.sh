@@ -75,7 +75,7 @@ fi
 not_run+=(
   "slow specs: make test-e2e FOCUS='Dynamic Containers.*Slow'"
   "slow client tests: make test-client"
-  "more seeds of the simulator: make test-sim FLAGS='-duration=5m -seed=1000'"
+  "more seeds of the simulator: make test-sim FLAGS=-duration=5m"
   "model-based tests beyond the first sequence: make test-model"
   "version skew tests: make test-skew"
   "compatibility with Kubernetes 1.38: make test-upstream"

@@ -50,6 +50,7 @@ gotest::run_binary() {
     [[ -x ${GO_OUT}/${binary} ]] || log::die "${binary} not found in ${GO_OUT}; run: make build"
   done
   mkdir -p "${TEST_OUT}"
-  "${GO_OUT}/gotestsum" --format=standard-verbose --hide-summary=output --junitfile="${TEST_OUT}/${group}.xml" --raw-command -- \
-    go tool test2json -t -p "test/${name}" "${GO_OUT}/${name}.test" -test.v=test2json -test.timeout=0 "$@"
+  # Use a pipe, because a binary that test2json starts would ignore Ctrl-C.
+  "${GO_OUT}/${name}.test" -test.v=test2json "$@" 2>&1 | go tool test2json -t -p "test/${name}" |
+    "${GO_OUT}/gotestsum" --format=standard-verbose --hide-summary=output --junitfile="${TEST_OUT}/${group}.xml" --raw-command -- cat
 }

@@ -81,8 +81,8 @@ type call struct {
 	// container is the runtime container, if it exists.
 	container *container
 	began     time.Time
-	// delivered is true once the call only waits for a process or a registry.
-	delivered bool
+	// waiting is true once the call only waits for a process or a registry.
+	waiting bool
 
 	w   *world
 	ctx context.Context
@@ -138,6 +138,10 @@ func (w *world) serve(ctx context.Context, c *call, effect func() error) (err er
 	c.w, c.ctx, c.began = w, ctx, time.Now()
 	if err := c.err(); err != nil {
 		return err
+	}
+	// Each attempt to start a container begins with ImageStatus.
+	if c.isMutating() || c.method == "ImageStatus" {
+		w.checker.checkCallRate(c)
 	}
 	if c.isMutating() {
 		w.calls = append(w.calls, c)
@@ -196,6 +200,6 @@ func (c *call) sleep(duration time.Duration, done <-chan struct{}) error {
 
 // wait is like sleep, but the runtime is not busy with the call in the meantime.
 func (c *call) wait(duration time.Duration, done <-chan struct{}) error {
-	c.delivered = true
+	c.waiting = true
 	return c.sleep(duration, done)
 }

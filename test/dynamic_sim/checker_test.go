@@ -47,6 +47,9 @@ type checker struct {
 	// evictionsUntil is the end of the last period in which the kubelet could evict pods.
 	evictionsUntil time.Time
 
+	callCounts        map[string]int
+	callsCountedSince time.Time
+
 	obligations map[obligationKey]*obligation
 	// effects are the mutating calls since the last step of a differential trace.
 	effects []effect
@@ -76,9 +79,6 @@ type podHistory struct {
 	mayBeTerminal bool
 	wasBlocked    bool
 	pullFailures  map[string]period
-
-	callCounts        map[string]int
-	callsCountedSince time.Time
 }
 
 type period struct {
@@ -114,9 +114,9 @@ type attempt struct {
 	startInterrupted bool
 	// stopBeganAt is the time of the first preStop or StopContainer call.
 	stopBeganAt time.Time
-	// outdatedAtStop is true if the stop began because of an image update or a resize.
-	outdatedAtStop bool
-	preStopCalls   int
+	// staleAtStop is true if the stop began because of an image update or a resize.
+	staleAtStop  bool
+	preStopCalls int
 	// preStopInterrupted is true if the kubelet cannot know the result of the last preStop call.
 	preStopInterrupted bool
 	failedLiveness     bool
@@ -135,7 +135,7 @@ var violatedUpstream = []string{"G5/ContainerCgroupMismatch", "G5/PodCgroupMisma
 
 // report records the first violation of each rule.
 func (k *checker) report(pod, rule, format string, args ...any) {
-	if !k.pods[pod].isDynamic() && slices.Contains(violatedUpstream, rule) {
+	if slices.Contains(violatedUpstream, rule) && !k.pods[pod].isDynamic() {
 		return
 	}
 	if _, reported := k.w.result.violation(rule); !reported {
@@ -202,17 +202,17 @@ func (s *specHistory) running() *attempt {
 	return find(s.attempts, func(a *attempt) bool { return a.isRunning() })
 }
 
-// isOutdated returns true if the attempt needs a restart to match the spec.
-func (a *attempt) isOutdated(spec *v1.Container) bool {
+// isStale returns true if the attempt needs a restart to match the spec.
+func (a *attempt) isStale(spec *v1.Container) bool {
 	return spec.Image != a.image() ||
 		len(spec.ResizePolicy) > 0 && limitsOfSpec(&spec.Resources).memoryLimit != limitsOf(a.resources).memoryLimit
 }
 
-// wasOutdated returns true if any allocation since the attempt's creation required a restart.
-func (p *podHistory) wasOutdated(a *attempt) bool {
+// wasStale returns true if any allocation since the attempt's creation required a restart.
+func (p *podHistory) wasStale(a *attempt) bool {
 	return slices.ContainsFunc(p.allocations, func(allocation allocation) bool {
 		spec := findSpec(allocation.pod, a.script.name)
-		return spec != nil && a.isOutdated(spec) && (allocation.replacedAt.IsZero() || allocation.replacedAt.After(a.createdAt))
+		return spec != nil && a.isStale(spec) && (allocation.replacedAt.IsZero() || allocation.replacedAt.After(a.createdAt))
 	})
 }
 
@@ -323,7 +323,9 @@ func (k *checker) podChanged(name string, pod *v1.Pod) {
 		return
 	}
 	old := p.pod
-	p.pod, p.evicted = pod, p.evicted || pod.Status.Reason == "Evicted"
+	p.pod = pod
+	// An evicted pod succeeds if its containers exit with 0.
+	p.evicted = p.evicted || pod.Status.Reason == "Evicted" || podutil.IsPodTerminal(pod) && k.mayBeEvicted(p)
 	if pod.Generation != old.Generation {
 		p.desired = append(p.desired, pod)
 		return
@@ -394,13 +396,12 @@ func (k *checker) callBegan(c *call) {
 		return
 	}
 	k.checkConcurrency(c)
-	k.checkCallRate(p, c)
 	if c.method == "RunPodSandbox" {
 		p.sandboxes++
 	}
 	if a := k.attempts[c.container]; a != nil && a.isRunning() && (c.method == preStop || c.method == "StopContainer") {
 		if a.stopBeganAt.IsZero() {
-			a.stopBeganAt, a.outdatedAtStop = time.Now(), a.isOutdated(a.spec.Container)
+			a.stopBeganAt, a.staleAtStop = time.Now(), a.isStale(a.spec.Container)
 			k.checkReasonToStop(p, a)
 		}
 		if c.method == preStop {
@@ -478,7 +479,7 @@ func (k *checker) containerResized(c *container, old limits) {
 
 func (k *checker) containerSignaled(c *container) {
 	if a := k.attempts[c]; a != nil {
-		k.checkPreStopRan(k.pods[c.pod()], a)
+		k.checkSignal(k.pods[c.pod()], a)
 	}
 }
 
@@ -497,7 +498,7 @@ func (k *checker) containerExited(c *container) {
 }
 
 func (k *checker) probeFailed(c *container, probe string) {
-	if a := k.attempts[c]; a != nil && probe != readiness && !a.failedLiveness {
+	if a := k.attempts[c]; a != nil && probe == liveness && !a.failedLiveness {
 		k.w.log(c.pod(), "cri", "%s probe of %s failed", probe, c.id)
 		a.failedLiveness = true
 		p := k.pods[c.pod()]
@@ -510,15 +511,6 @@ func (k *checker) sandboxLost(pod string) {
 	p.sandboxLostAt = time.Now()
 	// The kubelet does not create another sandbox for a pod that runs once.
 	p.mayBeTerminal = p.mayBeTerminal || p.pod.Spec.RestartPolicy != v1.RestartPolicyAlways
-}
-
-// deleteExternally returns true if the container was removed from its pod. The caller deletes it.
-func (k *checker) deleteExternally(c *container) bool {
-	a := k.attempts[c]
-	if a != nil && a.spec.removed {
-		a.deletedExternally = true
-	}
-	return a != nil && a.deletedExternally
 }
 
 func (k *checker) disrupted(duration time.Duration) {

@@ -72,17 +72,19 @@ func (k *checker) recordEffect(c *call, detail string) {
 
 var timestamp = regexp.MustCompile(`\d{4}-\d\d-\d\dT[\d:]+Z`)
 
-// recordEffects waits until the kubelet is idle, and adds the calls since the last step and the
-// statuses to the result.
-func (k *checker) recordEffects() {
-	began := time.Now()
-	k.w.waitFor(func() bool {
-		last := latest(began, k.kubeletStartedAt)
+// quietSince returns a condition that is true once a step at the given time has taken effect.
+func (k *checker) quietSince(step time.Time) func() bool {
+	return func() bool {
+		last := latest(step, k.kubeletStartedAt)
 		if len(k.effects) > 0 {
 			last = latest(last, k.effects[len(k.effects)-1].at)
 		}
 		return k.isSettled() && time.Since(last) > quietPeriod
-	})
+	}
+}
+
+// takeEffects returns the calls since it was last called, followed by the pods' statuses.
+func (k *checker) takeEffects() []string {
 	lines := normalize(k.effects)
 	k.effects = nil
 	for _, name := range slices.Sorted(maps.Keys(k.w.api.pods)) {
@@ -101,7 +103,7 @@ func (k *checker) recordEffects() {
 		must(err)
 		lines = append(lines, flatten("status", fields)...)
 	}
-	k.w.result.Effects = append(k.w.result.Effects, lines)
+	return lines
 }
 
 // flatten returns a line with the path and the value of each field, except for timestamps.
@@ -154,7 +156,7 @@ func compareEffects(t trace, enabled, disabled [][]string) []violation {
 		if strings.HasPrefix(a[line], "status.") && strings.HasPrefix(b[line], "status.") {
 			rule = "G1/StatusDiffers"
 		}
-		message := fmt.Sprintf("step %d (%s) continues with [%s] if the gate is enabled, but with [%s] if it is disabled", i+1, s.Op, a[line], b[line])
+		message := fmt.Sprintf("the first difference after step %d (%s) is [%s] with the gate enabled and [%s] with it disabled", i+1, s.Op, a[line], b[line])
 		return []violation{{Rule: rule, Pod: s.Pod, Message: message}}
 	}
 	return nil

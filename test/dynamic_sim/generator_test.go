@@ -31,8 +31,8 @@ import (
 const (
 	stepsPerTrace             = 100
 	stepsPerDifferentialTrace = 6
-	// differentialShare makes every seed that it divides a differential trace.
-	differentialShare = 5
+	// Seeds that are multiples of differentialEvery have a differential trace.
+	differentialEvery = 5
 )
 
 // generator chooses the steps of a trace. It does not see their results, so some are rejected.
@@ -76,7 +76,7 @@ var operations = []operation{
 	{name: "debug", weight: 6, comparable: true},
 	{name: "delete", weight: 8, comparable: true},
 	{name: "forceDelete", weight: 2},
-	{name: "expire", weight: 2, comparable: true},
+	{name: "setDeadline", weight: 2, comparable: true},
 	{name: "evict", weight: 3, comparable: true},
 	{name: "exit", weight: 30, comparable: true},
 	{name: "failProbe", weight: 20, comparable: true},
@@ -95,7 +95,7 @@ var operations = []operation{
 // generate returns the trace of a seed.
 func generate(seed uint64) trace {
 	g := &generator{Rand: rand.New(rand.NewPCG(seed, 0)), features: map[string]bool{}}
-	g.trace = trace{Seed: seed, Differential: seed%differentialShare == 0}
+	g.trace = trace{Seed: seed, Differential: seed%differentialEvery == 0}
 	pods, steps := 1+g.IntN(3), stepsPerTrace
 	if g.trace.Differential {
 		pods, steps = 1, stepsPerDifferentialTrace
@@ -416,7 +416,7 @@ func (g *generator) step(op string, p *generatedPod) step {
 		}
 	case "debug":
 		s.Containers = []containerSpec{{Name: g.name("debug"), Image: g.image(), ExitAfter: oneOf(g, 0, time.Second)}}
-	case "delete", "forceDelete", "expire", "evict":
+	case "delete", "forceDelete", "setDeadline", "evict":
 		if op == "delete" {
 			s.Grace = oneOf[int64](g, 0, 0, 1, 5)
 		}

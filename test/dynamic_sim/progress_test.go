@@ -27,6 +27,7 @@ import (
 	"time"
 
 	v1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
 	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
 )
 
@@ -82,8 +83,8 @@ func (k *checker) isRecovering() bool {
 	return time.Since(k.disruptedUntil) < recoveryBound
 }
 
-// overdue lists an obligation, and returns it if it has been listed for longer than bound.
-func (k *checker) overdue(p *podHistory, rule, subject string, bound time.Duration) *obligation {
+// track lists an obligation. It returns the obligation if it has been listed for longer than bound.
+func (k *checker) track(p *podHistory, rule, subject string, bound time.Duration) *obligation {
 	key := obligationKey{p.name, rule, subject}
 	o := cmp.Or(k.obligations[key], &obligation{since: time.Now()})
 	k.obligations[key], o.seenAt = o, time.Now()
@@ -98,19 +99,19 @@ func (k *checker) overdue(p *podHistory, rule, subject string, bound time.Durati
 
 // expect reports the rule if the subject has been listed for longer than bound.
 func (k *checker) expect(p *podHistory, rule, subject string, bound time.Duration) {
-	if o := k.overdue(p, rule, subject, bound); o != nil {
+	if o := k.track(p, rule, subject, bound); o != nil {
 		k.report(p.name, rule, "still waiting for %s after %v", subject, time.Since(o.since).Round(time.Second))
 	}
 }
 
 // expectPromptly is expect for the work that G2 covers. delay is the time that the work may take in
-// addition. In other pods, the work may wait for any call in the pod.
+// addition. In a pod to which G2 does not apply, the rule is Progress/UpdateLate instead.
 func (k *checker) expectPromptly(p *podHistory, rule, subject string, delay time.Duration) {
 	if !p.isDynamic() {
-		k.expectEventually(p, rule, subject)
+		k.expectEventually(p, "Progress/UpdateLate", subject)
 		return
 	}
-	o := k.overdue(p, rule, subject, promptBound+delay)
+	o := k.track(p, rule, subject, promptBound+delay)
 	// A blocked pod worker delays all later work, so only the first delay in a pod is informative.
 	if o == nil || p.wasBlocked {
 		return
@@ -120,21 +121,20 @@ func (k *checker) expectPromptly(p *podHistory, rule, subject string, delay time
 	if o.blocker != nil {
 		message += fmt.Sprintf(", behind %s %s", o.blocker.method, o.blocker.subject)
 	}
-	// G2 names two situations, in which one cause delays every kind of work.
+	// These situations have their own rules, so that a known violation in one of them does not hide
+	// delays at other times.
 	switch {
 	case o.since.Before(p.dynamicAt.Add(checkPeriod)) || o.blocker != nil && o.blocker.began.Before(p.dynamicAt):
 		rule = "G2/BlockedAtFirstUpdate"
 	case p.sandboxes > 1:
 		rule = "G2/BlockedAfterNewSandbox"
-	default:
-		rule = "G2/" + strings.TrimPrefix(rule, "Progress/")
 	}
 	k.report(p.name, rule, "%s", message)
 }
 
-// expectEventually is expect for work that may wait for any call in the pod.
+// expectEventually is expect for work that may wait for any slow call in the pod.
 func (k *checker) expectEventually(p *podHistory, rule, subject string) {
-	if k.callIn(p, func(*call) bool { return true }) == nil {
+	if k.callIn(p, func(c *call) bool { return time.Since(c.began) > checkPeriod }) == nil {
 		k.expect(p, rule, subject, recoveryBound)
 	}
 }
@@ -146,14 +146,14 @@ func (k *checker) callIn(p *podHistory, matches func(*call) bool) *call {
 
 // isBusy returns true if the runtime is working on the container or pulling its image.
 func (k *checker) isBusy(p *podHistory, s *specHistory) bool {
-	return nil != k.callIn(p, func(c *call) bool {
+	return k.callIn(p, func(c *call) bool {
 		return c.subject == s.Image || c.subject == specID(s.Container) || c.container != nil && c.container.name() == s.Name
-	})
+	}) != nil
 }
 
-// waitsForOrder returns true if the container may wait for the ordered restart of the pod's
+// mayWaitForOrder returns true if the container may wait for the ordered restart of the pod's
 // original containers.
-func (k *checker) waitsForOrder(p *podHistory, s *specHistory) bool {
+func (k *checker) mayWaitForOrder(p *podHistory, s *specHistory) bool {
 	for _, other := range p.specs {
 		if !s.added && !other.added && !other.removed && k.isBusy(p, other) {
 			return true
@@ -165,9 +165,9 @@ func (k *checker) waitsForOrder(p *podHistory, s *specHistory) bool {
 	}) != nil
 }
 
-// waitsForSlot returns true if the runtime is busy with another call of a kind that G6 limits.
-func (k *checker) waitsForSlot(p *podHistory, method string) bool {
-	return k.callIn(p, func(c *call) bool { return c.method == method && !c.delivered }) != nil
+// mayWaitForSlot returns true if the runtime is busy with another call of a kind that G6 limits.
+func (k *checker) mayWaitForSlot(p *podHistory, method string) bool {
+	return k.callIn(p, func(c *call) bool { return c.method == method && !c.waiting }) != nil
 }
 
 // hadImage returns true if a matching container had the image in any allocation.
@@ -182,8 +182,8 @@ func (p *podHistory) hadImage(image string, matches func(*specHistory) bool) boo
 	return false
 }
 
-// waitsForResources returns true if G3 allows an increase of the container's resources to wait.
-func (k *checker) waitsForResources(p *podHistory, s *specHistory, current limits) bool {
+// mayWaitForResources returns true if G3 allows an increase of the container's resources to wait.
+func (k *checker) mayWaitForResources(p *podHistory, s *specHistory, current limits) bool {
 	if p.allocated().Spec.Resources != nil || !exceeds(limitsOfSpec(&s.Resources), current) {
 		return false
 	}
@@ -237,7 +237,7 @@ func (k *checker) checkProgress(p *podHistory) {
 		k.expectEventually(p, "Progress/DeletionLate", "the deletion of the pod")
 	case podutil.IsPodTerminal(p.pod) || k.mayBeEvicted(p):
 	case p.allocated() == nil:
-		k.expect(p, "Progress/AllocationLate", "the admission of the pod", recoveryBound)
+		k.expect(p, "Progress/AdmissionLate", "the admission of the pod", recoveryBound)
 	case p.isComplete() || p.pod.Spec.ActiveDeadlineSeconds != nil:
 		k.expectEventually(p, "Progress/TerminalPhaseLate", "a terminal phase")
 	case !k.isInitialized(p):
@@ -252,6 +252,8 @@ func (k *checker) checkProgress(p *podHistory) {
 			}
 		}
 		k.expectPodState(p, specs)
+	case !slices.ContainsFunc(specs, func(s *specHistory) bool { return p.needsStart(s) && k.mayDelayStart(p, s) }):
+		k.expectEventually(p, "Progress/TerminalPhaseLate", "a terminal phase or a start")
 	}
 }
 
@@ -282,13 +284,22 @@ func (k *checker) expectCleanup(p *podHistory) {
 	}
 }
 
-// expectRetentionLimit checks that the runtime containers of removed containers do not accumulate.
+// expectRetentionLimit checks that removed containers do not accumulate.
 func (k *checker) expectRetentionLimit(p *podHistory) {
 	var left []string
 	for _, c := range k.w.runtime.containers {
 		if a := k.attempts[c]; a != nil && c.pod() == p.name && a.spec.removed && !c.isRunning() {
 			left = append(left, c.id)
 		}
+	}
+	retained := 0
+	for _, status := range p.pod.Status.ContainerStatuses {
+		if status.State.Terminated != nil && !hasContainer(p.pod, status.Name) && p.allocated() != nil && !hasContainer(p.allocated(), status.Name) {
+			retained++
+		}
+	}
+	if retained > maxRetained {
+		k.expect(p, "Retention/TooManyStatuses", fmt.Sprintf("the removal of all but %d statuses", maxRetained), recoveryBound)
 	}
 	if len(left) > maxRetained {
 		k.expectEventually(p, "Retention/ContainersLeft", fmt.Sprintf("the deletion of some of %v", left))
@@ -300,10 +311,10 @@ func (k *checker) expectAllocation(p *podHistory) {
 	switch {
 	case sameAllocation(p.allocated(), p.pod):
 		if pending != nil {
-			k.expectPromptly(p, "Progress/StatusLate", "the removal of PodResizePending", 0)
+			k.expectPromptly(p, "G2/StatusLate", "the removal of PodResizePending", 0)
 		}
 	case pending == nil:
-		k.expectPromptly(p, "Progress/AllocationLate", fmt.Sprintf("an allocation of generation %d, or PodResizePending", p.pod.Generation), 0)
+		k.expectPromptly(p, "G2/AllocationLate", fmt.Sprintf("an allocation of generation %d, or PodResizePending", p.pod.Generation), 0)
 	case k.fits(p):
 		k.expect(p, "Progress/DeferredAlthoughItFits", fmt.Sprintf("the allocation of generation %d", p.pod.Generation), allocationRetryPeriod+promptBound)
 	}
@@ -332,8 +343,8 @@ func (k *checker) expectRemoval(p *podHistory, s *specHistory) {
 	switch {
 	case a == nil || a.startedAt.IsZero() || k.mayBeEvicted(p):
 	case a.isRunning() && a.stopBeganAt.IsZero():
-		if !k.mayBeTerminating(p) && !k.waitsForSlot(p, "StopContainer") {
-			k.expectPromptly(p, "Progress/StopLate", "the stop of removed container "+a.id, 0)
+		if !k.mayBeTerminating(p) && !k.mayWaitForSlot(p, "StopContainer") {
+			k.expectPromptly(p, "G2/StopLate", "the stop of removed container "+a.id, 0)
 		}
 	case a.isRunning():
 		// The kubelet always allows 2 seconds after the preStop hook.
@@ -350,7 +361,9 @@ func (k *checker) expectContainer(p *podHistory, s *specHistory) {
 	expect := k.expectPromptly
 	if s.kind == podutil.EphemeralContainers {
 		// G2 does not cover ephemeral containers.
-		expect = func(p *podHistory, rule, subject string, _ time.Duration) { k.expectEventually(p, rule, subject) }
+		expect = func(p *podHistory, _, subject string, _ time.Duration) {
+			k.expectEventually(p, "Progress/UpdateLate", subject)
+		}
 	}
 	if k.isBusy(p, s) {
 		return
@@ -366,35 +379,50 @@ func (k *checker) expectContainer(p *podHistory, s *specHistory) {
 			case p.isDynamic() && !p.pullFailures[s.Image].last.IsZero() && strings.HasSuffix(p.waitingReason(s), "BackOff"):
 				k.expect(p, "Progress/PullBackoffTooLong", "the next pull for "+s.Name, promptBound)
 			default:
-				expect(p, "Progress/StartLate", fmt.Sprintf("attempt %d of %s", len(s.attempts)+1, s.Name), 0)
+				expect(p, "G2/StartLate", fmt.Sprintf("attempt %d of %s", len(s.attempts)+1, s.Name), 0)
 			}
 		} else if status := p.status(last); (status == nil || status.State.Terminated == nil) && last.stopBeganAt.IsZero() && !last.startedAt.IsZero() {
-			expect(p, "Progress/StatusLate", "the terminal status of "+last.id, 0)
+			expect(p, "G2/StatusLate", "the terminal status of "+last.id, 0)
 		}
 		return
 	}
 
 	current, desired := limitsOf(a.resources), p.expectedLimits(a)
-	resizeMayWait := func() bool { return k.usesTooMuchMemory(p) || k.waitsForResources(p, s, current) }
+	resizeMayWait := func() bool { return k.usesTooMuchMemory(p) || k.mayWaitForResources(p, s, current) }
 	unhealthy := s.LivenessProbe != nil && a.failingProbes.Has(liveness)
 	switch {
-	case a.isOutdated(s.Container) || unhealthy:
-		if !k.waitsForOrder(p, s) && (s.Image != a.image() || unhealthy || !resizeMayWait()) {
-			expect(p, "Progress/StopLate", "the restart of "+a.id, 2*probePeriod)
+	case a.isStale(s.Container) || unhealthy:
+		if !k.mayWaitForOrder(p, s) && (s.Image != a.image() || unhealthy || !resizeMayWait()) {
+			expect(p, "G2/StopLate", "the restart of "+a.id, 2*probePeriod)
 		}
 		return
 	case current != desired && !resizeMayWait() && s.kind != podutil.EphemeralContainers:
-		expect(p, "Progress/ResizeLate", fmt.Sprintf("the resize of %s from %v to %v", a.id, current, desired), 0)
+		expect(p, "G2/ResizeLate", fmt.Sprintf("the resize of %s from %v to %v", a.id, current, desired), 0)
 	}
 
 	status := p.status(a)
 	switch ready := s.ReadinessProbe == nil || !a.failingProbes.Has(readiness); {
 	case !a.stopBeganAt.IsZero() || a.postStartFailed:
 	case status == nil || status.State.Running == nil:
-		expect(p, "Progress/StatusLate", "the running status of "+a.id, 0)
+		expect(p, "G2/StatusLate", "the running status of "+a.id, 0)
+	case status.Image != a.image():
+		expect(p, "G2/StatusLate", "the image in the status of "+a.id, 0)
+	case s.kind != podutil.EphemeralContainers && current == desired && !reportsResources(status, s):
+		expect(p, "G2/StatusLate", "the resources in the status of "+a.id, 0)
 	case status.Ready != ready && s.kind != podutil.EphemeralContainers:
-		expect(p, "Progress/StatusLate", fmt.Sprintf("ready=%t in the status of %s", ready, a.id), 2*probePeriod)
+		expect(p, "G2/StatusLate", fmt.Sprintf("ready=%t in the status of %s", ready, a.id), 2*probePeriod)
 	}
+}
+
+// reportsResources returns true if the status has the container's allocated resources.
+func reportsResources(status *v1.ContainerStatus, s *specHistory) bool {
+	actual, allocated := limitsOfSpec(status.Resources).values(), limitsOfSpec(&s.Resources).values()
+	for i := range allocated {
+		if allocated[i] != 0 && actual[i] != allocated[i] {
+			return false
+		}
+	}
+	return equality.Semantic.DeepEqual(status.AllocatedResources, s.Resources.Requests)
 }
 
 func (p *podHistory) waitingReason(s *specHistory) string {
@@ -424,7 +452,7 @@ func (k *checker) lostRestart(p *podHistory, s *specHistory) bool {
 	for _, failures := range p.pullFailures {
 		interruptedAt = latest(interruptedAt, failures.last.Add(maxImageBackoff))
 	}
-	return last.outdatedAtStop && last.isOutdated(s.Container) && !last.postStartFailed && !last.failedLiveness && interruptedAt.Before(last.stopBeganAt)
+	return last.staleAtStop && last.isStale(s.Container) && !last.postStartFailed && !last.failedLiveness && interruptedAt.Before(last.stopBeganAt)
 }
 
 // mayDelayStart returns true if the kubelet has a reason not to start the container yet.
@@ -439,8 +467,8 @@ func (k *checker) mayDelayStart(p *podHistory, s *specHistory) bool {
 		return true
 	}
 	return len(s.VolumeMounts) > 0 && s.VolumeMounts[0].Name == missingVolume ||
-		p.inImageBackoff(s.Image) || k.waitsForOrder(p, s) || k.waitsForSlot(p, "StartContainer") ||
-		s.last() == nil && k.waitsForResources(p, s, limits{})
+		p.inImageBackoff(s.Image) || k.mayWaitForOrder(p, s) || k.mayWaitForSlot(p, "StartContainer") ||
+		s.last() == nil && k.mayWaitForResources(p, s, limits{})
 }
 
 // expectPodState checks the pod's readiness, and G5 for cgroups.
@@ -456,24 +484,28 @@ func (k *checker) expectPodState(p *podHistory, specs []*specHistory) {
 		}
 		status, _ := podutil.GetContainerStatus(containerStatuses(p.pod), s.Name)
 		ready = ready && status.Ready
+		// A late probe result can mark an exited container as ready until the next sync.
+		if status.Ready && status.State.Running == nil {
+			k.expect(p, "G5/ReadyButNotRunning", "ready=false in the status of "+s.Name+", which is not running,", recoveryBound)
+		}
 		// Kubernetes 1.37 ignores the resize of a container that has completed.
 		stable = stable && !k.isBusy(p, s) && (a != nil || !p.needsStart(s) && limitsOf(s.last().resources) == p.expectedLimits(s.last()))
 		if status.State.Waiting != nil && status.State.Waiting.Reason == v1.ContainerReasonUnallocated {
-			k.expectPromptly(p, "Progress/StatusLate", "a status other than Unallocated for "+s.Name, 0)
+			k.expectPromptly(p, "G2/StatusLate", "a status other than Unallocated for "+s.Name, 0)
 		}
 		stable = stable && (a == nil || limitsOf(a.resources) == p.expectedLimits(a))
-		if a == nil || !claimsResized || !a.stopBeganAt.IsZero() || a.isOutdated(s.Container) {
+		if a == nil || !claimsResized || !a.stopBeganAt.IsZero() || a.isStale(s.Container) {
 			continue
 		}
-		if current, desired := limitsOf(a.resources), p.expectedLimits(a); current != desired && k.overdue(p, "G5/ContainerCgroupMismatch", a.id, checkPeriod) != nil {
+		if current, desired := limitsOf(a.resources), p.expectedLimits(a); current != desired && k.track(p, "G5/ContainerCgroupMismatch", a.id, checkPeriod) != nil {
 			k.report(p.name, "G5/ContainerCgroupMismatch", "the status is current and has no resize condition, but %s has %v instead of %v", a.id, current, desired)
 		}
 	}
 	if podutil.IsPodReady(p.pod) != ready {
-		k.expectPromptly(p, "Progress/StatusLate", fmt.Sprintf("the pod condition Ready=%t", ready), 0)
+		k.expectPromptly(p, "G2/StatusLate", fmt.Sprintf("the pod condition Ready=%t", ready), 0)
 	}
 	if p.pod.Status.ObservedGeneration != p.pod.Generation {
-		k.expectPromptly(p, "Progress/StatusLate", fmt.Sprintf("observedGeneration %d", p.pod.Generation), 0)
+		k.expectPromptly(p, "G2/StatusLate", fmt.Sprintf("observedGeneration %d", p.pod.Generation), 0)
 	}
 	if !stable || k.usesTooMuchMemory(p) {
 		return

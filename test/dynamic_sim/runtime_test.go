@@ -323,6 +323,12 @@ func (r *runtimeClient) CreateContainer(ctx context.Context, sandboxID string, c
 	runtime := r.w.runtime
 	pod, resources, script := sandboxConfig.Metadata.Name, config.GetLinux().GetResources(), parseScript(config.Command)
 	argument := fmt.Sprintf("%s attempt=%d %s", strings.TrimPrefix(config.Image.UserSpecifiedImage, imageRepository), config.Metadata.Attempt, limitsOf(resources))
+	if r.w.trace.Differential {
+		argument += fmt.Sprintf(" env=%v workingDir=%q", config.Envs, config.WorkingDir)
+		for _, mount := range config.Mounts {
+			argument += " " + mount.ContainerPath
+		}
+	}
 	err = r.serve(ctx, &call{method: "CreateContainer", pod: pod, subject: script.name, argument: argument}, func() error {
 		s := runtime.sandbox(sandboxID)
 		if s == nil {

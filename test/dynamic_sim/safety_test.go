@@ -34,8 +34,7 @@ const (
 	// maxConcurrentCalls limits the starts and the stops in one pod (G6). The containerd shim buffers
 	// 32 process exits, and a stop causes two.
 	maxConcurrentCalls = 16
-	// maxRepeatedCalls limits identical calls in callRateWindow. Each container in a pod may pull
-	// the same image.
+	// maxRepeatedCalls limits identical calls in callRateWindow.
 	maxRepeatedCalls = 200
 	callRateWindow   = 30 * time.Second
 	// hotLoop is the rule for repeated calls. A violation ends the simulation, which would be slow.
@@ -81,7 +80,7 @@ func (k *checker) checkConcurrency(c *call) {
 	}
 	concurrent := 0
 	for _, other := range k.w.calls {
-		if other.pod == c.pod && rules[other.method] == rule && !other.delivered {
+		if other.pod == c.pod && rules[other.method] == rule && !other.waiting {
 			concurrent++
 		}
 	}
@@ -91,12 +90,17 @@ func (k *checker) checkConcurrency(c *call) {
 }
 
 // checkCallRate checks that the kubelet does not repeat a call without backoff.
-func (k *checker) checkCallRate(p *podHistory, c *call) {
-	if time.Since(p.callsCountedSince) > callRateWindow {
-		p.callsCountedSince, p.callCounts = time.Now(), map[string]int{}
+func (k *checker) checkCallRate(c *call) {
+	if time.Since(k.callsCountedSince) > callRateWindow {
+		k.callsCountedSince, k.callCounts = time.Now(), map[string]int{}
 	}
-	if p.callCounts[c.method+c.subject]++; p.callCounts[c.method+c.subject] > maxRepeatedCalls {
-		k.report(p.name, hotLoop, "the kubelet called %s %s more than %d times in %v", c.method, c.subject, maxRepeatedCalls, callRateWindow)
+	limit := maxRepeatedCalls
+	if !c.isMutating() {
+		// Each sync may look up the same image for many containers.
+		limit *= 10
+	}
+	if k.callCounts[c.method+c.subject]++; k.callCounts[c.method+c.subject] > limit {
+		k.report(c.pod, hotLoop, "the kubelet called %s %s more than %d times in %v", c.method, c.subject, limit, callRateWindow)
 	}
 }
 
@@ -117,10 +121,14 @@ func (k *checker) checkStart(p *podHistory, a *attempt) {
 		k.checkWithinAllocation(p, a, limits{})
 		return
 	}
+	if previous.staleAtStop && previous.image() == a.image() {
+		// The restart is a resize.
+		k.checkWithinAllocation(p, a, limitsOf(previous.resources))
+	}
 	policy := p.restartPolicy(a.spec)
 	completed := policy == v1.RestartPolicyNever ||
 		policy == v1.RestartPolicyOnFailure && previous.exitCode == 0 && previous.stopBeganAt.IsZero()
-	if completed && !p.wasOutdated(previous) && a.spec.kind == podutil.Containers {
+	if completed && !p.wasStale(previous) && a.spec.kind == podutil.Containers {
 		k.report(p.name, "Lifecycle/RanTwice", "%s started after %s, although its restart policy is %s", a.id, previous.id, policy)
 	}
 }
@@ -139,13 +147,15 @@ func (k *checker) checkWithinAllocation(p *podHistory, a *attempt, old limits) {
 			running = running.plus(limitsOf(other.resources))
 		}
 	}
-	// The kubelet may have acted on any allocation that has these limits for the container. Memory
-	// requests do not cross the CRI, but they are always half of the limits.
+	// The kubelet may have acted on a recent allocation that has these limits for the container.
+	// Memory requests do not cross the CRI, but they are always half of the limits.
 	current := limitsOf(a.resources)
 	for i, value := range current.values() {
-		var allowed int64
+		allowed := totalLimits(p.allocated()).values()[i]
 		for _, allocation := range p.allocations {
-			if spec := findSpec(allocation.pod, a.script.name); spec != nil && limitsOfSpec(&spec.Resources).values()[i] == value {
+			spec := findSpec(allocation.pod, a.script.name)
+			recent := time.Since(allocation.replacedAt) < promptBound || k.isRecovering()
+			if recent && spec != nil && limitsOfSpec(&spec.Resources).values()[i] == value {
 				allowed = max(allowed, totalLimits(allocation.pod).values()[i])
 			}
 		}
@@ -181,20 +191,21 @@ func totalLimits(pod *v1.Pod) (total limits) {
 
 // checkReasonToStop checks that the kubelet stops a container only for a reason.
 func (k *checker) checkReasonToStop(p *podHistory, a *attempt) {
-	if !a.spec.removed && !p.wasOutdated(a) && !a.failedLiveness && !a.postStartFailed && a.sandbox.isReady() && !k.mayBeTerminating(p) {
+	if !a.spec.removed && !p.wasStale(a) && !a.failedLiveness && !a.postStartFailed && a.sandbox.isReady() && !k.mayBeTerminating(p) {
 		k.report(p.name, "Lifecycle/StoppedWithoutReason", "the kubelet stops %s, which is allocated, up to date and healthy", a.id)
 	}
 }
 
-// mustStopGracefully returns true if G4 applies to the attempt.
+// mustStopGracefully returns true if the attempt must get its hook, signal and grace period. G4
+// requires them for removed containers. The rules also apply to the pod's other containers.
 func (k *checker) mustStopGracefully(p *podHistory, a *attempt) bool {
 	// If a call fails while the kubelet stops a whole pod, it stops the sandbox regardless.
 	stopsSandbox := k.isRecovering() && (k.mayBeTerminating(p) || !a.sandbox.isReady())
-	return a.spec.removed && !p.gone && !k.mayBeEvicted(p) && !stopsSandbox
+	return p.isDynamic() && !p.gone && !k.mayBeEvicted(p) && !stopsSandbox
 }
 
 func (k *checker) checkPreStopOnce(p *podHistory, a *attempt) {
-	if a.preStopCalls > 0 && !a.preStopInterrupted && k.mustStopGracefully(p, a) {
+	if a.preStopCalls > 0 && !a.preStopInterrupted && a.spec.removed && k.mustStopGracefully(p, a) {
 		k.report(p.name, "G4/PreStopRepeated", "the preStop hook of %s runs again", a.id)
 	}
 	a.preStopInterrupted = false
@@ -206,6 +217,33 @@ func (k *checker) checkPreStopRan(p *podHistory, a *attempt) {
 	}
 }
 
+// checkSignal checks a SIGTERM.
+func (k *checker) checkSignal(p *podHistory, a *attempt) {
+	k.checkPreStopRan(p, a)
+	if !k.mustStopGracefully(p, a) || time.Until(p.killDeadline(a)) < graceRounding {
+		return
+	}
+	if k.callIn(p, func(c *call) bool { return c.method == preStop && c.container == a.container }) != nil {
+		k.report(p.name, "G4/PreStopCutShort", "%s got its stop signal during its preStop hook", a.id)
+	}
+	if a.spec.isSidecar() && !p.deletedAt.IsZero() && !p.wasStale(a) && !a.failedLiveness && !a.postStartFailed && a.sandbox.isReady() {
+		for _, s := range p.specs {
+			if other := s.running(); other != nil && s.kind == podutil.Containers && !other.stopBeganAt.IsZero() {
+				k.report(p.name, "Lifecycle/SidecarStoppedFirst", "%s got its stop signal before %s has exited", a.id, other.id)
+			}
+		}
+	}
+}
+
+// killDeadline returns the earliest end of the attempt's grace period.
+func (p *podHistory) killDeadline(a *attempt) time.Time {
+	deadline := a.stopBeganAt.Add(p.gracePeriod())
+	if deletion := p.pod.DeletionTimestamp; deletion != nil && deletion.Time.Before(deadline) {
+		return deletion.Time
+	}
+	return deadline
+}
+
 // checkKill checks a SIGKILL.
 func (k *checker) checkKill(p *podHistory, a *attempt) {
 	if a.stopBeganAt.IsZero() {
@@ -215,10 +253,7 @@ func (k *checker) checkKill(p *podHistory, a *attempt) {
 		return
 	}
 	k.checkPreStopRan(p, a)
-	deadline := a.stopBeganAt.Add(p.gracePeriod())
-	if deletion := p.pod.DeletionTimestamp; deletion != nil && deletion.Time.Before(deadline) {
-		deadline = deletion.Time
-	}
+	deadline := p.killDeadline(a)
 	if a.sigtermAt.IsZero() {
 		k.report(p.name, "G4/StopSignalSkipped", "%s was killed without its stop signal", a.id)
 	} else if time.Until(deadline) > graceRounding {
@@ -228,7 +263,6 @@ func (k *checker) checkKill(p *podHistory, a *attempt) {
 
 // checkStatus checks a status that the API server has just stored.
 func (k *checker) checkStatus(p *podHistory, old *v1.Pod) {
-	retained := 0
 	for _, s := range p.specs {
 		for _, a := range s.attempts {
 			status := p.status(a)
@@ -250,7 +284,7 @@ func (k *checker) checkStatus(p *podHistory, old *v1.Pod) {
 			} else if terminated.ExitCode != a.exitCode && terminated.Reason != "ContainerStatusUnknown" {
 				k.report(p.name, "G5/WrongExitCode", "%s exited with %d, but is reported with %d", a.id, a.exitCode, terminated.ExitCode)
 			}
-			if s.removed && findSpec(p.pod, a.script.name) == nil && !a.terminalStatusSeen && !a.startedAt.IsZero() && k.mustRetain(p, a) {
+			if s.removed && findSpec(p.pod, a.script.name) == nil && !a.startedAt.IsZero() && k.mustRetain(p, a) {
 				if _, err := os.Stat(a.logPath()); err != nil {
 					k.report(p.name, "G4/LogsLost", "%s has a terminal status, but no logs", a.id)
 				}
@@ -258,15 +292,6 @@ func (k *checker) checkStatus(p *podHistory, old *v1.Pod) {
 			a.terminalStatusSeen = a.terminalStatusSeen || terminated.ExitCode == a.exitCode
 		}
 	}
-	for _, status := range p.pod.Status.ContainerStatuses {
-		if status.State.Terminated != nil && !slices.ContainsFunc(p.desired, func(pod *v1.Pod) bool { return hasContainer(pod, status.Name) }) {
-			retained++
-		}
-	}
-	if retained > maxRetained && p.pod.Status.ObservedGeneration == p.pod.Generation {
-		k.report(p.name, "Retention/TooManyStatuses", "the status has %d removed containers that have terminated", retained)
-	}
-
 	if p.pod.Status.ObservedGeneration < old.Status.ObservedGeneration {
 		k.report(p.name, "G5/ObservedGenerationDecreased", "observedGeneration went from %d to %d", old.Status.ObservedGeneration, p.pod.Status.ObservedGeneration)
 	}
@@ -278,6 +303,8 @@ func (k *checker) checkStatus(p *podHistory, old *v1.Pod) {
 		k.report(p.name, "G5/TerminalWhileRunning", "the pod is %s, but %s is running", phase, running.id)
 	case phase == v1.PodSucceeded:
 		k.checkSucceeded(p)
+	case phase == v1.PodFailed:
+		k.checkFailed(p)
 	case len(p.pod.Spec.InitContainers) > 0 && (p.sandboxes > 1 || !p.sandboxLostAt.IsZero()):
 		// As in Kubernetes 1.37, the pod is Pending until its init containers have run again.
 	case phase == v1.PodPending && p.isDynamic():
@@ -298,6 +325,20 @@ func (k *checker) checkSucceeded(p *podHistory) {
 			k.report(p.name, "G5/SucceededWithoutRunning", "the pod succeeded, but %s did not exit with 0", c.Name)
 		}
 	}
+}
+
+// checkFailed checks that a pod does not fail if all of its containers have succeeded.
+func (k *checker) checkFailed(p *podHistory) {
+	if p.pod.Status.Reason != "" || !p.deletedAt.IsZero() || !p.sandboxLostAt.IsZero() || p.allocated() == nil {
+		return
+	}
+	for _, c := range slices.Concat(p.pod.Spec.Containers, p.allocated().Spec.Containers) {
+		s := p.specs[specID(&c)]
+		if s == nil || s.last() == nil || !s.last().hasExited() || s.last().exitCode != 0 || !s.last().stopBeganAt.IsZero() {
+			return
+		}
+	}
+	k.report(p.name, "G5/FailedWithoutCause", "the pod failed, but all of its containers exited with 0")
 }
 
 // resizePending returns the PodResizePending condition, or nil.

@@ -28,8 +28,8 @@ import (
 )
 
 const (
-	// attempts is how often a trace runs, because the kubelet's maps and select statements are random.
-	attempts      = 4
+	// runsPerTrace is more than one, because the kubelet's maps and select statements are random.
+	runsPerTrace  = 4
 	shrinkTimeout = 2 * time.Minute
 )
 
@@ -43,18 +43,20 @@ type shrinker struct {
 // shrink returns a trace from which no step, container or field can be removed without making it
 // pass, or the smallest one that it found in time.
 func shrink(t trace, fails func(trace) bool) trace {
-	ever := func(t trace, outcome bool) bool {
-		for range attempts {
-			if fails(t) == outcome {
+	anyRun := func(outcome func() bool) bool {
+		for range runsPerTrace {
+			if outcome() {
 				return true
 			}
 		}
 		return false
 	}
+	neverPasses := func(t trace) bool { return !anyRun(func() bool { return !fails(t) }) }
+	sometimesFails := func(t trace) bool { return anyRun(func() bool { return fails(t) }) }
 	// If the trace fails every time, so must the result.
-	s := &shrinker{best: t, fails: func(t trace) bool { return !ever(t, false) }, deadline: time.Now().Add(shrinkTimeout)}
-	if !s.fails(t) {
-		s.fails = func(t trace) bool { return ever(t, true) }
+	s := &shrinker{best: t, fails: neverPasses, deadline: time.Now().Add(shrinkTimeout)}
+	if !neverPasses(t) {
+		s.fails = sometimesFails
 	}
 	for previous := ""; previous != s.best.String(); {
 		previous = s.best.String()

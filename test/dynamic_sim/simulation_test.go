@@ -45,7 +45,7 @@ var (
 
 const (
 	// fixedSeeds is the number of seeds that run without -duration.
-	fixedSeeds = 200
+	fixedSeeds = 250
 	// replays is how often a shrunk trace runs, to find out whether it is deterministic.
 	replays = 20
 	// knownViolations has a trace for each rule that the kubelet is known to violate.
@@ -76,15 +76,18 @@ func TestSimulation(t *testing.T) {
 	findings := search(t)
 	for _, rule := range slices.Sorted(maps.Keys(findings)) {
 		f := findings[rule]
-		_, isKnown := known[rule]
-		label := map[bool]string{true: "known", false: "NEW"}[isKnown]
-		t.Logf("%-5s %-36s %5d seeds, first seed %d after %v", label, rule, f.seeds, f.firstSeed, f.foundIn.Round(100*time.Millisecond))
+		label := "known"
+		if known[rule] == "" {
+			label = "NEW"
+		}
+		t.Logf("%-5s %-32s seeds: %4d, first: %d after %v", label, rule, f.seeds, f.firstSeed, f.foundIn.Round(100*time.Millisecond))
 	}
 	for _, rule := range slices.Sorted(maps.Keys(findings)) {
-		if _, isKnown := known[rule]; !isKnown {
+		if known[rule] == "" {
 			t.Run(rule, func(t *testing.T) {
 				t.Parallel()
 				t.Errorf("seed %d: %s", findings[rule].firstSeed, findings[rule].message)
+				t.Logf("shrinking the trace for up to %v", shrinkTimeout)
 				t.Log(shrinkAndSave(rule, generate(findings[rule].firstSeed)))
 			})
 		}
@@ -139,7 +142,7 @@ func search(t *testing.T) map[string]*finding {
 		if *duration == 0 && seeds == fixedSeeds || *duration != 0 && time.Since(began) > *duration {
 			return 0, false
 		}
-		if time.Since(loggedAt) > time.Minute {
+		if time.Since(loggedAt) > 20*time.Second {
 			t.Logf("%d seeds so far violate %d rules", seeds, len(findings))
 			loggedAt = time.Now()
 		}
@@ -218,6 +221,9 @@ func replayTrace(t *testing.T, path string) {
 func describe(r result, rule string) string {
 	var out strings.Builder
 	v, violated := r.violation(rule)
+	if slices.ContainsFunc(r.Timeline, func(e event) bool { return v.Pod != "" && e.Pod != "" && e.Pod != v.Pod }) {
+		fmt.Fprintf(&out, "Of pods other than %s, only user operations are shown.\n", v.Pod)
+	}
 	for _, e := range r.Timeline {
 		if v.Pod == "" || e.Pod == "" || e.Pod == v.Pod || e.Source == "user" {
 			fmt.Fprintf(&out, "%9.3fs  %-9s %s\n", e.At.Seconds(), e.Source, strings.TrimSpace(e.Detail))

@@ -48,7 +48,7 @@ var userOperations = map[string]func(*world, step) error{
 	"debug": func(w *world, s step) error {
 		return w.updatePod(s.Pod, "ephemeralcontainers", func(pod *v1.Pod) {
 			for _, c := range s.Containers {
-				common := v1.EphemeralContainerCommon(c.build(int(pod.Generation)))
+				common := v1.EphemeralContainerCommon(c.build(pod.Generation))
 				pod.Spec.EphemeralContainers = append(pod.Spec.EphemeralContainers, v1.EphemeralContainer{EphemeralContainerCommon: common})
 			}
 		})
@@ -60,8 +60,8 @@ var userOperations = map[string]func(*world, step) error{
 		}
 		return w.api.delete(s.Pod, *metav1.NewDeleteOptions(s.Grace))
 	},
-	// expire sets an activeDeadlineSeconds that has passed.
-	"expire": func(w *world, s step) error {
+	// setDeadline sets an activeDeadlineSeconds that has passed.
+	"setDeadline": func(w *world, s step) error {
 		return w.updatePod(s.Pod, "", func(pod *v1.Pod) { pod.Spec.ActiveDeadlineSeconds = new(int64(1)) })
 	},
 	"forceDelete": func(w *world, s step) error {
@@ -87,14 +87,16 @@ var nodeEvents = map[string]func(*world, step){
 	"useMemory": inContainers(func(_ *world, _ step, c *container) {
 		c.memoryUsage = max(c.memoryUsage, c.resources.MemoryLimitInBytes-mebibyte)
 	}),
-	// deleteRemoved deletes the pod's terminating and retained containers, like "crictl rm --force".
+	// deleteRemoved deletes the pod's terminating and retained containers, but not their logs.
 	"deleteRemoved": func(w *world, s step) {
 		w.runtime.containers = slices.DeleteFunc(w.runtime.containers, func(c *container) bool {
-			deleted := c.pod() == s.Pod && !c.starting && w.checker.deleteExternally(c)
-			if deleted {
-				w.exit(c, exitCodeKilled)
+			a := w.checker.attempts[c]
+			if c.pod() != s.Pod || c.starting || a == nil || !a.spec.removed {
+				return false
 			}
-			return deleted
+			a.deletedExternally = true
+			w.exit(c, exitCodeKilled)
+			return true
 		})
 	},
 	// killSandbox kills the sandbox's process. The containers keep running.
@@ -168,7 +170,7 @@ func updateThrough(subresource string) func(*world, step) error {
 		return w.updatePod(s.Pod, subresource, func(pod *v1.Pod) {
 			pod.Spec.Containers = slices.DeleteFunc(pod.Spec.Containers, func(c v1.Container) bool { return slices.Contains(s.Names, c.Name) })
 			for _, c := range s.Containers {
-				pod.Spec.Containers = append(pod.Spec.Containers, c.build(int(pod.Generation)))
+				pod.Spec.Containers = append(pod.Spec.Containers, c.build(pod.Generation))
 			}
 			for c := range podutil.ContainerIter(&pod.Spec, podutil.InitContainers|podutil.Containers) {
 				for _, update := range s.Updates {
@@ -198,7 +200,7 @@ func (w *world) revert(s step) error {
 		for i := range containers {
 			// A container that was removed comes back as a new container.
 			if c := &containers[i]; findSpec(pod, specID(c)) == nil {
-				c.Command[3] = specID(new(containerSpec{Name: c.Name}.build(int(pod.Generation))))
+				c.Command[3] = newSpecID(c.Name, pod.Generation)
 			}
 		}
 		pod.Spec.Containers = containers

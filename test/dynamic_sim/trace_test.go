@@ -19,7 +19,9 @@ limitations under the License.
 package dynamicsim
 
 import (
+	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -43,8 +45,8 @@ type trace struct {
 	// Differential runs the steps with the feature gate enabled and disabled, and compares the
 	// results. Each step then waits for the previous one to take effect, and At is ignored.
 	Differential bool `yaml:"differential,omitempty"`
-	// GateDisabled disables the DynamicContainers feature gate. Set it in a saved trace to find out
-	// whether a violation is upstream's behavior.
+	// GateDisabled disables the DynamicContainers feature gate, so that the API server rejects
+	// additions and removals.
 	GateDisabled bool   `yaml:"gateDisabled,omitempty"`
 	Steps        []step `yaml:"steps,omitempty"`
 }
@@ -72,9 +74,10 @@ type step struct {
 	// Updates have the name of an existing container and its new image or resources.
 	Updates []containerSpec `yaml:"updates,omitempty"`
 
-	ExitCode int32         `yaml:"exitCode,omitempty"`
-	Call     string        `yaml:"call,omitempty"`
-	For      time.Duration `yaml:"for,omitempty"`
+	ExitCode int32 `yaml:"exitCode,omitempty"`
+	// Call is a key of latencies. For failProbe, it is the probe.
+	Call string        `yaml:"call,omitempty"`
+	For  time.Duration `yaml:"for,omitempty"`
 }
 
 // containerSpec describes a container and its behavior. By default, a container has a cached image
@@ -146,15 +149,58 @@ func readTrace(path string) (trace, error) {
 	if err := yaml.UnmarshalStrict(data, &t); err != nil {
 		return t, fmt.Errorf("%s: %w", path, err)
 	}
+	if len(t.Steps) == 0 {
+		return t, fmt.Errorf("%s: steps: at least one step is required", path)
+	}
 	for i, s := range t.Steps {
-		if userOperations[s.Op] == nil && nodeEvents[s.Op] == nil {
-			return t, fmt.Errorf("%s: steps[%d].op: unknown operation %q", path, i, s.Op)
-		}
-		if _, ok := latencies[s.Call]; s.Call != "" && !ok {
-			return t, fmt.Errorf("%s: steps[%d].call: unknown call %q", path, i, s.Call)
+		if err := s.validate(t.Steps[:i]); err != nil {
+			return t, fmt.Errorf("%s: steps[%d]: %w", path, i, err)
 		}
 	}
 	return t, nil
+}
+
+// validate finds the mistakes in a handwritten step that would look like the kubelet's behavior.
+func (s step) validate(earlier []step) error {
+	var errs []error
+	check := func(valid bool, format string, args ...any) {
+		if !valid {
+			errs = append(errs, fmt.Errorf(format, args...))
+		}
+	}
+	checkOneOf := func(field, value string, values ...string) {
+		check(slices.Contains(values, value), "%s: %q is not one of %q", field, value, values)
+	}
+	checkDurations := func(durations ...time.Duration) {
+		for _, d := range durations {
+			check(d == 0 || d >= time.Millisecond, "duration %v is less than 1ms; write a unit, such as 5s", d)
+		}
+	}
+
+	checkOneOf("op", s.Op, slices.Concat(slices.Sorted(maps.Keys(userOperations)), slices.Sorted(maps.Keys(nodeEvents)))...)
+	checkDurations(s.At, s.For)
+	check(len(earlier) == 0 || s.At >= earlier[len(earlier)-1].At, "at: must not be before the previous step")
+	switch s.Op {
+	case "add":
+		check(len(s.Names) == 0, "names: use op swap to also remove containers")
+	case "remove":
+		check(len(s.Containers) == 0, "containers: list the containers to remove in names")
+	case "failProbe":
+		checkOneOf("call", s.Call, liveness, readiness)
+	case "fail", "loseResponse", "stall":
+		checkOneOf("call", s.Call, slices.Sorted(maps.Keys(latencies))...)
+	}
+	for _, c := range slices.Concat(s.Init, s.Containers, s.Updates) {
+		pullTime, outage := parseImage(c.Image)
+		check(!strings.Contains(c.Image, "-") || pullTime+outage > 0, "image: %q must end in a duration, such as slow-20s", c.Image)
+		checkDurations(c.ExitAfter, c.StopAfter, c.PostStart, c.PreStop)
+		checkOneOf("volume", c.Volume, "", "config", missingVolume)
+		check(c.Volume != missingVolume || s.Op != "create", "volume: a pod never starts if its own containers mount %q", missingVolume)
+		for _, probe := range c.Probes {
+			checkOneOf("probes", probe, startup, liveness, readiness)
+		}
+	}
+	return errors.Join(errs...)
 }
 
 func mustMarshal(value any) string {
@@ -181,6 +227,26 @@ func TestTraceRoundTrip(t *testing.T) {
 		}
 		if diff := cmp.Diff(generate(seed), got, cmpopts.EquateEmpty()); diff != "" {
 			t.Errorf("seed %d changed (-generated +read):\n%s", seed, diff)
+		}
+	}
+}
+
+func TestInvalidTraces(t *testing.T) {
+	for steps, want := range map[string]string{
+		"":                                      "at least one step",
+		"{op: ad}":                              `op: "ad" is not one of`,
+		"{op: add, at: 5}":                      "write a unit",
+		"{op: add, at: 2s}, {op: add, at: 1s}":  "steps[1]: at:",
+		"{op: remove, containers: [{name: a}]}": "containers:",
+		"{op: fail, call: Stop}":                `call: "Stop"`,
+		"{op: add, containers: [{name: a, probes: [livenes]}]}":  "probes:",
+		"{op: add, containers: [{name: a, image: slow-20}]}":     "image:",
+		"{op: create, containers: [{name: a, volume: missing}]}": "volume:",
+	} {
+		path := filepath.Join(t.TempDir(), "trace.yaml")
+		must(os.WriteFile(path, []byte("steps: ["+steps+"]"), 0o644))
+		if _, err := readTrace(path); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("steps [%s]: got error %v, want one that contains %q", steps, err, want)
 		}
 	}
 }

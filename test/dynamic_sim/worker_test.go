@@ -27,8 +27,11 @@ import (
 	"math/rand"
 	"os"
 	"os/exec"
+	"os/signal"
 	"runtime"
 	"strings"
+	"sync/atomic"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -50,8 +53,8 @@ const (
 	workerEnv = "DYNAMIC_SIM_WORKER_DIR"
 	// runsPerWorker bounds the memory that the goroutines of earlier kubelets hold.
 	runsPerWorker = 40
-	// runTimeout is the real time after which a simulation counts as deadlocked.
-	runTimeout = time.Minute
+	// stallTimeout is how long virtual time may stand still before a simulation counts as deadlocked.
+	stallTimeout = time.Minute
 )
 
 type workerRequest struct {
@@ -73,7 +76,7 @@ type worker struct {
 // run simulates the trace. It runs a differential trace twice and compares the results.
 func (w *worker) run(t trace, o options) result {
 	enabled := w.runOnce(t, o)
-	if !t.Differential || len(enabled.Effects) != len(t.Steps) {
+	if !t.Differential || t.GateDisabled || len(enabled.Effects) != len(t.Steps) {
 		return enabled
 	}
 	t.GateDisabled = true
@@ -142,16 +145,17 @@ func serveRequests(t *testing.T, dir string) {
 	// The default handlers limit their rate by real time, and would sleep for years of virtual time.
 	utilruntime.ErrorHandlers = []utilruntime.ErrorHandler{func(context.Context, error, string, ...any) {}}
 	requests, results := gob.NewDecoder(os.Stdin), gob.NewEncoder(os.NewFile(3, "results"))
+	// If the parent is interrupted, the pipes close and the worker cleans up.
+	signal.Ignore(syscall.SIGINT, syscall.SIGTERM)
+	defer func() { must(os.RemoveAll(dir)) }()
 	for {
 		var request workerRequest
 		if requests.Decode(&request) != nil {
-			// The parent has exited, possibly without cleaning up.
-			must(os.RemoveAll(dir))
 			return
 		}
-		watchdog := time.AfterFunc(runTimeout, reportDeadlock)
-		must(results.Encode(simulate(t, request, dir)))
-		watchdog.Stop()
+		if results.Encode(simulate(t, request, dir)) != nil {
+			return
+		}
 	}
 }
 
@@ -167,13 +171,38 @@ func simulate(t *testing.T, request workerRequest, dir string) (r result) {
 		}
 		must(os.RemoveAll(dir))
 	}()
+	var progressed atomic.Bool
+	defer watchForDeadlock(&progressed)()
 	synctest.Test(t, func(t *testing.T) {
+		go func() {
+			for range time.Tick(checkPeriod) {
+				progressed.Store(true)
+			}
+		}()
 		featuregatetesting.SetFeatureGateDuringTest(t, utilfeature.DefaultFeatureGate, features.DynamicContainers, !request.Trace.GateDisabled)
 		rand.Seed(int64(request.Trace.Seed)) //nolint:staticcheck // The kubelet's jitter uses the global source.
 		r = newWorld(request.Trace, request.Options, dir).run()
 		finished = true
 	})
 	return r
+}
+
+// watchForDeadlock calls reportDeadlock unless progressed is set at least once per stallTimeout.
+func watchForDeadlock(progressed *atomic.Bool) (stop func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	go func() {
+		for {
+			select {
+			case <-ctx.Done():
+				return
+			case <-time.After(stallTimeout):
+				if !progressed.Swap(false) {
+					reportDeadlock()
+				}
+			}
+		}
+	}()
+	return cancel
 }
 
 // reportDeadlock prints the goroutines that keep virtual time from advancing, and exits. The usual

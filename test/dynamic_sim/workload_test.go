@@ -86,10 +86,15 @@ func specID(c *v1.Container) string {
 	return c.Command[3]
 }
 
-// build returns the container. serial must be unique among the pod's containers with this name.
-func (s containerSpec) build(serial int) v1.Container {
+// newSpecID returns the specID of a container that is added to a generation of the pod.
+func newSpecID(name string, generation int64) string {
+	return fmt.Sprintf("%s#%d", name, generation)
+}
+
+// build returns the container to add to a generation of the pod.
+func (s containerSpec) build(generation int64) v1.Container {
 	main := script{
-		name:      fmt.Sprintf("%s#%d", s.Name, serial),
+		name:      newSpecID(s.Name, generation),
 		duration:  cmp.Or(s.ExitAfter, forever),
 		exitCode:  s.ExitCode,
 		stopAfter: s.StopAfter,

@@ -19,6 +19,7 @@ limitations under the License.
 package dynamicsim
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -149,8 +150,8 @@ func (w *world) after(duration time.Duration, f func()) {
 	})
 }
 
-// sleep releases w.mu for the duration.
-func (w *world) sleep(duration time.Duration) {
+// advance lets virtual time pass. It releases w.mu in the meantime.
+func (w *world) advance(duration time.Duration) {
 	w.mu.Unlock()
 	defer w.mu.Lock()
 	time.Sleep(duration)
@@ -169,10 +170,11 @@ func (w *world) run() result {
 			break
 		}
 		// The offset keeps steps from coinciding with the kubelet's timers.
-		w.sleep(max(s.At-time.Since(w.began), 0) + time.Microsecond)
+		w.advance(max(s.At-time.Since(w.began), 0) + time.Microsecond)
 		w.apply(s)
 		if w.trace.Differential {
-			w.checker.recordEffects()
+			w.waitFor(w.checker.quietSince(time.Now()))
+			w.result.Effects = append(w.result.Effects, w.checker.takeEffects())
 		}
 	}
 	// Wait long enough to see whether the first backoff ends in time.
@@ -193,17 +195,24 @@ func (w *world) run() result {
 
 func (w *world) apply(s step) {
 	w.checker.observeAllocations()
+	if s.Pod != "" && s.Op != "create" && w.checker.pods[s.Pod] == nil {
+		w.log("", "skipped", "%v: the pod was never created", s)
+		return
+	}
 	if event := nodeEvents[s.Op]; event != nil {
 		w.log(s.Pod, "node", "%v", s)
 		event(w, s)
 		return
 	}
 	w.log(s.Pod, "user", "%v", s)
-	if err := userOperations[s.Op](w, s); err != nil {
+	switch err := userOperations[s.Op](w, s); {
+	case errors.Is(err, errNoChange):
+		w.log(s.Pod, "skipped", "%v", err)
+	case err != nil:
 		w.log(s.Pod, "api", "rejected: %v", err)
-		return
+	default:
+		w.result.Operations++
 	}
-	w.result.Operations++
 }
 
 // waitFor waits until the condition is true, or until every deadline must have passed.
@@ -212,7 +221,7 @@ func (w *world) waitFor(condition func() bool) {
 		if w.isDone() {
 			return
 		}
-		if w.sleep(checkPeriod); condition() {
+		if w.advance(checkPeriod); condition() {
 			return
 		}
 	}

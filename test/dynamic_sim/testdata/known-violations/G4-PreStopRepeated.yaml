@@ -1,5 +1,5 @@
-# If a container is removed after the preStop hook of a restart, the kubelet checkpoints that a
-# second later. A crash in between repeats the hook.
+# A container is removed after it has run its preStop hook for a restart. The kubelet writes the
+# checkpoint a second later, so a crash in between repeats the hook.
 violation: G4/PreStopRepeated
 seed: 138
 steps:

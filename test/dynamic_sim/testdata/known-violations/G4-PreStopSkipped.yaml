@@ -1,5 +1,5 @@
-# The kubelet deletes a removed container that it has seen as created, although its start is in
-# progress. The runtime kills it if the start completes first.
+# The kubelet deletes a removed container whose start is still in progress. If the start completes
+# before the deletion, the runtime kills the container.
 violation: G4/PreStopSkipped
 seed: 31
 steps:

@@ -1,4 +1,5 @@
-# The kubelet acts on a runtime status from before a start completed, and stops the new container.
+# The kubelet computes the pod's phase from a runtime status that was listed before a restart
+# completed, and terminates the pod.
 violation: Lifecycle/StoppedWithoutReason
 seed: 736
 steps:

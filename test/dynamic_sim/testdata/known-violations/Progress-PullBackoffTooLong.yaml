@@ -1,4 +1,4 @@
-# Concurrent pulls of one image fail together, and each failure doubles the backoff.
+# Added containers pull a shared image separately, and each failure doubles the image's backoff.
 violation: Progress/PullBackoffTooLong
 seed: 8
 steps:

@@ -1,5 +1,5 @@
-# After a removal that frees no resources, PodResizeInProgress can remain until the next periodic
-# sync.
+# The sync that completes a removal leaves PodResizeInProgress to the next sync. If the next relist
+# sees only a deleted container, it does not trigger that sync.
 violation: Progress/ResizeConditionStuck
 seed: 7
 steps:
