@@ -29,19 +29,6 @@
     - podCgroupConfig(pcm, pod, v1.ResourceCPU)
 
 - message: |
-    kubelet: limit concurrent container stops in a pod
-
-    The containerd shim buffers 32 process exit events. Stopping 50 containers at once overflows
-    the buffer, and deleting the pod takes minutes.
-  files:
-  - pkg/kubelet/kuberuntime/kuberuntime_paced_stops
-  changes:
-    pkg/kubelet/kuberuntime/kuberuntime_container.go:
-    - m.stopContainer(
-    pkg/kubelet/kuberuntime/kuberuntime_manager.go:
-    - pacedStops pacedStops
-
-- message: |
     Add the dynamic containers API
 
     Add the DynamicContainers feature gate, and the generator tags for the pods/dynamic and
@@ -102,9 +89,9 @@
 - message: |
     kubelet: allocate container updates atomically
 
-    Allocate and checkpoint the entire pod spec. PodStatus.Containers holds the state of each
-    container, derived from the allocated spec and the runtime status, so that no other part of
-    the kubelet has to compare them.
+    Allocate and checkpoint the entire pod spec. PodStatus separates the runtime containers of
+    removed containers from those of the allocated spec. The operations package tracks
+    asynchronous work on behalf of a pod worker.
   files:
   - pkg/kubelet/allocation/
   - pkg/kubelet/cm/
@@ -112,64 +99,34 @@
   - pkg/kubelet/events/
   - pkg/kubelet/lifecycle/
   - pkg/kubelet/metrics/
-
-- message: |
-    kubelet: start and stop containers of running pods in the runtime manager
-
-    Terminate removed containers in the background, and retain them with their logs. Starts and
-    restarts run concurrently. The pod cgroup grows before a container starts and shrinks after
-    it terminates.
-  files:
-  - pkg/kubelet/images/
-  - pkg/kubelet/kubelet_allocated.go
-  - pkg/kubelet/kubelet_pod_containers.go
-  - pkg/kubelet/kubelet_sync_speed.go
-  - pkg/kubelet/kuberuntime/
-  changes:
-    pkg/kubelet/container/helpers.go:
-    - RequestPodSync(context.Context, types.UID)
-    pkg/kubelet/kubelet.go:
-    - dynamicRuntime kubecontainer.DynamicRuntime
-    - klet.dynamicRuntime = runtime
-    - podCache kubecontainer.Cache
+  - pkg/kubelet/operations/
 
 - message: |
     kubelet: sync pods with added and removed containers
 
-    Give each kubelet component the view of the pod that it needs, either the allocated spec or
-    the running containers.
+    Each start, stop and deletion of a container is an operation of the pod worker. After a pod's
+    first addition or removal, its sync no longer waits for these operations. A container starts
+    only if the pod's total then fits its allocation. Removed containers are retained with their
+    logs.
   files:
   - cmd/kubelet/
   - pkg/kubelet/
   - pkg/volume/
+  changes:
+    pkg/kubelet/container/helpers.go:
+    - IsDynamicPod(types.UID) bool
 
 - message: |
-    kubelet: reduce container runtime and API server calls
+    kubelet: reduce the start latency of added containers
 
-    Reduce the start latency and the overhead of added containers. No other commit depends on
-    this optimization.
+    No other commit depends on this optimization.
   files:
   - pkg/kubelet/config/
   - pkg/kubelet/kuberuntime/kuberuntime_container_statuses
-  - pkg/kubelet/kuberuntime/kuberuntime_image.go.patch
-  - pkg/kubelet/kuberuntime/kuberuntime_image_users
   - pkg/kubelet/pleg/
-  - pkg/kubelet/status/status_writes
   changes:
     pkg/kubelet/kuberuntime/kuberuntime_container.go:
     - m.containerStatuses(
-    - m.getImageUserByRef(
-    - m.knownStatuses.
-    pkg/kubelet/kuberuntime/kuberuntime_manager.go:
-    - imageUsers imageUsers
-    - knownStatuses knownStatuses
-    pkg/kubelet/status/status_manager.go:
-    - writtenPods
-    - m.latestStatus(
-    - m.isHeldBack(
-    - m.forgetWritten(
-    - m.rememberWritten(
-    - m.getPod(
 
 - message: |
     controllers: ignore removed containers

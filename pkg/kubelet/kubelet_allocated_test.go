@@ -146,7 +146,7 @@ func TestChangesWhileTheKubeletWasDownAreAllocated(t *testing.T) {
 			kl.sourcesReady = config.NewSourcesReady(func(seen sets.Set[string]) bool {
 				return seen.HasAll(kubetypes.FileSource, kubetypes.ApiserverSource)
 			})
-			kl.allocationManager = allocation.NewInMemoryManager(tCtx.Logger(), kl.statusManager, kl.syncAllocatedPod, kl.GetActivePods,
+			kl.allocationManager = allocation.NewInMemoryManager(tCtx.Logger(), kl.statusManager, kl.syncPodNow, kl.GetActivePods,
 				kl.getAllocatablePodByUID, kl.sourcesReady, kl.recorder)
 			pod := podOfContainers("main")
 			pod.Spec.Containers[0].Resources = cpuRequest("1")

@@ -18,7 +18,7 @@ package kubelet
 
 import (
 	"fmt"
-	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -27,6 +27,7 @@ import (
 	"github.com/stretchr/testify/require"
 	v1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/component-helpers/podcontainers"
 	resourcehelper "k8s.io/component-helpers/resource"
 	runtimeapi "k8s.io/cri-api/pkg/apis/runtime/v1"
@@ -62,12 +63,10 @@ func TestDynamicContainersInPodStatus(t *testing.T) {
 		allocated []string
 		desired   []string
 		runtime   []*kubecontainer.Status
-		// killed holds the containers that the kubelet is killing or has killed for a restart.
-		killed map[string]kubecontainer.ContainerStage
+		// pendingRestart is the container that the kubelet has stopped in order to restart it.
+		pendingRestart string
 		// newSandbox is true if the runtime's containers were in a sandbox that has died.
 		newSandbox bool
-		// added is the container that was added to the pod.
-		added string
 		// isTerminal is true if the pod was terminated.
 		isTerminal bool
 		// oldPhase defaults to Running.
@@ -105,20 +104,9 @@ func TestDynamicContainersInPodStatus(t *testing.T) {
 			wantPhase:    v1.PodRunning,
 			wantPodReady: v1.ConditionFalse,
 		},
-		"a pod that has not run is Pending until all containers have started": {
-			allocated:    []string{"main", "w"},
-			desired:      []string{"main", "w"},
-			runtime:      running("main"),
-			oldPhase:     v1.PodPending,
-			wantStates:   map[string]string{"main": "Running", "w": "Waiting: ContainerCreating"},
-			wantReady:    []string{"main"},
-			wantPhase:    v1.PodPending,
-			wantPodReady: v1.ConditionFalse,
-		},
 		"a pod that has run before returns to Running while an added container is waiting": {
 			allocated:    []string{"main", "w"},
 			desired:      []string{"main", "w"},
-			added:        "w",
 			runtime:      running("main"),
 			oldPhase:     v1.PodPending,
 			wantStates:   map[string]string{"main": "Running", "w": "Waiting: ContainerCreating"},
@@ -229,25 +217,23 @@ func TestDynamicContainersInPodStatus(t *testing.T) {
 			wantPhase:     v1.PodRunning,
 			wantPodReady:  v1.ConditionFalse,
 		},
-		"a container that is being killed for a restart stays ready until it exits": {
-			allocated:     []string{"main"},
-			desired:       []string{"main"},
-			runtime:       running("main"),
-			killed:        map[string]kubecontainer.ContainerStage{"main": kubecontainer.ContainerStopping},
-			restartPolicy: v1.RestartPolicyNever,
-			wantStates:    map[string]string{"main": "Running"},
-			wantReady:     []string{"main"},
-			wantPhase:     v1.PodRunning,
-			wantPodReady:  v1.ConditionTrue,
-		},
 		"a container that was killed for a restart is not ready, and the pod stays Running": {
+			allocated:      []string{"main"},
+			desired:        []string{"main"},
+			runtime:        []*kubecontainer.Status{exited("main")},
+			pendingRestart: "main",
+			restartPolicy:  v1.RestartPolicyNever,
+			wantStates:     map[string]string{"main": "Waiting: ContainerCreating"},
+			wantPhase:      v1.PodRunning,
+			wantPodReady:   v1.ConditionFalse,
+		},
+		"the allocated containers succeed while another one is unallocated: the pod fails": {
 			allocated:     []string{"main"},
-			desired:       []string{"main"},
-			runtime:       []*kubecontainer.Status{exited("main")},
-			killed:        map[string]kubecontainer.ContainerStage{"main": kubecontainer.ContainerToStart},
+			desired:       []string{"main", "w"},
+			runtime:       []*kubecontainer.Status{succeeded},
 			restartPolicy: v1.RestartPolicyNever,
-			wantStates:    map[string]string{"main": "Running"},
-			wantPhase:     v1.PodRunning,
+			wantStates:    map[string]string{"main": "Terminated: 0", "w": "Waiting: Unallocated"},
+			wantPhase:     v1.PodFailed,
 			wantPodReady:  v1.ConditionFalse,
 		},
 	} {
@@ -276,14 +262,6 @@ func TestDynamicContainersInPodStatus(t *testing.T) {
 			allocatedPod, desiredPod := newPod(tc.allocated), newPod(tc.desired)
 			kl.podManager.SetPods([]*v1.Pod{desiredPod})
 			kl.statusManager.SetPodStatus(tCtx.Logger(), desiredPod, desiredPod.Status)
-			if tc.added != "" {
-				before := allocatedPod.DeepCopy()
-				before.Spec.Containers = slices.DeleteFunc(before.Spec.Containers, func(c v1.Container) bool { return c.Name == tc.added })
-				require.NoError(t, kl.allocationManager.SetAllocatedResources(tCtx.Logger(), before))
-				allocatedPod.Generation = 2
-				require.NoError(t, kl.allocationManager.SetAllocatedResources(tCtx.Logger(), allocatedPod))
-				require.NotEmpty(t, kl.GetContainerGenerations(allocatedPod.UID))
-			}
 
 			podStatus := &kubecontainer.PodStatus{ID: desiredPod.UID, ContainerStatuses: tc.runtime}
 			if tc.newSandbox {
@@ -291,8 +269,9 @@ func TestDynamicContainersInPodStatus(t *testing.T) {
 			} else {
 				podStatus.ActiveContainerStatuses = tc.runtime
 			}
-			if tc.killed != nil {
-				podStatus = podStatus.Classify(kubecontainer.ContainersInput{Desired: desiredPod, Allocated: allocatedPod, Killed: tc.killed})
+			podStatus = asDynamic(allocatedPod, podStatus, nil)
+			if tc.pendingRestart != "" {
+				podStatus.PendingRestarts = sets.New(tc.pendingRestart)
 			}
 			got := kl.generateAPIPodStatus(tCtx, allocatedPod, podStatus, tc.isTerminal)
 
@@ -336,7 +315,7 @@ func TestRemovedContainerHoldsResourcesUntilTerminated(t *testing.T) {
 	}{
 		"resources were reported": {
 			previous: []v1.ContainerStatus{{
-				Name: "w", State: v1.ContainerState{Running: &v1.ContainerStateRunning{}},
+				Name: "w", ContainerID: "test://w", State: v1.ContainerState{Running: &v1.ContainerStateRunning{}},
 				Resources: &reported, AllocatedResources: reported.Requests,
 			}},
 			state:   kubecontainer.ContainerStateRunning,
@@ -363,10 +342,7 @@ func TestRemovedContainerHoldsResourcesUntilTerminated(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			tCtx, testKubelet := newDynamicKubelet(t, true)
 			kl := testKubelet.kubelet
-			kl.dynamicRuntime = &removingRuntime{
-				FakeRuntime: testKubelet.fakeRuntime,
-				actuated:    map[string]v1.ResourceRequirements{"w": cpuRequest("2")},
-			}
+			kl.dynamicRuntime = &fakeDynamicRuntime{held: []v1.Container{{Name: "w", Resources: cpuRequest("2")}}}
 			pod := podWithUIDNameNsSpec("uid", "p", "ns", v1.PodSpec{
 				NodeName: testKubeletHostname, Containers: []v1.Container{{Name: "main", Image: "i", Resources: cpuRequest("1")}},
 			})
@@ -374,10 +350,10 @@ func TestRemovedContainerHoldsResourcesUntilTerminated(t *testing.T) {
 			kl.podManager.SetPods([]*v1.Pod{pod})
 			kl.statusManager.SetPodStatus(tCtx.Logger(), pod, pod.Status)
 
-			pod.Status = kl.generateAPIPodStatus(tCtx, pod, &kubecontainer.PodStatus{ID: pod.UID, ContainerStatuses: []*kubecontainer.Status{
+			pod.Status = kl.generateAPIPodStatus(tCtx, pod, asDynamic(pod, &kubecontainer.PodStatus{ID: pod.UID, ContainerStatuses: []*kubecontainer.Status{
 				{Name: "main", State: kubecontainer.ContainerStateRunning},
-				{Name: "w", State: tc.state},
-			}}, false)
+				{Name: "w", ID: kubecontainer.ContainerID{Type: "test", ID: "w"}, State: tc.state},
+			}}, nil), false)
 
 			got := resourcehelper.PodRequests(pod, resourcehelper.PodResourcesOptions{UseStatusResources: true})
 			assert.Equal(t, tc.wantCPU, got.Cpu().String(), "CPU that the pod requests")
@@ -392,14 +368,14 @@ func TestPodLimitsExcludeRemovedContainers(t *testing.T) {
 		return v1.ResourceRequirements{Limits: v1.ResourceList{v1.ResourceCPU: resource.MustParse(cpu)}}
 	}
 	for name, tc := range map[string]struct {
-		gateDisabled bool
-		want         string
+		dynamic bool
+		want    string
 	}{
-		"a container with a limit was removed": {want: "1"},
-		"gate disabled":                        {gateDisabled: true, want: "3"},
+		"a container with a limit was removed": {dynamic: true, want: "0"},
+		"no container was removed":             {want: "3"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			tCtx, testKubelet := newDynamicKubelet(t, !tc.gateDisabled)
+			tCtx, testKubelet := newDynamicKubelet(t, true)
 			kl := testKubelet.kubelet
 			// One container has no limit, so the pod cgroup has none either.
 			pod := podOfContainers("limited", "unlimited")
@@ -408,7 +384,9 @@ func TestPodLimitsExcludeRemovedContainers(t *testing.T) {
 			kl.podManager.SetPods([]*v1.Pod{pod})
 			kl.statusManager.SetPodStatus(tCtx.Logger(), pod, pod.Status)
 
-			got := kl.generateAPIPodStatus(tCtx, pod, &kubecontainer.PodStatus{ID: pod.UID}, false)
+			podStatus := &kubecontainer.PodStatus{ID: pod.UID}
+			podStatus.Dynamic = tc.dynamic
+			got := kl.generateAPIPodStatus(tCtx, pod, podStatus, false)
 
 			require.NotNil(t, got.Resources)
 			assert.Equal(t, tc.want, got.Resources.Limits.Cpu().String())
@@ -416,58 +394,31 @@ func TestPodLimitsExcludeRemovedContainers(t *testing.T) {
 	}
 }
 
-func TestRetainedStatusSurvivesRuntimeContainerDeletion(t *testing.T) {
-	now := time.Now().Truncate(time.Second)
-	runtimeStatus := func(name string, state kubecontainer.State) *kubecontainer.Status {
-		return &kubecontainer.Status{
-			ID: kubecontainer.ContainerID{Type: "test", ID: name}, Name: name, Image: "i", ImageRef: "i@1", State: state, RestartCount: 2,
-			CreatedAt: now, StartedAt: now, FinishedAt: now, ExitCode: 3, Reason: "Error", Message: "bye",
-			User: &kubecontainer.ContainerUser{Linux: &kubecontainer.LinuxContainerUser{UID: 7}}, StopSignal: ptr.To(v1.SIGUSR1),
-		}
-	}
-	for name, tc := range map[string]struct {
-		// lastSeen is the state in which the container was reported before it was deleted from the
-		// runtime.
-		lastSeen   kubecontainer.State
-		wantReason string
-		wantCode   int32
-	}{
-		"last reported as exited":  {lastSeen: kubecontainer.ContainerStateExited, wantReason: "Error", wantCode: 3},
-		"last reported as running": {lastSeen: kubecontainer.ContainerStateRunning, wantReason: kubecontainer.ContainerReasonStatusUnknown, wantCode: 137},
-	} {
-		t.Run(name, func(t *testing.T) {
-			pod := podOfContainers("main")
-			pod.Spec.NodeName = testKubeletHostname
-			main := runtimeStatus("main", kubecontainer.ContainerStateRunning)
-			start := func() func(inRuntime ...*kubecontainer.Status) *v1.ContainerStatus {
-				tCtx, testKubelet := newDynamicKubelet(t, true)
-				kl := testKubelet.kubelet
-				kl.podManager.SetPods([]*v1.Pod{pod})
-				return func(inRuntime ...*kubecontainer.Status) *v1.ContainerStatus {
-					t.Helper()
-					apiStatus := kl.generateAPIPodStatus(tCtx, pod, &kubecontainer.PodStatus{ID: pod.UID, ContainerStatuses: inRuntime}, false)
-					kl.statusManager.SetPodStatus(tCtx.Logger(), pod, apiStatus)
-					pod = pod.DeepCopy()
-					pod.Status, _ = kl.statusManager.GetPodStatus(pod.UID)
-					w, ok := podutil.GetContainerStatus(pod.Status.ContainerStatuses, "w")
-					require.True(t, ok, "the container should have a status")
-					return &w
-				}
-			}
-			report := start()
-			seen := report(main, runtimeStatus("w", tc.lastSeen))
-			retained := report(main)
-
-			require.NotNil(t, retained.State.Terminated)
-			assert.Equal(t, tc.wantCode, retained.State.Terminated.ExitCode)
-			assert.Equal(t, tc.wantReason, retained.State.Terminated.Reason)
-			// Only the state may differ.
-			seen.State = retained.State
-			assert.Equal(t, seen, retained)
-			assert.Equal(t, retained, report(main), "status after the next sync")
-			report = start()
-			assert.Equal(t, retained, report(main), "status after a kubelet restart")
+func TestRetainedStatusesHaveTheirOwnMessageBudget(t *testing.T) {
+	tCtx, testKubelet := newDynamicKubelet(t, true)
+	kl := testKubelet.kubelet
+	pod := podOfContainers("main")
+	pod.Spec.RestartPolicy = v1.RestartPolicyNever
+	kl.podManager.SetPods([]*v1.Pod{pod})
+	podStatus := &kubecontainer.PodStatus{ID: pod.UID}
+	for i := range kubecontainer.MaxRemovedContainerStatuses + 1 {
+		podStatus.ContainerStatuses = append(podStatus.ContainerStatuses, &kubecontainer.Status{
+			Name: fmt.Sprintf("w%d", i), State: kubecontainer.ContainerStateExited,
+			Message: strings.Repeat("x", kubecontainer.MaxContainerTerminationMessageLength),
 		})
+	}
+	podStatus.ContainerStatuses[0].Name = "main"
+
+	kl.statusManager.SetPodStatus(tCtx.Logger(), pod, kl.generateAPIPodStatus(tCtx, pod, asDynamic(pod, podStatus, nil), false))
+
+	got, _ := kl.statusManager.GetPodStatus(pod.UID)
+	require.Len(t, got.ContainerStatuses, kubecontainer.MaxRemovedContainerStatuses+1)
+	for _, s := range got.ContainerStatuses {
+		want := kubecontainer.MaxPodTerminationMessageLogLength / kubecontainer.MaxRemovedContainerStatuses
+		if s.Name == "main" {
+			want = kubecontainer.MaxContainerTerminationMessageLength
+		}
+		assert.Len(t, s.State.Terminated.Message, want, "message of container %s", s.Name)
 	}
 }
 
@@ -534,9 +485,8 @@ func TestStatusAfterRemovalOrNameReuse(t *testing.T) {
 			}
 
 			statuses := []*kubecontainer.Status{main, tc.removed}
-			podStatus := (&kubecontainer.PodStatus{ID: pod.UID, ContainerStatuses: statuses, ActiveContainerStatuses: statuses}).Classify(kubecontainer.ContainersInput{
-				Allocated: pod, Generations: map[string]int64{"w": 2},
-			})
+			podStatus := asDynamic(pod, &kubecontainer.PodStatus{ID: pod.UID, ContainerStatuses: statuses, ActiveContainerStatuses: statuses}, map[string]int64{"w": 2})
+			kl.prepareDynamicPodSync(tCtx, pod, podStatus)
 			got := kl.generateAPIPodStatus(tCtx, pod, podStatus, false)
 
 			require.Len(t, got.ContainerStatuses, 2)

@@ -18,14 +18,14 @@ package kubelet
 
 import (
 	"context"
+	"slices"
 	"testing"
 
 	v1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
-	"k8s.io/apimachinery/pkg/types"
 	featurestesting "k8s.io/kubernetes/pkg/features/testing"
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
-	containertest "k8s.io/kubernetes/pkg/kubelet/container/testing"
+	"k8s.io/kubernetes/pkg/kubelet/operations"
 	"k8s.io/kubernetes/test/utils/ktesting"
 )
 
@@ -46,14 +46,6 @@ func containerNames(pod *v1.Pod) []string {
 	return names
 }
 
-// statusCache returns the same status for every pod.
-type statusCache struct {
-	kubecontainer.Cache
-	status *kubecontainer.PodStatus
-}
-
-func (c *statusCache) Get(types.UID) (*kubecontainer.PodStatus, error) { return c.status, nil }
-
 // statusOfMain returns a pod status with one running container named "main".
 func statusOfMain() *kubecontainer.PodStatus {
 	statuses := []*kubecontainer.Status{{Name: "main", State: kubecontainer.ContainerStateRunning}}
@@ -68,6 +60,7 @@ func newDynamicKubelet(t *testing.T, enabled bool) (ktesting.TContext, *TestKube
 	tCtx := ktesting.Init(t)
 	testKubelet := newTestKubelet(t, false /* controllerAttachDetachEnabled */)
 	t.Cleanup(testKubelet.Cleanup)
+	testKubelet.kubelet.dynamicRuntime = &fakeDynamicRuntime{}
 	return tCtx, testKubelet
 }
 
@@ -75,26 +68,22 @@ func cpuRequest(cpu string) v1.ResourceRequirements {
 	return v1.ResourceRequirements{Requests: v1.ResourceList{v1.ResourceCPU: resource.MustParse(cpu)}}
 }
 
-// removingRuntime records the removed containers that the kubelet kills and deletes.
-type removingRuntime struct {
-	*containertest.FakeRuntime
-	killed, deleted []string
-	actuated        map[string]v1.ResourceRequirements
+// asDynamic returns the status that the pod worker passes to the sync of a dynamic pod.
+func asDynamic(pod *v1.Pod, podStatus *kubecontainer.PodStatus, added map[string]int64) *kubecontainer.PodStatus {
+	ops := operations.NewTracker[*kubecontainer.ContainerOperation](func() {})
+	ops.Detach()
+	return podStatus.WithAllocation(pod, added, ops)
 }
 
-func (r *removingRuntime) KillRemovedContainers(_ context.Context, _ *v1.Pod, podStatus *kubecontainer.PodStatus) {
-	for _, c := range podStatus.Containers.In(kubecontainer.ContainerRemoving) {
-		r.killed = append(r.killed, c.Name)
-	}
+// fakeDynamicRuntime reports the same held resources for every pod.
+type fakeDynamicRuntime struct {
+	kubecontainer.DynamicRuntime
+	held []v1.Container
 }
 
-func (r *removingRuntime) DeleteRemovedContainers(_ context.Context, _ *v1.Pod, podStatus *kubecontainer.PodStatus) {
-	for _, c := range podStatus.Containers.In(kubecontainer.ContainerExpired) {
-		r.deleted = append(r.deleted, c.Name)
-	}
+func (r *fakeDynamicRuntime) PreparePodSync(context.Context, *v1.Pod, *kubecontainer.PodStatus, *v1.PodStatus) {
 }
 
-func (r *removingRuntime) GetActuatedResources(_ types.UID, containerName string) (v1.ResourceRequirements, bool) {
-	resources, ok := r.actuated[containerName]
-	return resources, ok
+func (r *fakeDynamicRuntime) GetHeldResources(*v1.Pod) v1.PodSpec {
+	return v1.PodSpec{Containers: slices.Clone(r.held)}
 }

@@ -18,12 +18,13 @@ package kubelet
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 
 	v1 "k8s.io/api/core/v1"
-	utilerrors "k8s.io/apimachinery/pkg/util/errors"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/klog/v2"
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
@@ -31,50 +32,53 @@ import (
 	"k8s.io/mount-utils"
 )
 
-// syncRemovedContainers starts terminating the pod's removed containers, and starts deleting the
-// exited ones whose statuses are not retained. It does not wait for either operation. SyncPod calls
-// it before any step that can block, such as waiting for volumes or the network. See KEP-5972,
-// "Container Termination".
-func (kl *Kubelet) syncRemovedContainers(ctx context.Context, pod *v1.Pod, podStatus *kubecontainer.PodStatus) {
-	if !kubecontainer.AllocatesPodSpec(pod) {
-		return
+// GetRetainedContainers implements kubecontainer.RuntimeHelper.
+func (kl *Kubelet) GetRetainedContainers(podUID types.UID) []*kubecontainer.Status {
+	pod, ok := kl.podManager.GetPodByUID(podUID)
+	podStatus, err := kl.podCache.Get(podUID)
+	if !ok || err != nil || !kubecontainer.AllocatesPodSpec(pod) {
+		return nil
 	}
-	kl.dynamicRuntime.KillRemovedContainers(ctx, pod, podStatus)
-	for _, name := range kl.orphanedContainerDirs(pod, podStatus) {
-		if err := kl.removeContainerDirs(pod, name); err != nil {
-			klog.FromContext(ctx).Error(err, "Failed to remove the directories of a removed container",
-				"pod", klog.KObj(pod), "containerName", name)
-		}
-	}
-	kl.dynamicRuntime.DeleteRemovedContainers(ctx, pod, podStatus)
+	pod, added, _ := kl.allocationManager.GetDynamicAllocation(kl.asAllocated(pod))
+	return podStatus.WithAllocation(pod, added, nil).RetainedStatuses(pod)
 }
 
-// orphanedContainerDirs returns the names of the containers that have a directory under the pod
-// directory but are not in the spec, terminating or retained. This includes containers that failed
-// before the runtime created them.
-func (kl *Kubelet) orphanedContainerDirs(pod *v1.Pod, podStatus *kubecontainer.PodStatus) []string {
+// deleteUnretainedContainers deletes the removed containers of a terminated pod that have no
+// status.
+func (kl *Kubelet) deleteUnretainedContainers(ctx context.Context, pod *v1.Pod, podStatus *kubecontainer.PodStatus) {
+	for _, status := range podStatus.UnretainedStatuses(pod) {
+		if err := kl.containerRuntime.DeleteContainer(ctx, status.ID); err != nil {
+			klog.FromContext(ctx).V(2).Info("Failed to delete removed container", "pod", klog.KObj(pod), "containerName", status.Name, "err", err)
+		}
+	}
+}
+
+// removeOrphanedContainerDirs cleans up after the removed containers that the runtime no longer
+// has. This includes containers that failed before the runtime created them.
+func (kl *Kubelet) removeOrphanedContainerDirs(logger klog.Logger, pod *v1.Pod, podStatus *kubecontainer.PodStatus) {
 	names := sets.New[string]()
 	for _, pattern := range []string{kl.getPodContainerDir(pod.UID, "*"), filepath.Join(kl.getPodVolumeSubpathsDir(pod.UID), "*", "*")} {
 		// Glob fails only for a malformed pattern.
 		paths, _ := filepath.Glob(pattern)
 		for _, path := range paths {
-			name := filepath.Base(path)
-			if !podStatus.Containers.Has(name, kubecontainer.ContainerRemoving, kubecontainer.ContainerRemoved) && kubecontainer.GetContainerSpec(pod, name) == nil {
-				names.Insert(name)
-			}
+			names.Insert(filepath.Base(path))
 		}
 	}
-	return sets.List(names)
+	for name := range names {
+		if kubecontainer.GetContainerSpec(pod, name) != nil || podStatus.HasRemovedContainer(name) || podStatus.HasOperation(name) {
+			continue
+		}
+		if err := kl.removeContainerDirs(pod, name); err != nil {
+			logger.Error(err, "Failed to remove the directories of a removed container", "pod", klog.KObj(pod), "containerName", name)
+		}
+	}
 }
 
 // removeContainerDirs unmounts the container's volume subpaths and deletes its directories.
-func (kl *Kubelet) removeContainerDirs(pod *v1.Pod, containerName string) error {
-	// The runtime manager deletes the log directory together with the logs. If the container was never
-	// created, an empty directory remains.
-	_ = os.Remove(kuberuntime.BuildContainerLogsDirectory(kl.podLogsDirectory, pod.Namespace, pod.Name, pod.UID, containerName))
+func (kl *Kubelet) removeContainerDirs(pod *v1.Pod, name string) error {
 	// The layout matches subpath.CleanSubPaths:
 	// <pod>/volume-subpaths/<volume>/<container>/<mount index>
-	subPaths, err := filepath.Glob(filepath.Join(kl.getPodVolumeSubpathsDir(pod.UID), "*", containerName, "*"))
+	subPaths, err := filepath.Glob(filepath.Join(kl.getPodVolumeSubpathsDir(pod.UID), "*", name, "*"))
 	if err != nil {
 		return err
 	}
@@ -87,7 +91,8 @@ func (kl *Kubelet) removeContainerDirs(pod *v1.Pod, containerName string) error 
 		// This succeeds only after the container's last subpath is gone.
 		_ = os.Remove(filepath.Dir(subPath))
 	}
-	return utilerrors.NewAggregate(append(errs, os.RemoveAll(kl.getPodContainerDir(pod.UID, containerName))))
+	logsDir := kuberuntime.BuildContainerLogsDirectory(kl.podLogsDirectory, pod.Namespace, pod.Name, pod.UID, name)
+	return errors.Join(append(errs, os.RemoveAll(logsDir), os.RemoveAll(kl.getPodContainerDir(pod.UID, name)))...)
 }
 
 // removedContainerTTY returns true if the removed container has a TTY.

@@ -18,7 +18,6 @@ package kubelet
 
 import (
 	"context"
-	"errors"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -37,36 +36,15 @@ import (
 	"k8s.io/mount-utils"
 )
 
-func TestRemovalDoesNotWaitForTheNetwork(t *testing.T) {
+func TestRemoveOrphanedContainerDirs(t *testing.T) {
 	tCtx, testKubelet := newDynamicKubelet(t, true)
 	kl := testKubelet.kubelet
-	runtime := &removingRuntime{FakeRuntime: testKubelet.fakeRuntime}
-	kl.dynamicRuntime = runtime
-	kl.runtimeState.setNetworkState(errors.New("no CNI"))
-	pod := podWithUIDNameNsSpec("uid", "p", "ns", v1.PodSpec{NodeName: testKubeletHostname, Containers: []v1.Container{{Name: "main", Image: "i"}}})
-	kl.podManager.SetPods([]*v1.Pod{pod})
-
-	_, _, err := kl.SyncPod(tCtx, kubetypes.SyncPodUpdate, pod, nil, &kubecontainer.PodStatus{ContainerStatuses: []*kubecontainer.Status{
-		{Name: "main", State: kubecontainer.ContainerStateRunning},
-		{Name: "w", State: kubecontainer.ContainerStateRunning},
-		{Name: "created", State: kubecontainer.ContainerStateCreated},
-	}})
-
-	require.ErrorContains(t, err, NetworkNotReadyErrorMsg, "the sync should stop at the network check")
-	assert.Equal(t, []string{"w"}, runtime.killed, "killed")
-	assert.Equal(t, []string{"created"}, runtime.deleted, "deleted")
-}
-
-func TestDirectoriesOfUnretainedContainersAreRemoved(t *testing.T) {
-	tCtx, testKubelet := newDynamicKubelet(t, true)
-	kl := testKubelet.kubelet
-	kl.dynamicRuntime = &removingRuntime{FakeRuntime: testKubelet.fakeRuntime}
 	kl.podLogsDirectory = t.TempDir()
 	pod := podWithUIDNameNsSpec("uid", "p", "ns", v1.PodSpec{Containers: []v1.Container{{Name: "main"}}})
 	subPaths := kl.getPodVolumeSubpathsDir(pod.UID)
 	var dirs []string
 	var mounts []mount.MountPoint
-	for _, name := range []string{"main", "dropped", "retained", "never-created", "without-mounts"} {
+	for _, name := range []string{"main", "deleted", "retained", "never-created", "without-mounts"} {
 		dir := kl.getPodContainerDir(pod.UID, name)
 		if name == "without-mounts" {
 			dir = filepath.Join(subPaths, "volume", name)
@@ -84,9 +62,9 @@ func TestDirectoriesOfUnretainedContainersAreRemoved(t *testing.T) {
 	mounter := mount.NewFakeMounter(mounts)
 	kl.mounter = mounter
 
-	kl.syncRemovedContainers(tCtx, pod, kl.classifyContainers(pod, &kubecontainer.PodStatus{ContainerStatuses: []*kubecontainer.Status{
-		{Name: "retained", State: kubecontainer.ContainerStateExited}, {Name: "dropped", State: kubecontainer.ContainerStateCreated},
-	}}))
+	kl.removeOrphanedContainerDirs(tCtx.Logger(), pod, asDynamic(pod, &kubecontainer.PodStatus{ContainerStatuses: []*kubecontainer.Status{
+		{Name: "retained", State: kubecontainer.ContainerStateExited},
+	}}, nil))
 
 	var left []string
 	for _, dir := range dirs {
@@ -97,14 +75,14 @@ func TestDirectoriesOfUnretainedContainersAreRemoved(t *testing.T) {
 	if diff := cmp.Diff([]string{dirs[0], dirs[1], dirs[4], dirs[5]}, left); diff != "" {
 		t.Errorf("directories (-want +got):\n%s", diff)
 	}
-	assert.NoDirExists(t, filepath.Join(subPaths, "volume", "dropped"))
+	assert.NoDirExists(t, filepath.Join(subPaths, "volume", "deleted"))
 	assert.NoDirExists(t, logDir)
 	assert.Len(t, mounter.MountPoints, 2, "mounts")
 }
 
 // attachingRuntime records the tty and stderr arguments of GetAttach.
 type attachingRuntime struct {
-	*removingRuntime
+	*containertest.FakeRuntime
 	tty, stderr bool
 }
 
@@ -134,7 +112,7 @@ func TestAttachToTerminatingContainer(t *testing.T) {
 		ID: pod.UID, Name: pod.Name, Namespace: pod.Namespace,
 		Containers: []*kubecontainer.Container{{Name: "w", ID: kubecontainer.ContainerID{Type: "test", ID: "w"}}},
 	}}}
-	runtime := &attachingRuntime{removingRuntime: &removingRuntime{FakeRuntime: testKubelet.fakeRuntime}}
+	runtime := &attachingRuntime{FakeRuntime: testKubelet.fakeRuntime}
 	kl.containerRuntime, kl.streamingRuntime = runtime, runtime
 
 	_, err := kl.GetAttach(tCtx, kubecontainer.GetPodFullName(pod), pod.UID, "w", remotecommandserver.Options{Stderr: true})
@@ -150,8 +128,8 @@ func TestAttachToTerminatingContainer(t *testing.T) {
 func TestRemovedContainerWithGateDisabled(t *testing.T) {
 	tCtx, testKubelet := newDynamicKubelet(t, false)
 	kl := testKubelet.kubelet
-	runtime := &attachingRuntime{removingRuntime: &removingRuntime{FakeRuntime: testKubelet.fakeRuntime}}
-	kl.dynamicRuntime, kl.containerRuntime, kl.streamingRuntime = runtime, runtime, runtime
+	runtime := &attachingRuntime{FakeRuntime: testKubelet.fakeRuntime}
+	kl.containerRuntime, kl.streamingRuntime = runtime, runtime
 	pod := podOfContainers("main")
 	pod.Spec.NodeName, pod.Spec.HostNetwork = testKubeletHostname, true
 	pod.Status.ContainerStatuses = []v1.ContainerStatus{
@@ -170,11 +148,8 @@ func TestRemovedContainerWithGateDisabled(t *testing.T) {
 	}}
 	dir := kl.getPodContainerDir(pod.UID, "stopped")
 	require.NoError(t, os.MkdirAll(dir, 0o750))
-	assert.Same(t, podStatus, kl.classifyContainers(pod, podStatus), "the status should be returned unchanged")
 	_, _, err := kl.SyncPod(tCtx, kubetypes.SyncPodUpdate, pod, nil, podStatus)
 	require.NoError(t, err)
-	assert.Empty(t, runtime.killed, "killed")
-	assert.Empty(t, runtime.deleted, "deleted")
 	assert.DirExists(t, dir)
 	status, _ := kl.statusManager.GetPodStatus(pod.UID)
 	require.Len(t, status.ContainerStatuses, 1)

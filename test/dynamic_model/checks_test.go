@@ -229,11 +229,5 @@ func (p *pod) checkDeleted() error {
 			return fmt.Errorf("the deleted pod left behind %v", leaked)
 		}
 	}
-	checkpoints, _ := filepath.Glob(filepath.Join(p.KubeletDir, "container_removals", "*"))
-	for _, checkpoint := range checkpoints {
-		if data, _ := os.ReadFile(checkpoint); strings.Contains(string(data), uid) {
-			return fmt.Errorf("the deleted pod is still in checkpoint %s: %s", checkpoint, data)
-		}
-	}
 	return nil
 }

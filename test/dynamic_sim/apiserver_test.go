@@ -231,7 +231,8 @@ func (c *apiClient) watchPods(pods map[string]*v1.Pod, events <-chan podEvent, s
 		pods[name] = pod.DeepCopy()
 	}
 	for subject := "list"; c.connection.Err() == nil; {
-		if c.serve(c.connection, "WatchPods", subject, func() error { return nil }) != nil {
+		// The next event can replace an allocation that the checker has not seen yet.
+		if c.serve(c.connection, "WatchPods", subject, func() error { c.w.checker.observeAllocations(); return nil }) != nil {
 			time.Sleep(time.Second)
 			continue
 		}

@@ -79,6 +79,8 @@ type podHistory struct {
 	mayBeTerminal bool
 	wasBlocked    bool
 	pullFailures  map[string]period
+	// lastPulls has the last pull of each image.
+	lastPulls map[string]period
 }
 
 type period struct {
@@ -102,6 +104,8 @@ type specHistory struct {
 	removed   bool
 	removedAt time.Time
 	attempts  []*attempt
+	// createFailedAt is when CreateContainer last failed. A failed restart increases the backoff.
+	createFailedAt time.Time
 }
 
 // attempt is the history of a runtime container.
@@ -114,12 +118,17 @@ type attempt struct {
 	startInterrupted bool
 	// stopBeganAt is the time of the first preStop or StopContainer call.
 	stopBeganAt time.Time
+	// resumableUntil is the time until which the kubelet may still resume a stop that was interrupted
+	// and is no longer needed.
+	resumableUntil time.Time
 	// staleAtStop is true if the stop began because of an image update or a resize.
 	staleAtStop  bool
 	preStopCalls int
 	// preStopInterrupted is true if the kubelet cannot know the result of the last preStop call.
 	preStopInterrupted bool
 	failedLiveness     bool
+	// stoppedAfterExit is true if the kubelet tried to stop the container before it saw the exit.
+	stoppedAfterExit bool
 	// terminalStatusSeen is true once the API server has shown the container as terminated.
 	terminalStatusSeen bool
 	deletedExternally  bool
@@ -310,7 +319,7 @@ func (k *checker) observeAllocation(p *podHistory, old, pod *v1.Pod) {
 func (k *checker) podChanged(name string, pod *v1.Pod) {
 	p := k.pods[name]
 	if p == nil {
-		p = &podHistory{name: name, specs: map[string]*specHistory{}, pullFailures: map[string]period{}, deferred: sets.New[string]()}
+		p = &podHistory{name: name, specs: map[string]*specHistory{}, pullFailures: map[string]period{}, lastPulls: map[string]period{}, deferred: sets.New[string]()}
 		p.pod, p.desired = pod, []*v1.Pod{pod}
 		k.pods[name] = p
 	}
@@ -399,7 +408,11 @@ func (k *checker) callBegan(c *call) {
 	if c.method == "RunPodSandbox" {
 		p.sandboxes++
 	}
-	if a := k.attempts[c.container]; a != nil && a.isRunning() && (c.method == preStop || c.method == "StopContainer") {
+	if a := k.attempts[c.container]; a != nil && (c.method == preStop || c.method == "StopContainer") {
+		if !a.isRunning() {
+			a.stoppedAfterExit = true
+			return
+		}
 		if a.stopBeganAt.IsZero() {
 			a.stopBeganAt, a.staleAtStop = time.Now(), a.isStale(a.spec.Container)
 			k.checkReasonToStop(p, a)
@@ -429,6 +442,12 @@ func (k *checker) callReturned(c *call, err error) {
 	if c.began.Before(k.evictionsUntil) && time.Since(c.began) > promptBound {
 		// An eviction waits for the sync that is in progress.
 		k.evictionsUntil = latest(k.evictionsUntil, time.Now().Add(recoveryBound))
+	}
+	if c.method == "PullImage" {
+		p.lastPulls[c.subject] = period{c.began, time.Now()}
+	}
+	if s := p.specs[c.subject]; s != nil && c.method == "CreateContainer" && err != nil {
+		s.createFailedAt = time.Now()
 	}
 	switch {
 	case c.method == "PullImage" && err != nil:

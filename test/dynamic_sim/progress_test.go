@@ -121,8 +121,7 @@ func (k *checker) expectPromptly(p *podHistory, rule, subject string, delay time
 	if o.blocker != nil {
 		message += fmt.Sprintf(", behind %s %s", o.blocker.method, o.blocker.subject)
 	}
-	// These situations have their own rules, so that a known violation in one of them does not hide
-	// delays at other times.
+	// These situations have their own rules, because their causes differ.
 	switch {
 	case o.since.Before(p.dynamicAt.Add(checkPeriod)) || o.blocker != nil && o.blocker.began.Before(p.dynamicAt):
 		rule = "G2/BlockedAtFirstUpdate"
@@ -232,13 +231,18 @@ func (k *checker) checkProgress(p *podHistory) {
 		}
 	}
 	k.expectRetentionLimit(p)
+	// In a dynamic pod, a container that the kubelet has stopped may restart regardless of its policy.
+	awaitsRestart := func(s *specHistory) bool {
+		last := s.last()
+		return p.isDynamic() && !s.removed && last != nil && last.hasExited() && !last.stopBeganAt.IsZero() && !last.terminalStatusSeen && k.mayDelayStart(p, s)
+	}
 	switch {
 	case !p.deletedAt.IsZero():
 		k.expectEventually(p, "Progress/DeletionLate", "the deletion of the pod")
 	case podutil.IsPodTerminal(p.pod) || k.mayBeEvicted(p):
 	case p.allocated() == nil:
 		k.expect(p, "Progress/AdmissionLate", "the admission of the pod", recoveryBound)
-	case p.isComplete() || p.pod.Spec.ActiveDeadlineSeconds != nil:
+	case p.isComplete() && !slices.ContainsFunc(specs, awaitsRestart) || p.pod.Spec.ActiveDeadlineSeconds != nil:
 		k.expectEventually(p, "Progress/TerminalPhaseLate", "a terminal phase")
 	case !k.isInitialized(p):
 		if !slices.ContainsFunc(specs, func(s *specHistory) bool { return p.inImageBackoff(s.Image) }) && time.Since(p.lastCallAt) > checkPeriod {
@@ -252,7 +256,7 @@ func (k *checker) checkProgress(p *podHistory) {
 			}
 		}
 		k.expectPodState(p, specs)
-	case !slices.ContainsFunc(specs, func(s *specHistory) bool { return p.needsStart(s) && k.mayDelayStart(p, s) }):
+	case !slices.ContainsFunc(specs, func(s *specHistory) bool { return p.needsStart(s) && k.mayDelayStart(p, s) || awaitsRestart(s) }):
 		k.expectEventually(p, "Progress/TerminalPhaseLate", "a terminal phase or a start")
 	}
 }
@@ -298,7 +302,8 @@ func (k *checker) expectRetentionLimit(p *podHistory) {
 			retained++
 		}
 	}
-	if retained > maxRetained {
+	// Kubernetes 1.37 can drop the last status updates of an evicted pod; see README.md.
+	if retained > maxRetained && !k.mayBeEvicted(p) {
 		k.expect(p, "Retention/TooManyStatuses", fmt.Sprintf("the removal of all but %d statuses", maxRetained), recoveryBound)
 	}
 	if len(left) > maxRetained {
@@ -381,7 +386,7 @@ func (k *checker) expectContainer(p *podHistory, s *specHistory) {
 			default:
 				expect(p, "G2/StartLate", fmt.Sprintf("attempt %d of %s", len(s.attempts)+1, s.Name), 0)
 			}
-		} else if status := p.status(last); (status == nil || status.State.Terminated == nil) && last.stopBeganAt.IsZero() && !last.startedAt.IsZero() {
+		} else if status := p.status(last); (status == nil || status.State.Terminated == nil) && last.stopBeganAt.IsZero() && !last.stoppedAfterExit && !last.startedAt.IsZero() {
 			expect(p, "G2/StatusLate", "the terminal status of "+last.id, 0)
 		}
 		return
@@ -398,6 +403,11 @@ func (k *checker) expectContainer(p *podHistory, s *specHistory) {
 		return
 	case current != desired && !resizeMayWait() && s.kind != podutil.EphemeralContainers:
 		expect(p, "G2/ResizeLate", fmt.Sprintf("the resize of %s from %v to %v", a.id, current, desired), 0)
+	}
+
+	if !a.stopBeganAt.IsZero() && !a.postStartFailed && time.Now().After(p.killDeadline(a)) && !k.mayBeTerminating(p) && !k.isRecovering() {
+		// The container has outlived an interrupted stop, so its next stop is a new one.
+		a.stopBeganAt, a.preStopCalls, a.resumableUntil = time.Time{}, 0, time.Now().Add(recoveryBound)
 	}
 
 	status := p.status(a)
@@ -448,9 +458,13 @@ func (p *podHistory) expectedLimits(a *attempt) limits {
 // have prevented it from starting the container again, regardless of the restart policy.
 func (k *checker) lostRestart(p *podHistory, s *specHistory) bool {
 	last := s.last()
-	interruptedAt := latest(k.disruptedUntil, k.kubeletStartedAt, p.sandboxLostAt)
-	for _, failures := range p.pullFailures {
-		interruptedAt = latest(interruptedAt, failures.last.Add(maxImageBackoff))
+	interruptedAt := p.sandboxLostAt
+	// Kubernetes 1.37 gives up on such a restart after any failure.
+	if !p.isDynamic() || last.stopBeganAt.Before(p.dynamicAt) {
+		interruptedAt = latest(interruptedAt, k.disruptedUntil, k.kubeletStartedAt)
+		for _, failures := range p.pullFailures {
+			interruptedAt = latest(interruptedAt, failures.last.Add(maxImageBackoff))
+		}
 	}
 	return last.staleAtStop && last.isStale(s.Container) && !last.postStartFailed && !last.failedLiveness && interruptedAt.Before(last.stopBeganAt)
 }
@@ -464,6 +478,9 @@ func (k *checker) mayDelayStart(p *podHistory, s *specHistory) bool {
 	}
 	if last := s.last(); last != nil && (len(s.attempts) > 1 || last.postStartFailed || last.startedAt.IsZero()) &&
 		time.Since(last.finishedAt) < maxRestartBackoff+syncBackoff {
+		return true
+	}
+	if s.last() != nil && time.Since(s.createFailedAt) < maxRestartBackoff+syncBackoff {
 		return true
 	}
 	return len(s.VolumeMounts) > 0 && s.VolumeMounts[0].Name == missingVolume ||

@@ -128,7 +128,9 @@ func (k *checker) checkStart(p *podHistory, a *attempt) {
 	policy := p.restartPolicy(a.spec)
 	completed := policy == v1.RestartPolicyNever ||
 		policy == v1.RestartPolicyOnFailure && previous.exitCode == 0 && previous.stopBeganAt.IsZero()
-	if completed && !p.wasStale(previous) && a.spec.kind == podutil.Containers {
+	// The kubelet may allocate an update after a force deletion, when pods/allocated no longer shows
+	// it.
+	if completed && !p.gone && !p.wasStale(previous) && a.spec.kind == podutil.Containers {
 		k.report(p.name, "Lifecycle/RanTwice", "%s started after %s, although its restart policy is %s", a.id, previous.id, policy)
 	}
 }
@@ -138,7 +140,7 @@ func (k *checker) checkWithinAllocation(p *podHistory, a *attempt, old limits) {
 	if p.isDynamic() && limitsOf(a.resources).cpuRequest > old.cpuRequest {
 		k.checkWithinNode(p, a)
 	}
-	if !p.isDynamic() || p.allocated().Spec.Resources != nil || a.spec.kind == podutil.InitContainers && !a.spec.isSidecar() {
+	if !p.isDynamic() || p.gone || p.allocated().Spec.Resources != nil || a.spec.kind == podutil.InitContainers && !a.spec.isSidecar() {
 		return
 	}
 	var running limits
@@ -147,15 +149,20 @@ func (k *checker) checkWithinAllocation(p *podHistory, a *attempt, old limits) {
 			running = running.plus(limitsOf(other.resources))
 		}
 	}
-	// The kubelet may have acted on a recent allocation that has these limits for the container.
+	// The kubelet may have acted on a recent allocation that has these limits for the container, and
+	// then on later allocations for other containers.
 	// Memory requests do not cross the CRI, but they are always half of the limits.
-	current := limitsOf(a.resources)
+	current, decidedAt := limitsOf(a.resources), time.Now()
+	if pull := p.lastPulls[a.image()]; time.Since(pull.last) < promptBound {
+		// A container holds its resources during its pull.
+		decidedAt = pull.first
+	}
 	for i, value := range current.values() {
-		allowed := totalLimits(p.allocated()).values()[i]
+		allowed, actedOn := totalLimits(p.allocated()).values()[i], false
 		for _, allocation := range p.allocations {
 			spec := findSpec(allocation.pod, a.script.name)
-			recent := time.Since(allocation.replacedAt) < promptBound || k.isRecovering()
-			if recent && spec != nil && limitsOfSpec(&spec.Resources).values()[i] == value {
+			recent := decidedAt.Sub(allocation.replacedAt) < promptBound || k.isRecovering()
+			if actedOn = actedOn || recent && spec != nil && limitsOfSpec(&spec.Resources).values()[i] == value; actedOn {
 				allowed = max(allowed, totalLimits(allocation.pod).values()[i])
 			}
 		}
@@ -201,7 +208,8 @@ func (k *checker) checkReasonToStop(p *podHistory, a *attempt) {
 func (k *checker) mustStopGracefully(p *podHistory, a *attempt) bool {
 	// If a call fails while the kubelet stops a whole pod, it stops the sandbox regardless.
 	stopsSandbox := k.isRecovering() && (k.mayBeTerminating(p) || !a.sandbox.isReady())
-	return p.isDynamic() && !p.gone && !k.mayBeEvicted(p) && !stopsSandbox
+	mayResume := !a.resumableUntil.IsZero() && a.stopBeganAt.Before(a.resumableUntil)
+	return p.isDynamic() && !p.gone && !k.mayBeEvicted(p) && !stopsSandbox && !mayResume
 }
 
 func (k *checker) checkPreStopOnce(p *podHistory, a *attempt) {
@@ -253,10 +261,12 @@ func (k *checker) checkKill(p *podHistory, a *attempt) {
 		return
 	}
 	k.checkPreStopRan(p, a)
-	deadline := p.killDeadline(a)
+	// The grace period of a sidecar includes its wait for the other containers. Only a deletion shows
+	// when that wait began.
+	deadline, waitedForOthers := p.killDeadline(a), a.spec.isSidecar() && (!a.sandbox.isReady() || p.deletedAt.IsZero() && k.mayBeTerminating(p))
 	if a.sigtermAt.IsZero() {
 		k.report(p.name, "G4/StopSignalSkipped", "%s was killed without its stop signal", a.id)
-	} else if time.Until(deadline) > graceRounding {
+	} else if time.Until(deadline) > graceRounding && !waitedForOthers {
 		k.report(p.name, "G4/GracePeriodShortened", "%s was killed %v before the end of its grace period", a.id, time.Until(deadline).Round(time.Second))
 	}
 }

@@ -48,8 +48,8 @@ const (
 	fixedSeeds = 250
 	// replays is how often a shrunk trace runs, to find out whether it is deterministic.
 	replays = 20
-	// knownViolations has a trace for each rule that the kubelet is known to violate.
-	knownViolations = "testdata/known-violations/*.yaml"
+	// regressions has the traces of bugs that are fixed.
+	regressions     = "testdata/regressions/*.yaml"
 	violationSource = "VIOLATION"
 )
 
@@ -61,8 +61,7 @@ type finding struct {
 	seeds     int
 }
 
-// TestSimulation runs random traces. It fails if one violates a rule that has no trace in
-// knownViolations.
+// TestSimulation runs random traces. It fails if one violates a rule.
 func TestSimulation(t *testing.T) {
 	if dir := os.Getenv(workerEnv); dir != "" {
 		serveRequests(t, dir)
@@ -72,58 +71,37 @@ func TestSimulation(t *testing.T) {
 		replayTrace(t, *replay)
 		return
 	}
-	known := readKnownViolations(t)
 	findings := search(t)
 	for _, rule := range slices.Sorted(maps.Keys(findings)) {
 		f := findings[rule]
-		label := "known"
-		if known[rule] == "" {
-			label = "NEW"
-		}
-		t.Logf("%-5s %-32s seeds: %4d, first: %d after %v", label, rule, f.seeds, f.firstSeed, f.foundIn.Round(100*time.Millisecond))
-	}
-	for _, rule := range slices.Sorted(maps.Keys(findings)) {
-		if known[rule] == "" {
-			t.Run(rule, func(t *testing.T) {
-				t.Parallel()
-				t.Errorf("seed %d: %s", findings[rule].firstSeed, findings[rule].message)
-				t.Logf("shrinking the trace for up to %v", shrinkTimeout)
-				t.Log(shrinkAndSave(rule, generate(findings[rule].firstSeed)))
-			})
-		}
-	}
-}
-
-// TestKnownViolations fails if a known violation no longer occurs.
-func TestKnownViolations(t *testing.T) {
-	var w worker
-	defer w.stop()
-	for rule, path := range readKnownViolations(t) {
+		t.Errorf("%-32s seeds: %4d, first: %d after %v: %s", rule, f.seeds, f.firstSeed, f.foundIn.Round(100*time.Millisecond), f.message)
 		t.Run(rule, func(t *testing.T) {
-			trace, err := readTrace(path)
-			if err != nil {
-				t.Fatal(err)
-			}
-			if _, violated := w.run(trace, options{}).violation(rule); !violated {
-				t.Errorf("%s no longer violates %s; if you fixed the bug, delete the file", path, rule)
-			}
+			t.Parallel()
+			t.Logf("shrinking the trace for up to %v", shrinkTimeout)
+			t.Error(shrinkAndSave(rule, generate(f.firstSeed)))
 		})
 	}
 }
 
-// readKnownViolations returns the paths of the traces by rule.
-func readKnownViolations(t *testing.T) map[string]string {
-	paths, err := filepath.Glob(knownViolations)
-	must(err)
-	known := map[string]string{}
-	for _, path := range paths {
-		trace, err := readTrace(path)
-		if err != nil {
-			t.Fatal(err)
-		}
-		known[trace.Violation] = path
+// TestRegressions fails if the trace of a fixed bug violates any rule.
+func TestRegressions(t *testing.T) {
+	paths, err := filepath.Glob(regressions)
+	if len(paths) == 0 {
+		t.Fatalf("no traces in %s: %v", regressions, err)
 	}
-	return known
+	var w worker
+	defer w.stop()
+	for _, path := range paths {
+		t.Run(filepath.Base(path), func(t *testing.T) {
+			trace, err := readTrace(path)
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, v := range w.run(trace, options{}).Violations {
+				t.Errorf("%s: %s", v.Rule, v.Message)
+			}
+		})
+	}
 }
 
 // search runs seeds on all CPUs, and returns the findings by rule.

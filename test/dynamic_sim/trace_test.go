@@ -38,7 +38,7 @@ import (
 
 // trace is the complete input of one simulation.
 type trace struct {
-	// Violation is the rule that a saved trace violates.
+	// Violation is the rule that the trace violated when it was saved.
 	Violation string `yaml:"violation,omitempty"`
 	// Seed determines the latency of each call, and thereby the order of concurrent calls.
 	Seed uint64 `yaml:"seed"`

@@ -80,6 +80,9 @@ func (m *manager) checkpointAllocation(logger klog.Logger, pod *v1.Pod) error {
 	if info.AllocatedSpec = allocatedSpec(pod); info.AllocatedSpec != nil {
 		current, _ := m.allocated.GetPodResourceInfo(pod.UID)
 		info.ContainerGenerations = kubecontainer.NextContainerGenerations(current.AllocatedSpec, current.ContainerGenerations, pod)
+		// The status identifies a removal if the checkpoint was lost.
+		info.Dynamic = current.Dynamic || len(podcontainers.Statuses(pod, podcontainers.Removing)) > 0 ||
+			current.AllocatedSpec != nil && addsOrRemovesContainers(&v1.Pod{Spec: *current.AllocatedSpec}, pod)
 	}
 	start := time.Now()
 	err := m.allocated.SetPodResourceInfo(logger, pod.UID, info)
@@ -304,21 +307,12 @@ func (m *manager) allocateUpdate(ctx context.Context, allocatedPod, pod *v1.Pod)
 		return false, err
 	}
 
-	diff := kubecontainer.DiffContainers(allocatedPod, pod)
-	m.latency.recordAllocation(pod.UID, containerNames(diff.Added), containerNames(diff.Removed))
-
+	m.observeAllocationLatency(pod.UID)
 	m.statusManager.ClearPodResizePendingCondition(pod.UID, metrics.DeferredResizeResolutionAccepted)
 	if resize {
 		m.reportAllocated(logger, allocatedPod, pod)
 	}
 	return true, nil
-}
-
-func containerNames(containers []*v1.Container) (names []string) {
-	for _, c := range containers {
-		names = append(names, c.Name)
-	}
-	return names
 }
 
 // infeasibleReasons maps the admission failure reasons that cannot change while the kubelet runs to
@@ -348,7 +342,7 @@ func (m *manager) canAllocateUpdate(ctx context.Context, allocatedPod, pod *v1.P
 	checkCapacity := needsCapacityAdmission(allocatedPod, pod)
 	attrs := &lifecycle.PodAdmitAttributes{Pod: pod, Operation: lifecycle.ResizeOperation, AllocatedPod: allocatedPod}
 	if checkCapacity {
-		attrs.OtherPods = slices.DeleteFunc(m.withStoppingContainers(m.GetAllocatedPods()), func(p *v1.Pod) bool { return p.UID == pod.UID })
+		attrs.OtherPods = slices.DeleteFunc(m.GetAllocatedPods(), func(p *v1.Pod) bool { return p.UID == pod.UID })
 		// Release the resources of removed containers first. Once beingAllocated is set, the resource
 		// managers treat an added container as active, and it would inherit the resources of a removed
 		// container with the same name.
@@ -489,32 +483,19 @@ func (m *manager) GetPodBeingAllocated(podUID types.UID) *v1.Pod {
 	return nil
 }
 
-// GetContainerGenerations implements Manager.
-func (m *manager) GetContainerGenerations(podUID types.UID) map[string]int64 {
+// IsDynamicPod implements Manager.
+func (m *manager) IsDynamicPod(podUID types.UID) bool {
 	info, _ := m.allocated.GetPodResourceInfo(podUID)
-	return info.ContainerGenerations
+	return info.Dynamic
 }
 
-// GetContainerGeneration implements Manager.
-func (m *manager) GetContainerGeneration(podUID types.UID, container *v1.Container) (int64, error) {
-	info, _ := m.allocated.GetPodResourceInfo(podUID)
-	if info.AllocatedSpec != nil && !kubecontainer.IsSameContainer(podcontainers.Find(info.AllocatedSpec.Containers, container.Name), container) {
-		return 0, fmt.Errorf("container %q is no longer allocated: it was removed from the pod or replaced", container.Name)
+// GetDynamicAllocation implements Manager.
+func (m *manager) GetDynamicAllocation(pod *v1.Pod) (*v1.Pod, map[string]int64, bool) {
+	info, _ := m.allocated.GetPodResourceInfo(pod.UID)
+	if info.Dynamic {
+		pod, _ = m.podCache.updatePodFromAllocation(pod, info)
 	}
-	return info.ContainerGenerations[container.Name], nil
-}
-
-// ObserveContainers implements Manager.
-func (m *manager) ObserveContainers(podStatus *kubecontainer.PodStatus) {
-	m.latency.recordStarts(podStatus)
-}
-
-// recordPendingUpdate records when the kubelet first saw the pod update, for the allocation latency
-// metric.
-func (m *manager) recordPendingUpdate(podUID types.UID) {
-	if pod, ok := m.getPodByUID(podUID); ok && kubecontainer.AllocatesPodSpec(pod) {
-		m.latency.recordUpdate(podUID, pod.Generation)
-	}
+	return pod, info.ContainerGenerations, info.Dynamic
 }
 
 // logBlockedImages logs the image updates that must wait until the rest of the update is allocated.

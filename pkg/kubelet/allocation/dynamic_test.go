@@ -39,7 +39,6 @@ import (
 	utilfeature "k8s.io/apiserver/pkg/util/feature"
 	"k8s.io/client-go/tools/record"
 	featuregatetesting "k8s.io/component-base/featuregate/testing"
-	"k8s.io/component-helpers/podcontainers"
 	"k8s.io/klog/v2"
 	klogtesting "k8s.io/klog/v2/ktesting"
 	"k8s.io/kubernetes/pkg/features"
@@ -294,7 +293,7 @@ func TestAllocateDynamicContainers(t *testing.T) {
 		"addition that fits after the removed container terminates":              {update: []func(*v1.Pod){removed, added("2500m")}, wantInProgress: true},
 		"addition that fits after a previously removed container terminates":     {update: []func(*v1.Pod){added("1"), withTerminating("gone", "1")}, wantInProgress: true},
 		"resize into the resources of a removed container":                       {update: []func(*v1.Pod){removed, resized("3500m")}, wantInProgress: true},
-		"removal and addition blocked by a terminating container of another pod": {update: []func(*v1.Pod){removed, added("2")}, otherPodTerminatingCPU: "600m", wantPending: v1.PodReasonDeferred},
+		"removal and addition blocked by a terminating container of another pod": {update: []func(*v1.Pod){removed, added("2")}, otherPodTerminatingCPU: "1100m", wantPending: v1.PodReasonDeferred},
 		"no net increase: terminating containers of other pods are ignored":      {update: []func(*v1.Pod){removed, added("1")}, otherPodTerminatingCPU: "3", wantInProgress: true},
 		"removed container":                              {update: []func(*v1.Pod){removed}, wantInProgress: true},
 		"removed container, node under pressure":         {update: []func(*v1.Pod){removed}, underPressure: true, wantInProgress: true},
@@ -805,11 +804,20 @@ func TestNewAPIDefaultDoesNotReplaceContainers(t *testing.T) {
 	_, pending := m.UpdatePodFromAllocation(pod)
 	assert.False(t, pending, "the new default should be allocated")
 	assert.Empty(t, m.statusManager.GetPodResizeConditions(pod.UID), "no resize should be reported")
-	for name, want := range map[string]int64{"main": 0, "w": 2} {
-		got, err := restart().GetContainerGeneration(pod.UID, podcontainers.Find(pod.Spec.Containers, name))
-		require.NoError(t, err)
-		assert.Equal(t, want, got, "generation of %s", name)
-	}
-	_, err := m.GetContainerGeneration(pod.UID, &v1.Container{Name: "w", Command: []string{"other"}})
-	assert.ErrorContains(t, err, `container "w" is no longer allocated: it was removed from the pod or replaced`)
+	_, added, dynamic := restart().GetDynamicAllocation(pod)
+	assert.Equal(t, map[string]int64{"w": 2}, added, "generations")
+	assert.True(t, dynamic, "the pod should still be dynamic")
+}
+
+func TestPodWithTerminatingContainerIsDynamicWithoutCheckpoint(t *testing.T) {
+	featurestesting.SetDynamicContainersDuringTest(t, true)
+	_, tCtx := ktesting.NewTestContext(t)
+	pod := runningPod(container("main", "main:1", "1"))
+	pod.Status.ContainerStatuses = []v1.ContainerStatus{{Name: "main"}, {Name: "w", State: v1.ContainerState{Running: &v1.ContainerStateRunning{}}}}
+	m := makeAllocationManager(t, &containertest.FakeRuntime{}, []*v1.Pod{pod}, nil)
+
+	ok, _, message := m.AddPod(tCtx, nil, pod)
+
+	require.True(t, ok, message)
+	assert.True(t, m.IsDynamicPod(pod.UID))
 }

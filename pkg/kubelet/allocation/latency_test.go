@@ -23,70 +23,37 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	v1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
-	"k8s.io/apimachinery/pkg/util/sets"
-	"k8s.io/component-base/metrics"
 	"k8s.io/component-base/metrics/testutil"
-	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
-	kubeletmetrics "k8s.io/kubernetes/pkg/kubelet/metrics"
+	featurestesting "k8s.io/kubernetes/pkg/features/testing"
+	"k8s.io/kubernetes/pkg/kubelet/metrics"
 )
 
-func TestLatencyTracker(t *testing.T) {
-	toAllocation, toStart := kubeletmetrics.PodUpdateAllocationDuration, kubeletmetrics.AddedContainerStartDuration
-	toAllocation.Create(nil)
-	toStart.Create(nil)
-	sum := func(m *metrics.Histogram) float64 {
+func TestAllocationLatency(t *testing.T) {
+	featurestesting.SetDynamicContainersDuringTest(t, true)
+	metrics.PodUpdateAllocationDuration.Create(nil)
+	sum := func() float64 {
 		t.Helper()
-		value, err := testutil.GetHistogramMetricValue(m.ObserverMetric)
+		value, err := testutil.GetHistogramMetricValue(metrics.PodUpdateAllocationDuration.ObserverMetric)
 		require.NoError(t, err)
 		return value
 	}
-	// Other tests record to the same histograms.
-	allocationBefore, startBefore := sum(toAllocation), sum(toStart)
-	const delta = 1e-6
+	// Other tests record to the same histogram.
+	before := sum()
 
 	synctest.Test(t, func(t *testing.T) {
-		l := latencyTracker{}
-		status := func(name string, started time.Time) *kubecontainer.PodStatus {
-			return &kubecontainer.PodStatus{ID: "uid", ContainerStatuses: []*kubecontainer.Status{{Name: name, StartedAt: started}}}
+		m := &manager{getPodByUID: func(types.UID) (*v1.Pod, bool) { return &v1.Pod{}, true }}
+		m.recordPendingUpdate("reverted")
+		for range 2 {
+			m.recordPendingUpdate("uid")
+			m.podsWithPendingResizes = []types.UID{"uid"}
+			time.Sleep(time.Second)
 		}
+		m.observeAllocationLatency("uid")
+		m.observeAllocationLatency("uid")
 
-		// A retry does not reset the timer, but a new generation does.
-		l.recordUpdate("uid", 2)
-		time.Sleep(10 * time.Second)
-		l.recordUpdate("uid", 3)
-		time.Sleep(time.Second)
-		l.recordUpdate("uid", 3)
-		time.Sleep(time.Second)
-		l.recordAllocation("uid", []string{"new", "removed before it started"}, nil)
-		assert.InDelta(t, allocationBefore+2, sum(toAllocation), delta)
-
-		l.recordStarts(status("new", time.Now().Add(-time.Hour)))
-		l.recordStarts(status("new", time.Time{}))
-		assert.InDelta(t, startBefore, sum(toStart), delta, "an earlier container with the same name should be ignored")
-		time.Sleep(time.Second)
-		started := time.Now()
-		time.Sleep(time.Second)
-		l.recordStarts(status("new", started))
-		l.recordStarts(status("new", started))
-		assert.InDelta(t, startBefore+1, sum(toStart), delta, "the time from allocation to start should be recorded once")
-
-		l.recordAllocation("uid", []string{"second"}, nil)
-		waiting := &kubecontainer.PodStatus{ID: "uid", Containers: kubecontainer.PodContainers{{Name: "second", Stage: kubecontainer.ContainerWaiting}}}
-		l.recordStarts(waiting)
-		time.Sleep(30 * time.Second)
-		l.recordStarts(status("", time.Time{}))
-		time.Sleep(time.Second)
-		l.recordStarts(status("second", time.Now()))
-		assert.InDelta(t, startBefore+2, sum(toStart), delta, "the wait for a removed container should be excluded")
-
-		l.recordAllocation("uid", nil, []string{"removed before it started"})
-		assert.Empty(t, l.starting["uid"], "containers that never start should not be tracked")
-
-		l.recordUpdate("gone", 1)
-		l.recordAllocation("uid", []string{"a"}, nil)
-		l.removeOrphanedPods(sets.New[types.UID]("other"))
-		assert.Empty(t, l.pending)
-		assert.Empty(t, l.starting)
+		assert.InDelta(t, before+2, sum(), 1e-6, "the time since the first update should be recorded once")
+		assert.Empty(t, m.pendingSince)
 	})
 }

@@ -22,15 +22,14 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// onDemandCache is a cache in which no one waits for the next periodic relist.
+// onDemandCache requests a relist instead of waiting for the next periodic one.
 type onDemandCache struct {
 	*cache
 	requestRelist func(types.UID)
 }
 
-// NewOnDemandCache creates a pod cache that calls requestRelist for a pod whenever GetNewerThan has to
-// wait for its status. requestRelist must not block; if nothing comes of it, GetNewerThan returns after
-// the next relist, as that of NewCache does.
+// NewOnDemandCache returns a pod cache that calls requestRelist whenever GetNewerThan must wait.
+// requestRelist must not block. If it does nothing, the cache behaves like that of NewCache.
 func NewOnDemandCache(requestRelist func(types.UID)) Cache {
 	return &onDemandCache{cache: NewCache().(*cache), requestRelist: requestRelist}
 }

@@ -26,14 +26,12 @@ import (
 	"k8s.io/component-helpers/podcontainers"
 )
 
-// NextContainerGenerations returns the generations of the pod with which its containers were added, by
-// name, when pod is allocated in place of allocated, whose containers have the given ones. A container is
-// the same one for as long as no allocation was without it, or had another one of its name. What was there
-// from the start has none.
+// NextContainerGenerations returns the generations of the added containers, by name, after pod
+// replaces the allocated spec. generations is the previous result.
 //
-// That is how instances of containers of the same name are told apart: what it says does not depend on the
-// versions of the kubelet and of the API server, which may default other fields, and is saved with the
-// allocation.
+// A container's generation is the pod generation in which the kubelet allocated it, or 0 if the pod
+// was created with it. The value only distinguishes containers that have the same name. Unlike a
+// hash of the spec, it does not change if an upgrade defaults new fields.
 func NextContainerGenerations(allocated *v1.PodSpec, generations map[string]int64, pod *v1.Pod) map[string]int64 {
 	if allocated == nil {
 		return nil
@@ -50,27 +48,26 @@ func NextContainerGenerations(allocated *v1.PodSpec, generations map[string]int6
 	return next
 }
 
-// IsSameContainer returns true if a container can become the other one without being replaced. It
-// returns false if either is nil.
+// IsSameContainer returns true if a and b differ only in fields that can change in a running
+// container. It returns false if either is nil.
 //
-// An API server that is upgraded defaults fields that another one did not, in every container there is. A
-// default is the value of a single field that was not set, so one that only one of the containers has set
-// says nothing, unless it is one of neverDefaulted.
+// An upgraded API server can default new fields in existing containers. A scalar field that is set
+// in only one of the containers is therefore ignored, unless it is in neverDefaulted.
 func IsSameContainer(a, b *v1.Container) bool {
 	if a == nil || b == nil {
 		return false
 	}
 	a1, b1 := immutableContainerSpec(a), immutableContainerSpec(b)
-	// The first is much faster, and most are equal.
+	// DeepEqual is much faster, and most containers are equal.
 	return reflect.DeepEqual(a1, b1) || equalButForDefaults(reflect.ValueOf(a1), reflect.ValueOf(b1))
 }
 
-// neverDefaulted are the names of single fields for which there is no default, and will be none.
+// neverDefaulted holds the names of scalar fields that will never have a default.
 var neverDefaulted = sets.New("WorkingDir", "Value", "SubPath", "SubPathExpr",
 	"RunAsUser", "RunAsGroup", "RunAsNonRoot", "ReadOnlyRootFilesystem", "Privileged", "AllowPrivilegeEscalation")
 
-// equalButForDefaults returns true if two values of the same type are equal but for single values that
-// only one of them has.
+// equalButForDefaults returns true if two values of the same type are equal, except for scalar
+// fields that are set in only one of them.
 func equalButForDefaults(a, b reflect.Value) bool {
 	switch kind := a.Kind(); {
 	case kind == reflect.Struct && a.Type() != reflect.TypeFor[resource.Quantity]():
@@ -97,8 +94,8 @@ func equalButForDefaults(a, b reflect.Value) bool {
 	}
 }
 
-// immutableContainerSpec returns the container without what can be changed in a running pod, and
-// without the pull policy, which a running process does not depend on.
+// immutableContainerSpec returns the container without its mutable fields. It also clears the pull
+// policy, which does not affect a running container.
 func immutableContainerSpec(container *v1.Container) v1.Container {
 	c := *container
 	c.Image, c.ImagePullPolicy = "", ""
@@ -107,14 +104,13 @@ func immutableContainerSpec(container *v1.Container) v1.Container {
 	return c
 }
 
-// ContainersDiff is what makes the main containers of a pod those of another one.
+// ContainersDiff is the difference between the regular containers of two versions of a pod.
 type ContainersDiff struct {
-	// Added and Removed are the containers that only the new pod, and only the old pod has. One that is
-	// replaced by another of its name is among both.
+	// A container that is replaced by another one with the same name is in both lists.
 	Added, Removed []*v1.Container
 }
 
-// DiffContainers returns what makes the main containers of oldPod those of newPod.
+// DiffContainers returns the regular containers that newPod adds to and removes from oldPod.
 func DiffContainers(oldPod, newPod *v1.Pod) ContainersDiff {
 	changes := podcontainers.Diff(newPod.Spec.Containers, oldPod.Spec.Containers)
 	diff := ContainersDiff{Removed: changes.Removed}

@@ -18,31 +18,28 @@ package container
 
 import (
 	"context"
+	"errors"
 
 	v1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/types"
 )
 
-// DynamicRuntime is the interface implemented by runtimes that take care of pods whose main containers
-// come and go while they run.
+// ErrPodStopping is the reason for canceling the operations of a pod whose containers are all about
+// to be killed.
+var ErrPodStopping = errors.New("all containers of the pod are being stopped")
+
+// DynamicRuntime is implemented by runtimes that can add containers to and remove containers from
+// running pods.
 type DynamicRuntime interface {
-	// ClassifyContainers returns podStatus with the stages of the pod's containers, see
-	// PodStatus.Classify. desiredPod may be nil; allocatedPod has the status that was reported last.
-	ClassifyContainers(desiredPod, allocatedPod *v1.Pod, podStatus *PodStatus) *PodStatus
-	// KillRemovedContainers starts to kill the removed containers in the classified podStatus that may
-	// run and does not wait for them. Those that are being started are not started any more.
-	KillRemovedContainers(ctx context.Context, pod *v1.Pod, podStatus *PodStatus)
-	// DeleteRemovedContainers starts to delete the expired containers in the classified podStatus, with
-	// their logs, and does not wait for it.
-	DeleteRemovedContainers(ctx context.Context, pod *v1.Pod, podStatus *PodStatus)
-	// GetActuatedResources returns the resources that the container of that name was given when it
-	// was created or last resized. They are known until it has stopped, and over restarts of the
-	// kubelet.
-	GetActuatedResources(podUID types.UID, containerName string) (v1.ResourceRequirements, bool)
-
-	// AreContainersChanging returns true if a removed container in the classified podStatus may still
-	// run, or the cgroup of the pod, which runs, was not made for its containers yet.
-	AreContainersChanging(pod *v1.Pod, podStatus *PodStatus) bool
-
-	BackgroundStarts
+	// PreparePodSync applies a dynamic pod's allocation to everything that the pod's status depends
+	// on. It cancels stale starts, updates the held resources and the pod cgroup, and sets
+	// PendingRestarts and ResourceWaits in podStatus. reported is the pod's last API status.
+	PreparePodSync(ctx context.Context, pod *v1.Pod, podStatus *PodStatus, reported *v1.PodStatus)
+	// CancelStarts cancels the pod's starts, and blocks until none of them can start a container
+	// anymore. It returns the running containers and the sandboxes, for the caller to kill.
+	CancelStarts(ctx context.Context, podStatus *PodStatus) Pod
+	// GetHeldResources returns the resources that a dynamic pod holds, as a spec with only Containers
+	// and Resources set. A regular container or a sidecar holds resources from its first start until
+	// it completes, or until it is removed and has stopped. Each container has only Name and Resources
+	// set.
+	GetHeldResources(pod *v1.Pod) v1.PodSpec
 }

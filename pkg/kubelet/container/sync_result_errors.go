@@ -18,8 +18,8 @@ package container
 
 import "k8s.io/kubernetes/pkg/kubelet/metrics"
 
-// RecordErrors counts the errors of the result by the action that failed, and one that belongs to no
-// action as that of SyncPod.
+// RecordErrors counts the errors in the result, by action. An error that belongs to no action has
+// the label SyncPod.
 func (p *PodSyncResult) RecordErrors() {
 	for _, result := range p.SyncResults {
 		if result.Error != nil {

@@ -21,8 +21,8 @@ import (
 	"k8s.io/kubernetes/pkg/kubelet/cm"
 )
 
-// podCgroupConfig returns the configuration of the pod's cgroup. What it does not say, because pods
-// do not have cgroups of their own, is not limited.
+// podCgroupConfig returns the configuration of the pod cgroup. A missing value means no limit. All
+// values are missing if pods have no cgroups of their own.
 func podCgroupConfig(pcm cm.PodContainerManager, pod *v1.Pod, resource v1.ResourceName) (*cm.ResourceConfig, error) {
 	config, err := pcm.GetPodCgroupConfig(pod, resource)
 	if err != nil {

@@ -58,14 +58,13 @@ var (
 		},
 	)
 
-	// AddedContainerStartDuration tracks the time in seconds from the allocation of an added container
-	// to its start. It includes the image pull and excludes any wait for removed containers to
-	// terminate.
+	// AddedContainerStartDuration tracks the duration in seconds of the first successful start of an
+	// added container.
 	AddedContainerStartDuration = metrics.NewHistogram(
 		&metrics.HistogramOpts{
 			Subsystem:      KubeletSubsystem,
 			Name:           "added_container_start_duration_seconds",
-			Help:           "Duration in seconds from allocating a container that was added to a running pod to starting it. Includes the image pull and excludes any wait for removed containers to terminate.",
+			Help:           "Duration in seconds to start a container that was added to a running pod. Includes the image pull and the postStart hook, and excludes any wait for resources.",
 			Buckets:        []float64{0.025, 0.05, 0.1, 0.15, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 300},
 			StabilityLevel: metrics.ALPHA,
 		},
@@ -84,13 +83,13 @@ var (
 		[]string{"result"},
 	)
 
-	// OverdueContainerRemovals counts the removed containers that the runtime failed to stop within
-	// their grace period.
+	// OverdueContainerRemovals counts the failed attempts to stop a removed container after its grace
+	// period.
 	OverdueContainerRemovals = metrics.NewCounter(
 		&metrics.CounterOpts{
 			Subsystem:      KubeletSubsystem,
 			Name:           "overdue_container_removals_total",
-			Help:           "Cumulative number of removed containers that the container runtime failed to stop within their grace period.",
+			Help:           "Cumulative number of failed attempts to stop a removed container after its grace period.",
 			StabilityLevel: metrics.ALPHA,
 		},
 	)

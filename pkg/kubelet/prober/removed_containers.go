@@ -52,10 +52,10 @@ func (m *manager) stopRemovedContainers(pod *v1.Pod) {
 	}
 }
 
-// startMissingWorkers starts the probe workers that AddPod skipped, because AddPod returns at the
-// first worker that already exists. Workers can be missing if a container runs again after its
-// workers exited, or if it reuses the name of a terminating container. The caller must hold
-// m.workerLock.
+// startMissingWorkers starts the probe workers that AddPod skipped, because AddPod skips the rest
+// of a container's probes at its first existing worker. Workers can be missing if a container runs
+// again after its workers exited, or if it reuses the name of a terminating container. The caller
+// must hold m.workerLock.
 func (m *manager) startMissingWorkers(ctx context.Context, pod *v1.Pod) {
 	if !kubecontainer.AllocatesPodSpec(pod) {
 		return
@@ -111,6 +111,13 @@ func (m *manager) stopWorkers(podUID types.UID, selected func(probeKey) bool) {
 			worker.stop()
 		}
 	}
+}
+
+// isReplaced returns true if a new container with the same name has its own worker. The stopped
+// worker must not probe that container, because it would delete the results when it exits.
+func (w *worker) isReplaced() bool {
+	current, ok := w.probeManager.getWorker(w.pod.UID, w.container.Name, w.probeType)
+	return ok && current != w && kubecontainer.AllocatesPodSpec(w.pod)
 }
 
 // removeExitedWorker removes the worker, unless a new worker has replaced it.

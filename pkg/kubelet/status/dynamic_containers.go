@@ -45,15 +45,6 @@ func wasRemoved(podSpec *v1.PodSpec, terminated *v1.ContainerStatus, newStatuses
 	return ok && status.RestartCount == 0 && status.ContainerID != terminated.ContainerID
 }
 
-// countDynamicStatuses returns the number of container statuses, or 0 if the feature gate is
-// disabled. With retained statuses, this number can exceed the number of containers.
-func countDynamicStatuses(status *v1.PodStatus) int {
-	if !utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) {
-		return 0
-	}
-	return len(status.ContainerStatuses) + len(status.InitContainerStatuses) + len(status.EphemeralContainerStatuses)
-}
-
 // isRemoved returns true if the feature gate is enabled and the container is not in the pod spec. A
 // removed container is never ready, although its readiness probe runs until it exits.
 func isRemoved(pod *v1.Pod, containerName string) bool {

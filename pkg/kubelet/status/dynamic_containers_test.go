@@ -17,8 +17,6 @@ limitations under the License.
 package status
 
 import (
-	"fmt"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -125,28 +123,6 @@ func TestContainerWithReusedNameMayStart(t *testing.T) {
 			assert.Equal(t, tc.want, err == nil, "allowed: %v", err)
 		})
 	}
-}
-
-// With retained statuses, a pod can have many more statuses than containers.
-func TestRetainedStatusesShareTerminationMessageLimit(t *testing.T) {
-	featurestesting.SetDynamicContainersDuringTest(t, true)
-	pod := &v1.Pod{Spec: v1.PodSpec{Containers: []v1.Container{{Name: "main"}}}}
-	status := &v1.PodStatus{}
-	for i := range 12 {
-		status.ContainerStatuses = append(status.ContainerStatuses, v1.ContainerStatus{
-			Name:  fmt.Sprintf("w%d", i),
-			State: v1.ContainerState{Terminated: &v1.ContainerStateTerminated{Message: strings.Repeat("x", 4096)}},
-		})
-	}
-	normalizeStatus(pod, status)
-	total := 0
-	for _, s := range status.ContainerStatuses {
-		total += len(s.State.Terminated.Message)
-	}
-	assert.LessOrEqual(t, total, kubecontainer.MaxPodTerminationMessageLogLength)
-	again := status.DeepCopy()
-	pod.Spec.Containers = append(pod.Spec.Containers, v1.Container{Name: "added"})
-	assert.Equal(t, status, normalizeStatus(pod, again), "normalizing again with the desired spec should not change the status")
 }
 
 func TestRemovedContainerNeverBecomesReady(t *testing.T) {

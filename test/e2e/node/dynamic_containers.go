@@ -32,7 +32,6 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/apiserver/pkg/authentication/user"
@@ -44,7 +43,6 @@ import (
 	"k8s.io/kubernetes/pkg/features"
 	"k8s.io/kubernetes/pkg/kubelet/events"
 	"k8s.io/kubernetes/test/e2e/framework"
-	e2eevents "k8s.io/kubernetes/test/e2e/framework/events"
 	e2epod "k8s.io/kubernetes/test/e2e/framework/pod"
 	imageutils "k8s.io/kubernetes/test/utils/image"
 	admissionapi "k8s.io/pod-security-admission/api"
@@ -256,11 +254,8 @@ var _ = SIGDescribe("Dynamic Containers", framework.WithFeatureGate(features.Dyn
 		pod := podClient.CreateSync(ctx, dynamicPod("main", "old"))
 		patchDynamic(ctx, f, pod.Name, patchToAdd(slow))
 		// Wait until the postStart hook runs. A container that is removed earlier would leave no status.
-		started := fields.Set{"involvedObject.uid": string(pod.UID), "involvedObject.fieldPath": "spec.containers{slow}", "reason": events.StartedContainer}
-		framework.ExpectNoError(e2eevents.WaitTimeoutForEvent(ctx, f.ClientSet, pod.Namespace, started.String(), "", f.Timeouts.PodStart))
-		waitForContainer(ctx, f, pod.Name, "slow", func(s *v1.ContainerStatus) bool {
-			return s.State.Waiting != nil && s.State.Waiting.Reason == "ContainerCreating"
-		})
+		waitForContainerEvent(ctx, f, pod, "slow", events.StartedContainer)
+		waitForContainer(ctx, f, pod.Name, "slow", isWaitingFor("ContainerCreating"))
 
 		ginkgo.By("adding and removing other containers while the hook runs")
 		patchDynamic(ctx, f, pod.Name, patchToRemove("old"))
@@ -404,9 +399,7 @@ func createPodWithDeferredUpdate(ctx context.Context, f *framework.Framework, po
 		added.Resources.Requests = v1.ResourceList{v1.ResourceCPU: largeRequest}
 		pod.Spec.Containers = append(pod.Spec.Containers, added)
 	})
-	pending := waitForContainer(ctx, f, pod.Name, "new", func(s *v1.ContainerStatus) bool {
-		return s.State.Waiting != nil && s.State.Waiting.Reason == v1.ContainerReasonUnallocated
-	})
+	pending := waitForContainer(ctx, f, pod.Name, "new", isWaitingFor(v1.ContainerReasonUnallocated))
 	expectUntouched(pod, pending, "main", "old")
 	gomega.Expect(podutil.IsPodReady(pending)).To(gomega.BeTrueBecause("an unallocated container must not affect readiness"))
 	_, condition := podutil.GetPodCondition(&pending.Status, v1.PodResizePending)
@@ -630,6 +623,10 @@ func updateDynamic(ctx context.Context, f *framework.Framework, podName string, 
 func isRunning(s *v1.ContainerStatus) bool { return s.State.Running != nil }
 
 func isTerminated(s *v1.ContainerStatus) bool { return s.State.Terminated != nil }
+
+func isWaitingFor(reason string) func(*v1.ContainerStatus) bool {
+	return func(s *v1.ContainerStatus) bool { return s.State.Waiting != nil && s.State.Waiting.Reason == reason }
+}
 
 // waitForContainer waits until the container's status satisfies the condition, and returns the pod.
 func waitForContainer(ctx context.Context, f *framework.Framework, podName, containerName string, condition func(*v1.ContainerStatus) bool) *v1.Pod {

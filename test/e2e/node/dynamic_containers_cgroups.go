@@ -218,9 +218,7 @@ var _ = SIGDescribe("Dynamic Containers with non-default kubelet memory settings
 		}
 		// The added container gets no swap, because its memory request equals its limit.
 		patchDynamic(ctx, f, pod.Name, patchToAdd(containerWithMemory("new", "64Mi", "64Mi")))
-		infeasible := waitForContainer(ctx, f, pod.Name, "new", func(s *v1.ContainerStatus) bool {
-			return s.State.Waiting != nil && s.State.Waiting.Reason == v1.ContainerReasonUnallocated
-		})
+		infeasible := waitForContainer(ctx, f, pod.Name, "new", isWaitingFor(v1.ContainerReasonUnallocated))
 		_, condition := podutil.GetPodCondition(&infeasible.Status, v1.PodResizePending)
 		gomega.Expect(condition).To(gomega.HaveField("Reason", v1.PodReasonInfeasible), "condition PodResizePending")
 

@@ -33,7 +33,6 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
 	"k8s.io/kubernetes/pkg/features"
 	"k8s.io/kubernetes/test/e2e/framework"
 	e2epod "k8s.io/kubernetes/test/e2e/framework/pod"
@@ -125,37 +124,6 @@ var _ = SIGDescribe("Dynamic Containers with other pod features", framework.With
 		changed := waitForContainer(ctx, f, pod.Name, "old", isTerminated)
 		expectUntouched(pod, changed, "main")
 		gomega.Expect(changed.Status.Resources).To(gomega.BeComparableTo(pod.Spec.Resources), "pod-level resources in the status")
-	})
-
-	ginkgo.It("should charge a removed container to the ResourceQuota until it terminates", func(ctx context.Context) {
-		quotas := f.ClientSet.CoreV1().ResourceQuotas(f.Namespace.Name)
-		hard := v1.ResourceList{v1.ResourceRequestsCPU: resource.MustParse("100m")}
-		quota, err := quotas.Create(ctx, &v1.ResourceQuota{ObjectMeta: metav1.ObjectMeta{Name: "cpu"}, Spec: v1.ResourceQuotaSpec{Hard: hard}}, metav1.CreateOptions{})
-		framework.ExpectNoError(err)
-		// Quota admission denies pods until the quota controller has populated the status.
-		gomega.Eventually(ctx, framework.GetObject(quotas.Get, quota.Name, metav1.GetOptions{})).WithTimeout(f.Timeouts.PodStart).
-			Should(gomega.HaveField("Status.Hard", gomega.HaveLen(1)))
-		withCPU := func(name, cpu string) v1.Container {
-			c := sleepingContainer(name)
-			c.Resources.Requests = v1.ResourceList{v1.ResourceCPU: resource.MustParse(cpu)}
-			return c
-		}
-		pod := dynamicPod()
-		pod.Spec.Containers = []v1.Container{withCPU("main", "40m")}
-		pod = podClient.CreateSync(ctx, pod)
-		patchDynamic(ctx, f, pod.Name, patchToAdd(withCPU("first", "60m")))
-		waitForContainer(ctx, f, pod.Name, "first", isRunning)
-		add := func(ctx context.Context) error {
-			return tryToPatchDynamic(ctx, f, pod.Name, patchToAdd(withCPU("second", "10m")))
-		}
-		gomega.Expect(add(ctx)).To(gomega.MatchError(gomega.ContainSubstring("exceeded quota")))
-
-		patchDynamic(ctx, f, pod.Name, patchToRemove("first"))
-		gomega.Eventually(ctx, add).WithTimeout(f.Timeouts.PodStart).Should(gomega.Succeed())
-		after := waitForContainer(ctx, f, pod.Name, "second", isRunning)
-		first, _ := podutil.GetContainerStatus(after.Status.ContainerStatuses, "first")
-		gomega.Expect(first.State.Terminated).NotTo(gomega.BeNil(), "the removed container must terminate before its quota is released: %s", describeStatus(after))
-		expectUntouched(pod, after, "main")
 	})
 
 	ginkgo.It("should run an added container in the user namespace of its pod", func(ctx context.Context) {

@@ -91,9 +91,7 @@ var _ = SIGDescribe("Dynamic Containers with kubectl", framework.WithFeatureGate
 		createExitFile(ctx, f, pod.Name, "removed", "/tmp/stop")
 		waitForContainer(ctx, f, pod.Name, "removed", isTerminated)
 		patchDynamic(ctx, f, pod.Name, patchToAdd(loggingContainer("unallocated", largeRequest)))
-		waitForContainer(ctx, f, pod.Name, "unallocated", func(s *v1.ContainerStatus) bool {
-			return s.State.Waiting != nil && s.State.Waiting.Reason == v1.ContainerReasonUnallocated
-		})
+		waitForContainer(ctx, f, pod.Name, "unallocated", isWaitingFor(v1.ContainerReasonUnallocated))
 
 		const failed = "command failed: "
 		local := ginkgo.GinkgoT().TempDir()
@@ -172,7 +170,7 @@ var _ = SIGDescribe("Dynamic Containers with kubectl", framework.WithFeatureGate
 				total = resource.MustParse(fields[1])
 			}
 		}
-		gomega.Expect(rows).To(gomega.MatchRegexp(`%s\s+%s `, pod.Name, resource.NewMilliQuantity(largeRequest+40, resource.DecimalSI)), "CPU requests must include all containers except the terminated container")
+		gomega.Expect(rows).To(gomega.MatchRegexp(`%s\s+%s `, pod.Name, resource.NewMilliQuantity(largeRequest+20, resource.DecimalSI)), "CPU requests must be the larger of the spec and what the containers hold")
 		gomega.Expect(total.String()).To(gomega.Equal(sum.String()), "total CPU requests")
 	})
 })

@@ -206,9 +206,7 @@ var _ = SIGDescribe("Dynamic Containers with node failures", framework.WithFeatu
 
 		ginkgo.By("adding a container to a BestEffort pod, which the kubelet defers while the node reports memory pressure")
 		patchDynamic(ctx, f, otherPod.Name, patchToAdd(sleepingContainer("later")))
-		deferred := waitForContainer(ctx, f, otherPod.Name, "later", func(s *v1.ContainerStatus) bool {
-			return s.State.Waiting != nil && s.State.Waiting.Reason == v1.ContainerReasonUnallocated
-		})
+		deferred := waitForContainer(ctx, f, otherPod.Name, "later", isWaitingFor(v1.ContainerReasonUnallocated))
 		_, condition := podutil.GetPodCondition(&deferred.Status, v1.PodResizePending)
 		gomega.Expect(condition).To(gomega.HaveField("Reason", v1.PodReasonDeferred), "condition PodResizePending")
 		expectUntouched(otherPod, waitForContainer(ctx, f, otherPod.Name, "later", isRunning), "main")

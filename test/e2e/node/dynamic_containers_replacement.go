@@ -28,18 +28,16 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/component-helpers/podcontainers"
 	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
 	"k8s.io/kubernetes/pkg/features"
-	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
 	"k8s.io/kubernetes/test/e2e/framework"
-	e2enode "k8s.io/kubernetes/test/e2e/framework/node"
 	e2epod "k8s.io/kubernetes/test/e2e/framework/pod"
 	admissionapi "k8s.io/pod-security-admission/api"
 	"k8s.io/utils/ptr"
 )
 
-// These specs are serial because they measure the node's available capacity and then use all of it.
-var _ = SIGDescribe("Dynamic Containers on a full node", framework.WithFeatureGate(features.DynamicContainers), framework.WithSerial(), func() {
+var _ = SIGDescribe("Dynamic Containers replacement", framework.WithFeatureGate(features.DynamicContainers), func() {
 	f := framework.NewDefaultFramework("dynamic-containers-replacement")
 	f.NamespacePodSecurityLevel = admissionapi.LevelBaseline
 
@@ -49,29 +47,63 @@ var _ = SIGDescribe("Dynamic Containers on a full node", framework.WithFeatureGa
 		return c
 	}
 
-	ginkgo.It("should delay only the added containers that need the resources of a terminating container", func(ctx context.Context) {
-		node, err := e2enode.GetRandomReadySchedulableNode(ctx, f.ClientSet)
-		framework.ExpectNoError(err)
-		// The old container requests three quarters of the available CPU. Each of the three new
-		// containers requests one quarter.
-		quarter := freeMilliCPU(ctx, f, node) / 4
-		old := containerWithCPU("old", 3*quarter)
+	// createPod creates a pod with the containers "main" and "old", which request 10m and 20m. The
+	// container "old" ignores SIGTERM and exits when /tmp/end exists.
+	createPod := func(ctx context.Context, podLevel *v1.ResourceRequirements) *v1.Pod {
+		old := containerWithCPU("old", 20)
 		old.Command = []string{"sh", "-c", "trap '' TERM; until [ -e /tmp/end ]; do sleep 0.5; done"}
-		pod := dynamicPod("main")
-		pod.Spec.NodeName = node.Name
+		pod := dynamicPod()
 		pod.Spec.TerminationGracePeriodSeconds = ptr.To[int64](600)
-		pod.Spec.Containers = append(pod.Spec.Containers, old)
+		pod.Spec.Containers, pod.Spec.Resources = []v1.Container{containerWithCPU("main", 10), old}, podLevel
 		pod = e2epod.NewPodClient(f).CreateSync(ctx, pod)
+		ginkgo.DeferCleanup(e2epod.NewPodClient(f).DeleteSync, pod.Name, *metav1.NewDeleteOptions(1), f.Timeouts.PodDelete)
+		return pod
+	}
+	replaceOld := func(ctx context.Context, pod *v1.Pod, containers ...v1.Container) {
+		ginkgo.GinkgoHelper()
+		updateDynamic(ctx, f, pod.Name, func(pod *v1.Pod) { pod.Spec.Containers = append(pod.Spec.Containers[:1], containers...) })
+	}
 
-		updateDynamic(ctx, f, pod.Name, func(pod *v1.Pod) {
-			pod.Spec.Containers = []v1.Container{pod.Spec.Containers[0], containerWithCPU("new0", quarter), containerWithCPU("new1", quarter), containerWithCPU("new2", quarter)}
-		})
+	ginkgo.It("should replace a container within a ResourceQuota that is in full use", func(ctx context.Context) {
+		quotas := f.ClientSet.CoreV1().ResourceQuotas(f.Namespace.Name)
+		hard := v1.ResourceList{v1.ResourceRequestsCPU: resource.MustParse("30m")}
+		quota, err := quotas.Create(ctx, &v1.ResourceQuota{ObjectMeta: metav1.ObjectMeta{Name: "cpu"}, Spec: v1.ResourceQuotaSpec{Hard: hard}}, metav1.CreateOptions{})
+		framework.ExpectNoError(err)
+		// Quota admission denies pods until the quota controller has populated the status.
+		gomega.Eventually(ctx, framework.GetObject(quotas.Get, quota.Name, metav1.GetOptions{})).WithTimeout(f.Timeouts.PodStart).
+			Should(gomega.HaveField("Status.Hard", gomega.HaveLen(1)))
+		pod := createPod(ctx, nil)
+		gomega.Expect(tryToPatchDynamic(ctx, f, pod.Name, patchToAdd(containerWithCPU("extra", 10)))).To(gomega.MatchError(gomega.ContainSubstring("exceeded quota")))
+
+		ginkgo.By("replacing containers repeatedly while the first one is terminating")
+		for _, name := range []string{"a", "b", "new"} {
+			replaceOld(ctx, pod, containerWithCPU(name, 20))
+			waitForContainer(ctx, f, pod.Name, name, isWaitingFor(podcontainers.ReasonWaitingForResources))
+		}
+
+		createExitFile(ctx, f, pod.Name, "old", "/tmp/end")
+		after := waitForContainer(ctx, f, pod.Name, "new", isRunning)
+		old, _ := podutil.GetContainerStatus(after.Status.ContainerStatuses, "old")
+		gomega.Expect(old.State.Terminated).NotTo(gomega.BeNil(), "the removed container must terminate first: %s", describeStatus(after))
+		expectUntouched(pod, after, "main")
+	})
+
+	ginkgo.It("should not delay a replacement within pod-level resources", func(ctx context.Context) {
+		pod := createPod(ctx, &v1.ResourceRequirements{Requests: v1.ResourceList{v1.ResourceCPU: resource.MustParse("30m")}})
+		replaceOld(ctx, pod, containerWithCPU("new", 20))
+		expectUntouched(pod, waitForContainer(ctx, f, pod.Name, "new", isRunning), "main")
+		waitForContainer(ctx, f, pod.Name, "old", isRunning)
+	})
+
+	ginkgo.It("should delay only the added containers that need the resources of a terminating container", func(ctx context.Context) {
+		pod := createPod(ctx, nil)
+		replaceOld(ctx, pod, containerWithCPU("new0", 10), containerWithCPU("new1", 10), containerWithCPU("new2", 10))
 		duringUpdate := waitForContainer(ctx, f, pod.Name, "new0", isRunning)
 		expectUntouched(pod, duringUpdate, "main", "old")
 		for _, name := range []string{"new1", "new2"} {
 			s, _ := podutil.GetContainerStatus(duringUpdate.Status.ContainerStatuses, name)
 			gomega.Expect(s.State.Waiting).To(gomega.HaveValue(gomega.And(
-				gomega.HaveField("Reason", kubecontainer.ContainerReasonWaitingForResources),
+				gomega.HaveField("Reason", podcontainers.ReasonWaitingForResources),
 				gomega.HaveField("Message", gomega.ContainSubstring(`"old"`)),
 			)), "container %s must wait while the removed container is running", name)
 		}
@@ -109,9 +141,7 @@ var _ = SIGDescribe("Dynamic Containers on a full node", framework.WithFeatureGa
 			gomega.Expect(err).To(gomega.MatchError(apierrors.IsForbidden, "IsForbidden"))
 			gomega.Expect(err).To(gomega.MatchError(gomega.ContainSubstring("node didn't have enough allocatable resources: cpu")))
 		} else {
-			pending := waitForContainer(ctx, f, pod.Name, "new", func(s *v1.ContainerStatus) bool {
-				return s.State.Waiting != nil && s.State.Waiting.Reason == v1.ContainerReasonUnallocated
-			})
+			pending := waitForContainer(ctx, f, pod.Name, "new", isWaitingFor(v1.ContainerReasonUnallocated))
 			_, condition := podutil.GetPodCondition(&pending.Status, v1.PodResizePending)
 			gomega.Expect(condition).To(gomega.HaveField("Reason", v1.PodReasonInfeasible), "condition PodResizePending")
 		}
@@ -124,24 +154,3 @@ var _ = SIGDescribe("Dynamic Containers on a full node", framework.WithFeatureGa
 		}).WithTimeout(3 * time.Second).Should(gomega.Succeed())
 	})
 })
-
-// freeMilliCPU waits until no pod on the node is being deleted, and returns the node's unrequested
-// CPU in millicores.
-func freeMilliCPU(ctx context.Context, f *framework.Framework, node *v1.Node) int64 {
-	ginkgo.GinkgoHelper()
-	gomega.Eventually(ctx, func(ctx context.Context) (deleted []string, err error) {
-		pods, err := f.ClientSet.CoreV1().Pods(metav1.NamespaceAll).List(ctx, metav1.ListOptions{FieldSelector: "spec.nodeName=" + node.Name})
-		if err != nil {
-			return nil, err
-		}
-		for i := range pods.Items {
-			if pods.Items[i].DeletionTimestamp != nil {
-				deleted = append(deleted, pods.Items[i].Name)
-			}
-		}
-		return deleted, nil
-	}).WithTimeout(f.Timeouts.PodDelete).Should(gomega.BeEmpty(), "pods that are being deleted")
-	_, free, err := e2enode.GetNodeAllocatableAndAvailableQuantities(ctx, f.ClientSet, node, v1.ResourceCPU)
-	framework.ExpectNoError(err)
-	return free.MilliValue()
-}

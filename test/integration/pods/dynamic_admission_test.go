@@ -218,8 +218,6 @@ func TestDynamicAdmissionPlugins(t *testing.T) {
 				pod.ResourceVersion = ""
 				pod.Spec.Containers[1] = v1.Container{Name: "w", Image: "image", Resources: cpuRequests("1")}
 			},
-			want: "exceeded quota: quota, requested: requests.cpu=1, used: requests.cpu=2, limited: requests.cpu=2; " +
-				"removed containers count against the quota until they terminate (b): remove them in a separate update and wait for them to terminate before adding containers",
 		},
 		"ServiceAccount/mountable secrets": {
 			account: func(account *v1.ServiceAccount) {

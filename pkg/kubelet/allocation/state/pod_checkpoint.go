@@ -41,6 +41,8 @@ type podAllocation struct {
 	Spec *v1.PodSpec `json:"spec,omitempty"`
 	// ContainerGenerations distinguishes containers that reuse a name.
 	ContainerGenerations map[string]int64 `json:"containerGenerations,omitempty"`
+	// Dynamic is true once an addition or a removal has been allocated.
+	Dynamic bool `json:"dynamic,omitempty"`
 }
 
 // podCheckpoint is the checkpoint file of one pod. It shares no JSON keys with Checkpoint, so
@@ -55,7 +57,7 @@ type podCheckpoint struct {
 
 func newPodCheckpoint(podUID types.UID, info PodResourceInfo) (*podCheckpoint, error) {
 	allocation, err := json.Marshal(podAllocation{
-		PodUID: podUID, Resources: info, Spec: info.AllocatedSpec, ContainerGenerations: info.ContainerGenerations,
+		PodUID: podUID, Resources: info, Spec: info.AllocatedSpec, ContainerGenerations: info.ContainerGenerations, Dynamic: info.Dynamic,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("failed to serialize pod allocation: %w", err)
@@ -100,6 +102,8 @@ func (cp *podCheckpoint) info(podUID types.UID) (PodResourceInfo, error) {
 	}
 	info := allocation.Resources
 	info.AllocatedSpec, info.ContainerGenerations = allocation.Spec, allocation.ContainerGenerations
+	// Earlier releases did not store Dynamic.
+	info.Dynamic = allocation.Dynamic || len(allocation.ContainerGenerations) > 0
 	return info, nil
 }
 

@@ -17,50 +17,12 @@ limitations under the License.
 package testing
 
 import (
-	"context"
-	"time"
-
-	v1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
 )
 
-// ClassifyContainers tells removed containers by their names.
-func (f *FakeRuntime) ClassifyContainers(desiredPod, allocatedPod *v1.Pod, podStatus *kubecontainer.PodStatus) *kubecontainer.PodStatus {
-	return podStatus.Classify(kubecontainer.ContainersInput{Desired: desiredPod, Allocated: allocatedPod, Now: time.Now()})
-}
+// IsDynamicPod returns false.
+func (f *FakeRuntimeHelper) IsDynamicPod(types.UID) bool { return false }
 
-// KillRemovedContainers does nothing.
-func (f *FakeRuntime) KillRemovedContainers(context.Context, *v1.Pod, *kubecontainer.PodStatus) {}
-
-// DeleteRemovedContainers does nothing.
-func (f *FakeRuntime) DeleteRemovedContainers(context.Context, *v1.Pod, *kubecontainer.PodStatus) {}
-
-// GetActuatedResources knows of none.
-func (f *FakeRuntime) GetActuatedResources(types.UID, string) (v1.ResourceRequirements, bool) {
-	return v1.ResourceRequirements{}, false
-}
-
-// AreContainersChanging returns true if a removed container runs.
-func (f *FakeRuntime) AreContainersChanging(_ *v1.Pod, podStatus *kubecontainer.PodStatus) bool {
-	return podStatus.Containers.Any(kubecontainer.ContainerRemoving)
-}
-
-// EndedStarts knows of none.
-func (f *FakeRuntime) EndedStarts(types.UID) kubecontainer.PodSyncResult {
-	return kubecontainer.PodSyncResult{}
-}
-
-// HasStarts returns false.
-func (f *FakeRuntime) HasStarts(types.UID) bool { return false }
-
-// RequestPodSync does nothing.
-func (f *FakeRuntimeHelper) RequestPodSync(context.Context, types.UID) {}
-
-// GetContainerGenerations knows of none.
-func (f *FakeRuntimeHelper) GetContainerGenerations(types.UID) map[string]int64 { return nil }
-
-// GetContainerGeneration takes each container for one that was there from the start.
-func (f *FakeRuntimeHelper) GetContainerGeneration(*v1.Pod, *v1.Container) (int64, error) {
-	return 0, nil
-}
+// GetRetainedContainers returns nil.
+func (f *FakeRuntimeHelper) GetRetainedContainers(types.UID) []*kubecontainer.Status { return nil }

@@ -17,9 +17,7 @@ limitations under the License.
 package core
 
 import (
-	"fmt"
 	"slices"
-	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
@@ -115,22 +113,4 @@ func withoutStaleResizeCondition(pod *corev1.Pod) *corev1.Pod {
 	result := *pod
 	result.Status.Conditions = slices.DeleteFunc(slices.Clone(pod.Status.Conditions), isStale)
 	return &result
-}
-
-// ExplainExceeded implements resourcequota.ExceededExplainer. For pods/dynamic, it returns a hint
-// that names the terminating containers, which count against the quota in addition to their
-// replacements. It returns "" for other requests, or if no container is terminating.
-func (p *podEvaluator) ExplainExceeded(a admission.Attributes) string {
-	pod, err := toExternalPodOrError(a.GetObject())
-	if err != nil || a.GetSubresource() != api.PodSubresourceDynamic {
-		return ""
-	}
-	var names []string
-	for _, removed := range resourcehelper.RemovedContainers(pod) {
-		names = append(names, removed.Name)
-	}
-	if len(names) == 0 {
-		return ""
-	}
-	return fmt.Sprintf("removed containers count against the quota until they terminate (%s): remove them in a separate update and wait for them to terminate before adding containers", strings.Join(names, ", "))
 }

@@ -193,8 +193,9 @@ func TestExceededQuotaOnReplacement(t *testing.T) {
 		want     string
 	}{
 		"added":                                  {old: pod("a", "b"), new: pod("a", "b", "c"), want: `pods "p" is forbidden: ` + exceeded},
-		"replaced":                               {old: pod("a", "b"), new: pod("a", "c"), want: `pods "p" is forbidden: ` + exceeded + "; removed containers count against the quota until they terminate (b): remove them in a separate update and wait for them to terminate before adding containers"},
-		"added while a container is terminating": {old: pod("a"), new: pod("a", "c"), want: `pods "p" is forbidden: ` + exceeded + "; removed containers count against the quota until they terminate (b): remove them in a separate update and wait for them to terminate before adding containers"},
+		"replaced":                               {old: pod("a", "b"), new: pod("a", "c")},
+		"replaced by more":                       {old: pod("a", "b"), new: pod("a", "c", "d"), want: `pods "p" is forbidden: ` + exceeded},
+		"added while a container is terminating": {old: pod("a"), new: pod("a", "c")},
 		"removed":                                {old: pod("a", "b"), new: pod("a")},
 		"remainder of an infeasible update":      {old: infeasible, new: feasible, want: `pods "p" is forbidden: ` + exceeded},
 	} {

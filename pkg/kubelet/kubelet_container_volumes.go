@@ -1,0 +1,69 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package kubelet
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	v1 "k8s.io/api/core/v1"
+	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
+	volumeutil "k8s.io/kubernetes/pkg/volume/util"
+)
+
+// waitForPodVolumes waits until the volumes of all containers are mounted. The sync of a dynamic
+// pod does not wait, because each start calls prepareContainerVolumes. A volume that cannot be
+// mounted therefore blocks only the containers that use it.
+func (kl *Kubelet) waitForPodVolumes(ctx context.Context, pod *v1.Pod, podStatus *kubecontainer.PodStatus) error {
+	if podStatus.Dynamic {
+		kl.volumeManager.ReprocessPod(pod)
+		return nil
+	}
+	ctx, release := podStatus.Operations.UntilDetached(ctx)
+	defer release()
+	return kl.volumeManager.WaitForAttachAndMount(ctx, pod)
+}
+
+// prepareContainerVolumes waits until the container's volumes are mounted and current.
+func (kl *Kubelet) prepareContainerVolumes(ctx context.Context, pod *v1.Pod, container *v1.Container) error {
+	if !kubecontainer.AllocatesPodSpec(pod) {
+		return nil
+	}
+	single := *pod
+	single.Spec.InitContainers, single.Spec.EphemeralContainers, single.Spec.Containers = nil, nil, []v1.Container{*container}
+	mounts, devices, _ := volumeutil.GetPodVolumeNames(&single, false)
+	if err := kl.volumeManager.WaitForVolumes(ctx, pod, mounts.Union(devices)); err != nil {
+		return fmt.Errorf("unable to attach or mount volumes: %w", err)
+	}
+	// Every sync requests an asynchronous remount. If a ConfigMap has changed, that remount deletes
+	// the file that a subPath has just been bound to, and the container fails to start.
+	hasSubPath := slices.ContainsFunc(container.VolumeMounts, func(m v1.VolumeMount) bool { return m.SubPath != "" || m.SubPathExpr != "" })
+	if mounts.Len() == 0 || !hasSubPath && !kl.IsDynamicPod(pod.UID) {
+		return nil
+	}
+	kl.volumeManager.RefreshVolumes(ctx, pod, mounts)
+	// A refresh that fails does not create the mount points inside a read-only volume.
+	for name, volume := range kl.volumeManager.GetMountedVolumesForPod(volumeutil.GetUniquePodName(pod)) {
+		if mounter := volume.Mounter; mounts.Has(name) && mounter != nil && mounter.GetAttributes().ReadOnly && mounter.GetAttributes().Managed {
+			if err := volumeutil.MakeNestedMountpoints(name, mounter.GetPath(), single); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}

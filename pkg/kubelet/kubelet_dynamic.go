@@ -1,0 +1,158 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package kubelet
+
+import (
+	"context"
+	"slices"
+
+	v1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
+	utilfeature "k8s.io/apiserver/pkg/util/feature"
+	"k8s.io/klog/v2"
+	"k8s.io/kubernetes/pkg/features"
+	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
+	"k8s.io/kubernetes/pkg/kubelet/events"
+	runtimeutil "k8s.io/kubernetes/pkg/kubelet/kuberuntime/util"
+	"k8s.io/kubernetes/pkg/kubelet/metrics"
+)
+
+// IsDynamicPod implements kubecontainer.RuntimeHelper.
+func (kl *Kubelet) IsDynamicPod(podUID types.UID) bool {
+	return utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) && kl.allocationManager.IsDynamicPod(podUID)
+}
+
+// newPodCache returns a pod cache in which dynamic pods do not wait for the next periodic relist.
+func (kl *Kubelet) newPodCache(logger klog.Logger) kubecontainer.Cache {
+	return kubecontainer.NewOnDemandCache(func(podUID types.UID) {
+		// After a failed resize, every relist triggers another sync. The relist period limits the rate.
+		if kl.IsDynamicPod(podUID) && kl.resizeInProgressReason(podUID) != v1.PodReasonError {
+			kl.RequestPodRelist(logger, podUID)
+		}
+	})
+}
+
+// prepareDynamicPodSync runs the steps of a dynamic pod's sync that precede its status.
+func (kl *Kubelet) prepareDynamicPodSync(ctx context.Context, pod *v1.Pod, podStatus *kubecontainer.PodStatus) {
+	if !podStatus.Dynamic {
+		return
+	}
+	reported, ok := kl.statusManager.GetPodStatus(pod.UID)
+	if !ok {
+		reported = pod.Status
+	}
+	kl.collectOperationResults(pod, podStatus, &reported)
+	kl.dynamicRuntime.PreparePodSync(ctx, pod, podStatus, &reported)
+	kl.removeOrphanedContainerDirs(klog.FromContext(ctx), pod, podStatus)
+}
+
+// collectOperationResults makes the results of completed starts available for the pod's status. It
+// also evicts what is cached about removed containers, because their names can be reused.
+func (kl *Kubelet) collectOperationResults(pod *v1.Pod, podStatus *kubecontainer.PodStatus, reported *v1.PodStatus) {
+	for i := range reported.ContainerStatuses {
+		if name := reported.ContainerStatuses[i].Name; kubecontainer.GetContainerSpec(pod, name) == nil {
+			kl.reasonCache.Remove(pod.UID, name)
+		}
+	}
+	for name, op := range podStatus.Operations.All() {
+		isRemoved := kubecontainer.GetContainerSpec(pod, name) == nil
+		switch {
+		case isRemoved && !podStatus.HasRemovedContainer(name):
+			podStatus.Operations.Delete(name)
+		case isRemoved || op.Value.Action != kubecontainer.StartContainer || op.IsCanceled() || op.Value.Generation != podStatus.AddedContainers[name]:
+			kl.reasonCache.Remove(pod.UID, name)
+		case !op.InProgress():
+			kl.reasonCache.Update(pod.UID, kubecontainer.PodSyncResult{SyncResults: []*kubecontainer.SyncResult{op.Value.Result}})
+		}
+	}
+}
+
+// needsNetworkPlugin returns false for a dynamic pod that already has a sandbox. Its additions and
+// removals do not wait for the network plugin.
+func needsNetworkPlugin(pod *v1.Pod, podStatus *kubecontainer.PodStatus) bool {
+	if !podStatus.Dynamic {
+		return true
+	}
+	needsSandbox, _, _, _ := runtimeutil.PodSandboxChanged(pod, podStatus)
+	return needsSandbox
+}
+
+// backfillPodResizeConditions restores the resize conditions from before a kubelet restart. It
+// clears PodResizePending for pods without a pending update, because that update was either
+// reverted while the kubelet was down or allocated but not yet reported.
+func (kl *Kubelet) backfillPodResizeConditions(pods []*v1.Pod, pending []types.UID) {
+	kl.statusManager.BackfillPodResizeConditions(pods)
+	for _, pod := range pods {
+		if kubecontainer.AllocatesPodSpec(pod) && !slices.Contains(pending, pod.UID) {
+			kl.statusManager.ClearPodResizePendingCondition(pod.UID, metrics.DeferredResizeResolutionReverted)
+		}
+	}
+}
+
+// completePodResize clears the PodResizeInProgress condition. SyncPod calls it when no resize is in
+// progress. It returns the generation of the resize, and true if the caller must emit a
+// ResizeCompleted event.
+//
+// The condition stays set while removed containers terminate. An addition or a removal emits an
+// event when it is allocated and none when it completes.
+func (kl *Kubelet) completePodResize(pod *v1.Pod, podStatus *kubecontainer.PodStatus) (int64, bool) {
+	if !podStatus.Dynamic {
+		return kl.statusManager.ClearPodResizeInProgressCondition(pod.UID)
+	}
+	reason := kl.resizeInProgressReason(pod.UID)
+	isTerminating := len(podStatus.TerminatingStatuses()) > 0
+	if isTerminating && reason != "" {
+		// Keep an error too, because the current update may have caused it.
+		return 0, false
+	}
+	generation, cleared := kl.statusManager.ClearPodResizeInProgressCondition(pod.UID)
+	if isTerminating {
+		kl.statusManager.SetPodResizeInProgressCondition(pod.UID, events.ContainersChanged, "", pod.Generation)
+	}
+	return generation, cleared && reason != events.ContainersChanged
+}
+
+// resizeInProgressReason returns the reason of the pod's PodResizeInProgress condition, if any.
+func (kl *Kubelet) resizeInProgressReason(podUID types.UID) string {
+	for _, c := range kl.statusManager.GetPodResizeConditions(podUID) {
+		if c.Type == v1.PodResizeInProgress {
+			return c.Reason
+		}
+	}
+	return ""
+}
+
+// killPodAndOperations is killPod for a pod that may have operations in progress. A stop that is in
+// progress continues, and gracePeriod can only shorten it.
+func (kl *Kubelet) killPodAndOperations(ctx context.Context, pod *v1.Pod, podStatus *kubecontainer.PodStatus, runningPod kubecontainer.Pod, gracePeriod *int64) error {
+	if !podStatus.Dynamic {
+		return kl.killPod(ctx, pod, runningPod, gracePeriod)
+	}
+	if err := kl.killPod(ctx, pod, kl.dynamicRuntime.CancelStarts(ctx, podStatus), gracePeriod); err != nil {
+		return err
+	}
+	podStatus.Operations.AbortAndWait(kubecontainer.ErrPodStopping)
+	return nil
+}
+
+// withAllocationOf returns the runtime status with the same allocation as the status of the sync.
+func withAllocationOf(pod *v1.Pod, podStatus, runtimeStatus *kubecontainer.PodStatus) *kubecontainer.PodStatus {
+	if !podStatus.Dynamic {
+		return runtimeStatus
+	}
+	return runtimeStatus.WithAllocation(pod, podStatus.AddedContainers, podStatus.Operations)
+}

@@ -1,0 +1,101 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package kubelet
+
+import (
+	"context"
+	"slices"
+
+	v1 "k8s.io/api/core/v1"
+	quota "k8s.io/apiserver/pkg/quota/v1"
+	"k8s.io/component-helpers/podcontainers"
+	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
+	"k8s.io/kubernetes/pkg/kubelet/lifecycle"
+)
+
+// getPodsWithHeldContainers returns the active pods for the resource managers. See
+// withHeldContainers.
+func (kl *Kubelet) getPodsWithHeldContainers() []*v1.Pod {
+	return kl.podsWithHeldContainers(kl.GetActivePods())
+}
+
+func (kl *Kubelet) podsWithHeldContainers(pods []*v1.Pod) []*v1.Pod {
+	result := make([]*v1.Pod, len(pods))
+	for i, pod := range pods {
+		result[i] = kl.withHeldContainers(pod)
+	}
+	return result
+}
+
+// withHeldContainers returns the allocated pod with the other containers that hold resources: the
+// removed containers that have not stopped, and the containers that are being admitted. The result
+// is read-only.
+func (kl *Kubelet) withHeldContainers(pod *v1.Pod) *v1.Pod {
+	if !kubecontainer.AllocatesPodSpec(pod) {
+		return pod
+	}
+	// Read these in this order, so that a concurrent allocation cannot hide a container.
+	admitted := kl.allocationManager.GetPodBeingAllocated(pod.UID)
+	pod = kl.asAllocated(pod)
+	var others []v1.Container
+	if kl.IsDynamicPod(pod.UID) {
+		others = slices.DeleteFunc(kl.dynamicRuntime.GetHeldResources(pod).Containers, func(c v1.Container) bool {
+			return podcontainers.Find(pod.Spec.Containers, c.Name) != nil || podcontainers.Find(pod.Spec.InitContainers, c.Name) != nil
+		})
+	}
+	if admitted != nil {
+		for _, i := range podcontainers.Diff(admitted.Spec.Containers, pod.Spec.Containers).Added {
+			others = append(others, v1.Container{Name: admitted.Spec.Containers[i].Name})
+		}
+	}
+	if len(others) == 0 {
+		return pod
+	}
+	result := *pod
+	result.Spec.Containers = slices.Concat(pod.Spec.Containers, others)
+	return &result
+}
+
+// heldResourcesAdmitHandler charges each other dynamic pod the larger of its allocated and held
+// requests. The wrapped handler would use their API status, which can be stale.
+type heldResourcesAdmitHandler struct {
+	lifecycle.PodAdmitHandler
+	kl *Kubelet
+}
+
+// Admit implements lifecycle.PodAdmitHandler.
+func (h heldResourcesAdmitHandler) Admit(ctx context.Context, attrs *lifecycle.PodAdmitAttributes) lifecycle.PodAdmitResult {
+	charged := *attrs
+	charged.OtherPods = slices.Clone(attrs.OtherPods)
+	for i, pod := range charged.OtherPods {
+		if h.kl.IsDynamicPod(pod.UID) {
+			charged.OtherPods[i] = withHeldRequests(pod, h.kl.dynamicRuntime.GetHeldResources(pod))
+		}
+	}
+	return h.PodAdmitHandler.Admit(ctx, &charged)
+}
+
+// withHeldRequests returns a pod whose requests are the larger of the allocated and held requests.
+// The difference counts as overhead.
+func withHeldRequests(allocatedPod *v1.Pod, held v1.PodSpec) *v1.Pod {
+	pod := *allocatedPod
+	pod.Status = v1.PodStatus{QOSClass: pod.Status.QOSClass, NodeAllocatableResourceClaimStatuses: pod.Status.NodeAllocatableResourceClaimStatuses}
+	held.Overhead = pod.Spec.Overhead
+	excess := quota.SubtractWithNonNegativeResult(kubecontainer.PodRequests(&v1.Pod{Spec: held, Status: pod.Status}), kubecontainer.PodRequests(&pod))
+	pod.Spec.Overhead = quota.Add(pod.Spec.Overhead, quota.RemoveZeros(excess))
+	return &pod
+}

@@ -1,0 +1,222 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package kuberuntime
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"math"
+	"os"
+	"path/filepath"
+	"reflect"
+	"strconv"
+	"strings"
+	"time"
+
+	v1 "k8s.io/api/core/v1"
+	utilfeature "k8s.io/apiserver/pkg/util/feature"
+	"k8s.io/klog/v2"
+	v1qos "k8s.io/kubernetes/pkg/apis/core/v1/helper/qos"
+	"k8s.io/kubernetes/pkg/features"
+	kubeletconfiginternal "k8s.io/kubernetes/pkg/kubelet/apis/config"
+	"k8s.io/kubernetes/pkg/kubelet/cm"
+	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
+	runtimeutil "k8s.io/kubernetes/pkg/kubelet/kuberuntime/util"
+	"k8s.io/kubernetes/pkg/kubelet/util/format"
+	"k8s.io/utils/ptr"
+)
+
+// noLimit is the value that removes a cgroup limit.
+const noLimit int64 = -1
+
+// syncPodCgroup sets each value in the cgroup of a dynamic pod to the larger of the allocated and
+// the held resources. The cgroup therefore grows before its containers do, and shrinks after them.
+// syncPodCgroup returns nil unless it fails.
+func (m *kubeGenericRuntimeManager) syncPodCgroup(ctx context.Context, pod *v1.Pod, podStatus *kubecontainer.PodStatus) *kubecontainer.SyncResult {
+	if !podStatus.Dynamic || v1qos.GetPodQOS(pod) == v1.PodQOSBestEffort {
+		return nil
+	}
+	if err := m.writePodCgroup(ctx, pod, podStatus); err != nil {
+		result := kubecontainer.NewSyncResult(kubecontainer.ResizePodInPlace, format.Pod(pod))
+		result.Fail(kubecontainer.ErrResizePodInPlace, err.Error())
+		return result
+	}
+	return nil
+}
+
+func (m *kubeGenericRuntimeManager) writePodCgroup(ctx context.Context, pod *v1.Pod, podStatus *kubecontainer.PodStatus) error {
+	logger := klog.FromContext(ctx)
+	pcm := m.containerManager.NewPodContainerManager()
+	desired := maxPodCgroup(m.podCgroupFor(logger, pod), m.podCgroupFor(logger, m.podWithHeldResources(pod)))
+	// Reading a cgroup loses precision, so compare with the last write.
+	written, _ := m.podCgroups.Load(pod.UID)
+	if reflect.DeepEqual(written, desired) || !pcm.Exists(pod) {
+		return nil
+	}
+	memoryErr := m.validatePodMemoryLimit(pcm, pod, *desired.Memory)
+	if memoryErr != nil {
+		desired.Memory = nil
+		delete(desired.Unified, "memory.high")
+		if reflect.DeepEqual(written, desired) {
+			return memoryErr
+		}
+	}
+
+	// If the write fails, the state of the cgroup is unknown.
+	m.podCgroups.Store(pod.UID, &cm.ResourceConfig{})
+	if changed, _, sandboxID, _ := runtimeutil.PodSandboxChanged(pod, podStatus); !changed {
+		if err := m.updatePodSandboxResources(ctx, sandboxID, pod, desired); err != nil {
+			return err
+		}
+	}
+	if err := pcm.SetPodCgroupConfig(logger, pod, desired); err != nil {
+		return fmt.Errorf("failed to update the pod cgroup: %w", err)
+	}
+	m.podCgroups.Store(pod.UID, desired)
+	return memoryErr
+}
+
+// podCgroupWriteFailed returns true if the pod cgroup may be too small because its last write
+// failed.
+func (m *kubeGenericRuntimeManager) podCgroupWriteFailed(pod *v1.Pod) bool {
+	written, _ := m.podCgroups.Load(pod.UID)
+	return reflect.DeepEqual(written, &cm.ResourceConfig{})
+}
+
+// podCgroupMatchesAllocation returns false if syncPodCgroup left the cgroup in any other state.
+func (m *kubeGenericRuntimeManager) podCgroupMatchesAllocation(logger klog.Logger, pod *v1.Pod) bool {
+	written, ok := m.podCgroups.Load(pod.UID)
+	return !ok || reflect.DeepEqual(written, m.podCgroupFor(logger, pod))
+}
+
+// podWithHeldResources returns the pod with the containers that hold resources.
+func (m *kubeGenericRuntimeManager) podWithHeldResources(pod *v1.Pod) *v1.Pod {
+	containers := m.GetHeldResources(pod).Containers
+	if len(containers) == 0 {
+		return pod
+	}
+	held := *pod
+	held.Spec.InitContainers, held.Spec.Containers, held.Spec.Resources = nil, containers, pod.Spec.Resources.DeepCopy()
+	// Lower a pod-level limit only after the containers' limits. cgroup v1 requires this for CPU.
+	for name, limit := range ptr.Deref(held.Spec.Resources, v1.ResourceRequirements{}).Limits {
+		for i := range containers {
+			if containerLimit := containers[i].Resources.Limits[name]; containerLimit.Cmp(limit) > 0 {
+				limit = containerLimit
+			}
+		}
+		held.Spec.Resources.Limits[name] = limit
+	}
+	return &held
+}
+
+// podCgroupFor returns the cgroup configuration of the pod. Every value is set, because an addition
+// or a removal can also remove a limit.
+func (m *kubeGenericRuntimeManager) podCgroupFor(logger klog.Logger, pod *v1.Pod) *cm.ResourceConfig {
+	hasExclusiveCPUs := utilfeature.DefaultFeatureGate.Enabled(features.DisableCPUQuotaWithExclusiveCPUs) && m.containerManager.PodHasExclusiveCPUs(logger, pod)
+	period := uint64(m.cpuCFSQuotaPeriod.Duration / time.Microsecond)
+	config := ptr.Deref(cm.ResourceConfigForPod(pod, m.cpuCFSQuota && !hasExclusiveCPUs, period, m.isMemoryQoSEnforced(), m.memoryReservationPolicy), cm.ResourceConfig{})
+	if m.isMemoryQoSEnforced() {
+		m.applyPodLevelMemoryHigh(pod, &config)
+		unified := map[string]string{"memory.min": "0", "memory.low": "0", "memory.high": "max"}
+		maps.Copy(unified, config.Unified)
+		config.Unified = unified
+	}
+	config.CPUShares = new(ptr.Deref(config.CPUShares, cm.MinShares))
+	config.CPUQuota = new(ptr.Deref(config.CPUQuota, noLimit))
+	config.Memory = new(ptr.Deref(config.Memory, noLimit))
+	return &config
+}
+
+// maxPodCgroup raises each value of config to that of other, and returns config.
+func maxPodCgroup(config, other *cm.ResourceConfig) *cm.ResourceConfig {
+	maxLimit := func(a, b int64) int64 {
+		if a == noLimit || b == noLimit {
+			return noLimit
+		}
+		return max(a, b)
+	}
+	bytes := func(value string) int64 {
+		if n, err := strconv.ParseInt(value, 10, 64); err == nil {
+			return n
+		}
+		// The value is "max".
+		return math.MaxInt64
+	}
+	*config.CPUShares = max(*config.CPUShares, *other.CPUShares)
+	*config.CPUQuota = maxLimit(*config.CPUQuota, *other.CPUQuota)
+	*config.Memory = maxLimit(*config.Memory, *other.Memory)
+	for key, value := range other.Unified {
+		if bytes(value) > bytes(config.Unified[key]) {
+			config.Unified[key] = value
+		}
+	}
+	return config
+}
+
+// validatePodMemoryLimit returns an error if lowering the pod's memory limit would cause an OOM
+// kill. A removed container can leave files in a memory-backed volume.
+func (m *kubeGenericRuntimeManager) validatePodMemoryLimit(pcm cm.PodContainerManager, pod *v1.Pod, limit int64) error {
+	if limit == noLimit {
+		return nil
+	}
+	current, err := podCgroupConfig(pcm, pod, v1.ResourceMemory)
+	if err != nil {
+		return fmt.Errorf("unable to get pod cgroup memory config: %w", err)
+	}
+	if *current.Memory != noLimit && *current.Memory <= limit {
+		return nil
+	}
+	usage, err := pcm.GetPodCgroupMemoryUsage(pod)
+	if err != nil {
+		return fmt.Errorf("unable to read pod memory usage: %w", err)
+	}
+	// The kernel does not reclaim memory below the memory.min of a container.
+	if !m.isMemoryQoSEnforced() || m.memoryReservationPolicy != kubeletconfiginternal.TieredReservationMemoryReservationPolicy || v1qos.GetPodQOS(pod) != v1.PodQOSGuaranteed {
+		_, cgroup := pcm.GetPodContainerName(pod)
+		usage -= min(usage, reclaimableMemory(cgroup))
+	}
+	if usage >= uint64(limit) {
+		return fmt.Errorf("cannot decrease memory limits: attempting to set pod memory limit (%d) below current usage (%d)", limit, usage)
+	}
+	return nil
+}
+
+// memoryCgroupRoots are the roots of the memory hierarchy with cgroup v2 and v1.
+var memoryCgroupRoots = []string{"/sys/fs/cgroup", "/sys/fs/cgroup/memory"}
+
+// reclaimableMemory returns the bytes of clean page cache in the cgroup. The page cache of a
+// removed container stays charged to the pod until the kernel needs the memory.
+func reclaimableMemory(cgroup string) uint64 {
+	for _, root := range memoryCgroupRoots {
+		data, err := os.ReadFile(filepath.Join(root, cgroup, "memory.stat"))
+		if err != nil {
+			continue
+		}
+		stat := map[string]uint64{}
+		for line := range strings.Lines(string(data)) {
+			name, value, _ := strings.Cut(strings.TrimSpace(line), " ")
+			stat[name], _ = strconv.ParseUint(value, 10, 64)
+		}
+		cached, dirty := stat["active_file"]+stat["inactive_file"], stat["file_dirty"]+stat["file_writeback"]
+		if _, isV1 := stat["total_active_file"]; isV1 {
+			cached, dirty = stat["total_active_file"]+stat["total_inactive_file"], stat["total_dirty"]+stat["total_writeback"]
+		}
+		return cached - min(cached, dirty)
+	}
+	return 0
+}

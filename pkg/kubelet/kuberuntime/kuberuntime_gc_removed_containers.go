@@ -1,0 +1,70 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package kuberuntime
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/sets"
+	utilfeature "k8s.io/apiserver/pkg/util/feature"
+	"k8s.io/klog/v2"
+	"k8s.io/kubernetes/pkg/features"
+	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
+)
+
+// evictRetainedContainers deletes retained containers before any other dead container, starting
+// with the earliest exit: all of them under disk pressure, and otherwise as many as exceed
+// MaxContainers. It drops them from evictUnits. The next sync of their pod drops their statuses.
+func (cgc *containerGC) evictRetainedContainers(ctx context.Context, gcPolicy kubecontainer.GCPolicy, evictAll bool, evictUnits containersByEvictUnit) {
+	if !utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) || !evictAll && gcPolicy.MaxContainers < 0 {
+		return
+	}
+	podUIDs, dead := sets.New[types.UID](), 0
+	for key, unit := range evictUnits {
+		podUIDs.Insert(key.uid)
+		if gcPolicy.MaxPerPodContainer >= 0 {
+			unit = unit[:min(len(unit), gcPolicy.MaxPerPodContainer)]
+		}
+		dead += len(unit)
+	}
+	var retained []*kubecontainer.Status
+	for uid := range podUIDs {
+		retained = append(retained, cgc.manager.runtimeHelper.GetRetainedContainers(uid)...)
+	}
+	// The age of a removed container counts from its exit, so that users can read its status.
+	retained = slices.DeleteFunc(retained, func(s *kubecontainer.Status) bool { return time.Since(s.ExitTime()) < gcPolicy.MinAge })
+	slices.SortFunc(retained, func(a, b *kubecontainer.Status) int { return a.ExitTime().Compare(b.ExitTime()) })
+	if !evictAll {
+		retained = retained[:min(len(retained), max(dead-gcPolicy.MaxContainers, 0))]
+	}
+
+	evicted := sets.New[string]()
+	for _, status := range retained {
+		evicted.Insert(status.ID.ID)
+		if err := cgc.manager.removeContainer(ctx, status.ID.ID, false); err != nil {
+			klog.FromContext(ctx).Error(err, "Failed to remove container", "containerID", status.ID.ID)
+		}
+	}
+	for key, unit := range evictUnits {
+		if evictUnits[key] = slices.DeleteFunc(unit, func(c containerGCInfo) bool { return evicted.Has(c.id) }); len(evictUnits[key]) == 0 {
+			delete(evictUnits, key)
+		}
+	}
+}

@@ -1,0 +1,305 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package kuberuntime
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	v1 "k8s.io/api/core/v1"
+	apiequality "k8s.io/apimachinery/pkg/api/equality"
+	"k8s.io/apimachinery/pkg/api/resource"
+	"k8s.io/apimachinery/pkg/util/sets"
+	utilfeature "k8s.io/apiserver/pkg/util/feature"
+	"k8s.io/component-helpers/podcontainers"
+	"k8s.io/klog/v2"
+	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
+	"k8s.io/kubernetes/pkg/features"
+	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
+	kubeutil "k8s.io/kubernetes/pkg/kubelet/util"
+	"k8s.io/utils/ptr"
+)
+
+// In a dynamic pod, the actuated state has an entry for exactly the containers that hold resources.
+// Each sync updates the entries. They are checkpointed, and do not depend on the API status.
+//
+// A container starts or grows only if the pod's total then fits its allocation. A pod therefore
+// never holds more than the larger of its old and new allocations, as during a resize.
+
+// maxNamedContainers limits the length of the WaitingForResources message.
+const maxNamedContainers = 3
+
+// GetHeldResources implements kubecontainer.DynamicRuntime.
+func (m *kubeGenericRuntimeManager) GetHeldResources(pod *v1.Pod) v1.PodSpec {
+	info, _ := m.actuatedState.GetPodResourceInfo(pod.UID)
+	held := v1.PodSpec{Resources: info.PodLevelResources}
+	for _, name := range slices.Sorted(maps.Keys(info.ContainerResources)) {
+		// The allocation covers init containers, and ephemeral containers have no resources.
+		resources, init := info.ContainerResources[name], podcontainers.Find(pod.Spec.InitContainers, name)
+		isEphemeral := slices.ContainsFunc(pod.Spec.EphemeralContainers, func(c v1.EphemeralContainer) bool { return c.Name == name })
+		if init != nil && !podutil.IsRestartableInitContainer(init) || isEphemeral && valuesOf(&resources) == (resourceValues{}) {
+			continue
+		}
+		held.Containers = append(held.Containers, v1.Container{Name: name, Resources: resources})
+	}
+	return held
+}
+
+// updateHeldResources updates the actuated state of a dynamic pod.
+func (m *kubeGenericRuntimeManager) updateHeldResources(logger klog.Logger, pod *v1.Pod, podStatus *kubecontainer.PodStatus) {
+	m.InitializeActuatedPod(logger, pod)
+	info, _ := m.actuatedState.GetPodResourceInfo(pod.UID)
+	actuated, held := info.ContainerResources, map[string]v1.ResourceRequirements{}
+
+	for c, kind := range podutil.ContainerIter(&pod.Spec, podutil.InitContainers|podutil.Containers) {
+		status := podStatus.FindContainerStatusByName(c.Name)
+		switch resources, ok := actuated[c.Name]; {
+		case status == nil || !ok:
+		case podStatus.MayBeRunning(status):
+			held[c.Name] = resources
+		case isResizableContainer(c, kind) && !isCompleted(logger, pod, podStatus, c):
+			// A restart never waits, so the container holds its resources in between.
+			held[c.Name] = withoutIncreases(effectiveResources(pod, c), &resources)
+		}
+	}
+	for _, status := range podStatus.TerminatingStatuses() {
+		held[status.Name] = actuated[status.Name]
+	}
+	for _, op := range podStatus.Operations.InProgress() {
+		// The start writes the same value, so it does not matter which write comes first.
+		if op.Value.Resources != nil && !op.IsRevoked() {
+			held[op.Value.Name] = *op.Value.Resources
+		}
+	}
+	if apiequality.Semantic.DeepEqual(actuated, held) {
+		return
+	}
+
+	released := sets.KeySet(actuated).Difference(sets.KeySet(held))
+	for _, status := range podStatus.RemovedContainerStatuses {
+		if !released.Has(status.Name) {
+			continue
+		}
+		if err := m.internalLifecycle.PostStopContainer(logger, status.ID.ID); err != nil {
+			logger.Error(err, "Internal container post-stop lifecycle hook failed for removed container", "pod", klog.KObj(pod), "containerName", status.Name)
+		}
+	}
+	info.ContainerResources = held
+	if err := m.actuatedState.SetPodResourceInfo(logger, pod.UID, info); err != nil {
+		logger.Error(err, "Failed to checkpoint the actuated resources", "pod", klog.KObj(pod))
+	}
+}
+
+// isCompleted returns true if the regular container or sidecar has exited and will not restart.
+func isCompleted(logger klog.Logger, pod *v1.Pod, podStatus *kubecontainer.PodStatus, c *v1.Container) bool {
+	status := podStatus.FindContainerStatusByName(c.Name)
+	return status != nil && status.State == kubecontainer.ContainerStateExited &&
+		!podutil.IsRestartableInitContainer(c) && !kubecontainer.ShouldContainerBeRestarted(logger, c, pod, podStatus)
+}
+
+// fitToAllocation decides which containers can get their allocated resources now. It sets
+// podStatus.ResourceWaits, and returns the pod without the upward resizes that must wait. It does
+// nothing unless the pod is dynamic.
+func (m *kubeGenericRuntimeManager) fitToAllocation(pod *v1.Pod, podStatus *kubecontainer.PodStatus) *v1.Pod {
+	if !podStatus.Dynamic {
+		return pod
+	}
+	held := m.GetHeldResources(pod).Containers
+	var total, allocation resourceValues
+	for i := range held {
+		total = total.plus(valuesOf(&held[i].Resources))
+	}
+	var resizes, starts []*v1.Container
+	for c, kind := range podutil.ContainerIter(&pod.Spec, podutil.InitContainers|podutil.Containers) {
+		if !isResizableContainer(c, kind) {
+			continue
+		}
+		allocation = allocation.plus(valuesOf(&c.Resources))
+		switch {
+		case podStatus.HasRemovedContainer(c.Name) || isCompleted(klog.TODO(), pod, podStatus, c):
+		case podcontainers.Find(held, c.Name) != nil:
+			resizes = append(resizes, c)
+		default:
+			starts = append(starts, c)
+		}
+	}
+	slices.SortStableFunc(starts, func(a, b *v1.Container) int {
+		return cmp.Compare(podStatus.AddedContainers[a.Name], podStatus.AddedContainers[b.Name])
+	})
+
+	fitted, waits, cgroupFailed := pod, map[string]string{}, m.podCgroupWriteFailed(pod)
+	for _, c := range slices.Concat(resizes, starts) {
+		current := ptr.Deref(podcontainers.Find(held, c.Name), v1.Container{})
+		increase := valuesOf(&c.Resources).increaseOver(valuesOf(&current.Resources), valuesOf(pod.Spec.Resources))
+		insufficient := -1
+		for i := range increase {
+			if insufficient < 0 && increase[i] > 0 && total[i]+increase[i] > allocation[i] {
+				insufficient = i
+			}
+		}
+		if insufficient < 0 || isOvertaken(podStatus, c) {
+			total = total.plus(increase)
+		}
+		switch {
+		case insufficient < 0 && (!cgroupFailed || current.Name != "" && !valuesOf(&c.Resources).exceeds(valuesOf(&current.Resources))):
+		case current.Name == "" && insufficient < 0:
+			waits[c.Name] = "Waiting for the pod cgroup to be updated"
+		case current.Name == "":
+			waits[c.Name] = describeWait(pod, podStatus, held, insufficient)
+		default:
+			if fitted == pod {
+				fitted = pod.DeepCopy()
+			}
+			kubecontainer.GetContainerSpec(fitted, c.Name).Resources = withoutIncreases(&c.Resources, &current.Resources)
+		}
+	}
+	podStatus.ResourceWaits = waits
+	return fitted
+}
+
+// isOvertaken returns true if a container that was added after c is already terminating. If c must
+// wait, its resources are then reserved. Otherwise, a stream of short-lived containers could use
+// them forever.
+func isOvertaken(podStatus *kubecontainer.PodStatus, c *v1.Container) bool {
+	return slices.ContainsFunc(podStatus.TerminatingStatuses(), func(s *kubecontainer.Status) bool {
+		return ptr.Deref(s.Generation, 0) > podStatus.AddedContainers[c.Name]
+	})
+}
+
+// describeWait names the containers that hold more of the resourceFields[field] than is allocated.
+func describeWait(pod *v1.Pod, podStatus *kubecontainer.PodStatus, held []v1.Container, field int) string {
+	var removed, resizing []string
+	for i := range held {
+		name, value := held[i].Name, valuesOf(&held[i].Resources)[field]
+		if allocated := kubecontainer.GetContainerSpec(pod, name); allocated == nil || podStatus.HasRemovedContainer(name) {
+			if value > 0 {
+				removed = append(removed, fmt.Sprintf("%q", name))
+			}
+		} else if value > valuesOf(&allocated.Resources)[field] {
+			resizing = append(resizing, fmt.Sprintf("%q", name))
+		}
+	}
+	event, names := "removed containers to terminate", removed
+	if len(removed) == 0 {
+		event, names = "containers to be resized", resizing
+	}
+	if more := len(names) - maxNamedContainers; more > 0 {
+		names = append(names[:maxNamedContainers], fmt.Sprintf("%d more", more))
+	}
+	message := fmt.Sprintf("Insufficient %s: waiting for %s", resourceFields[field].name, event)
+	if len(names) == 0 {
+		return message
+	}
+	return message + ": " + strings.Join(names, ", ")
+}
+
+// isDynamicResizeInProgress returns true if a container of a dynamic pod holds other resources than
+// it is allocated. It also returns true if the pod cgroup differs from the allocation, unless that
+// is because of terminating containers.
+func (m *kubeGenericRuntimeManager) isDynamicResizeInProgress(pod *v1.Pod, podStatus *kubecontainer.PodStatus) bool {
+	if podStatus == nil || !podStatus.Dynamic {
+		return false
+	}
+	for _, held := range m.GetHeldResources(pod).Containers {
+		if c := kubecontainer.GetContainerSpec(pod, held.Name); c != nil && valuesOf(&held.Resources) != valuesOf(effectiveResources(pod, c)) {
+			return true
+		}
+	}
+	return len(podStatus.TerminatingStatuses()) == 0 && !m.podCgroupMatchesAllocation(klog.TODO(), pod)
+}
+
+// effectiveResources returns the resources that setActuatedContainerResources stores for c. A
+// container without a limit has the pod-level limit.
+func effectiveResources(pod *v1.Pod, c *v1.Container) *v1.ResourceRequirements {
+	resources := c.Resources.DeepCopy()
+	if utilfeature.DefaultFeatureGate.Enabled(features.InPlacePodLevelResourcesVerticalScaling) {
+		resources.Limits = kubeutil.GetLimits(&kubeutil.ResourceOpts{PodResources: pod.Spec.Resources, ContainerResources: &c.Resources})
+	}
+	return resources
+}
+
+// resourceField is a request or a limit.
+type resourceField struct {
+	name    v1.ResourceName
+	isLimit bool
+}
+
+// resourceFields are the fields that must fit the allocation, each on its own.
+var resourceFields = [...]resourceField{{v1.ResourceCPU, false}, {v1.ResourceMemory, false}, {v1.ResourceCPU, true}, {v1.ResourceMemory, true}}
+
+func (f resourceField) list(resources *v1.ResourceRequirements) v1.ResourceList {
+	if f.isLimit {
+		return resources.Limits
+	}
+	return resources.Requests
+}
+
+// resourceValues holds the resourceFields in millicores and bytes. An unset field is zero.
+type resourceValues [len(resourceFields)]int64
+
+func valuesOf(resources *v1.ResourceRequirements) (values resourceValues) {
+	if resources == nil {
+		return values
+	}
+	for i, field := range resourceFields {
+		scale := resource.Scale(0)
+		if field.name == v1.ResourceCPU {
+			scale = resource.Milli
+		}
+		quantity := field.list(resources)[field.name]
+		values[i] = quantity.ScaledValue(scale)
+	}
+	return values
+}
+
+func (v resourceValues) plus(other resourceValues) resourceValues {
+	for i := range v {
+		v[i] += other[i]
+	}
+	return v
+}
+
+// increaseOver returns by how much v exceeds current, except for the fields that podLevel sets.
+func (v resourceValues) increaseOver(current, podLevel resourceValues) (increase resourceValues) {
+	for i := range v {
+		if podLevel[i] == 0 {
+			increase[i] = max(v[i]-current[i], 0)
+		}
+	}
+	return increase
+}
+
+func (v resourceValues) exceeds(other resourceValues) bool {
+	return v.increaseOver(other, resourceValues{}) != resourceValues{}
+}
+
+// withoutIncreases returns a copy of desired in which no field is greater than in current.
+func withoutIncreases(desired, current *v1.ResourceRequirements) v1.ResourceRequirements {
+	result := desired.DeepCopy()
+	for _, field := range resourceFields {
+		list, limit := field.list(result), field.list(current)[field.name]
+		if limit.IsZero() {
+			delete(list, field.name)
+		} else if limit.Cmp(list[field.name]) < 0 {
+			list[field.name] = limit
+		}
+	}
+	return *result
+}

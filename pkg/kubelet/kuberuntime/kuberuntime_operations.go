@@ -1,0 +1,351 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package kuberuntime
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strconv"
+	"time"
+
+	v1 "k8s.io/api/core/v1"
+	utilfeature "k8s.io/apiserver/pkg/util/feature"
+	"k8s.io/client-go/util/flowcontrol"
+	"k8s.io/component-helpers/podcontainers"
+	runtimeapi "k8s.io/cri-api/pkg/apis/runtime/v1"
+	"k8s.io/klog/v2"
+	"k8s.io/kubernetes/pkg/features"
+	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
+	"k8s.io/kubernetes/pkg/kubelet/metrics"
+	"k8s.io/kubernetes/pkg/kubelet/operations"
+	"k8s.io/utils/ptr"
+)
+
+// Every start, stop and deletion of a single container runs as an operation of the pod worker. The
+// sync of a dynamic pod does not wait for its operations. The sync of any other pod waits for each
+// operation, until the pod's first addition or removal interrupts the wait.
+
+const (
+	// containerGenerationAnnotation holds the generation of a regular container. See
+	// kubecontainer.NextContainerGenerations.
+	containerGenerationAnnotation = "io.kubernetes.container.generation"
+	// containerTTYAnnotation is set if a regular container has a terminal. The kubelet needs it to
+	// attach to a removed container.
+	containerTTYAnnotation = "io.kubernetes.container.tty"
+
+	// maxConcurrentStarts limits the containers per pod that the runtime creates or starts at a time.
+	maxConcurrentStarts = 10
+)
+
+var (
+	// errInterrupted ends a sync whose pod has become dynamic. Another sync is already queued.
+	errInterrupted = errors.New("the sync was interrupted")
+
+	// These are reasons for canceling a start.
+	errContainerRemoved = errors.New("the container was removed from the pod")
+	errImageUpdated     = errors.New("the image of the container was updated")
+)
+
+var _ kubecontainer.DynamicRuntime = &kubeGenericRuntimeManager{}
+
+// PreparePodSync implements kubecontainer.DynamicRuntime.
+func (m *kubeGenericRuntimeManager) PreparePodSync(ctx context.Context, pod *v1.Pod, podStatus *kubecontainer.PodStatus, reported *v1.PodStatus) {
+	logger := klog.FromContext(ctx)
+	cancelStaleStarts(pod, podStatus)
+	podStatus.PendingRestarts = m.pendingRestarts(logger, pod, podStatus, reported)
+	m.updateHeldResources(logger, pod, podStatus)
+	// SyncPod retries and reports the error.
+	_ = m.syncPodCgroup(ctx, pod, podStatus)
+	m.fitToAllocation(pod, podStatus)
+}
+
+// cancelStaleStarts cancels the starts that no longer match the allocation.
+func cancelStaleStarts(pod *v1.Pod, podStatus *kubecontainer.PodStatus) {
+	for _, op := range podStatus.Operations.InProgress() {
+		start := op.Value
+		if start.Action != kubecontainer.StartContainer {
+			continue
+		}
+		switch c := kubecontainer.GetContainerSpec(pod, start.Name); {
+		case start.Generation != podStatus.AddedContainers[start.Name] || !kubecontainer.IsSameContainer(start.Container, c):
+			op.Cancel(errContainerRemoved)
+		case start.Container.Image != c.Image:
+			op.Cancel(errImageUpdated)
+		case start.Resources != nil && valuesOf(start.Resources).exceeds(valuesOf(effectiveResources(pod, c))):
+			// Let the pull continue. If the container already exists, a later sync resizes it.
+			op.Revoke()
+		}
+	}
+}
+
+// CancelStarts implements kubecontainer.DynamicRuntime.
+func (m *kubeGenericRuntimeManager) CancelStarts(ctx context.Context, podStatus *kubecontainer.PodStatus) kubecontainer.Pod {
+	runningPod := kubecontainer.ConvertPodStatusToRunningPod(m.runtimeName, podStatus)
+	starts := slices.DeleteFunc(podStatus.Operations.InProgress(), func(op *kubecontainer.Operation) bool {
+		return op.Value.Action != kubecontainer.StartContainer
+	})
+	if len(starts) == 0 {
+		return runningPod
+	}
+	for _, op := range starts {
+		op.Cancel(kubecontainer.ErrPodStopping)
+	}
+	// A start holds a slot from its commitment until the container is running.
+	m.startSlots.Drain(string(podStatus.ID), maxConcurrentStarts)
+	current, err := m.GetPod(ctx, podStatus.ID)
+	if err != nil {
+		klog.FromContext(ctx).Error(err, "Failed to list recently started containers, stopping them with the sandbox", "pod", klog.KRef(podStatus.Namespace, podStatus.Name))
+		return runningPod
+	}
+	runningPod.Containers = slices.DeleteFunc(current.Containers, func(c *kubecontainer.Container) bool {
+		return c.State != kubecontainer.ContainerStateRunning
+	})
+	return runningPod
+}
+
+// prepareSandboxStop returns the containers and sandboxes to kill when a sync stops the sandbox. If
+// the pod is dynamic or becomes dynamic, the containers restart in the next sandbox unless their
+// restart policy is Never.
+func (m *kubeGenericRuntimeManager) prepareSandboxStop(ctx context.Context, pod *v1.Pod, podStatus *kubecontainer.PodStatus) kubecontainer.Pod {
+	runningPod := m.CancelStarts(ctx, podStatus)
+	for _, running := range runningPod.Containers {
+		c := podcontainers.Find(pod.Spec.Containers, running.Name)
+		if c != nil && ptr.Deref(c.RestartPolicy, v1.ContainerRestartPolicy(pod.Spec.RestartPolicy)) != v1.ContainerRestartPolicyNever {
+			m.checkpointRestart(klog.FromContext(ctx), pod, running.Name, running.ID)
+		}
+	}
+	return runningPod
+}
+
+// runOperation calls run as an operation of the pod worker. In a dynamic pod, it returns nil
+// immediately. Otherwise, it returns the error of run, or errInterrupted.
+func runOperation(ctx context.Context, podStatus *kubecontainer.PodStatus, operation *kubecontainer.ContainerOperation, run func(context.Context, *kubecontainer.Operation) error) error {
+	ops := podStatus.Operations
+	if ops == nil {
+		return run(ctx, nil)
+	}
+	if !podStatus.Dynamic && ops.IsDetached() {
+		return errInterrupted
+	}
+	var err error
+	op := ops.Run(ctx, operation.Name, operation, func(ctx context.Context, op *kubecontainer.Operation) { err = run(ctx, op) })
+	if podStatus.Dynamic {
+		return nil
+	}
+	if !ops.Wait(op) {
+		return errInterrupted
+	}
+	return err
+}
+
+func newOperation(action kubecontainer.SyncAction, name string, id kubecontainer.ContainerID) *kubecontainer.ContainerOperation {
+	return &kubecontainer.ContainerOperation{Action: action, Name: name, ContainerID: id, Result: kubecontainer.NewSyncResult(action, name)}
+}
+
+func newStopOperation(name string, id kubecontainer.ContainerID) *kubecontainer.ContainerOperation {
+	return newOperation(kubecontainer.KillContainer, name, id)
+}
+
+func newDeleteOperation(name string, ids []kubecontainer.ContainerID) *kubecontainer.ContainerOperation {
+	return newOperation(kubecontainer.RemoveContainer, name, ids[0])
+}
+
+func newStartOperation(pod *v1.Pod, podStatus *kubecontainer.PodStatus, spec *startSpec) *kubecontainer.ContainerOperation {
+	c := spec.container
+	start := newOperation(kubecontainer.StartContainer, c.Name, kubecontainer.ContainerID{})
+	start.Container, start.Generation = c, podStatus.AddedContainers[c.Name]
+	if len(podStatus.SandboxStatuses) > 0 {
+		start.SandboxID = podStatus.SandboxStatuses[0].Id
+	}
+	if previous := podStatus.FindContainerStatusByName(c.Name); previous != nil {
+		start.ContainerID = previous.ID
+	}
+	if spec.ephemeralContainer == nil {
+		start.Resources = effectiveResources(pod, c)
+	}
+	return start
+}
+
+// runStop stops a container through runOperation.
+func (m *kubeGenericRuntimeManager) runStop(ctx context.Context, pod *v1.Pod, podStatus *kubecontainer.PodStatus, id kubecontainer.ContainerID, info containerToKillInfo) error {
+	stop := newStopOperation(info.name, id)
+	if info.reason != reasonRemoved {
+		stop.Generation = podStatus.AddedContainers[info.name]
+	}
+	return runOperation(ctx, podStatus, stop, func(ctx context.Context, _ *kubecontainer.Operation) error {
+		logger := klog.FromContext(ctx)
+		if info.restart {
+			m.checkpointRestart(logger, pod, info.name, id)
+		}
+		err := m.killContainer(ctx, pod, id, info.name, info.message, info.reason, nil, nil)
+		if err != nil {
+			stop.Result.Fail(kubecontainer.ErrKillContainer, err.Error())
+			if info.reason == reasonRemoved && m.remainingGracePeriod(logger, pod, info.name, id, 1) == 0 {
+				metrics.OverdueContainerRemovals.Inc()
+			}
+		}
+		return err
+	})
+}
+
+// runDeletions deletes runtime containers and their logs through runOperation.
+func (m *kubeGenericRuntimeManager) runDeletions(ctx context.Context, podStatus *kubecontainer.PodStatus, containers map[string][]kubecontainer.ContainerID) {
+	for name, ids := range containers {
+		deletion := newDeleteOperation(name, ids)
+		// Only dynamic pods have containers to delete, so there is no error.
+		_ = runOperation(ctx, podStatus, deletion, func(ctx context.Context, _ *kubecontainer.Operation) error {
+			for _, id := range ids {
+				if err := m.removeContainer(ctx, id.ID, false); err != nil {
+					deletion.Result.Fail(kubecontainer.ErrRemoveContainer, err.Error())
+				}
+			}
+			return nil
+		})
+	}
+}
+
+// runStart starts a container through runOperation. start must store any failure in its argument.
+// If the sync waits for the start, runStart adds that result to syncResult.
+func (m *kubeGenericRuntimeManager) runStart(ctx context.Context, pod *v1.Pod, podStatus *kubecontainer.PodStatus, spec *startSpec, backOff *flowcontrol.Backoff, syncResult *kubecontainer.PodSyncResult, start func(context.Context, *kubecontainer.SyncResult) error) error {
+	operation := newStartOperation(pod, podStatus, spec)
+	// If the name is reused, the API status may still show the removed container.
+	last := podStatus.Operations.Get(operation.Name)
+	reusesName := last != nil && last.Value.Generation != operation.Generation
+	isFirstStart := podStatus.Dynamic && (operation.Generation != 0 || spec.ephemeralContainer != nil) &&
+		operation.ContainerID.IsEmpty() && (reusesName || !wasReportedAsStarted(pod, operation.Name))
+	err := runOperation(ctx, podStatus, operation, func(ctx context.Context, op *kubecontainer.Operation) error {
+		began := time.Now()
+		if isFirstStart {
+			m.resetContainerHistory(klog.FromContext(ctx), pod, spec.container, backOff)
+		}
+		spec.operation = op
+		err := start(ctx, operation.Result)
+		if err != nil && operations.IsCanceled(ctx) {
+			// The update that canceled the start may be reverted. That must not cause a backoff.
+			backOff.DeleteEntry(GetBackoffKey(pod, spec.container))
+		}
+		if err == nil && isFirstStart && operation.Generation != 0 {
+			metrics.AddedContainerStartDuration.Observe(metrics.SinceInSeconds(began))
+		}
+		return err
+	})
+	if !podStatus.Dynamic && !errors.Is(err, errInterrupted) {
+		syncResult.AddSyncResult(operation.Result)
+	}
+	return err
+}
+
+// wasReportedAsStarted returns true if the pod's API status shows an earlier attempt of the regular
+// container. The runtime may no longer have that attempt, for example after a node reboot.
+func wasReportedAsStarted(pod *v1.Pod, name string) bool {
+	status := podcontainers.FindStatus(pod, name)
+	return status != nil && (status.ContainerID != "" || status.RestartCount > 0)
+}
+
+// resetContainerHistory prevents a new container from inheriting the restart count and the backoff
+// of a removed container with the same name.
+func (m *kubeGenericRuntimeManager) resetContainerHistory(logger klog.Logger, pod *v1.Pod, container *v1.Container, backOff *flowcontrol.Backoff) {
+	backOff.DeleteEntry(GetBackoffKey(pod, container))
+	if err := m.osInterface.RemoveAll(BuildContainerLogsDirectory(m.podLogsDirectory, pod.Namespace, pod.Name, pod.UID, container.Name)); err != nil {
+		logger.Error(err, "Failed to delete the logs of a removed container", "pod", klog.KObj(pod), "containerName", container.Name)
+	}
+}
+
+// commitStart must be called before a container is created. It returns an error if the start has
+// become stale. Otherwise, the caller must create and start the container with the returned
+// context, and then call release.
+//
+// That context is never canceled. Canceling a start makes containerd kill runc, which can leave the
+// container's cgroup frozen, so that the pod cannot be deleted.
+func (m *kubeGenericRuntimeManager) commitStart(ctx context.Context, pod *v1.Pod, spec *startSpec, config *runtimeapi.ContainerConfig) (_ context.Context, release func(), err error) {
+	op := spec.operation
+	if op == nil {
+		return ctx, func() {}, nil
+	}
+	if spec.ephemeralContainer == nil && podcontainers.Find(pod.Spec.Containers, spec.container.Name) != nil {
+		config.Annotations[containerGenerationAnnotation] = strconv.FormatInt(op.Value.Generation, 10)
+		if spec.container.TTY {
+			config.Annotations[containerTTYAnnotation] = "true"
+		}
+	}
+	if release, err = m.startSlots.Acquire(ctx, string(pod.UID), maxConcurrentStarts); err != nil {
+		return nil, nil, err
+	}
+	if !op.Commit() {
+		release()
+		return nil, nil, context.Cause(ctx)
+	}
+	return context.WithoutCancel(ctx), release, nil
+}
+
+// containerGeneration returns the generation that commitStart stored, or nil.
+func containerGeneration(annotations map[string]string) *int64 {
+	generation, err := strconv.ParseInt(annotations[containerGenerationAnnotation], 10, 64)
+	if err != nil {
+		return nil
+	}
+	return &generation
+}
+
+// killAfterPostStart stops a container whose postStart hook has failed or was canceled.
+func (m *kubeGenericRuntimeManager) killAfterPostStart(ctx context.Context, pod *v1.Pod, spec *startSpec, id kubecontainer.ContainerID) error {
+	name, message := spec.container.Name, "FailedPostStartHook"
+	switch cause := context.Cause(ctx); {
+	case errors.Is(cause, kubecontainer.ErrPodStopping):
+		// The sync kills the container, in the right order and with the right grace period.
+		return nil
+	case errors.Is(cause, errImageUpdated):
+		message = "Container " + name + " definition changed, will be restarted"
+		m.checkpointRestart(klog.FromContext(ctx), pod, name, id)
+	case errors.Is(cause, errContainerRemoved):
+		message = "Container " + name + " was removed from the pod"
+	}
+	if spec.operation != nil {
+		ctx = spec.operation.CleanupContext()
+	}
+	return m.killContainer(ctx, pod, id, name, message, reasonFailedPostStartHook, nil, nil)
+}
+
+// getPodImageVolumes pulls the image volumes of all containers. It does nothing in a dynamic pod,
+// where each start calls getContainerImageVolumes instead.
+func (m *kubeGenericRuntimeManager) getPodImageVolumes(ctx context.Context, pod *v1.Pod, podStatus *kubecontainer.PodStatus, sandboxConfig *runtimeapi.PodSandboxConfig, pullSecrets []v1.Secret) (imageVolumePulls, error) {
+	if podStatus.Dynamic {
+		return nil, nil
+	}
+	ctx, release := podStatus.Operations.UntilDetached(ctx)
+	defer release()
+	return m.getImageVolumes(ctx, pod, sandboxConfig, pullSecrets)
+}
+
+// getContainerImageVolumes pulls the image volumes that the container mounts.
+func (m *kubeGenericRuntimeManager) getContainerImageVolumes(ctx context.Context, pod *v1.Pod, container *v1.Container, sandboxConfig *runtimeapi.PodSandboxConfig, pullSecrets []v1.Secret) (imageVolumePulls, error) {
+	mounted := *pod
+	mounted.Spec.Volumes = slices.DeleteFunc(slices.Clone(pod.Spec.Volumes), func(volume v1.Volume) bool {
+		return !slices.ContainsFunc(container.VolumeMounts, func(mount v1.VolumeMount) bool { return mount.Name == volume.Name })
+	})
+	return m.getImageVolumes(ctx, &mounted, sandboxConfig, pullSecrets)
+}
+
+// activeStatuses returns the statuses from the evented PLEG if their sandbox is ready. A dynamic
+// pod needs ActiveContainerStatuses to tell whether it is initialized.
+func activeStatuses(sandbox *runtimeapi.PodSandboxStatus, statuses []*kubecontainer.Status) []*kubecontainer.Status {
+	if !utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) || sandbox.State != runtimeapi.PodSandboxState_SANDBOX_READY {
+		return nil
+	}
+	return slices.Clone(statuses)
+}

@@ -1,0 +1,116 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package kuberuntime
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	v1 "k8s.io/api/core/v1"
+	runtimeapi "k8s.io/cri-api/pkg/apis/runtime/v1"
+	featurestesting "k8s.io/kubernetes/pkg/features/testing"
+	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
+	"k8s.io/kubernetes/pkg/kubelet/lifecycle"
+	"k8s.io/kubernetes/test/utils/ktesting"
+)
+
+func TestKillPodStopsEveryContainer(t *testing.T) {
+	for name, tc := range map[string]struct {
+		gateDisabled, removed bool
+		statusErr             error
+	}{
+		"removed container":                {removed: true},
+		"removed container, gate disabled": {removed: true, gateDisabled: true},
+		"ContainerStatus fails":            {statusErr: errors.New("timeout")},
+	} {
+		t.Run(name, func(t *testing.T) {
+			featurestesting.SetDynamicContainersDuringTest(t, !tc.gateDisabled)
+			tCtx := ktesting.Init(t)
+			runtime, _, m, err := createTestRuntimeManager(tCtx)
+			require.NoError(t, err)
+			m.runtimeHelper = &fakeStopHelper{RuntimeHelper: m.runtimeHelper, dir: t.TempDir()}
+			pod := makeTestPod("pod", "ns", "uid", []v1.Container{{Name: "a"}})
+			_, containers := makeAndSetFakePod(tCtx, m, runtime, pod)
+			if tc.removed {
+				pod.Spec.Containers[0].Name = "b"
+			}
+			if tc.statusErr != nil {
+				runtime.InjectError("ContainerStatus", tc.statusErr)
+			}
+
+			running := kubecontainer.Pod{Containers: []*kubecontainer.Container{{Name: "a", ID: kubecontainer.ContainerID{ID: containers[0].Id}}}}
+			require.NoError(t, m.KillPod(tCtx, pod, running, nil))
+
+			assert.Equal(t, runtimeapi.ContainerState_CONTAINER_EXITED, runtime.Containers[containers[0].Id].State)
+		})
+	}
+}
+
+func TestPodTerminationInterruptsStopAfterPostStart(t *testing.T) {
+	featurestesting.SetDynamicContainersDuringTest(t, true)
+	tCtx := ktesting.Init(t)
+	_, _, m, err := createTestRuntimeManager(tCtx)
+	require.NoError(t, err)
+	m.runtimeHelper = &fakeStopHelper{RuntimeHelper: m.runtimeHelper, dir: t.TempDir()}
+	m.runner = lifecycle.NewHandlerRunner(nil, nil, nil, nil)
+	pod := makeTestPod("pod", "ns", "uid", []v1.Container{{
+		Name: "a", Lifecycle: &v1.Lifecycle{PreStop: &v1.LifecycleHandler{Sleep: &v1.SleepAction{Seconds: 300}}},
+	}})
+	pod.Spec.TerminationGracePeriodSeconds = new(int64(600))
+
+	synctest.Test(t, func(t *testing.T) {
+		began, ops := time.Now(), newDynamicStatus().Operations
+		op := ops.Run(tCtx, "a", nil, func(ctx context.Context, op *kubecontainer.Operation) {
+			<-ctx.Done()
+			_ = m.killAfterPostStart(ctx, pod, &startSpec{container: &pod.Spec.Containers[0], operation: op}, kubecontainer.ContainerID{ID: "1"})
+		})
+		op.Cancel(errContainerRemoved)
+		time.Sleep(time.Second)
+		require.Zero(t, ops.LastEnd(), "the removal must not interrupt the preStop hook")
+
+		ops.AbortAndWait(kubecontainer.ErrPodStopping)
+
+		assert.Equal(t, time.Second, time.Since(began))
+	})
+}
+
+// The pod can become dynamic before the sync has restarted its containers.
+func TestSandboxStopCheckpointsRestarts(t *testing.T) {
+	featurestesting.SetDynamicContainersDuringTest(t, true)
+	tCtx := ktesting.Init(t)
+	m := &kubeGenericRuntimeManager{runtimeHelper: &fakeStopHelper{dir: t.TempDir()}}
+	pod := makeTestPod("pod", "ns", "uid", []v1.Container{{Name: "a"}, {Name: "never", RestartPolicy: new(v1.ContainerRestartPolicyNever)}})
+	pod.Spec.RestartPolicy = v1.RestartPolicyOnFailure
+	status := &kubecontainer.PodStatus{}
+	for _, c := range pod.Spec.Containers {
+		status.ContainerStatuses = append(status.ContainerStatuses, &kubecontainer.Status{
+			Name: c.Name, ID: kubecontainer.ContainerID{ID: c.Name}, State: kubecontainer.ContainerStateRunning,
+		})
+	}
+
+	m.prepareSandboxStop(tCtx, pod, status)
+
+	for _, s := range status.ContainerStatuses {
+		s.State = kubecontainer.ContainerStateExited
+	}
+	assert.Equal(t, []string{"a"}, m.pendingRestarts(tCtx.Logger(), pod, status, &pod.Status).UnsortedList())
+}

@@ -1,0 +1,49 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package kuberuntime
+
+import (
+	"context"
+	"time"
+
+	v1 "k8s.io/api/core/v1"
+)
+
+const (
+	// maxConcurrentStops limits the containers per pod that the runtime signals at a time. The
+	// containerd shim buffers 32 process exits, and each stop causes at least two. If the buffer
+	// overflows, the shim blocks for minutes.
+	maxConcurrentStops = 10
+	// signalDelay is how long the runtime gets to deliver a signal. The CRI does not report the
+	// delivery, so a container that is still running after this time is in its grace period.
+	signalDelay = 500 * time.Millisecond
+)
+
+// acquireStopSlot blocks until the runtime can signal another container of the pod, or until ctx is
+// done. The slot is released by the returned function, or after signalDelay.
+func (m *kubeGenericRuntimeManager) acquireStopSlot(ctx context.Context, pod *v1.Pod) (release func()) {
+	releaseSlot, err := m.stopSlots.Acquire(ctx, string(pod.UID), maxConcurrentStops)
+	if err != nil {
+		// The caller's next runtime call fails with the same error.
+		return func() {}
+	}
+	timer := time.AfterFunc(signalDelay, releaseSlot)
+	return func() {
+		timer.Stop()
+		releaseSlot()
+	}
+}

@@ -1,0 +1,39 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package kuberuntime
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+)
+
+func TestAcquireStopSlot(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m, pod, began := &kubeGenericRuntimeManager{}, makeTestPod("pod", "ns", "uid", nil), time.Now()
+		m.acquireStopSlot(t.Context(), pod)()
+		for range maxConcurrentStops {
+			defer m.acquireStopSlot(t.Context(), pod)()
+		}
+		m.acquireStopSlot(t.Context(), makeTestPod("other", "ns", "other", nil))()
+		assert.Zero(t, time.Since(began))
+		m.acquireStopSlot(t.Context(), pod)()
+		assert.Equal(t, signalDelay, time.Since(began), "a slot should not be held during the grace period")
+	})
+}

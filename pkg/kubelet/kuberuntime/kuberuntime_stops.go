@@ -1,0 +1,244 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package kuberuntime
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"math"
+	"os"
+	"path/filepath"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	grpcstatus "google.golang.org/grpc/status"
+
+	v1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
+	crierror "k8s.io/cri-api/pkg/errors"
+	"k8s.io/klog/v2"
+	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
+	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
+	"k8s.io/kubernetes/pkg/kubelet/kubeletconfig"
+)
+
+// stopCheckpoint is the progress of stopping a runtime container. In a dynamic pod, every later
+// attempt to stop that container resumes from the checkpoint: a retry, the deletion of the pod, or
+// the next kubelet. Other pods only write the checkpoint, in case they become dynamic.
+//
+// The file is in the container's directory, so it needs no cleanup of its own. It is not synced to
+// disk, because no container survives a crash of the machine.
+type stopCheckpoint struct {
+	ContainerID string `json:"containerID"`
+	// Deadline is the end of the grace period. It is zero until the grace period begins.
+	Deadline time.Time `json:"deadline,omitzero"`
+	// PreStopDone is true once the preStop hook has returned.
+	PreStopDone bool `json:"preStopDone,omitempty"`
+	// Restart is true if the container must start again, regardless of its restart policy.
+	Restart bool `json:"restart,omitempty"`
+}
+
+func (m *kubeGenericRuntimeManager) stopCheckpointPath(pod *v1.Pod, name string) string {
+	return filepath.Join(m.runtimeHelper.GetPodDir(pod.UID), kubeletconfig.DefaultKubeletContainersDirName, name, "stop.json")
+}
+
+// readStopCheckpoint returns the checkpoint of the runtime container, or an empty one.
+func (m *kubeGenericRuntimeManager) readStopCheckpoint(logger klog.Logger, pod *v1.Pod, name string, id kubecontainer.ContainerID) stopCheckpoint {
+	var checkpoint stopCheckpoint
+	data, err := os.ReadFile(m.stopCheckpointPath(pod, name))
+	if err == nil {
+		err = json.Unmarshal(data, &checkpoint)
+	}
+	if err != nil && !errors.Is(err, os.ErrNotExist) {
+		logger.Error(err, "Failed to read container termination checkpoint", "pod", klog.KObj(pod), "containerName", name)
+	}
+	if err != nil || checkpoint.ContainerID != id.ID {
+		return stopCheckpoint{ContainerID: id.ID}
+	}
+	return checkpoint
+}
+
+// updateStopCheckpoint changes the checkpoint of the runtime container. It only logs an error,
+// because stopping the container may be what frees the disk.
+func (m *kubeGenericRuntimeManager) updateStopCheckpoint(logger klog.Logger, pod *v1.Pod, name string, id kubecontainer.ContainerID, change func(*stopCheckpoint)) {
+	if !kubecontainer.AllocatesPodSpec(pod) {
+		return
+	}
+	m.stopCheckpointLock.Lock()
+	defer m.stopCheckpointLock.Unlock()
+	old := m.readStopCheckpoint(logger, pod, name, id)
+	checkpoint := old
+	if change(&checkpoint); checkpoint == old {
+		return
+	}
+	if err := writeJSON(m.stopCheckpointPath(pod, name), checkpoint); err != nil {
+		logger.Error(err, "Failed to checkpoint container termination state", "pod", klog.KObj(pod), "containerName", name)
+	}
+}
+
+func writeJSON(path string, value any) error {
+	data, err := json.Marshal(value)
+	if err != nil {
+		return err
+	}
+	if err := os.MkdirAll(filepath.Dir(path), 0750); err != nil {
+		return err
+	}
+	if err := os.WriteFile(path+".tmp", data, 0600); err != nil {
+		return err
+	}
+	return os.Rename(path+".tmp", path)
+}
+
+// clearStaleStopCheckpoints clears the checkpoints of containers that have outlived a stop that is
+// no longer needed, for example because an image update was reverted while the kubelet was down.
+// The next stop of such a container starts from the beginning.
+func (m *kubeGenericRuntimeManager) clearStaleStopCheckpoints(logger klog.Logger, pod *v1.Pod, podStatus *kubecontainer.PodStatus, changes *podActions) {
+	if podStatus.Operations == nil || changes.KillPod {
+		return
+	}
+	for _, s := range podStatus.GetRunningContainerStatuses() {
+		empty, checkpoint := stopCheckpoint{ContainerID: s.ID.ID}, m.readStopCheckpoint(logger, pod, s.Name, s.ID)
+		if checkpoint != empty && time.Now().After(checkpoint.Deadline) && !podStatus.HasOperation(s.Name) && !isKilled(changes, s.Name) {
+			m.updateStopCheckpoint(logger, pod, s.Name, s.ID, func(c *stopCheckpoint) { *c = empty })
+		}
+	}
+}
+
+// stopProgress returns the checkpoint to resume from. It is empty unless the pod is dynamic.
+func (m *kubeGenericRuntimeManager) stopProgress(logger klog.Logger, pod *v1.Pod, name string, id kubecontainer.ContainerID) stopCheckpoint {
+	// A force-deleted pod has no allocation, but it can still have removed containers.
+	if !kubecontainer.AllocatesPodSpec(pod) || !m.runtimeHelper.IsDynamicPod(pod.UID) && kubecontainer.GetContainerSpec(pod, name) != nil {
+		return stopCheckpoint{}
+	}
+	return m.readStopCheckpoint(logger, pod, name, id)
+}
+
+// checkpointRestart checkpoints that the container is being stopped in order to restart.
+func (m *kubeGenericRuntimeManager) checkpointRestart(logger klog.Logger, pod *v1.Pod, name string, id kubecontainer.ContainerID) {
+	m.updateStopCheckpoint(logger, pod, name, id, func(c *stopCheckpoint) { c.Restart = true })
+}
+
+// pendingRestarts returns the regular containers whose last attempt was stopped for a restart.
+func (m *kubeGenericRuntimeManager) pendingRestarts(logger klog.Logger, pod *v1.Pod, podStatus *kubecontainer.PodStatus, reported *v1.PodStatus) sets.Set[string] {
+	pending, seen := sets.New[string](), sets.New[string]()
+	for _, s := range podStatus.ContainerStatuses {
+		if s.State == kubecontainer.ContainerStateCreated || seen.Has(s.Name) {
+			continue
+		}
+		seen.Insert(s.Name)
+		// If a restart failed before the pod became dynamic, the container may have been reported as
+		// terminated. From then on, only its restart policy applies.
+		last, ok := podutil.GetContainerStatus(reported.ContainerStatuses, s.Name)
+		isFinal := ok && last.State.Terminated != nil && last.ContainerID == s.ID.String()
+		if s.State == kubecontainer.ContainerStateExited && !isFinal && m.readStopCheckpoint(logger, pod, s.Name, s.ID).Restart {
+			pending.Insert(s.Name)
+		}
+	}
+	return pending
+}
+
+// remainingGracePeriod limits gracePeriod to what is left of an earlier attempt to stop the
+// container. Both values are in seconds.
+func (m *kubeGenericRuntimeManager) remainingGracePeriod(logger klog.Logger, pod *v1.Pod, name string, id kubecontainer.ContainerID, gracePeriod int64) int64 {
+	deadline := m.stopProgress(logger, pod, name, id).Deadline
+	if deadline.IsZero() {
+		return gracePeriod
+	}
+	return min(gracePeriod, max(int64(math.Ceil(time.Until(deadline).Seconds())), 0))
+}
+
+// withinGracePeriod checkpoints the end of the grace period, unless an earlier end is already
+// checkpointed, and then makes a call that tells the container to stop.
+func (m *kubeGenericRuntimeManager) withinGracePeriod(logger klog.Logger, pod *v1.Pod, name string, id kubecontainer.ContainerID, gracePeriod int64, call func() error) error {
+	began := time.Now()
+	var previous time.Time
+	m.updateStopCheckpoint(logger, pod, name, id, func(c *stopCheckpoint) {
+		previous = c.Deadline
+		// A longer grace period would overflow.
+		deadline := began.Add(time.Duration(min(gracePeriod, math.MaxInt32)) * time.Second)
+		if c.Deadline.IsZero() || deadline.Before(c.Deadline) {
+			c.Deadline = deadline
+		}
+	})
+	err := call()
+	if grpcstatus.Code(err) == codes.Unavailable && time.Since(began) < signalDelay {
+		// The runtime is down, so the call has not reached the container.
+		m.updateStopCheckpoint(logger, pod, name, id, func(c *stopCheckpoint) { c.Deadline = previous })
+	}
+	return err
+}
+
+// executePreStopHookInSlot is executePreStopHook, limited like a stop if the hook runs a command.
+func (m *kubeGenericRuntimeManager) executePreStopHookInSlot(ctx context.Context, pod *v1.Pod, id kubecontainer.ContainerID, container *v1.Container, gracePeriod int64) int64 {
+	if container.Lifecycle.PreStop.Exec != nil {
+		defer m.acquireStopSlot(ctx, pod)()
+	}
+	return m.executePreStopHook(ctx, pod, id, container, gracePeriod)
+}
+
+// runPreStopHook runs the container's preStop hook once. Concurrent callers wait for the same run.
+func (m *kubeGenericRuntimeManager) runPreStopHook(ctx context.Context, pod *v1.Pod, id kubecontainer.ContainerID, container *v1.Container, gracePeriod int64) error {
+	logger := klog.FromContext(ctx)
+	run := func() error {
+		_, err := m.runner.Run(ctx, id, pod, container, container.Lifecycle.PreStop)
+		return err
+	}
+	if !kubecontainer.AllocatesPodSpec(pod) {
+		return run()
+	}
+	_, err, _ := m.preStopHooks.Do(id.ID, func() (any, error) {
+		if m.stopProgress(logger, pod, container.Name, id).PreStopDone {
+			return nil, nil
+		}
+		err := m.withinGracePeriod(logger, pod, container.Name, id, gracePeriod, run)
+		// A crash of the runtime interrupts the hook.
+		if grpcstatus.Code(err) != codes.Unavailable {
+			m.updateStopCheckpoint(logger, pod, container.Name, id, func(c *stopCheckpoint) { c.PreStopDone = true })
+		}
+		return nil, err
+	})
+	return err
+}
+
+// stopContainer sends the container its stop signal, and kills it after gracePeriod seconds. The
+// grace period begins when a slot is available.
+func (m *kubeGenericRuntimeManager) stopContainer(ctx context.Context, pod *v1.Pod, name string, id kubecontainer.ContainerID, gracePeriod int64) error {
+	defer m.acquireStopSlot(ctx, pod)()
+	return m.withinGracePeriod(klog.FromContext(ctx), pod, name, id, gracePeriod, func() error {
+		return m.runtimeService.StopContainer(ctx, id.ID, gracePeriod)
+	})
+}
+
+// getContainerSpecToKill returns the part of the container's spec that killContainer needs. For a
+// removed container, it comes from the annotations of the runtime container.
+func (m *kubeGenericRuntimeManager) getContainerSpecToKill(ctx context.Context, pod *v1.Pod, name string, id kubecontainer.ContainerID, reason containerKillReason) (*v1.Container, error) {
+	// When the kubelet kills a whole pod, it does not know whether the name has been reused.
+	mayBeRemoved := reason == reasonRemoved || reason == reasonUnknown && m.runtimeHelper.IsDynamicPod(pod.UID)
+	allocated := kubecontainer.GetContainerSpec(pod, name)
+	if allocated != nil && !mayBeRemoved {
+		return allocated, nil
+	}
+	_, container, err := m.restoreSpecsFromContainerLabels(ctx, id)
+	// Killing a whole pod is not retried. Its sandbox is stopped even after an error.
+	if crierror.IsNotFound(err) || err != nil && reason == reasonUnknown {
+		return cmp.Or(allocated, &v1.Container{Name: name}), nil
+	}
+	return container, err
+}

@@ -1,0 +1,84 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package operations
+
+import (
+	"context"
+	"sync"
+)
+
+// Limiter is a semaphore for each key. The zero value is ready to use, and safe for concurrent use.
+type Limiter struct {
+	lock       sync.Mutex
+	semaphores map[string]*semaphore
+}
+
+type semaphore struct {
+	slots chan struct{}
+	// users counts the callers that hold or wait for a slot.
+	users int
+}
+
+// Acquire blocks until fewer than limit callers hold a slot for the key. All callers must pass the
+// same limit. Acquire returns an error if ctx is done first. release can be called more than once.
+func (l *Limiter) Acquire(ctx context.Context, key string, limit int) (release func(), err error) {
+	s := l.join(key, limit)
+	select {
+	case s.slots <- struct{}{}:
+		return sync.OnceFunc(func() {
+			<-s.slots
+			l.leave(key, s)
+		}), nil
+	case <-ctx.Done():
+		l.leave(key, s)
+		return nil, context.Cause(ctx)
+	}
+}
+
+// Drain blocks until every slot for the key that is held now has been released. It must not be
+// called concurrently for the same key.
+func (l *Limiter) Drain(key string, limit int) {
+	s := l.join(key, limit)
+	defer l.leave(key, s)
+	for range limit {
+		s.slots <- struct{}{}
+	}
+	for range limit {
+		<-s.slots
+	}
+}
+
+func (l *Limiter) join(key string, limit int) *semaphore {
+	l.lock.Lock()
+	defer l.lock.Unlock()
+	if l.semaphores == nil {
+		l.semaphores = map[string]*semaphore{}
+	}
+	if l.semaphores[key] == nil {
+		l.semaphores[key] = &semaphore{slots: make(chan struct{}, limit)}
+	}
+	l.semaphores[key].users++
+	return l.semaphores[key]
+}
+
+func (l *Limiter) leave(key string, s *semaphore) {
+	l.lock.Lock()
+	defer l.lock.Unlock()
+	if s.users--; s.users == 0 {
+		delete(l.semaphores, key)
+	}
+}

@@ -1,0 +1,75 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package kubelet
+
+import (
+	"time"
+
+	v1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
+	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
+	"k8s.io/kubernetes/pkg/kubelet/operations"
+	kubetypes "k8s.io/kubernetes/pkg/kubelet/types"
+)
+
+// updateOperations creates the pod's operation tracker, and detaches it once the pod is dynamic.
+// That interrupts a sync that is waiting for an operation. The caller must hold podLock.
+func (p *podWorkers) updateOperations(status *podSyncStatus, pod *v1.Pod) {
+	if pod == nil || !kubecontainer.AllocatesPodSpec(pod) {
+		return
+	}
+	uid := pod.UID
+	if status.operations == nil {
+		status.operations = operations.NewTracker[*kubecontainer.ContainerOperation](func() { p.requestSync(uid) })
+	}
+	if p.allocationManager.IsDynamicPod(uid) {
+		status.operations.Detach()
+	}
+}
+
+// requestSync syncs the pod again, unless an update is already pending or the pod is terminating.
+func (p *podWorkers) requestSync(uid types.UID) {
+	p.podLock.Lock()
+	defer p.podLock.Unlock()
+	status, ok := p.podSyncStatuses[uid]
+	if !ok || status.pendingUpdate != nil || status.IsTerminationRequested() {
+		return
+	}
+	if p.requeueLastPodUpdate(uid, status); status.pendingUpdate != nil {
+		status.pendingUpdate.UpdateType, status.pendingUpdate.StartTime = kubetypes.SyncPodSync, p.clock.Now()
+	}
+}
+
+// observePod returns the input for a sync: the allocated pod, and a runtime status that is newer
+// than the previous sync and than every operation that is no longer in progress.
+func (p *podWorkers) observePod(pod *v1.Pod, ops *kubecontainer.Operations, lastSyncTime time.Time) (*v1.Pod, *kubecontainer.PodStatus, error) {
+	observedAt := lastSyncTime
+	if lastEnd := ops.LastEnd(); lastEnd.After(observedAt) {
+		observedAt = lastEnd
+	}
+	status, err := p.podCache.GetNewerThan(pod.UID, observedAt)
+	if err != nil || ops == nil {
+		return pod, status, err
+	}
+	ops.Collect(observedAt)
+	pod, added, dynamic := p.allocationManager.GetDynamicAllocation(pod)
+	if status = status.WithAllocation(pod, added, ops); status.Dynamic || dynamic {
+		ops.Detach()
+		status.Dynamic = true
+	}
+	return pod, status, nil
+}

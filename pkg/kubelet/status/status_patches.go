@@ -1,0 +1,125 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package status
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	v1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/strategicpatch"
+	"k8s.io/component-helpers/podcontainers"
+	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
+	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
+	statusutil "k8s.io/kubernetes/pkg/util/pod"
+)
+
+// PodReasonContainersNeverRan is the reason of a pod that failed because it completed before an
+// added container started.
+const PodReasonContainersNeverRan = "ContainersNeverRan"
+
+// FailIfContainersNeverRan changes the phase in status from Succeeded to Failed if a regular
+// container of the desired pod never ran, unless the API server already has the phase Succeeded. It
+// returns true if it changed the phase.
+func FailIfContainersNeverRan(desired *v1.Pod, status *v1.PodStatus) bool {
+	if status.Phase != v1.PodSucceeded || desired.Status.Phase == v1.PodSucceeded {
+		return false
+	}
+	var names []string
+	for i := range desired.Spec.Containers {
+		name := desired.Spec.Containers[i].Name
+		if s, _ := podutil.GetContainerStatus(status.ContainerStatuses, name); s.ContainerID == "" && s.LastTerminationState.Terminated == nil {
+			names = append(names, name)
+		}
+	}
+	if len(names) == 0 {
+		return false
+	}
+	status.Phase, status.Reason = v1.PodFailed, PodReasonContainersNeverRan
+	status.Message = "All other containers exited before the kubelet could start these added containers: " + strings.Join(names, ", ")
+	return true
+}
+
+// patchPodStatus is statusutil.PatchPodStatus for a pod whose containers can change. pod must be
+// the current version from the API server.
+func (m *manager) patchPodStatus(ctx context.Context, pod *v1.Pod, status v1.PodStatus) (*v1.Pod, []byte, bool, error) {
+	patch := func(pod *v1.Pod, status v1.PodStatus) (*v1.Pod, []byte, bool, error) {
+		return statusutil.PatchPodStatus(ctx, m.kubeClient, pod.Namespace, pod.Name, pod.UID, pod.Status, status)
+	}
+	if !kubecontainer.AllocatesPodSpec(pod) {
+		return patch(pod, status)
+	}
+	// The API server accepts additions until it has stored a terminal phase.
+	if FailIfContainersNeverRan(pod, &status) {
+		m.failCachedStatus(pod)
+	} else if status.Phase == v1.PodSucceeded && pod.Status.Phase != v1.PodSucceeded {
+		return m.patchUnlessModified(ctx, pod, status)
+	}
+
+	newPod, patchBytes, unchanged, err := patch(pod, status)
+	if err == nil {
+		return newPod, patchBytes, unchanged, nil
+	}
+	// A container can restart while its removal is deferred. A Kubernetes 1.38 API server rejects that
+	// transition, but accepts it in two steps.
+	intermediate := status
+	intermediate.ContainerStatuses = slices.DeleteFunc(slices.Clone(status.ContainerStatuses), func(s v1.ContainerStatus) bool {
+		old := podcontainers.FindStatus(pod, s.Name)
+		return old != nil && old.State.Terminated != nil && s.State.Terminated == nil && podcontainers.Find(pod.Spec.Containers, s.Name) == nil
+	})
+	if len(intermediate.ContainerStatuses) == len(status.ContainerStatuses) {
+		return nil, nil, false, err
+	}
+	if newPod, _, _, err = patch(pod, intermediate); err != nil {
+		return nil, nil, false, err
+	}
+	return patch(newPod, status)
+}
+
+func (m *manager) failCachedStatus(pod *v1.Pod) {
+	m.podStatusesLock.Lock()
+	defer m.podStatusesLock.Unlock()
+	if cached, ok := m.podStatuses[pod.UID]; ok && FailIfContainersNeverRan(pod, &cached.status) {
+		m.podStatuses[pod.UID] = cached
+	}
+}
+
+// patchUnlessModified patches the status, or returns a conflict if pod is no longer current.
+func (m *manager) patchUnlessModified(ctx context.Context, pod *v1.Pod, status v1.PodStatus) (*v1.Pod, []byte, bool, error) {
+	oldData, err := json.Marshal(v1.Pod{Status: pod.Status})
+	if err != nil {
+		return nil, nil, false, err
+	}
+	newData, err := json.Marshal(v1.Pod{ObjectMeta: metav1.ObjectMeta{UID: pod.UID, ResourceVersion: pod.ResourceVersion}, Status: status})
+	if err != nil {
+		return nil, nil, false, err
+	}
+	patch, err := strategicpatch.CreateTwoWayMergePatch(oldData, newData, v1.Pod{})
+	if err != nil {
+		return nil, nil, false, err
+	}
+	newPod, err := m.kubeClient.CoreV1().Pods(pod.Namespace).Patch(ctx, pod.Name, types.StrategicMergePatchType, patch, metav1.PatchOptions{}, "status")
+	if err != nil {
+		return nil, nil, false, fmt.Errorf("failed to patch status %q: %w", patch, err)
+	}
+	return newPod, patch, false, nil
+}

@@ -1,0 +1,114 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package volumemanager
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	v1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
+	"k8s.io/apimachinery/pkg/util/wait"
+	"k8s.io/klog/v2"
+	"k8s.io/kubernetes/pkg/volume/util"
+	"k8s.io/kubernetes/pkg/volume/util/nestedpendingoperations"
+)
+
+const (
+	// A refresh normally reads from the kubelet's caches and takes about a millisecond.
+	refreshPollInterval = time.Millisecond
+	// refreshTimeout limits the wait if the API server is unreachable.
+	refreshTimeout = 2 * time.Second
+)
+
+// ReprocessPod implements VolumeManager.
+func (vm *volumeManager) ReprocessPod(pod *v1.Pod) {
+	vm.desiredStateOfWorldPopulator.ReprocessPod(util.GetUniquePodName(pod))
+}
+
+// WaitForVolumes implements VolumeManager.
+func (vm *volumeManager) WaitForVolumes(ctx context.Context, pod *v1.Pod, names sets.Set[string]) error {
+	podName, expected := util.GetUniquePodName(pod), sets.List(names)
+	if len(vm.getUnmountedVolumes(podName, expected)) == 0 {
+		return nil
+	}
+	vm.ReprocessPod(pod)
+	// The first interval gives the populator time to run.
+	err := wait.PollUntilContextTimeout(ctx, podAttachAndMountRetryInterval, podAttachAndMountTimeout, false, func(context.Context) (bool, error) {
+		// The populator's errors are for the whole pod. They cannot concern a volume that it has added.
+		if len(vm.getVolumesNotInDSW(podName, expected)) > 0 {
+			if errs := vm.desiredStateOfWorld.PopPodErrors(podName); len(errs) > 0 {
+				return false, errors.New(strings.Join(errs, "; "))
+			}
+		}
+		return len(vm.getUnmountedVolumes(podName, expected)) == 0, nil
+	})
+	if err != nil {
+		return fmt.Errorf("unmounted volumes=%v: %w", vm.getUnmountedVolumes(podName, expected), err)
+	}
+	return nil
+}
+
+// RefreshVolumes implements VolumeManager.
+func (vm *volumeManager) RefreshVolumes(ctx context.Context, pod *v1.Pod, names sets.Set[string]) {
+	ctx, cancel := context.WithTimeout(ctx, refreshTimeout)
+	defer cancel()
+	podName := util.GetUniquePodName(pod)
+	for _, volume := range vm.desiredStateOfWorld.GetVolumesToMount() {
+		if volume.PodName != podName || !hasAPIContent(volume.VolumeSpec.Volume) || !slices.ContainsFunc(volume.OuterVolumeSpecNames, names.Has) {
+			continue
+		}
+		// The populator may not have seen this version of the pod yet. Its containers determine the
+		// owner of the files and the nested mount points.
+		volume.Pod = pod
+		started := false
+		err := wait.PollUntilContextCancel(ctx, refreshPollInterval, true, func(context.Context) (bool, error) {
+			if started {
+				return !vm.operationExecutor.IsOperationPending(volume.VolumeName, podName, nestedpendingoperations.EmptyNodeName), nil
+			}
+			// A remount that is already running may have read older content.
+			err := vm.operationExecutor.MountVolume(waitForAttachTimeout, volume.VolumeToMount, vm.actualStateOfWorld, true)
+			if started = err == nil; nestedpendingoperations.IsAlreadyExists(err) {
+				return false, nil
+			}
+			return false, err
+		})
+		if err != nil {
+			klog.FromContext(ctx).V(2).Info("Failed to refresh volume, using its current content", "pod", klog.KObj(pod), "volumeName", volume.VolumeName, "err", err)
+		}
+	}
+}
+
+// hasAPIContent returns true if the kubelet writes the volume's files from API objects.
+func hasAPIContent(volume *v1.Volume) bool {
+	return volume != nil && (volume.ConfigMap != nil || volume.Secret != nil || volume.Projected != nil || volume.DownwardAPI != nil)
+}
+
+// ReprocessPod does nothing.
+func (f *FakeVolumeManager) ReprocessPod(*v1.Pod) {}
+
+// WaitForVolumes does nothing.
+func (f *FakeVolumeManager) WaitForVolumes(context.Context, *v1.Pod, sets.Set[string]) error {
+	return nil
+}
+
+// RefreshVolumes does nothing.
+func (f *FakeVolumeManager) RefreshVolumes(context.Context, *v1.Pod, sets.Set[string]) {}

@@ -1,8 +1,0 @@
-# With the gate enabled, status.resources has a CPU limit that the pod cgroup does not have, because
-# carryOverStatus resets the previous status for every pod.
-violation: G1/StatusDiffers
-seed: 145
-differential: true
-steps:
-- {op: create, pod: p1, containers: [{name: c2, memory: 80}, {name: c3}]}
-- {op: resize, pod: p1, updates: [{name: c2, cpu: 375}]}

@@ -1,8 +1,0 @@
-# If the stops of two restarts fail, each failure triggers the other's retry, without backoff.
-violation: Lifecycle/HotLoop
-seed: 61
-steps:
-- {at: 556ms, op: create, pod: p7, containers: [{name: c9}]}
-- {at: 1.49s, op: fail, call: StopContainer, for: 10.391s}
-- {at: 2.439s, op: add, pod: p7, containers: [{name: c67}]}
-- {at: 2.458s, op: setImage, pod: p7, updates: [{name: c9, image: v43}, {name: c67, image: v52}]}

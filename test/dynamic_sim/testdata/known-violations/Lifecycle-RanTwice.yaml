@@ -1,7 +1,0 @@
-# In a new sandbox, the kubelet starts an added container again, regardless of its restart policy.
-violation: Lifecycle/RanTwice
-seed: 79
-steps:
-- {op: create, pod: p1, containers: [{name: c2}]}
-- {at: 1.272s, op: add, pod: p1, containers: [{name: c24, restart: Never}]}
-- {at: 2.166s, op: killSandbox, pod: p1}
