@@ -19,7 +19,7 @@
 #
 # Usage: hack/verify-prose.sh [file...]
 #
-# Without arguments, the script checks all text that this project wrote, except pkg/kubelet.
+# Without arguments, the script checks all text that this project wrote.
 
 set -o errexit -o nounset -o pipefail
 
@@ -36,13 +36,12 @@ for file in "$@"; do
 done
 if (( $# == 0 )); then
   cd "${REPO_ROOT}"
-  # Skip generated patches, because they contain upstream's text. Skip pkg/kubelet until it is
-  # redesigned.
+  # Skip generated patches, because they contain upstream's text.
   while IFS= read -r -d '' file; do
     if [[ -f ${file} ]] && ! grep --quiet '^Generated-by:' "${file}"; then
       files+=("${file}")
     fi
   done < <(git ls-files -z --cached --others --exclude-standard -- \
-    '*.md' '*.go' '*.sh' '*.yaml' '*.json' '*.patch' '*Dockerfile' 'hack/*.txt' Makefile ':!pkg/kubelet')
+    '*.md' '*.go' '*.sh' '*.yaml' '*.json' '*.patch' '*Dockerfile' 'hack/*.txt' Makefile)
 fi
 "${GO_OUT}/vale" --no-global --config="${REPO_ROOT}/hack/tools/vale/.vale.ini" --output=line "${files[@]}"
