@@ -116,12 +116,12 @@ func (o *SwapOptions) Complete(f cmdutil.Factory, cmd *cobra.Command, args []str
 	if o.Old, err = findContainer(o.Pod, names[1]); err != nil {
 		return err
 	}
-	o.New = copyAs(names[2], o.Old, o.Pod)
+	o.New = copyAs(names[2], o.Old)
 	return o.containerFlags.applyTo(o.New, command)
 }
 
 // Validate returns an error if the name does not change, or if a copy of the old container cannot
-// take over its ports. It prints a warning for each port that the copy cannot declare.
+// take over its ports.
 func (o *SwapOptions) Validate() error {
 	if o.New.Name == o.Old.Name {
 		return fmt.Errorf("the new container must have a different name; to change only the image, run: kubectl set image pod/%s %s=IMAGE", o.Pod.Name, o.Old.Name)
@@ -129,17 +129,6 @@ func (o *SwapOptions) Validate() error {
 	if port := probedPort(o.Old); port != "" && !o.InPlace {
 		return fmt.Errorf("container %s has a probe on port %s and would also answer the probes of the new container; use --in-place, or add a container that uses a different port and then remove %s",
 			o.Old.Name, port, o.Old.Name)
-	}
-	if !o.Pod.Spec.HostNetwork {
-		return nil
-	}
-	const reason = "an added container cannot declare ports in a pod that uses the host network"
-	for _, port := range o.Old.Ports {
-		if port.Name != "" {
-			return fmt.Errorf("container %s cannot be replaced: %s, so Services would permanently lose the named port %s; to change only the image, run: kubectl set image pod/%s %s=IMAGE",
-				o.Old.Name, reason, port.Name, o.Pod.Name, o.Old.Name)
-		}
-		_, _ = fmt.Fprintf(o.ErrOut, "Warning: %s, so the scheduler will consider port %d unused\n", reason, port.ContainerPort)
 	}
 	return nil
 }
@@ -163,22 +152,17 @@ func (o *SwapOptions) checkRollback(ctx context.Context) error {
 
 // copyOfOld returns a copy of the old container with an unused name.
 func (o *SwapOptions) copyOfOld() *corev1.Container {
-	return copyAs(dynamiccontainers.GenerateName(o.Pod, o.Old.Name+"-"), o.Old, o.Pod)
+	return copyAs(dynamiccontainers.GenerateName(o.Pod, o.Old.Name+"-"), o.Old)
 }
 
 // copyAs returns a copy of the container that can be added to the same pod with the given name.
-func copyAs(name string, container *corev1.Container, pod *corev1.Pod) *corev1.Container {
+func copyAs(name string, container *corev1.Container) *corev1.Container {
 	result := container.DeepCopy()
 	result.Name = name
 	for _, env := range result.Env {
 		if env.ValueFrom != nil && env.ValueFrom.ResourceFieldRef != nil && env.ValueFrom.ResourceFieldRef.ContainerName == container.Name {
 			env.ValueFrom.ResourceFieldRef.ContainerName = name
 		}
-	}
-	if pod.Spec.HostNetwork {
-		// With the host network, every declared port is a host port, which an added container cannot
-		// have. The container can still listen on the ports.
-		result.Ports = nil
 	}
 	return result
 }

@@ -156,31 +156,24 @@ func TestSwapInPlaceRequiresRollback(t *testing.T) {
 
 func TestValidateSwap(t *testing.T) {
 	named := corev1.Container{Name: "old", Ports: []corev1.ContainerPort{{Name: "metrics", ContainerPort: 9100}}}
-	unnamed := corev1.Container{Name: "old", Ports: []corev1.ContainerPort{{ContainerPort: 9100}}}
 	probed := corev1.Container{Name: "old", ReadinessProbe: &corev1.Probe{ProbeHandler: corev1.ProbeHandler{GRPC: &corev1.GRPCAction{Port: 80}}}}
 	for name, tc := range map[string]struct {
-		old                    corev1.Container
-		hostNetwork, inPlace   bool
-		wantError, wantWarning string
+		old       corev1.Container
+		inPlace   bool
+		wantError string
 	}{
-		"same name":                      {old: corev1.Container{Name: "new"}, wantError: "kubectl set image pod/p new=IMAGE"},
-		"named port":                     {old: named},
-		"named port with host network":   {old: named, hostNetwork: true, wantError: "Services would permanently lose the named port metrics"},
-		"unnamed port with host network": {old: unnamed, hostNetwork: true, wantWarning: "port 9100"},
-		"probed port":                    {old: probed, wantError: "use --in-place"},
-		"probed port, in place":          {old: probed, inPlace: true},
+		"same name":             {old: corev1.Container{Name: "new"}, wantError: "kubectl set image pod/p new=IMAGE"},
+		"named port":            {old: named},
+		"probed port":           {old: probed, wantError: "use --in-place"},
+		"probed port, in place": {old: probed, inPlace: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			streams, _, _, warnings := genericiooptions.NewTestIOStreams()
+			streams := genericiooptions.NewTestIOStreamsDiscard()
 			o := NewSwapOptions(streams)
 			o.Pod, o.Old, o.InPlace = newPod("old"), &tc.old, tc.inPlace
 			o.New = &corev1.Container{Name: "new"}
-			o.Pod.Spec.HostNetwork = tc.hostNetwork
 			if err := o.Validate(); (err != nil) != (tc.wantError != "") || err != nil && !strings.Contains(err.Error(), tc.wantError) {
 				t.Errorf("got error %v, want %q", err, tc.wantError)
-			}
-			if got := warnings.String(); (got != "") != (tc.wantWarning != "") || !strings.Contains(got, tc.wantWarning) {
-				t.Errorf("got warnings %q, want %q", got, tc.wantWarning)
 			}
 		})
 	}
@@ -192,34 +185,23 @@ func TestCopyAs(t *testing.T) {
 	}
 	old := &corev1.Container{
 		Name:  "old",
-		Ports: []corev1.ContainerPort{{ContainerPort: 9100, HostPort: 9100}},
+		Ports: []corev1.ContainerPort{{ContainerPort: 9100}},
 		Env: []corev1.EnvVar{
 			{Name: "VALUE", Value: "old"}, {Name: "OWN_LIMIT", ValueFrom: limitOf("old")}, {Name: "OTHER_LIMIT", ValueFrom: limitOf("main")},
 		},
 	}
-	for name, tc := range map[string]struct {
-		hostNetwork bool
-		wantPorts   []corev1.ContainerPort
-	}{
-		"pod network":  {wantPorts: old.Ports},
-		"host network": {hostNetwork: true},
-	} {
-		t.Run(name, func(t *testing.T) {
-			want := &corev1.Container{
-				Name: "new", Ports: tc.wantPorts,
-				Env: []corev1.EnvVar{
-					{Name: "VALUE", Value: "old"}, {Name: "OWN_LIMIT", ValueFrom: limitOf("new")}, {Name: "OTHER_LIMIT", ValueFrom: limitOf("main")},
-				},
-			}
-			before := old.DeepCopy()
-			got := copyAs("new", old, &corev1.Pod{Spec: corev1.PodSpec{HostNetwork: tc.hostNetwork}})
-			if diff := cmp.Diff(want, got); diff != "" {
-				t.Errorf("unexpected copy (-want +got):\n%s", diff)
-			}
-			if diff := cmp.Diff(before, old); diff != "" {
-				t.Errorf("the original has changed (-before +after):\n%s", diff)
-			}
-		})
+	want := &corev1.Container{
+		Name: "new", Ports: old.Ports,
+		Env: []corev1.EnvVar{
+			{Name: "VALUE", Value: "old"}, {Name: "OWN_LIMIT", ValueFrom: limitOf("new")}, {Name: "OTHER_LIMIT", ValueFrom: limitOf("main")},
+		},
+	}
+	before := old.DeepCopy()
+	if diff := cmp.Diff(want, copyAs("new", old)); diff != "" {
+		t.Errorf("unexpected copy (-want +got):\n%s", diff)
+	}
+	if diff := cmp.Diff(before, old); diff != "" {
+		t.Errorf("the original has changed (-before +after):\n%s", diff)
 	}
 }
 

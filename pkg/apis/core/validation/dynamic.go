@@ -353,12 +353,10 @@ func validateRemovedContainer(removed *core.Container, refs []string, oldPod *co
 			"the container cannot be removed while the downward API references its resources in %s; remove the referencing containers in the same update (volumes cannot be changed)", strings.Join(refs, ", "))))
 	}
 
-	if !oldPod.Spec.HostNetwork {
-		for j := range removed.Ports {
-			if removed.Ports[j].HostPort != 0 {
-				allErrs = append(allErrs, field.Forbidden(path.Child("ports").Index(j).Child("hostPort"),
-					"a container with a host port cannot be removed from a running pod, because the port stays mapped to the pod sandbox; delete the pod instead"))
-			}
+	for j := range removed.Ports {
+		if removed.Ports[j].HostPort != 0 {
+			allErrs = append(allErrs, field.Forbidden(path.Child("ports").Index(j).Child("hostPort"),
+				"a container with a host port cannot be removed from a running pod, because the port stays reserved for the pod; delete the pod instead"))
 		}
 	}
 

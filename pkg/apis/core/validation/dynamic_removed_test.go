@@ -75,8 +75,9 @@ func TestValidatePodDynamicUpdateRemovedContainers(t *testing.T) {
 			wantErrs: []string{`spec.containers[side].ports[0].hostPort: Forbidden: a container with a host port cannot be removed from a running pod`},
 		},
 		"a removed container has a port in a pod on the host network": {
-			old:    tweaks(podtest.SetHostNetwork(true), change("side", port(80, 80))),
-			update: remove("side"),
+			old:      tweaks(podtest.SetHostNetwork(true), change("side", port(80, 80))),
+			update:   remove("side"),
+			wantErrs: []string{`spec.containers[side].ports[0].hostPort: Forbidden: a container with a host port cannot be removed from a running pod`},
 		},
 		"a removed container has an extended resource": {
 			old:    change("side", limits("example.com/gpu=1")),
