@@ -216,6 +216,16 @@ func isResize(allocatedPod, pod *v1.Pod) bool {
 	return addsOrRemovesContainers(allocatedPod, pod) || resourcesDiffer(allocatedPod, pod)
 }
 
+// isPlainResize returns true if the update from allocatedPod to pod only changes the resources of a
+// pod that is not dynamic. The kubelet handles such an update as it does without the feature.
+func (m *manager) isPlainResize(allocatedPod, pod *v1.Pod) bool {
+	plain := resourcesDiffer(allocatedPod, pod) && !addsOrRemovesContainers(allocatedPod, pod) && !m.IsDynamicPod(pod.UID)
+	forEachExistingContainer(allocatedPod, pod, func(allocated, desired *v1.Container) {
+		plain = plain && allocated.Image == desired.Image
+	})
+	return plain
+}
+
 // needsCapacityAdmission returns true if the update from allocatedPod to pod adds a container or
 // increases a request, a limit or the size of a memory-backed volume. Any other update skips
 // capacity admission, because it may be the update that relieves an overcommitted node.
