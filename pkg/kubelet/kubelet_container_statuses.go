@@ -82,7 +82,12 @@ func (kl *Kubelet) updateDynamicPodPhase(logger klog.Logger, pod *v1.Pod, podSta
 	if podStatus.Dynamic {
 		s.Phase = dynamicPodPhase(logger, pod, podStatus, oldPodStatus, s, podIsTerminal)
 	}
-	if desired, ok := kl.podManager.GetPodByUID(pod.UID); ok && kubecontainer.AllocatesPodSpec(pod) {
+	desired, ok := kl.podManager.GetPodByUID(pod.UID)
+	switch {
+	case !ok || !kubecontainer.AllocatesPodSpec(pod):
+	case podStatus.Dynamic && s.Phase == v1.PodFailed && oldPodStatus.Phase != v1.PodFailed && !podIsTerminal:
+		status.ReportContainersNeverRan(desired, s)
+	default:
 		status.FailIfContainersNeverRan(desired, s)
 	}
 }

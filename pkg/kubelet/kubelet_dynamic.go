@@ -33,7 +33,8 @@ import (
 
 // IsDynamicPod implements kubecontainer.RuntimeHelper.
 func (kl *Kubelet) IsDynamicPod(podUID types.UID) bool {
-	return utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) && kl.allocationManager.IsDynamicPod(podUID)
+	return utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) &&
+		(kl.allocationManager.IsDynamicPod(podUID) || kl.podWorkers.IsDynamicPod(podUID))
 }
 
 // newPodCache returns a pod cache in which dynamic pods do not wait for the next periodic relist.
@@ -115,8 +116,7 @@ func (kl *Kubelet) completePodResize(pod *v1.Pod, podStatus *kubecontainer.PodSt
 	}
 	reason := kl.resizeInProgressReason(pod.UID)
 	isTerminating := len(podStatus.TerminatingStatuses()) > 0
-	if isTerminating && reason != "" {
-		// Keep an error too, because the current update may have caused it.
+	if isTerminating && reason == events.ContainersChanged {
 		return 0, false
 	}
 	generation, cleared := kl.statusManager.ClearPodResizeInProgressCondition(pod.UID)

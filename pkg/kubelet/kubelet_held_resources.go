@@ -89,6 +89,17 @@ func (h heldResourcesAdmitHandler) Admit(ctx context.Context, attrs *lifecycle.P
 	return h.PodAdmitHandler.Admit(ctx, &charged)
 }
 
+// reportHeldMemory sets the memory request in a dynamic pod's status to what admission charges, so
+// that the scheduler charges the same. The CPU request already comes from the pod cgroup.
+func (kl *Kubelet) reportHeldMemory(pod *v1.Pod, podStatus *kubecontainer.PodStatus, resources *v1.ResourceRequirements) {
+	if !podStatus.Dynamic || resources == nil {
+		return
+	}
+	if memory, ok := kubecontainer.PodRequests(withHeldRequests(pod, kl.dynamicRuntime.GetHeldResources(pod)))[v1.ResourceMemory]; ok {
+		resources.Requests[v1.ResourceMemory] = memory
+	}
+}
+
 // withHeldRequests returns a pod whose requests are the larger of the allocated and held requests.
 // The difference counts as overhead.
 func withHeldRequests(allocatedPod *v1.Pod, held v1.PodSpec) *v1.Pod {

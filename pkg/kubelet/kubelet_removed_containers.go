@@ -32,25 +32,16 @@ import (
 	"k8s.io/mount-utils"
 )
 
-// GetRetainedContainers implements kubecontainer.RuntimeHelper.
-func (kl *Kubelet) GetRetainedContainers(podUID types.UID) []*kubecontainer.Status {
+// GetRemovedContainers implements kubecontainer.RuntimeHelper.
+func (kl *Kubelet) GetRemovedContainers(podUID types.UID) (retained, unretained []*kubecontainer.Status) {
 	pod, ok := kl.podManager.GetPodByUID(podUID)
 	podStatus, err := kl.podCache.Get(podUID)
 	if !ok || err != nil || !kubecontainer.AllocatesPodSpec(pod) {
-		return nil
+		return nil, nil
 	}
 	pod, added, _ := kl.allocationManager.GetDynamicAllocation(kl.asAllocated(pod))
-	return podStatus.WithAllocation(pod, added, nil).RetainedStatuses(pod)
-}
-
-// deleteUnretainedContainers deletes the removed containers of a terminated pod that have no
-// status.
-func (kl *Kubelet) deleteUnretainedContainers(ctx context.Context, pod *v1.Pod, podStatus *kubecontainer.PodStatus) {
-	for _, status := range podStatus.UnretainedStatuses(pod) {
-		if err := kl.containerRuntime.DeleteContainer(ctx, status.ID); err != nil {
-			klog.FromContext(ctx).V(2).Info("Failed to delete removed container", "pod", klog.KObj(pod), "containerName", status.Name, "err", err)
-		}
-	}
+	podStatus = podStatus.WithAllocation(pod, added, nil)
+	return podStatus.RetainedStatuses(pod), podStatus.UnretainedStatuses(pod)
 }
 
 // removeOrphanedContainerDirs cleans up after the removed containers that the runtime no longer

@@ -158,3 +158,5 @@ func TestRemovedContainerWithGateDisabled(t *testing.T) {
 	_, err = kl.GetAttach(tCtx, kubecontainer.GetPodFullName(pod), pod.UID, "w", remotecommandserver.Options{})
 	require.EqualError(t, err, "container w not found in pod p_ns")
 }
+
+func (f *fakePodWorkers) IsDynamicPod(types.UID) bool { return false }

@@ -41,6 +41,15 @@ func (p *podWorkers) updateOperations(status *podSyncStatus, pod *v1.Pod) {
 	}
 }
 
+// IsDynamicPod implements PodWorkers. The result outlasts the pod's allocation, which a force
+// deletion removes before the containers have stopped.
+func (p *podWorkers) IsDynamicPod(uid types.UID) bool {
+	p.podLock.Lock()
+	defer p.podLock.Unlock()
+	status, ok := p.podSyncStatuses[uid]
+	return ok && status.operations.IsDetached()
+}
+
 // requestSync syncs the pod again, unless an update is already pending or the pod is terminating.
 func (p *podWorkers) requestSync(uid types.UID) {
 	p.podLock.Lock()
@@ -55,7 +64,7 @@ func (p *podWorkers) requestSync(uid types.UID) {
 }
 
 // observePod returns the input for a sync: the allocated pod, and a runtime status that is newer
-// than the previous sync and than every operation that is no longer in progress.
+// than lastSyncTime and than every operation that is no longer in progress.
 func (p *podWorkers) observePod(pod *v1.Pod, ops *kubecontainer.Operations, lastSyncTime time.Time) (*v1.Pod, *kubecontainer.PodStatus, error) {
 	observedAt := lastSyncTime
 	if lastEnd := ops.LastEnd(); lastEnd.After(observedAt) {

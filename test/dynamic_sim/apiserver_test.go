@@ -222,6 +222,7 @@ func patchStatus(pod *v1.Pod, patch []byte) error {
 type podEvent struct {
 	name string
 	pod  *v1.Pod
+	at   time.Time
 }
 
 // watchPods passes all pods to send, and does so again after each event, with the latency of a
@@ -230,10 +231,15 @@ func (c *apiClient) watchPods(pods map[string]*v1.Pod, events <-chan podEvent, s
 	for name, pod := range pods {
 		pods[name] = pod.DeepCopy()
 	}
-	for subject := "list"; c.connection.Err() == nil; {
-		// The next event can replace an allocation that the checker has not seen yet.
-		if c.serve(c.connection, "WatchPods", subject, func() error { c.w.checker.observeAllocations(); return nil }) != nil {
+	// The next event can replace an allocation that the checker has not seen yet.
+	observe := func() error { c.w.checker.observeAllocations(); return nil }
+	for subject, eventAt := "list", time.Now(); c.connection.Err() == nil; {
+		if time.Since(eventAt) > time.Second {
+			// A watch is a stream, so the latencies of its events do not add up.
+			time.Sleep(time.Millisecond)
+		} else if c.serve(c.connection, "WatchPods", subject, observe) != nil {
 			time.Sleep(time.Second)
+			eventAt = time.Now()
 			continue
 		}
 		var list []*v1.Pod
@@ -247,6 +253,7 @@ func (c *apiClient) watchPods(pods map[string]*v1.Pod, events <-chan podEvent, s
 		select {
 		case <-c.connection.Done():
 		case event := <-events:
+			eventAt = event.at
 			delete(pods, event.name)
 			if event.pod != nil {
 				pods[event.name], subject = event.pod.DeepCopy(), event.name+strconv.FormatInt(event.pod.Generation, 10)

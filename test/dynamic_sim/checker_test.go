@@ -118,9 +118,8 @@ type attempt struct {
 	startInterrupted bool
 	// stopBeganAt is the time of the first preStop or StopContainer call.
 	stopBeganAt time.Time
-	// resumableUntil is the time until which the kubelet may still resume a stop that was interrupted
-	// and is no longer needed.
-	resumableUntil time.Time
+	// keptAt is when the container last outlived a stop that was interrupted and is no longer needed.
+	keptAt time.Time
 	// staleAtStop is true if the stop began because of an image update or a resize.
 	staleAtStop  bool
 	preStopCalls int
@@ -132,6 +131,8 @@ type attempt struct {
 	// terminalStatusSeen is true once the API server has shown the container as terminated.
 	terminalStatusSeen bool
 	deletedExternally  bool
+	// deletedInEviction is true if the kubelet deleted the container during memory pressure.
+	deletedInEviction bool
 }
 
 func newChecker(w *world) *checker {
@@ -217,11 +218,11 @@ func (a *attempt) isStale(spec *v1.Container) bool {
 		len(spec.ResizePolicy) > 0 && limitsOfSpec(&spec.Resources).memoryLimit != limitsOf(a.resources).memoryLimit
 }
 
-// wasStale returns true if any allocation since the attempt's creation required a restart.
+// wasStale returns true if any allocation since the attempt was created or kept required a restart.
 func (p *podHistory) wasStale(a *attempt) bool {
 	return slices.ContainsFunc(p.allocations, func(allocation allocation) bool {
 		spec := findSpec(allocation.pod, a.script.name)
-		return spec != nil && a.isStale(spec) && (allocation.replacedAt.IsZero() || allocation.replacedAt.After(a.createdAt))
+		return spec != nil && a.isStale(spec) && (allocation.replacedAt.IsZero() || allocation.replacedAt.After(latest(a.createdAt, a.keptAt)))
 	})
 }
 
@@ -408,6 +409,9 @@ func (k *checker) callBegan(c *call) {
 	if c.method == "RunPodSandbox" {
 		p.sandboxes++
 	}
+	if a := k.attempts[c.container]; a != nil && c.method == "RemoveContainer" {
+		a.deletedInEviction = k.mayBeEvicted(p)
+	}
 	if a := k.attempts[c.container]; a != nil && (c.method == preStop || c.method == "StopContainer") {
 		if !a.isRunning() {
 			a.stoppedAfterExit = true
@@ -476,12 +480,23 @@ func (k *checker) containerCreated(c *container) {
 		}
 		return
 	}
-	if len(s.attempts) == 0 && s.added && c.config.Metadata.Attempt > 0 {
+	if len(s.attempts) == 0 && s.added && c.config.Metadata.Attempt > 0 && !k.mayMistakeForRestart(p, s) {
 		k.report(p.name, "Lifecycle/InheritedRestartCount", "%s is a new container, but has restart count %d", c.id, c.config.Metadata.Attempt)
 	}
 	a := &attempt{container: c, spec: s, postStartReturned: !hasHook(s.Container, postStart)}
 	s.attempts = append(s.attempts, a)
 	k.attempts[c] = a
+}
+
+// mayMistakeForRestart returns true if a removed container with the same name vanished while the
+// kubelet was down. Only the API status is left of it, which does not identify the container.
+func (k *checker) mayMistakeForRestart(p *podHistory, s *specHistory) bool {
+	for _, a := range k.attempts {
+		if a.pod() == p.name && a.name() == s.Name && a.deletedExternally && a.finishedAt.Before(k.kubeletStartedAt) && p.status(a) != nil {
+			return true
+		}
+	}
+	return false
 }
 
 func (k *checker) containerStarted(c *container) {

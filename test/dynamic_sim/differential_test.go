@@ -29,6 +29,7 @@ import (
 
 	v1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/runtime"
+	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
 )
 
 // G1 compares two runs of a trace without additions or removals, with the feature gate enabled and
@@ -94,6 +95,10 @@ func (k *checker) takeEffects() []string {
 				// The last state depends on which exited containers were deleted.
 				statuses[i].LastTerminationState = v1.ContainerState{}
 			}
+		}
+		if _, pending := podutil.GetPodCondition(&status, v1.PodResizePending); pending != nil {
+			// With the feature gate, every update triggers the retry that refreshes this field.
+			pending.ObservedGeneration = 0
 		}
 		if status.Phase != v1.PodRunning || k.pods[name].sandboxes > 1 {
 			// The kubelet copies these values from whichever status it generated before.

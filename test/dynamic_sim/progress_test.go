@@ -28,6 +28,7 @@ import (
 
 	v1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
+	resourcehelper "k8s.io/component-helpers/resource"
 	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
 )
 
@@ -256,6 +257,7 @@ func (k *checker) checkProgress(p *podHistory) {
 			}
 		}
 		k.expectPodState(p, specs)
+		k.expectCharged(p)
 	case !slices.ContainsFunc(specs, func(s *specHistory) bool { return p.needsStart(s) && k.mayDelayStart(p, s) || awaitsRestart(s) }):
 		k.expectEventually(p, "Progress/TerminalPhaseLate", "a terminal phase or a start")
 	}
@@ -405,9 +407,9 @@ func (k *checker) expectContainer(p *podHistory, s *specHistory) {
 		expect(p, "G2/ResizeLate", fmt.Sprintf("the resize of %s from %v to %v", a.id, current, desired), 0)
 	}
 
-	if !a.stopBeganAt.IsZero() && !a.postStartFailed && time.Now().After(p.killDeadline(a)) && !k.mayBeTerminating(p) && !k.isRecovering() {
+	if !a.stopBeganAt.IsZero() && !a.postStartFailed && !k.mayBeTerminating(p) && k.track(p, "kept", a.id, promptBound) != nil {
 		// The container has outlived an interrupted stop, so its next stop is a new one.
-		a.stopBeganAt, a.preStopCalls, a.resumableUntil = time.Time{}, 0, time.Now().Add(recoveryBound)
+		a.stopBeganAt, a.preStopCalls, a.keptAt = time.Time{}, 0, time.Now()
 	}
 
 	status := p.status(a)
@@ -534,5 +536,17 @@ func (k *checker) expectPodState(p *podHistory, specs []*specHistory) {
 		if current, desired := limitsOfPodCgroup(cgroup), limitsOfPodCgroup(newPodCgroup(p.allocated())); current != desired {
 			k.expect(p, "G5/PodCgroupMismatch", fmt.Sprintf("the pod cgroup to change from %v to %v", current, desired), promptBound)
 		}
+	}
+}
+
+// expectCharged checks that the scheduler charges a dynamic pod for what its containers hold.
+func (k *checker) expectCharged(p *podHistory) {
+	if !p.isDynamic() || p.pod.Spec.Resources != nil {
+		return
+	}
+	running := p.runningLimits()
+	charged := resourcehelper.PodRequests(p.pod, resourcehelper.PodResourcesOptions{UseStatusResources: true, InPlacePodLevelResourcesVerticalScalingEnabled: true})
+	if charged.Cpu().MilliValue() < running.cpuRequest || charged.Memory().Value() < running.memoryLimit*mebibyte/2 {
+		k.expect(p, "G3/Undercharged", "a status that accounts for the running containers", promptBound)
 	}
 }

@@ -130,7 +130,7 @@ func (k *checker) checkStart(p *podHistory, a *attempt) {
 		policy == v1.RestartPolicyOnFailure && previous.exitCode == 0 && previous.stopBeganAt.IsZero()
 	// The kubelet may allocate an update after a force deletion, when pods/allocated no longer shows
 	// it.
-	if completed && !p.gone && !p.wasStale(previous) && a.spec.kind == podutil.Containers {
+	if completed && !p.gone && !previous.deletedInEviction && !p.wasStale(previous) && a.spec.kind == podutil.Containers {
 		k.report(p.name, "Lifecycle/RanTwice", "%s started after %s, although its restart policy is %s", a.id, previous.id, policy)
 	}
 }
@@ -143,12 +143,7 @@ func (k *checker) checkWithinAllocation(p *podHistory, a *attempt, old limits) {
 	if !p.isDynamic() || p.gone || p.allocated().Spec.Resources != nil || a.spec.kind == podutil.InitContainers && !a.spec.isSidecar() {
 		return
 	}
-	var running limits
-	for _, s := range p.specs {
-		if other := s.running(); other != nil {
-			running = running.plus(limitsOf(other.resources))
-		}
-	}
+	running := p.runningLimits()
 	// The kubelet may have acted on a recent allocation that has these limits for the container, and
 	// then on later allocations for other containers.
 	// Memory requests do not cross the CRI, but they are always half of the limits.
@@ -186,6 +181,16 @@ func (k *checker) checkWithinNode(p *podHistory, a *attempt) {
 	}
 }
 
+// runningLimits adds up the running containers.
+func (p *podHistory) runningLimits() (total limits) {
+	for _, s := range p.specs {
+		if a := s.running(); a != nil {
+			total = total.plus(limitsOf(a.resources))
+		}
+	}
+	return total
+}
+
 // totalLimits adds up the regular containers and sidecars.
 func totalLimits(pod *v1.Pod) (total limits) {
 	for c, kind := range podutil.ContainerIter(&pod.Spec, podutil.InitContainers|podutil.Containers) {
@@ -208,12 +213,15 @@ func (k *checker) checkReasonToStop(p *podHistory, a *attempt) {
 func (k *checker) mustStopGracefully(p *podHistory, a *attempt) bool {
 	// If a call fails while the kubelet stops a whole pod, it stops the sandbox regardless.
 	stopsSandbox := k.isRecovering() && (k.mayBeTerminating(p) || !a.sandbox.isReady())
-	mayResume := !a.resumableUntil.IsZero() && a.stopBeganAt.Before(a.resumableUntil)
-	return p.isDynamic() && !p.gone && !k.mayBeEvicted(p) && !stopsSandbox && !mayResume
+	return p.isDynamic() && !p.gone && !k.mayBeEvicted(p) && !stopsSandbox
 }
 
 func (k *checker) checkPreStopOnce(p *podHistory, a *attempt) {
-	if a.preStopCalls > 0 && !a.preStopInterrupted && a.spec.removed && k.mustStopGracefully(p, a) {
+	// If a stop failed before the removal, the kubelet may have kept the container in between.
+	mayBeNewStop := a.stopBeganAt.Before(a.spec.removedAt) && k.disruptedUntil.After(a.stopBeganAt)
+	// A force deletion while the kubelet is down leaves no allocation to identify a dynamic pod.
+	isForced := p.isDynamic() && p.gone && k.kubeletStartedAt.Before(a.stopBeganAt) && p.dynamicAt.Before(a.stopBeganAt) && !k.isRecovering()
+	if a.preStopCalls > 0 && !a.preStopInterrupted && !mayBeNewStop && (a.spec.removed && k.mustStopGracefully(p, a) || isForced) {
 		k.report(p.name, "G4/PreStopRepeated", "the preStop hook of %s runs again", a.id)
 	}
 	a.preStopInterrupted = false

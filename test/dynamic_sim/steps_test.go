@@ -21,6 +21,7 @@ package dynamicsim
 import (
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	v1 "k8s.io/api/core/v1"
@@ -122,6 +123,12 @@ var nodeEvents = map[string]func(*world, step){
 			w.checker.disrupted(s.For)
 			w.runtime.exit()
 			w.after(s.For+time.Millisecond, w.runtime.start)
+		}
+	},
+	// expect checks that the pod's status contains Status. Only handwritten traces use it.
+	"expect": func(w *world, s step) {
+		if status := describeStatus(w.checker.pods[s.Pod].pod); !strings.Contains(status, s.Status) {
+			w.checker.report(s.Pod, "Trace/UnexpectedStatus", "the status is %q, want %q", status, s.Status)
 		}
 	},
 	// For the duration For, each Call fails without effect, fails after its effect, or blocks.

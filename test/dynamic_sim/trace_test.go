@@ -75,6 +75,8 @@ type step struct {
 	Updates []containerSpec `yaml:"updates,omitempty"`
 
 	ExitCode int32 `yaml:"exitCode,omitempty"`
+	// Status is a part of a status line in the timeline, such as "c1=Ready".
+	Status string `yaml:"status,omitempty"`
 	// Call is a key of latencies. For failProbe, it is the probe.
 	Call string        `yaml:"call,omitempty"`
 	For  time.Duration `yaml:"for,omitempty"`

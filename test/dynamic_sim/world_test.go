@@ -124,7 +124,7 @@ func newWorld(t trace, o options, dir string) *world {
 	w.api = &apiServer{pods: map[string]*v1.Pod{}, changed: func(name string, pod *v1.Pod) {
 		w.checker.podChanged(name, pod)
 		if w.kubelet != nil {
-			w.kubelet.events <- podEvent{name, pod}
+			w.kubelet.events <- podEvent{name, pod, time.Now()}
 		}
 	}}
 	if o.KubeletVerbosity > 0 {

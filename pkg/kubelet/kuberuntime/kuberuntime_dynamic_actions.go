@@ -213,8 +213,7 @@ func (s *scheduler) scheduleStarts(changes *podActions) {
 // has not had its own attempt since. Otherwise, slow failures could block that container forever.
 func (s *scheduler) mustYield(containers []v1.Container, candidates []int, i int) bool {
 	last := s.podStatus.Operations.Get(containers[i].Name)
-	if last == nil || last.InProgress() || last.IsCanceled() || last.Value.Result.Error == nil ||
-		!isSameOperation(last.Value, newStartOperation(s.pod, s.podStatus, containerStartSpec(&containers[i]))) {
+	if !hasFailedToStart(s.podStatus, &containers[i]) || !isSameOperation(last.Value, newStartOperation(s.pod, s.podStatus, containerStartSpec(&containers[i]))) {
 		return false
 	}
 	return slices.ContainsFunc(candidates, func(j int) bool {

@@ -98,10 +98,18 @@ func (m *kubeGenericRuntimeManager) podCgroupWriteFailed(pod *v1.Pod) bool {
 	return reflect.DeepEqual(written, &cm.ResourceConfig{})
 }
 
-// podCgroupMatchesAllocation returns false if syncPodCgroup left the cgroup in any other state.
-func (m *kubeGenericRuntimeManager) podCgroupMatchesAllocation(logger klog.Logger, pod *v1.Pod) bool {
+// isPodCgroupCurrent returns true if syncPodCgroup has left the cgroup as the allocation and the
+// terminating containers require.
+func (m *kubeGenericRuntimeManager) isPodCgroupCurrent(logger klog.Logger, pod *v1.Pod, podStatus *kubecontainer.PodStatus) bool {
 	written, ok := m.podCgroups.Load(pod.UID)
-	return !ok || reflect.DeepEqual(written, m.podCgroupFor(logger, pod))
+	if !ok {
+		return true
+	}
+	required := m.podCgroupFor(logger, pod)
+	if len(podStatus.TerminatingStatuses()) > 0 {
+		required = maxPodCgroup(required, m.podCgroupFor(logger, m.podWithHeldResources(pod)))
+	}
+	return reflect.DeepEqual(written, required)
 }
 
 // podWithHeldResources returns the pod with the containers that hold resources.

@@ -29,11 +29,13 @@ import (
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
 )
 
-// evictRetainedContainers deletes retained containers before any other dead container, starting
-// with the earliest exit: all of them under disk pressure, and otherwise as many as exceed
-// MaxContainers. It drops them from evictUnits. The next sync of their pod drops their statuses.
-func (cgc *containerGC) evictRetainedContainers(ctx context.Context, gcPolicy kubecontainer.GCPolicy, evictAll bool, evictUnits containersByEvictUnit) {
-	if !utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) || !evictAll && gcPolicy.MaxContainers < 0 {
+// evictRemovedContainers deletes removed containers before any other dead container, and drops them
+// from evictUnits:
+//   - The unretained containers of terminated pods, which have no more syncs.
+//   - Retained containers, starting with the earliest exit: all of them under disk pressure, and
+//     otherwise as many as exceed MaxContainers. The next sync of their pod drops their statuses.
+func (cgc *containerGC) evictRemovedContainers(ctx context.Context, gcPolicy kubecontainer.GCPolicy, evictAll bool, evictUnits containersByEvictUnit) {
+	if !utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) {
 		return
 	}
 	podUIDs, dead := sets.New[types.UID](), 0
@@ -44,19 +46,25 @@ func (cgc *containerGC) evictRetainedContainers(ctx context.Context, gcPolicy ku
 		}
 		dead += len(unit)
 	}
-	var retained []*kubecontainer.Status
+	var retained, unretained []*kubecontainer.Status
 	for uid := range podUIDs {
-		retained = append(retained, cgc.manager.runtimeHelper.GetRetainedContainers(uid)...)
+		podRetained, podUnretained := cgc.manager.runtimeHelper.GetRemovedContainers(uid)
+		if evictAll || gcPolicy.MaxContainers >= 0 {
+			retained = append(retained, podRetained...)
+		}
+		if cgc.podStateProvider.ShouldPodRuntimeBeRemoved(uid) {
+			unretained = append(unretained, podUnretained...)
+		}
 	}
 	// The age of a removed container counts from its exit, so that users can read its status.
 	retained = slices.DeleteFunc(retained, func(s *kubecontainer.Status) bool { return time.Since(s.ExitTime()) < gcPolicy.MinAge })
 	slices.SortFunc(retained, func(a, b *kubecontainer.Status) int { return a.ExitTime().Compare(b.ExitTime()) })
 	if !evictAll {
-		retained = retained[:min(len(retained), max(dead-gcPolicy.MaxContainers, 0))]
+		retained = retained[:min(len(retained), max(dead-len(unretained)-gcPolicy.MaxContainers, 0))]
 	}
 
 	evicted := sets.New[string]()
-	for _, status := range retained {
+	for _, status := range slices.Concat(unretained, retained) {
 		evicted.Insert(status.ID.ID)
 		if err := cgc.manager.removeContainer(ctx, status.ID.ID, false); err != nil {
 			klog.FromContext(ctx).Error(err, "Failed to remove container", "containerID", status.ID.ID)

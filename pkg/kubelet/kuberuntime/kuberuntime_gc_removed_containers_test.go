@@ -34,8 +34,8 @@ type fakeRetainedContainers struct {
 	retained []*kubecontainer.Status
 }
 
-func (f *fakeRetainedContainers) GetRetainedContainers(types.UID) []*kubecontainer.Status {
-	return f.retained
+func (f *fakeRetainedContainers) GetRemovedContainers(types.UID) (retained, unretained []*kubecontainer.Status) {
+	return f.retained, nil
 }
 
 func TestEvictRetainedContainers(t *testing.T) {
@@ -64,7 +64,7 @@ func TestEvictRetainedContainers(t *testing.T) {
 				}
 			}
 			m.runtimeHelper, tc.policy.MaxPerPodContainer = helper, 1
-			m.containerGC.evictRetainedContainers(tCtx, tc.policy, tc.evictAll, units)
+			m.containerGC.evictRemovedContainers(tCtx, tc.policy, tc.evictAll, units)
 			var remaining []string
 			for _, c := range runtime.Containers {
 				remaining = append(remaining, c.Metadata.Name)

@@ -126,7 +126,7 @@ func (m *kubeGenericRuntimeManager) fitToAllocation(pod *v1.Pod, podStatus *kube
 	for i := range held {
 		total = total.plus(valuesOf(&held[i].Resources))
 	}
-	var resizes, starts []*v1.Container
+	var resizes, starts, retries []*v1.Container
 	for c, kind := range podutil.ContainerIter(&pod.Spec, podutil.InitContainers|podutil.Containers) {
 		if !isResizableContainer(c, kind) {
 			continue
@@ -136,6 +136,9 @@ func (m *kubeGenericRuntimeManager) fitToAllocation(pod *v1.Pod, podStatus *kube
 		case podStatus.HasRemovedContainer(c.Name) || isCompleted(klog.TODO(), pod, podStatus, c):
 		case podcontainers.Find(held, c.Name) != nil:
 			resizes = append(resizes, c)
+		case hasFailedToStart(podStatus, c):
+			// The container may be in backoff, so it must not make the others wait.
+			retries = append(retries, c)
 		default:
 			starts = append(starts, c)
 		}
@@ -145,7 +148,7 @@ func (m *kubeGenericRuntimeManager) fitToAllocation(pod *v1.Pod, podStatus *kube
 	})
 
 	fitted, waits, cgroupFailed := pod, map[string]string{}, m.podCgroupWriteFailed(pod)
-	for _, c := range slices.Concat(resizes, starts) {
+	for _, c := range slices.Concat(resizes, starts, retries) {
 		current := ptr.Deref(podcontainers.Find(held, c.Name), v1.Container{})
 		increase := valuesOf(&c.Resources).increaseOver(valuesOf(&current.Resources), valuesOf(pod.Spec.Resources))
 		insufficient := -1
@@ -172,6 +175,13 @@ func (m *kubeGenericRuntimeManager) fitToAllocation(pod *v1.Pod, podStatus *kube
 	}
 	podStatus.ResourceWaits = waits
 	return fitted
+}
+
+// hasFailedToStart returns true if the container's last start has failed.
+func hasFailedToStart(podStatus *kubecontainer.PodStatus, c *v1.Container) bool {
+	last := podStatus.Operations.Get(c.Name)
+	return last != nil && !last.InProgress() && !last.IsCanceled() && last.Value.Action == kubecontainer.StartContainer &&
+		last.Value.Generation == podStatus.AddedContainers[c.Name] && last.Value.Result.Error != nil
 }
 
 // isOvertaken returns true if a container that was added after c is already terminating. If c must
@@ -222,7 +232,7 @@ func (m *kubeGenericRuntimeManager) isDynamicResizeInProgress(pod *v1.Pod, podSt
 			return true
 		}
 	}
-	return len(podStatus.TerminatingStatuses()) == 0 && !m.podCgroupMatchesAllocation(klog.TODO(), pod)
+	return !m.isPodCgroupCurrent(klog.TODO(), pod, podStatus)
 }
 
 // effectiveResources returns the resources that setActuatedContainerResources stores for c. A

@@ -82,6 +82,11 @@ func cancelStaleStarts(pod *v1.Pod, podStatus *kubecontainer.PodStatus) {
 			continue
 		}
 		switch c := kubecontainer.GetContainerSpec(pod, start.Name); {
+		case c == nil && isStartingImage(pod, podStatus, start.Container.Image):
+			// Let the pull continue, because the other start may share it.
+			if op.Revoke(); !op.IsRevoked() {
+				op.Cancel(errContainerRemoved)
+			}
 		case start.Generation != podStatus.AddedContainers[start.Name] || !kubecontainer.IsSameContainer(start.Container, c):
 			op.Cancel(errContainerRemoved)
 		case start.Container.Image != c.Image:
@@ -91,6 +96,11 @@ func cancelStaleStarts(pod *v1.Pod, podStatus *kubecontainer.PodStatus) {
 			op.Revoke()
 		}
 	}
+}
+
+// isStartingImage returns true if a regular container with the image has an operation in progress.
+func isStartingImage(pod *v1.Pod, podStatus *kubecontainer.PodStatus, image string) bool {
+	return slices.ContainsFunc(pod.Spec.Containers, func(c v1.Container) bool { return c.Image == image && podStatus.HasOperation(c.Name) })
 }
 
 // CancelStarts implements kubecontainer.DynamicRuntime.
@@ -133,10 +143,12 @@ func (m *kubeGenericRuntimeManager) prepareSandboxStop(ctx context.Context, pod 
 }
 
 // runOperation calls run as an operation of the pod worker. In a dynamic pod, it returns nil
-// immediately. Otherwise, it returns the error of run, or errInterrupted.
-func runOperation(ctx context.Context, podStatus *kubecontainer.PodStatus, operation *kubecontainer.ContainerOperation, run func(context.Context, *kubecontainer.Operation) error) error {
+// immediately. Otherwise, it returns errInterrupted, or else the error of run after it has added
+// the operation's result to syncResult.
+func runOperation(ctx context.Context, podStatus *kubecontainer.PodStatus, operation *kubecontainer.ContainerOperation, syncResult *kubecontainer.PodSyncResult, run func(context.Context, *kubecontainer.Operation) error) error {
 	ops := podStatus.Operations
 	if ops == nil {
+		syncResult.AddSyncResult(operation.Result)
 		return run(ctx, nil)
 	}
 	if !podStatus.Dynamic && ops.IsDetached() {
@@ -150,6 +162,7 @@ func runOperation(ctx context.Context, podStatus *kubecontainer.PodStatus, opera
 	if !ops.Wait(op) {
 		return errInterrupted
 	}
+	syncResult.AddSyncResult(operation.Result)
 	return err
 }
 
@@ -182,12 +195,12 @@ func newStartOperation(pod *v1.Pod, podStatus *kubecontainer.PodStatus, spec *st
 }
 
 // runStop stops a container through runOperation.
-func (m *kubeGenericRuntimeManager) runStop(ctx context.Context, pod *v1.Pod, podStatus *kubecontainer.PodStatus, id kubecontainer.ContainerID, info containerToKillInfo) error {
+func (m *kubeGenericRuntimeManager) runStop(ctx context.Context, pod *v1.Pod, podStatus *kubecontainer.PodStatus, id kubecontainer.ContainerID, info containerToKillInfo, syncResult *kubecontainer.PodSyncResult) error {
 	stop := newStopOperation(info.name, id)
 	if info.reason != reasonRemoved {
 		stop.Generation = podStatus.AddedContainers[info.name]
 	}
-	return runOperation(ctx, podStatus, stop, func(ctx context.Context, _ *kubecontainer.Operation) error {
+	return runOperation(ctx, podStatus, stop, syncResult, func(ctx context.Context, _ *kubecontainer.Operation) error {
 		logger := klog.FromContext(ctx)
 		if info.restart {
 			m.checkpointRestart(logger, pod, info.name, id)
@@ -207,8 +220,8 @@ func (m *kubeGenericRuntimeManager) runStop(ctx context.Context, pod *v1.Pod, po
 func (m *kubeGenericRuntimeManager) runDeletions(ctx context.Context, podStatus *kubecontainer.PodStatus, containers map[string][]kubecontainer.ContainerID) {
 	for name, ids := range containers {
 		deletion := newDeleteOperation(name, ids)
-		// Only dynamic pods have containers to delete, so there is no error.
-		_ = runOperation(ctx, podStatus, deletion, func(ctx context.Context, _ *kubecontainer.Operation) error {
+		// Only dynamic pods have containers to delete, so there is no result.
+		_ = runOperation(ctx, podStatus, deletion, nil, func(ctx context.Context, _ *kubecontainer.Operation) error {
 			for _, id := range ids {
 				if err := m.removeContainer(ctx, id.ID, false); err != nil {
 					deletion.Result.Fail(kubecontainer.ErrRemoveContainer, err.Error())
@@ -220,7 +233,6 @@ func (m *kubeGenericRuntimeManager) runDeletions(ctx context.Context, podStatus 
 }
 
 // runStart starts a container through runOperation. start must store any failure in its argument.
-// If the sync waits for the start, runStart adds that result to syncResult.
 func (m *kubeGenericRuntimeManager) runStart(ctx context.Context, pod *v1.Pod, podStatus *kubecontainer.PodStatus, spec *startSpec, backOff *flowcontrol.Backoff, syncResult *kubecontainer.PodSyncResult, start func(context.Context, *kubecontainer.SyncResult) error) error {
 	operation := newStartOperation(pod, podStatus, spec)
 	// If the name is reused, the API status may still show the removed container.
@@ -228,7 +240,7 @@ func (m *kubeGenericRuntimeManager) runStart(ctx context.Context, pod *v1.Pod, p
 	reusesName := last != nil && last.Value.Generation != operation.Generation
 	isFirstStart := podStatus.Dynamic && (operation.Generation != 0 || spec.ephemeralContainer != nil) &&
 		operation.ContainerID.IsEmpty() && (reusesName || !wasReportedAsStarted(pod, operation.Name))
-	err := runOperation(ctx, podStatus, operation, func(ctx context.Context, op *kubecontainer.Operation) error {
+	return runOperation(ctx, podStatus, operation, syncResult, func(ctx context.Context, op *kubecontainer.Operation) error {
 		began := time.Now()
 		if isFirstStart {
 			m.resetContainerHistory(klog.FromContext(ctx), pod, spec.container, backOff)
@@ -244,10 +256,6 @@ func (m *kubeGenericRuntimeManager) runStart(ctx context.Context, pod *v1.Pod, p
 		}
 		return err
 	})
-	if !podStatus.Dynamic && !errors.Is(err, errInterrupted) {
-		syncResult.AddSyncResult(operation.Result)
-	}
-	return err
 }
 
 // wasReportedAsStarted returns true if the pod's API status shows an earlier attempt of the regular

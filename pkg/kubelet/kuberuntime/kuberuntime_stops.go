@@ -31,6 +31,7 @@ import (
 
 	v1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
+	"k8s.io/component-helpers/podcontainers"
 	crierror "k8s.io/cri-api/pkg/errors"
 	"k8s.io/klog/v2"
 	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
@@ -106,24 +107,23 @@ func writeJSON(path string, value any) error {
 	return os.Rename(path+".tmp", path)
 }
 
-// clearStaleStopCheckpoints clears the checkpoints of containers that have outlived a stop that is
-// no longer needed, for example because an image update was reverted while the kubelet was down.
-// The next stop of such a container starts from the beginning.
+// clearStaleStopCheckpoints clears the checkpoints of containers that the sync keeps running, for
+// example because an image update was reverted while the kubelet was down. The next stop of such a
+// container starts from the beginning.
 func (m *kubeGenericRuntimeManager) clearStaleStopCheckpoints(logger klog.Logger, pod *v1.Pod, podStatus *kubecontainer.PodStatus, changes *podActions) {
 	if podStatus.Operations == nil || changes.KillPod {
 		return
 	}
 	for _, s := range podStatus.GetRunningContainerStatuses() {
-		empty, checkpoint := stopCheckpoint{ContainerID: s.ID.ID}, m.readStopCheckpoint(logger, pod, s.Name, s.ID)
-		if checkpoint != empty && time.Now().After(checkpoint.Deadline) && !podStatus.HasOperation(s.Name) && !isKilled(changes, s.Name) {
-			m.updateStopCheckpoint(logger, pod, s.Name, s.ID, func(c *stopCheckpoint) { *c = empty })
+		if !podStatus.HasOperation(s.Name) && !isKilled(changes, s.Name) {
+			m.updateStopCheckpoint(logger, pod, s.Name, s.ID, func(c *stopCheckpoint) { *c = stopCheckpoint{ContainerID: s.ID.ID} })
 		}
 	}
 }
 
 // stopProgress returns the checkpoint to resume from. It is empty unless the pod is dynamic.
 func (m *kubeGenericRuntimeManager) stopProgress(logger klog.Logger, pod *v1.Pod, name string, id kubecontainer.ContainerID) stopCheckpoint {
-	// A force-deleted pod has no allocation, but it can still have removed containers.
+	// If a pod was force-deleted while the kubelet was down, only its removed containers identify it.
 	if !kubecontainer.AllocatesPodSpec(pod) || !m.runtimeHelper.IsDynamicPod(pod.UID) && kubecontainer.GetContainerSpec(pod, name) != nil {
 		return stopCheckpoint{}
 	}
@@ -139,7 +139,7 @@ func (m *kubeGenericRuntimeManager) checkpointRestart(logger klog.Logger, pod *v
 func (m *kubeGenericRuntimeManager) pendingRestarts(logger klog.Logger, pod *v1.Pod, podStatus *kubecontainer.PodStatus, reported *v1.PodStatus) sets.Set[string] {
 	pending, seen := sets.New[string](), sets.New[string]()
 	for _, s := range podStatus.ContainerStatuses {
-		if s.State == kubecontainer.ContainerStateCreated || seen.Has(s.Name) {
+		if s.State == kubecontainer.ContainerStateCreated || seen.Has(s.Name) || podcontainers.Find(pod.Spec.Containers, s.Name) == nil {
 			continue
 		}
 		seen.Insert(s.Name)

@@ -48,8 +48,8 @@ func IsCanceled(ctx context.Context) bool {
 // A new tracker is attached, and its owner calls Wait after each Run. After Detach, the owner no
 // longer waits, and the tracker notifies the owner whenever an operation ends.
 //
-// Only the owner's goroutine may use a Tracker, except for Detach. A nil Tracker has no operations
-// and is never detached.
+// Only the owner's goroutine may use a Tracker, except for Detach and IsDetached. A nil Tracker has
+// no operations and is never detached.
 type Tracker[T any] struct {
 	operations map[string]*Operation[T]
 	notify     func()

@@ -41,9 +41,12 @@ const PodReasonContainersNeverRan = "ContainersNeverRan"
 // container of the desired pod never ran, unless the API server already has the phase Succeeded. It
 // returns true if it changed the phase.
 func FailIfContainersNeverRan(desired *v1.Pod, status *v1.PodStatus) bool {
-	if status.Phase != v1.PodSucceeded || desired.Status.Phase == v1.PodSucceeded {
-		return false
-	}
+	return status.Phase == v1.PodSucceeded && desired.Status.Phase != v1.PodSucceeded && ReportContainersNeverRan(desired, status)
+}
+
+// ReportContainersNeverRan sets the phase Failed, a reason and a message in status if a regular
+// container of the desired pod never ran. It returns true in that case.
+func ReportContainersNeverRan(desired *v1.Pod, status *v1.PodStatus) bool {
 	var names []string
 	for i := range desired.Spec.Containers {
 		name := desired.Spec.Containers[i].Name

@@ -24,5 +24,7 @@ import (
 // IsDynamicPod returns false.
 func (f *FakeRuntimeHelper) IsDynamicPod(types.UID) bool { return false }
 
-// GetRetainedContainers returns nil.
-func (f *FakeRuntimeHelper) GetRetainedContainers(types.UID) []*kubecontainer.Status { return nil }
+// GetRemovedContainers returns no containers.
+func (f *FakeRuntimeHelper) GetRemovedContainers(types.UID) (retained, unretained []*kubecontainer.Status) {
+	return nil, nil
+}

@@ -1,0 +1,9 @@
+violation: G4/PreStopSkipped
+seed: 1
+steps:
+- {op: create, pod: p1, containers: [{name: a}]}
+- {at: 5s, op: add, pod: p1, containers: [{name: b, preStop: 5s, stopAfter: 10s}]}
+- {at: 20s, op: setImage, pod: p1, updates: [{name: b, image: v2}]}
+- {at: 22s, op: crashKubelet, for: 3s}
+- {at: 23s, op: setImage, pod: p1, updates: [{name: b, image: v1}]}
+- {at: 75s, op: remove, pod: p1, names: [b]}
