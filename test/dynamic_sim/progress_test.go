@@ -92,6 +92,10 @@ func (k *checker) track(p *podHistory, rule, subject string, bound time.Duration
 	if c := k.callIn(p, func(c *call) bool { return time.Since(c.began) > promptBound/2 }); c != nil {
 		o.blocker = c
 	}
+	if k.callIn(p, func(c *call) bool { return c.method == "UpdateContainerResources" }) != nil {
+		// A sync resizes its containers one at a time, as in Kubernetes 1.37.
+		o.since = o.since.Add(checkPeriod)
+	}
 	if time.Since(latest(o.since, k.kubeletStartedAt)) > bound && !k.isRecovering() {
 		return o
 	}

@@ -34,6 +34,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/kubernetes/fake"
 	"k8s.io/klog/v2"
+	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
 	"k8s.io/kubernetes/pkg/kubelet/cm"
 )
 
@@ -197,6 +198,10 @@ func (w *world) apply(s step) {
 	w.checker.observeAllocations()
 	if s.Pod != "" && s.Op != "create" && w.checker.pods[s.Pod] == nil {
 		w.log("", "skipped", "%v: the pod was never created", s)
+		return
+	}
+	if w.trace.Differential && s.Op == "resize" && podutil.IsPodTerminal(w.checker.pods[s.Pod].pod) {
+		w.log(s.Pod, "skipped", "%v: KEP-5972 forbids allocations in a terminal pod", s)
 		return
 	}
 	if event := nodeEvents[s.Op]; event != nil {

@@ -91,7 +91,7 @@ func TestUpdateEvents(t *testing.T) {
 		},
 		"deferred resize": {
 			updates:          []func(*v1.Pod){resized("2800m")},
-			want:             []string{"Warning ResizeDeferred Pod resize OutOfcpu: " + resizedTo("2800m", `,"error":"Node didn't have enough resource: cpu, requested: 3800m, used: 500m, capacity: 4"`)},
+			want:             []string{"Warning ResizeDeferred Pod resize OutOfcpu: " + resizedTo("2800m", `,"error":"Node didn't have enough resource: cpu, requested: 3800, used: 500, capacity: 4000"`)},
 			wantGateDisabled: []string{"Warning ResizeDeferred Pod resize OutOfcpu: " + resizedTo("2800m", `,"error":"Node didn't have enough resource: cpu, requested: 3800, used: 500, capacity: 4000"`)},
 		},
 	} {

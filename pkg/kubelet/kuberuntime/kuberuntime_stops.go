@@ -147,7 +147,10 @@ func (m *kubeGenericRuntimeManager) pendingRestarts(logger klog.Logger, pod *v1.
 		// terminated. From then on, only its restart policy applies.
 		last, ok := podutil.GetContainerStatus(reported.ContainerStatuses, s.Name)
 		isFinal := ok && last.State.Terminated != nil && last.ContainerID == s.ID.String()
-		if s.State == kubecontainer.ContainerStateExited && !isFinal && m.readStopCheckpoint(logger, pod, s.Name, s.ID).Restart {
+		// The next attempt can replace the checkpoint before podStatus shows that attempt.
+		op := podStatus.Operations.Get(s.Name)
+		isRestarting := op.InProgress() && op.Value.Action == kubecontainer.StartContainer && op.Value.ContainerID == s.ID
+		if s.State == kubecontainer.ContainerStateExited && !isFinal && (isRestarting || m.readStopCheckpoint(logger, pod, s.Name, s.ID).Restart) {
 			pending.Insert(s.Name)
 		}
 	}
