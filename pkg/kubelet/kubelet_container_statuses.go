@@ -106,13 +106,15 @@ func dynamicPodPhase(logger klog.Logger, pod *v1.Pod, podStatus *kubecontainer.P
 		return v1.PodFailed
 	case isStopped || !isBusy && !hasPendingStarts:
 		return s.Phase
+	case !isInitializing(pod, podStatus):
+		return v1.PodRunning
 	}
 	// Only the init containers can make the phase differ from Running.
 	statuses := slices.Clone(s.InitContainerStatuses)
 	for i := range pod.Spec.Containers {
 		statuses = append(statuses, v1.ContainerStatus{Name: pod.Spec.Containers[i].Name, State: v1.ContainerState{Running: &v1.ContainerStateRunning{}}})
 	}
-	return getPhase(logger, pod, statuses, false, !isInitializing(pod, podStatus))
+	return getPhase(logger, pod, statuses, false, false)
 }
 
 // canStartContainers returns false if the pod's sandbox has died and computePodActions does not
