@@ -174,6 +174,18 @@ func (k *checker) mayWaitForSlot(p *podHistory, method string) bool {
 	return k.callIn(p, func(c *call) bool { return c.method == method && !c.waiting }) != nil
 }
 
+// mayWaitForStopSlot returns true if the runtime may be busy with stops. The kubelet cannot tell a
+// slow stop from a grace period until no stop has begun or ended for a while.
+func (k *checker) mayWaitForStopSlot(p *podHistory) bool {
+	stops, lastEvent := 0, p.lastCallAt
+	for _, c := range k.w.calls {
+		if c.pod == p.name && (c.method == "StopContainer" || c.method == preStop) {
+			stops, lastEvent = stops+1, latest(lastEvent, c.began)
+		}
+	}
+	return k.mayWaitForSlot(p, "StopContainer") || stops >= 10 && time.Since(lastEvent) < promptBound/2
+}
+
 // hadImage returns true if a matching container had the image in any allocation.
 func (p *podHistory) hadImage(image string, matches func(*specHistory) bool) bool {
 	for _, allocation := range p.allocations {
@@ -354,12 +366,12 @@ func (k *checker) expectRemoval(p *podHistory, s *specHistory) {
 	switch {
 	case a == nil || a.startedAt.IsZero() || k.mayBeEvicted(p):
 	case a.isRunning() && a.stopBeganAt.IsZero():
-		if !k.mayBeTerminating(p) && !k.mayWaitForSlot(p, "StopContainer") {
+		if !k.mayBeTerminating(p) && !k.mayWaitForStopSlot(p) {
 			k.expectPromptly(p, "G2/StopLate", "the stop of removed container "+a.id, 0)
 		}
 	case a.isRunning():
 		// The kubelet always allows 2 seconds after the preStop hook.
-		if time.Since(latest(a.stopBeganAt, s.removedAt)) > p.gracePeriod()+2*time.Second {
+		if time.Since(latest(a.stopBeganAt, s.removedAt)) > p.gracePeriod()+2*time.Second && !k.mayWaitForStopSlot(p) {
 			k.expect(p, "G4/GracePeriodExtended", "the kill of "+a.id+" at the end of its grace period", promptBound)
 		}
 	case !a.terminalStatusSeen && !a.stopBeganAt.IsZero() && k.mustRetain(p, a) && !podutil.IsPodTerminal(p.pod):
@@ -403,7 +415,7 @@ func (k *checker) expectContainer(p *podHistory, s *specHistory) {
 	unhealthy := s.LivenessProbe != nil && a.failingProbes.Has(liveness)
 	switch {
 	case a.isStale(s.Container) || unhealthy:
-		if !k.mayWaitForOrder(p, s) && (s.Image != a.image() || unhealthy || !resizeMayWait()) {
+		if !k.mayWaitForOrder(p, s) && !k.mayWaitForStopSlot(p) && (s.Image != a.image() || unhealthy || !resizeMayWait()) {
 			expect(p, "G2/StopLate", "the restart of "+a.id, 2*probePeriod)
 		}
 		return

@@ -28,22 +28,19 @@ const (
 	// containerd shim buffers 32 process exits, and each stop causes at least two. If the buffer
 	// overflows, the shim blocks for minutes.
 	maxConcurrentStops = 10
-	// signalDelay is how long the runtime gets to deliver a signal. The CRI does not report the
-	// delivery, so a container that is still running after this time is in its grace period.
-	signalDelay = 500 * time.Millisecond
+	// stopIdleTimeout distinguishes a slow runtime from containers in their grace period. The CRI does
+	// not report the delivery of a signal, but a slow runtime keeps completing stops.
+	stopIdleTimeout = 2 * time.Second
 )
 
 // acquireStopSlot blocks until the runtime can signal another container of the pod, or until ctx is
-// done. The slot is released by the returned function, or after signalDelay.
+// done. The slot is released by the returned function, or once no stop in the pod has completed for
+// stopIdleTimeout.
 func (m *kubeGenericRuntimeManager) acquireStopSlot(ctx context.Context, pod *v1.Pod) (release func()) {
-	releaseSlot, err := m.stopSlots.Acquire(ctx, string(pod.UID), maxConcurrentStops)
+	release, err := m.stopSlots.AcquireUntilIdle(ctx, string(pod.UID), maxConcurrentStops, stopIdleTimeout)
 	if err != nil {
 		// The caller's next runtime call fails with the same error.
 		return func() {}
 	}
-	timer := time.AfterFunc(signalDelay, releaseSlot)
-	return func() {
-		timer.Stop()
-		releaseSlot()
-	}
+	return release
 }

@@ -34,6 +34,23 @@ func TestAcquireStopSlot(t *testing.T) {
 		m.acquireStopSlot(t.Context(), makeTestPod("other", "ns", "other", nil))()
 		assert.Zero(t, time.Since(began))
 		m.acquireStopSlot(t.Context(), pod)()
-		assert.Equal(t, signalDelay, time.Since(began), "a slot should not be held during the grace period")
+		assert.Equal(t, stopIdleTimeout, time.Since(began), "a slot should not be held during the grace period")
+	})
+}
+
+func TestStopSlotsAreHeldWhileTheRuntimeIsSlow(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m, pod := &kubeGenericRuntimeManager{}, makeTestPod("pod", "ns", "uid", nil)
+		const stops = 5 * maxConcurrentStops
+		inRuntime := make(chan func(), stops)
+		for range stops {
+			go func() { inRuntime <- m.acquireStopSlot(t.Context(), pod) }()
+		}
+		for range stops {
+			time.Sleep(time.Second)
+			synctest.Wait()
+			assert.LessOrEqual(t, len(inRuntime), maxConcurrentStops)
+			(<-inRuntime)()
+		}
 	})
 }

@@ -39,6 +39,9 @@ import (
 	"k8s.io/kubernetes/pkg/kubelet/kubeletconfig"
 )
 
+// signalDelay is how long a call usually needs to reach a container.
+const signalDelay = 500 * time.Millisecond
+
 // stopCheckpoint is the progress of stopping a runtime container. In a dynamic pod, every later
 // attempt to stop that container resumes from the checkpoint: a retry, the deletion of the pod, or
 // the next kubelet. Other pods only write the checkpoint, in case they become dynamic.
