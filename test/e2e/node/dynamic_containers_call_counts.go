@@ -93,7 +93,7 @@ var (
 	additionCallLimits = callCounts{
 		"API PATCH pods/status":     2,
 		"checkpoint writes":         1,
-		"pod relists":               4,
+		"pod relists":               3,
 		"runtime container_status":  18,
 		"runtime create_container":  1,
 		"runtime image_status":      2,
@@ -104,7 +104,7 @@ var (
 	removalCallLimits = callCounts{
 		"API PATCH pods/status":     2,
 		"checkpoint writes":         1,
-		"pod relists":               4,
+		"pod relists":               3,
 		"runtime container_status":  19,
 		"runtime podsandbox_status": 2,
 		"runtime stop_container":    1,
