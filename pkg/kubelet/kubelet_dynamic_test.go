@@ -88,7 +88,7 @@ func TestResizeCompletedEventOnlyForResizes(t *testing.T) {
 		"resize completed while a container is being removed": {before: inProgress(""), isTerminating: true, want: inProgress(events.ContainersChanged), wantEvents: []string{completed}},
 		"container is being removed":                          {before: inProgress(events.ContainersChanged), isTerminating: true, want: inProgress(events.ContainersChanged)},
 		"container is being removed after a kubelet restart":  {isTerminating: true, want: inProgress(events.ContainersChanged)},
-		"error ended while a container is being removed":      {before: inProgress(v1.PodReasonError), isTerminating: true, want: inProgress(events.ContainersChanged), wantEvents: []string{completed}},
+		"error is over while a container is being removed":    {before: inProgress(v1.PodReasonError), isTerminating: true, want: inProgress(events.ContainersChanged), wantEvents: []string{completed}},
 		"container has been removed":                          {before: inProgress(events.ContainersChanged)},
 	} {
 		t.Run(name, func(t *testing.T) {

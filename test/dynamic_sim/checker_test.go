@@ -218,7 +218,7 @@ func (a *attempt) isStale(spec *v1.Container) bool {
 		len(spec.ResizePolicy) > 0 && limitsOfSpec(&spec.Resources).memoryLimit != limitsOf(a.resources).memoryLimit
 }
 
-// wasStale returns true if any allocation since the attempt was created or kept required a restart.
+// wasStale returns true if any allocation since createdAt and keptAt required a restart.
 func (p *podHistory) wasStale(a *attempt) bool {
 	return slices.ContainsFunc(p.allocations, func(allocation allocation) bool {
 		spec := findSpec(allocation.pod, a.script.name)

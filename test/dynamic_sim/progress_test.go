@@ -175,7 +175,7 @@ func (k *checker) mayWaitForSlot(p *podHistory, method string) bool {
 }
 
 // mayWaitForStopSlot returns true if the runtime may be busy with stops. The kubelet cannot tell a
-// slow stop from a grace period until no stop has begun or ended for a while.
+// slow stop from a grace period until no stop has begun or completed for a while.
 func (k *checker) mayWaitForStopSlot(p *podHistory) bool {
 	stops, lastEvent := 0, p.lastCallAt
 	for _, c := range k.w.calls {
@@ -423,7 +423,7 @@ func (k *checker) expectContainer(p *podHistory, s *specHistory) {
 		expect(p, "G2/ResizeLate", fmt.Sprintf("the resize of %s from %v to %v", a.id, current, desired), 0)
 	}
 
-	if !a.stopBeganAt.IsZero() && !a.postStartFailed && !k.mayBeTerminating(p) && k.track(p, "kept", a.id, promptBound) != nil {
+	if !a.stopBeganAt.IsZero() && !a.postStartFailed && !k.mayBeTerminating(p) && k.track(p, "OutlivedStop", a.id, promptBound) != nil {
 		// The container has outlived an interrupted stop, so its next stop is a new one.
 		a.stopBeganAt, a.preStopCalls, a.keptAt = time.Time{}, 0, time.Now()
 	}

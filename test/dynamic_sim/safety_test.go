@@ -217,7 +217,7 @@ func (k *checker) mustStopGracefully(p *podHistory, a *attempt) bool {
 }
 
 func (k *checker) checkPreStopOnce(p *podHistory, a *attempt) {
-	// If a stop failed before the removal, the kubelet may have kept the container in between.
+	// If a stop failed before the removal, the kubelet may have given up on that stop in between.
 	mayBeNewStop := a.stopBeganAt.Before(a.spec.removedAt) && k.disruptedUntil.After(a.stopBeganAt)
 	// A force deletion while the kubelet is down leaves no allocation to identify a dynamic pod.
 	isForced := p.isDynamic() && p.gone && k.kubeletStartedAt.Before(a.stopBeganAt) && p.dynamicAt.Before(a.stopBeganAt) && !k.isRecovering()

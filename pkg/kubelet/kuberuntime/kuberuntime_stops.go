@@ -224,10 +224,12 @@ func (m *kubeGenericRuntimeManager) runPreStopHook(ctx context.Context, pod *v1.
 }
 
 // stopContainer sends the container its stop signal, and kills it after gracePeriod seconds. The
-// grace period begins when a slot is available.
+// grace period begins when a slot is available, unless a hook or an earlier attempt has begun it.
 func (m *kubeGenericRuntimeManager) stopContainer(ctx context.Context, pod *v1.Pod, name string, id kubecontainer.ContainerID, gracePeriod int64) error {
 	defer m.acquireStopSlot(ctx, pod)()
-	return m.withinGracePeriod(klog.FromContext(ctx), pod, name, id, gracePeriod, func() error {
+	logger := klog.FromContext(ctx)
+	gracePeriod = max(m.remainingGracePeriod(logger, pod, name, id, gracePeriod), min(gracePeriod, minimumGracePeriodInSeconds))
+	return m.withinGracePeriod(logger, pod, name, id, gracePeriod, func() error {
 		return m.runtimeService.StopContainer(ctx, id.ID, gracePeriod)
 	})
 }
