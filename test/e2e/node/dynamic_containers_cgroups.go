@@ -203,7 +203,7 @@ var _ = SIGDescribe("Dynamic Containers with non-default kubelet memory settings
 		kubelet.restart(ctx, "KUBELET_FLAGS=--config-dir="+dropIn)
 	}
 
-	ginkgo.It("should allow removing but not adding containers in a pod that can use swap", func(ctx context.Context) {
+	ginkgo.It("should add only containers without swap to a pod that can use swap", func(ctx context.Context) {
 		kubelet.restart(ctx, "LIMITED_SWAP=true")
 		pod := dynamicPod()
 		pod.Spec.Containers = []v1.Container{containerWithMemory("main", "64Mi", "128Mi"), containerWithMemory("old", "64Mi", "128Mi")}
@@ -217,7 +217,11 @@ var _ = SIGDescribe("Dynamic Containers with non-default kubelet memory settings
 			e2eskipper.Skipf("the node has no swap")
 		}
 		// The added container gets no swap, because its memory request equals its limit.
-		patchDynamic(ctx, f, pod.Name, patchToAdd(containerWithMemory("new", "64Mi", "64Mi")))
+		patchDynamic(ctx, f, pod.Name, patchToAdd(containerWithMemory("no-swap", "64Mi", "64Mi")))
+		waitForContainer(ctx, f, pod.Name, "no-swap", isRunning)
+		gomega.Expect(swapLimit("no-swap")).To(gomega.Equal("0"), "swap limit of the added container")
+
+		patchDynamic(ctx, f, pod.Name, patchToAdd(containerWithMemory("new", "64Mi", "128Mi")))
 		infeasible := waitForContainer(ctx, f, pod.Name, "new", isWaitingFor(v1.ContainerReasonUnallocated))
 		_, condition := podutil.GetPodCondition(&infeasible.Status, v1.PodResizePending)
 		gomega.Expect(condition).To(gomega.HaveField("Reason", v1.PodReasonInfeasible), "condition PodResizePending")
