@@ -118,7 +118,10 @@ func (k *checker) checkStart(p *podHistory, a *attempt) {
 		}
 	}
 	if previous == nil {
-		k.checkWithinAllocation(p, a, limits{})
+		// The container has held its resources since its first attempt, even if that never ran.
+		if len(a.spec.attempts) == 1 {
+			k.checkWithinAllocation(p, a, limits{})
+		}
 		return
 	}
 	if previous.staleAtStop && previous.image() == a.image() {
