@@ -56,7 +56,7 @@ var (
 	// errInterrupted ends a sync whose pod has become dynamic. Another sync is already queued.
 	errInterrupted = errors.New("the sync was interrupted")
 
-	// These are reasons for canceling a start.
+	// These are the reasons for canceling a start.
 	errContainerRemoved = errors.New("the container was removed from the pod")
 	errImageUpdated     = errors.New("the image of the container was updated")
 )
@@ -90,7 +90,11 @@ func cancelStaleStarts(pod *v1.Pod, podStatus *kubecontainer.PodStatus) {
 		case start.Generation != podStatus.AddedContainers[start.Name] || !kubecontainer.IsSameContainer(start.Container, c):
 			op.Cancel(errContainerRemoved)
 		case start.Container.Image != c.Image:
-			op.Cancel(errImageUpdated)
+			// A container that already exists stays in the pod, so it must get its postStart hook. A
+			// later sync restarts it.
+			if op.Revoke(); op.IsRevoked() {
+				op.Cancel(errImageUpdated)
+			}
 		case start.Resources != nil && valuesOf(start.Resources).exceeds(valuesOf(effectiveResources(pod, c))):
 			// Let the pull continue. If the container already exists, a later sync resizes it.
 			op.Revoke()
@@ -317,9 +321,6 @@ func (m *kubeGenericRuntimeManager) killAfterPostStart(ctx context.Context, pod 
 	case errors.Is(cause, kubecontainer.ErrPodStopping):
 		// The sync kills the container, in the right order and with the right grace period.
 		return nil
-	case errors.Is(cause, errImageUpdated):
-		message = "Container " + name + " definition changed, will be restarted"
-		m.checkpointRestart(klog.FromContext(ctx), pod, name, id)
 	case errors.Is(cause, errContainerRemoved):
 		message = "Container " + name + " was removed from the pod"
 	}
