@@ -133,6 +133,8 @@ type attempt struct {
 	deletedExternally  bool
 	// deletedInEviction is true if the kubelet deleted the container during memory pressure.
 	deletedInEviction bool
+	// beforeResize holds the previous limits until a resize call has reported success.
+	beforeResize *limits
 }
 
 func newChecker(w *world) *checker {
@@ -461,6 +463,8 @@ func (k *checker) callReturned(c *call, err error) {
 	case a == nil:
 	case c.method == "StartContainer" && err != nil:
 		a.startInterrupted = true
+	case c.method == "UpdateContainerResources" && err == nil:
+		a.beforeResize = nil
 	case c.method == postStart:
 		a.postStartReturned, a.postStartFailed = true, err != nil
 	case c.method == preStop:
@@ -508,6 +512,7 @@ func (k *checker) containerStarted(c *container) {
 func (k *checker) containerResized(c *container, old limits) {
 	if a := k.attempts[c]; a != nil && c.isRunning() {
 		k.checkWithinAllocation(k.pods[c.pod()], a, old)
+		a.beforeResize = cmp.Or(a.beforeResize, &old)
 	}
 }
 

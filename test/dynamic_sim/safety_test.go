@@ -130,7 +130,7 @@ func (k *checker) checkStart(p *podHistory, a *attempt) {
 	}
 	policy := p.restartPolicy(a.spec)
 	completed := policy == v1.RestartPolicyNever ||
-		policy == v1.RestartPolicyOnFailure && previous.exitCode == 0 && previous.stopBeganAt.IsZero()
+		policy == v1.RestartPolicyOnFailure && previous.exitCode == 0 && previous.stopBeganAt.IsZero() && !previous.stoppedAfterExit
 	// The kubelet may allocate an update after a force deletion, when pods/allocated no longer shows
 	// it.
 	if completed && !p.gone && !previous.deletedInEviction && !p.wasStale(previous) && a.spec.kind == podutil.Containers {
@@ -176,7 +176,7 @@ func (k *checker) checkWithinNode(p *podHistory, a *attempt) {
 	for _, other := range k.attempts {
 		// Kubernetes 1.37 releases the resources of a force-deleted pod at once.
 		if pod := k.pods[other.pod()]; other.isRunning() && !pod.gone && pod.pod.Spec.Resources == nil {
-			total += limitsOf(other.resources).cpuRequest
+			total += other.heldLimits().cpuRequest
 		}
 	}
 	if total > nodeCPUs*1000 && p.pod.Spec.Resources == nil {
@@ -184,11 +184,21 @@ func (k *checker) checkWithinNode(p *podHistory, a *attempt) {
 	}
 }
 
+// heldLimits returns the attempt's limits, without an increase whose result the kubelet never
+// received.
+func (a *attempt) heldLimits() limits {
+	current := limitsOf(a.resources)
+	if before := a.beforeResize; before != nil {
+		return limits{min(current.cpuRequest, before.cpuRequest), min(current.cpuLimit, before.cpuLimit), min(current.memoryLimit, before.memoryLimit)}
+	}
+	return current
+}
+
 // runningLimits adds up the running containers.
 func (p *podHistory) runningLimits() (total limits) {
 	for _, s := range p.specs {
 		if a := s.running(); a != nil {
-			total = total.plus(limitsOf(a.resources))
+			total = total.plus(a.heldLimits())
 		}
 	}
 	return total
