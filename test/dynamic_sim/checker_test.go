@@ -116,6 +116,8 @@ type attempt struct {
 	postStartReturned, postStartFailed bool
 	// startInterrupted is true if a crash or a failed call could have skipped the postStart hook.
 	startInterrupted bool
+	// startFailed is true if StartContainer returned an error, even if the container started.
+	startFailed bool
 	// stopBeganAt is the time of the first preStop or StopContainer call.
 	stopBeganAt time.Time
 	// keptAt is when the container last outlived a stop that was interrupted and is no longer needed.
@@ -338,6 +340,7 @@ func (k *checker) podChanged(name string, pod *v1.Pod) {
 	p.pod = pod
 	// An evicted pod succeeds if its containers exit with 0.
 	p.evicted = p.evicted || pod.Status.Reason == "Evicted" || podutil.IsPodTerminal(pod) && k.mayBeEvicted(p)
+	defer k.checkRemovedAreCharged(p)
 	if pod.Generation != old.Generation {
 		p.desired = append(p.desired, pod)
 		return
@@ -462,7 +465,7 @@ func (k *checker) callReturned(c *call, err error) {
 		p.mayBeTerminal = p.mayBeTerminal && p.isComplete()
 	case a == nil:
 	case c.method == "StartContainer" && err != nil:
-		a.startInterrupted = true
+		a.startInterrupted, a.startFailed = true, true
 	case c.method == "UpdateContainerResources" && err == nil:
 		a.beforeResize = nil
 	case c.method == postStart:
@@ -506,6 +509,7 @@ func (k *checker) mayMistakeForRestart(p *podHistory, s *specHistory) bool {
 func (k *checker) containerStarted(c *container) {
 	if a := k.attempts[c]; a != nil {
 		k.checkStart(k.pods[c.pod()], a)
+		k.checkRemovedAreCharged(k.pods[c.pod()])
 	}
 }
 

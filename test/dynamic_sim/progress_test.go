@@ -206,7 +206,7 @@ func (k *checker) mayWaitForResources(p *podHistory, s *specHistory, current lim
 	for _, other := range p.specs {
 		a := other.running()
 		if other.removed && (a != nil || k.isBusy(p, other)) && limitsOfSpec(&other.Resources) != (limits{}) ||
-			a != nil && other != s && exceeds(limitsOf(a.resources), limitsOfSpec(&other.Resources)) {
+			a != nil && other != s && exceeds(a.assumedLimits(), limitsOfSpec(&other.Resources)) {
 			return true
 		}
 	}
@@ -404,13 +404,16 @@ func (k *checker) expectContainer(p *podHistory, s *specHistory) {
 			default:
 				expect(p, "G2/StartLate", fmt.Sprintf("attempt %d of %s", len(s.attempts)+1, s.Name), 0)
 			}
+		} else if last.startFailed && s.kind == podutil.EphemeralContainers {
+			// Kubernetes 1.37 reports the error of the start forever.
+			return
 		} else if status := p.status(last); (status == nil || status.State.Terminated == nil) && last.stopBeganAt.IsZero() && !last.stoppedAfterExit && !last.startedAt.IsZero() {
 			expect(p, "G2/StatusLate", "the terminal status of "+last.id, 0)
 		}
 		return
 	}
 
-	current, desired := limitsOf(a.resources), p.expectedLimits(a)
+	current, desired := a.assumedLimits(), p.expectedLimits(a)
 	resizeMayWait := func() bool { return k.usesTooMuchMemory(p) || k.mayWaitForResources(p, s, current) }
 	unhealthy := s.LivenessProbe != nil && a.failingProbes.Has(liveness)
 	switch {
@@ -528,11 +531,11 @@ func (k *checker) expectPodState(p *podHistory, specs []*specHistory) {
 		if status.State.Waiting != nil && status.State.Waiting.Reason == v1.ContainerReasonUnallocated {
 			k.expectPromptly(p, "G2/StatusLate", "a status other than Unallocated for "+s.Name, 0)
 		}
-		stable = stable && (a == nil || limitsOf(a.resources) == p.expectedLimits(a))
+		stable = stable && (a == nil || a.assumedLimits() == p.expectedLimits(a))
 		if a == nil || !claimsResized || !a.stopBeganAt.IsZero() || a.isStale(s.Container) {
 			continue
 		}
-		if current, desired := limitsOf(a.resources), p.expectedLimits(a); current != desired && k.track(p, "G5/ContainerCgroupMismatch", a.id, checkPeriod) != nil {
+		if current, desired := a.assumedLimits(), p.expectedLimits(a); current != desired && k.track(p, "G5/ContainerCgroupMismatch", a.id, checkPeriod) != nil {
 			k.report(p.name, "G5/ContainerCgroupMismatch", "the status is current and has no resize condition, but %s has %v instead of %v", a.id, current, desired)
 		}
 	}

@@ -26,6 +26,7 @@ import (
 	v1 "k8s.io/api/core/v1"
 	resourcehelper "k8s.io/component-helpers/resource"
 	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
+	"k8s.io/utils/ptr"
 )
 
 // The rules in this file say what must never happen. Each is checked when the event occurs.
@@ -187,11 +188,13 @@ func (k *checker) checkWithinNode(p *podHistory, a *attempt) {
 // heldLimits returns the attempt's limits, without an increase whose result the kubelet never
 // received.
 func (a *attempt) heldLimits() limits {
-	current := limitsOf(a.resources)
-	if before := a.beforeResize; before != nil {
-		return limits{min(current.cpuRequest, before.cpuRequest), min(current.cpuLimit, before.cpuLimit), min(current.memoryLimit, before.memoryLimit)}
-	}
-	return current
+	actual, assumed := limitsOf(a.resources), a.assumedLimits()
+	return limits{min(actual.cpuRequest, assumed.cpuRequest), min(actual.cpuLimit, assumed.cpuLimit), min(actual.memoryLimit, assumed.memoryLimit)}
+}
+
+// assumedLimits returns the limits that the runtime has last confirmed to the kubelet.
+func (a *attempt) assumedLimits() limits {
+	return ptr.Deref(a.beforeResize, limitsOf(a.resources))
 }
 
 // runningLimits adds up the running containers.
@@ -212,6 +215,23 @@ func totalLimits(pod *v1.Pod) (total limits) {
 		}
 	}
 	return total
+}
+
+// checkRemovedAreCharged checks that the status has the resources of each running container that
+// is no longer in the spec. Otherwise, other pods could use its quota.
+func (k *checker) checkRemovedAreCharged(p *podHistory) {
+	if p.gone || podutil.IsPodTerminal(p.pod) {
+		return
+	}
+	for _, s := range p.specs {
+		a := s.running()
+		if a == nil || s.kind != podutil.Containers || hasContainer(p.pod, s.Name) || limitsOfSpec(&s.Resources) == (limits{}) || a.heldLimits() == (limits{}) {
+			continue
+		}
+		if status, _ := podutil.GetContainerStatus(p.pod.Status.ContainerStatuses, s.Name); limitsOfSpec(status.Resources) == (limits{}) {
+			k.report(p.name, "G3/RemovedButUncharged", "%s is running, but neither the spec nor the status has its resources", a.id)
+		}
+	}
 }
 
 // checkReasonToStop checks that the kubelet stops a container only for a reason.
@@ -298,7 +318,8 @@ func (k *checker) checkStatus(p *podHistory, old *v1.Pod) {
 		for _, a := range s.attempts {
 			status := p.status(a)
 			if status == nil {
-				if a.terminalStatusSeen && s.removed && !a.startedAt.IsZero() && k.mustRetain(p, a) {
+				// A restart may have been canceled too late.
+				if a.terminalStatusSeen && s.removed && !a.startedAt.IsZero() && k.mustRetain(p, a) && p.waitingReason(s) != "ContainerCreating" {
 					k.report(p.name, "Retention/StatusLost", "the status of %s is gone, although it is one of the last %d", a.id, maxRetained)
 				}
 				continue
