@@ -20,6 +20,7 @@ import (
 	"context"
 	"slices"
 	"sort"
+	"strings"
 
 	v1 "k8s.io/api/core/v1"
 	utilfeature "k8s.io/apiserver/pkg/util/feature"
@@ -32,6 +33,10 @@ import (
 	"k8s.io/kubernetes/pkg/kubelet/status"
 	kubetypes "k8s.io/kubernetes/pkg/kubelet/types"
 )
+
+// maxWaitingMessageLength limits the waiting messages in a dynamic pod, which can quote any part of
+// a container's spec. The size limits of pods/dynamic depend on it.
+const maxWaitingMessageLength = 1024
 
 // carryOverStatus returns the previous status of a dynamic pod as input for generating the next
 // one. It drops the statuses of removed containers, so that a new container with the same name does
@@ -65,6 +70,9 @@ func reportPendingStarts(pod *v1.Pod, podStatus *kubecontainer.PodStatus, status
 			// Depending on the restart policy, a terminated state would be final.
 			s.LastTerminationState = s.State
 			s.State = v1.ContainerState{Waiting: &v1.ContainerStateWaiting{Reason: ContainerCreating}}
+		}
+		if waiting := s.State.Waiting; waiting != nil && len(waiting.Message) > maxWaitingMessageLength {
+			s.State.Waiting = &v1.ContainerStateWaiting{Reason: waiting.Reason, Message: strings.ToValidUTF8(waiting.Message[:maxWaitingMessageLength], "") + "..."}
 		}
 		if s.State.Waiting == nil || s.ContainerID != "" {
 			continue
@@ -135,7 +143,7 @@ func (kl *Kubelet) addDynamicContainerStatuses(ctx context.Context, pod *v1.Pod,
 	if !kubecontainer.AllocatesPodSpec(pod) {
 		return
 	}
-	removed := kl.removedContainerStatuses(ctx, pod, podStatus, oldPodStatus)
+	removed := withCanceledStarts(pod, podStatus, kl.removedContainerStatuses(ctx, pod, podStatus, oldPodStatus))
 	// A container that reuses the name of a terminating container starts only after that container
 	// exits. Until then, report the terminating container under that name.
 	s.ContainerStatuses = append(slices.DeleteFunc(s.ContainerStatuses, func(allocated v1.ContainerStatus) bool {
@@ -190,4 +198,27 @@ func (kl *Kubelet) removedContainerStatuses(ctx context.Context, pod *v1.Pod, po
 		}
 	}
 	return statuses
+}
+
+// withCanceledStarts adds the removed containers that are about to run, because their start was
+// canceled too late. Quota and the scheduler must keep counting them.
+func withCanceledStarts(pod *v1.Pod, podStatus *kubecontainer.PodStatus, removed []v1.ContainerStatus) []v1.ContainerStatus {
+	for _, op := range podStatus.Operations.InProgress() {
+		start := op.Value
+		if start.Resources == nil || op.IsRevoked() || kubecontainer.GetContainerSpec(pod, start.Name) != nil {
+			continue
+		}
+		if s, _ := podutil.GetContainerStatus(removed, start.Name); s.State.Running != nil {
+			continue
+		}
+		removed = append(slices.DeleteFunc(removed, func(s v1.ContainerStatus) bool { return s.Name == start.Name }), v1.ContainerStatus{
+			Name:               start.Name,
+			Image:              start.Container.Image,
+			State:              v1.ContainerState{Waiting: &v1.ContainerStateWaiting{Reason: ContainerCreating}},
+			Started:            new(false),
+			Resources:          start.Resources,
+			AllocatedResources: start.Resources.Requests,
+		})
+	}
+	return removed
 }

@@ -509,3 +509,14 @@ func TestStatusAfterRemovalOrNameReuse(t *testing.T) {
 		})
 	}
 }
+
+func TestWaitingMessagesAreTruncated(t *testing.T) {
+	// The limit falls inside the first multibyte character.
+	prefix := strings.Repeat("x", maxWaitingMessageLength-1)
+	message := prefix + strings.Repeat("\u00e9", 100)
+	for dynamic, want := range map[bool]string{false: message, true: prefix + "..."} {
+		statuses := []v1.ContainerStatus{{Name: "w", State: v1.ContainerState{Waiting: &v1.ContainerStateWaiting{Message: message}}}}
+		reportPendingStarts(podOfContainers("w"), &kubecontainer.PodStatus{DynamicStatus: kubecontainer.DynamicStatus{Dynamic: dynamic}}, statuses)
+		assert.Equal(t, want, statuses[0].State.Waiting.Message, "dynamic: %t", dynamic)
+	}
+}

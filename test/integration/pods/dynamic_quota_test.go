@@ -18,6 +18,8 @@ package pods
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 	"sync"
 	"testing"
 
@@ -160,5 +162,69 @@ func TestDynamicQuotaWithConcurrentWriters(t *testing.T) {
 		used := resource.NewMilliQuantity(int64(100*len(pod.Spec.Containers)), resource.DecimalSI)
 		t.Logf("round %d: %d containers", round, len(pod.Spec.Containers))
 		waitForUsed(used.String())
+	}
+}
+
+// A container that is removed before the kubelet has reported it may be running. Another pod cannot
+// use its quota until the kubelet has seen the removal.
+func TestDynamicQuotaOfUnreportedContainer(t *testing.T) {
+	client, _ := startDynamicServer(t, true)
+	const addW = `{"spec":{"containers":[{"name":"w","image":"image","resources":{"requests":{"cpu":"600m"}}}]}}`
+	waiting := func(reason string) []v1.ContainerStatus {
+		return []v1.ContainerStatus{{Name: "w", State: v1.ContainerState{Waiting: &v1.ContainerStateWaiting{Reason: reason}}}}
+	}
+	for name, beforeRemoval := range map[string][]v1.ContainerStatus{
+		"no-status":   nil,
+		"unallocated": waiting(v1.ContainerReasonUnallocated),
+	} {
+		t.Run(name, func(t *testing.T) {
+			ns := framework.CreateNamespaceOrDie(client, "dynamic-quota-"+name, t)
+			defer framework.DeleteNamespaceOrDie(client, ns, t)
+			waitForUsed := startQuota(t, client, ns.Name, "1")
+			first := createRunningPodWith(t, client, ns.Name, dynamicNode, withCPURequests("100m", "100m"))
+			second := createRunningPodWith(t, client, ns.Name, dynamicNode, withCPURequests("100m", "100m"))
+			waitForUsed("400m")
+			original := first.Status.ContainerStatuses
+			for i := range original {
+				original[i].AllocatedResources = cpuRequests("100m").Requests
+			}
+			update := func(patch string) {
+				t.Helper()
+				var err error
+				if first, err = patchPod(t, client, first, patch, metav1.PatchOptions{}, "dynamic"); err != nil {
+					t.Fatal(err)
+				}
+			}
+			report := func(generation int64, statuses []v1.ContainerStatus) {
+				t.Helper()
+				first.Status.ObservedGeneration, first.Status.ContainerStatuses = generation, slices.Concat(original, statuses)
+				var err error
+				if first, err = client.CoreV1().Pods(ns.Name).UpdateStatus(t.Context(), first, metav1.UpdateOptions{}); err != nil {
+					t.Fatal(err)
+				}
+			}
+
+			update(addW)
+			report(1, beforeRemoval)
+			update(`{"spec":{"containers":[{"name":"w","$patch":"delete"}]}}`)
+			// The kubelet wrote this status before it saw the removal.
+			report(2, beforeRemoval)
+			// This removal makes the controller recalculate, and its result shows that it has done so.
+			second, err := patchPod(t, client, second, removeContainerB, metav1.PatchOptions{}, "dynamic")
+			if err != nil {
+				t.Fatal(err)
+			}
+			waitForUsed("900m")
+			if _, err := patchPod(t, client, second, addW, dryRun, "dynamic"); err == nil || !strings.Contains(err.Error(), "exceeded quota") {
+				t.Errorf("want the second pod to exceed the quota, got: %v", err)
+			}
+
+			report(first.Generation, nil)
+			waitForUsed("300m")
+			waitFor(t, func() error {
+				_, err := patchPod(t, client, second, addW, dryRun, "dynamic")
+				return err
+			})
+		})
 	}
 }

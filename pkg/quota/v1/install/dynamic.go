@@ -19,7 +19,6 @@ package install
 import (
 	v1 "k8s.io/api/core/v1"
 	"k8s.io/component-helpers/podcontainers"
-	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
 )
 
 // hasContainersChanged returns true if regular containers were added or removed, or if a removed
@@ -31,9 +30,11 @@ func hasContainersChanged(oldPod, newPod *v1.Pod) bool {
 	if podcontainers.Diff(newPod.Spec.Containers, oldPod.Spec.Containers).Any() {
 		return true
 	}
-	for _, oldStatus := range podcontainers.Statuses(oldPod, podcontainers.Removing) {
-		newStatus, found := podutil.GetContainerStatus(newPod.Status.ContainerStatuses, oldStatus.Name)
-		if !found || podcontainers.StateOf(newPod, &newStatus) == podcontainers.Removed {
+	for _, old := range podcontainers.Statuses(oldPod, podcontainers.Removing, podcontainers.Removed) {
+		wasRemoving := podcontainers.StateOf(oldPod, old) == podcontainers.Removing
+		status := podcontainers.FindStatus(newPod, old.Name)
+		// A terminated container counts while its status has resources.
+		if (wasRemoving || old.Resources != nil) && (status == nil || podcontainers.StateOf(newPod, status) == podcontainers.Removed) {
 			return true
 		}
 	}

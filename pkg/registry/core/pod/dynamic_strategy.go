@@ -46,6 +46,7 @@ func (podDynamicStrategy) PrepareForUpdate(ctx context.Context, obj, old runtime
 	oldPod := old.(*api.Pod)
 
 	newPod.Status = oldPod.Status
+	reportPendingRemovals(newPod, oldPod)
 	dropAppArmorAnnotationsOfRemovedContainers(newPod, oldPod)
 
 	if utilfeature.DefaultFeatureGate.Enabled(features.PodLevelResourcesFixDefaulting) {
@@ -102,6 +103,9 @@ func (podDynamicStrategy) ValidateUpdate(ctx context.Context, obj, old runtime.O
 	oldPod := old.(*api.Pod)
 	if !utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) {
 		return field.ErrorList{field.Forbidden(field.NewPath("spec", "containers"), "pods/dynamic cannot be used: the DynamicContainers feature gate is disabled")}
+	}
+	if errs := validateDynamicLimits(newPod, oldPod); len(errs) > 0 {
+		return errs
 	}
 	opts := podutil.GetValidationOptionsFromPodSpecAndMeta(&newPod.Spec, &oldPod.Spec, &newPod.ObjectMeta, &oldPod.ObjectMeta)
 	opts.ResourceIsPod = true

@@ -1,0 +1,96 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package pod
+
+import (
+	"fmt"
+
+	v1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/validation/field"
+	"k8s.io/component-helpers/podcontainers"
+	api "k8s.io/kubernetes/pkg/apis/core"
+	"k8s.io/kubernetes/pkg/apis/core/pods"
+	apiv1 "k8s.io/kubernetes/pkg/apis/core/v1"
+)
+
+// These limits keep a pod below etcd's default limit of 1.5 MiB, so that the kubelet can always
+// write its status. In the worst case, the status repeats the spec (384 KiB) and has another 2 KiB
+// for each container (532 KiB, including ten retained statuses).
+const (
+	// maxDynamicPodSize limits the metadata and spec, in bytes of protobuf. Managed fields count.
+	maxDynamicPodSize = 384 * 1024
+	// maxDynamicContainers limits the regular containers, including terminating ones.
+	maxDynamicContainers = 256
+	// maxDynamicImageLength limits an image reference, which error messages in the status repeat.
+	// Every valid reference is shorter.
+	maxDynamicImageLength = 1024
+)
+
+// validateDynamicLimits validates that an update does not grow a pod beyond the limits. A pod that
+// already exceeds them can shrink.
+func validateDynamicLimits(newPod, oldPod *api.Pod) field.ErrorList {
+	specPath := field.NewPath("spec")
+	changes := pods.DiffContainers(newPod.Spec.Containers, oldPod.Spec.Containers)
+	if count := countContainers(newPod); count > maxDynamicContainers && len(changes.Added) > 0 {
+		return field.ErrorList{field.Forbidden(specPath.Child("containers"), fmt.Sprintf(
+			"the pod would have %d regular containers, including terminating ones, but pods/dynamic allows at most %d; remove containers first, or use another pod",
+			count, maxDynamicContainers))}
+	}
+
+	allErrs := validateImageLengths(newPod.Spec.Containers, oldPod.Spec.Containers, specPath.Child("containers"))
+	allErrs = append(allErrs, validateImageLengths(newPod.Spec.InitContainers, oldPod.Spec.InitContainers, specPath.Child("initContainers"))...)
+	size, err := sizeWithoutStatus(newPod)
+	if err == nil && size > maxDynamicPodSize {
+		var oldSize int
+		if oldSize, err = sizeWithoutStatus(oldPod); err == nil && size > oldSize {
+			allErrs = append(allErrs, field.Forbidden(specPath, fmt.Sprintf(
+				"the metadata and spec of the pod would have %d bytes, but pods/dynamic allows at most %d; remove containers or annotations, or move large values to a ConfigMap",
+				size, maxDynamicPodSize)))
+		}
+	}
+	if err != nil {
+		allErrs = append(allErrs, field.InternalError(specPath, err))
+	}
+	return allErrs
+}
+
+func countContainers(pod *api.Pod) int {
+	count := len(pod.Spec.Containers)
+	for i := range pod.Status.ContainerStatuses {
+		if pods.StateOf(pod, &pod.Status.ContainerStatuses[i]) == podcontainers.Removing {
+			count++
+		}
+	}
+	return count
+}
+
+func validateImageLengths(containers, oldContainers []api.Container, path *field.Path) (allErrs field.ErrorList) {
+	for _, i := range pods.DiffContainers(containers, oldContainers).AddedOrChanged(func(c, old *api.Container) bool { return c.Image != old.Image }) {
+		if len(containers[i].Image) > maxDynamicImageLength {
+			allErrs = append(allErrs, field.TooLong(path.Index(i).Child("image"), "", maxDynamicImageLength))
+		}
+	}
+	return allErrs
+}
+
+func sizeWithoutStatus(pod *api.Pod) (int, error) {
+	external := v1.Pod{ObjectMeta: pod.ObjectMeta}
+	// The generation and the resource version grow even if an update shrinks the pod.
+	external.Generation, external.ResourceVersion = 0, ""
+	err := apiv1.Convert_core_PodSpec_To_v1_PodSpec(&pod.Spec, &external.Spec, nil)
+	return external.Size(), err
+}

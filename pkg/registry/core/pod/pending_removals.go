@@ -1,0 +1,106 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package pod
+
+import (
+	"slices"
+
+	v1 "k8s.io/api/core/v1"
+	utilfeature "k8s.io/apiserver/pkg/util/feature"
+	"k8s.io/component-helpers/podcontainers"
+	api "k8s.io/kubernetes/pkg/apis/core"
+	"k8s.io/kubernetes/pkg/apis/core/pods"
+	"k8s.io/kubernetes/pkg/features"
+)
+
+// Quota, the scheduler and policies know a removed container only from its status. The kubelet may
+// have started a container that it has not reported yet. If such a container is removed, the API
+// server gives it a status until the kubelet has seen the removal.
+
+// reportPendingRemovals ensures that each container that the update removes has a status with its
+// resources, unless the container cannot have started.
+func reportPendingRemovals(newPod, oldPod *api.Pod) {
+	statuses := slices.Clone(newPod.Status.ContainerStatuses)
+	for _, c := range pods.DiffContainers(newPod.Spec.Containers, oldPod.Spec.Containers).Removed {
+		status := findStatus(statuses, c.Name)
+		if status != nil && isUnallocated(status) && isInfeasible(oldPod) {
+			continue
+		}
+		if status == nil || isUnallocated(status) {
+			statuses = setStatus(statuses, api.ContainerStatus{
+				Name:    c.Name,
+				Image:   c.Image,
+				State:   api.ContainerState{Waiting: &api.ContainerStateWaiting{Reason: podcontainers.ReasonRemovalPending}},
+				Started: new(false),
+			})
+			status = findStatus(statuses, c.Name)
+		}
+		// Until a container is created, the kubelet reports only its requests.
+		if status.State.Waiting != nil && status.Resources == nil && len(c.Resources.Requests)+len(c.Resources.Limits) > 0 {
+			status.Resources = c.Resources.DeepCopy()
+		}
+	}
+	newPod.Status.ContainerStatuses = statuses
+}
+
+// preservePendingRemovals prevents a status update from dropping what reportPendingRemovals has
+// written, while the container can still start.
+func preservePendingRemovals(newPod, oldPod *api.Pod) {
+	if !utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) || newPod.Status.Phase == api.PodSucceeded || newPod.Status.Phase == api.PodFailed {
+		return
+	}
+	isStale := newPod.Status.ObservedGeneration != 0 && newPod.Status.ObservedGeneration < oldPod.Generation
+	for _, old := range oldPod.Status.ContainerStatuses {
+		if old.State.Waiting == nil || pods.HasContainer(oldPod.Spec.Containers, old.Name) {
+			continue
+		}
+		switch status := findStatus(newPod.Status.ContainerStatuses, old.Name); {
+		case status == nil || isUnallocated(status):
+			if isStale && old.State.Waiting.Reason == podcontainers.ReasonRemovalPending {
+				newPod.Status.ContainerStatuses = setStatus(newPod.Status.ContainerStatuses, old)
+			}
+		case status.State.Waiting != nil && status.Resources == nil:
+			status.Resources = old.Resources
+		}
+	}
+}
+
+func findStatus(statuses []api.ContainerStatus, name string) *api.ContainerStatus {
+	if i := slices.IndexFunc(statuses, func(s api.ContainerStatus) bool { return s.Name == name }); i >= 0 {
+		return &statuses[i]
+	}
+	return nil
+}
+
+func setStatus(statuses []api.ContainerStatus, status api.ContainerStatus) []api.ContainerStatus {
+	if existing := findStatus(statuses, status.Name); existing != nil {
+		*existing = status
+		return statuses
+	}
+	return append(statuses, status)
+}
+
+func isUnallocated(status *api.ContainerStatus) bool {
+	return status.State.Waiting != nil && status.State.Waiting.Reason == v1.ContainerReasonUnallocated
+}
+
+// isInfeasible returns true if the kubelet has reported that it will not allocate the current spec.
+func isInfeasible(pod *api.Pod) bool {
+	return slices.ContainsFunc(pod.Status.Conditions, func(c api.PodCondition) bool {
+		return c.Type == api.PodResizePending && c.Reason == v1.PodReasonInfeasible && c.ObservedGeneration == pod.Generation
+	})
+}

@@ -1,0 +1,77 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package pod
+
+import (
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	v1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
+	api "k8s.io/kubernetes/pkg/apis/core"
+	featurestesting "k8s.io/kubernetes/pkg/features/testing"
+)
+
+func TestPendingRemovals(t *testing.T) {
+	featurestesting.SetDynamicContainersDuringTest(t, true)
+	type statuses = []api.ContainerStatus
+	resources := api.ResourceRequirements{Limits: api.ResourceList{api.ResourceCPU: resource.MustParse("1")}}
+	unallocated, creating := statuses{statusWaiting("w", v1.ContainerReasonUnallocated)}, statuses{statusWaiting("w", "ContainerCreating")}
+	running, pending, charged := statuses{statusRunning("w")}, statuses{statusWaiting("w", "RemovalPending")}, statuses{creating[0]}
+	pending[0].Image, pending[0].Started, pending[0].Resources, charged[0].Resources = "image", new(false), &resources, &resources
+
+	// Generation 2 adds the container, and generation 3 removes it.
+	for name, tc := range map[string]struct {
+		before, wantAfterRemoval statuses
+		infeasibleIn, observed   int64
+		phase                    api.PodPhase
+		reported, want           statuses
+	}{
+		"stale report without the container":    {wantAfterRemoval: pending, observed: 1, want: pending},
+		"stale report as unallocated":           {before: unallocated, wantAfterRemoval: pending, observed: 2, reported: unallocated, want: pending},
+		"stale report as running":               {wantAfterRemoval: pending, observed: 2, reported: running, want: running},
+		"stale report of a terminal phase":      {wantAfterRemoval: pending, observed: 1, phase: api.PodFailed},
+		"current report without the container":  {wantAfterRemoval: pending, observed: 3},
+		"reporter that sets no generation":      {wantAfterRemoval: pending},
+		"waiting container retains its limits":  {before: creating, wantAfterRemoval: charged, observed: 3, reported: creating, want: charged},
+		"reported container is left to kubelet": {before: running, wantAfterRemoval: running, observed: 2},
+		"infeasible container is not charged":   {before: unallocated, infeasibleIn: 2, wantAfterRemoval: unallocated, observed: 3},
+		"stale Infeasible condition":            {before: unallocated, infeasibleIn: 1, wantAfterRemoval: pending, observed: 3},
+	} {
+		t.Run(name, func(t *testing.T) {
+			old := &api.Pod{Spec: api.PodSpec{Containers: []api.Container{{Name: "main"}, {Name: "w", Image: "image", Resources: resources}}}}
+			old.Generation, old.Status.ContainerStatuses = 2, tc.before
+			if tc.infeasibleIn != 0 {
+				old.Status.Conditions = []api.PodCondition{{Type: api.PodResizePending, Reason: v1.PodReasonInfeasible, ObservedGeneration: tc.infeasibleIn}}
+			}
+			pod, original := old.DeepCopy(), old.DeepCopy()
+			pod.Spec.Containers = pod.Spec.Containers[:1]
+			DynamicStrategy.PrepareForUpdate(t.Context(), pod, old)
+			if diff := cmp.Diff([]any{tc.wantAfterRemoval, original}, []any{pod.Status.ContainerStatuses, old}); diff != "" {
+				t.Errorf("unexpected statuses or old pod after the removal (-want +got):\n%s", diff)
+			}
+
+			reported := pod.DeepCopy()
+			reported.Status = *(&api.PodStatus{Phase: tc.phase, ObservedGeneration: tc.observed, ContainerStatuses: tc.reported}).DeepCopy()
+			StatusStrategy.PrepareForUpdate(t.Context(), reported, pod)
+			if diff := cmp.Diff(tc.want, reported.Status.ContainerStatuses); diff != "" {
+				t.Errorf("unexpected statuses after the report (-want +got):\n%s", diff)
+			}
+		})
+	}
+}
