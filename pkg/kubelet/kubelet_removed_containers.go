@@ -33,15 +33,15 @@ import (
 )
 
 // GetRemovedContainers implements kubecontainer.RuntimeHelper.
-func (kl *Kubelet) GetRemovedContainers(podUID types.UID) (retained, unretained []*kubecontainer.Status) {
+func (kl *Kubelet) GetRemovedContainers(podUID types.UID) (_ *v1.Pod, retained, unretained []*kubecontainer.Status) {
 	pod, ok := kl.podManager.GetPodByUID(podUID)
 	podStatus, err := kl.podCache.Get(podUID)
 	if !ok || err != nil || !kubecontainer.AllocatesPodSpec(pod) {
-		return nil, nil
+		return nil, nil, nil
 	}
 	pod, added, _ := kl.allocationManager.GetDynamicAllocation(kl.asAllocated(pod))
 	podStatus = podStatus.WithAllocation(pod, added, nil)
-	return podStatus.RetainedStatuses(pod), podStatus.UnretainedStatuses(pod)
+	return pod, podStatus.RetainedStatuses(pod), podStatus.UnretainedStatuses(pod)
 }
 
 // removeOrphanedContainerDirs cleans up after the removed containers that the runtime no longer

@@ -18,20 +18,27 @@ package kuberuntime
 
 import (
 	"context"
+	"path/filepath"
 	"slices"
 	"time"
 
+	v1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/sets"
 	utilfeature "k8s.io/apiserver/pkg/util/feature"
+	resourcehelper "k8s.io/component-helpers/resource"
+	runtimeapi "k8s.io/cri-api/pkg/apis/runtime/v1"
 	"k8s.io/klog/v2"
+	kubelettypes "k8s.io/kubelet/pkg/types"
 	"k8s.io/kubernetes/pkg/features"
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
+	"k8s.io/kubernetes/pkg/volume/util/fs"
 )
 
 // evictRemovedContainers deletes removed containers before any other dead container, and drops them
 // from evictUnits:
 //   - The unretained containers of terminated pods, which have no more syncs.
+//   - The retained containers that exceed their pod's ephemeral storage limit.
 //   - Retained containers, starting with the earliest exit: all of them under disk pressure, and
 //     otherwise as many as exceed MaxContainers. The next sync of their pod drops their statuses.
 func (cgc *containerGC) evictRemovedContainers(ctx context.Context, gcPolicy kubecontainer.GCPolicy, evictAll bool, evictUnits containersByEvictUnit) {
@@ -48,7 +55,9 @@ func (cgc *containerGC) evictRemovedContainers(ctx context.Context, gcPolicy kub
 	}
 	var retained, unretained []*kubecontainer.Status
 	for uid := range podUIDs {
-		podRetained, podUnretained := cgc.manager.runtimeHelper.GetRemovedContainers(uid)
+		pod, podRetained, podUnretained := cgc.manager.runtimeHelper.GetRemovedContainers(uid)
+		podRetained, excess := cgc.fitToStorageLimit(ctx, pod, podRetained)
+		unretained = append(unretained, excess...)
 		if evictAll || gcPolicy.MaxContainers >= 0 {
 			retained = append(retained, podRetained...)
 		}
@@ -75,4 +84,47 @@ func (cgc *containerGC) evictRemovedContainers(ctx context.Context, gcPolicy kub
 			delete(evictUnits, key)
 		}
 	}
+}
+
+// fitToStorageLimit splits the pod's retained containers, newest first, into those that fit its
+// ephemeral storage limit together and the rest. The eviction manager counts only running
+// containers. Retained containers have a budget of their own, so that they cannot cause an eviction.
+func (cgc *containerGC) fitToStorageLimit(ctx context.Context, pod *v1.Pod, retained []*kubecontainer.Status) (fitting, excess []*kubecontainer.Status) {
+	if len(retained) == 0 {
+		return nil, nil
+	}
+	limit, ok := resourcehelper.PodLimits(pod, resourcehelper.PodResourcesOptions{})[v1.ResourceEphemeralStorage]
+	if !ok {
+		return retained, nil
+	}
+	stats, err := cgc.client.ListContainerStats(ctx, &runtimeapi.ContainerStatsFilter{LabelSelector: map[string]string{kubelettypes.KubernetesPodUIDLabel: string(pod.UID)}})
+	if err != nil {
+		klog.FromContext(ctx).Error(err, "Failed to get the disk usage of removed containers", "pod", klog.KObj(pod))
+		return retained, nil
+	}
+	available := limit.Value()
+	for _, s := range retained {
+		i := slices.IndexFunc(stats, func(stats *runtimeapi.ContainerStats) bool { return stats.GetAttributes().GetId() == s.ID.ID })
+		if i < 0 {
+			// The runtime does not measure exited containers.
+			excess = append(excess, s)
+			continue
+		}
+		used := int64(stats[i].GetWritableLayer().GetUsedBytes().GetValue())
+		// The second directory has the termination message.
+		for _, dir := range []string{
+			BuildContainerLogsDirectory(cgc.manager.podLogsDirectory, pod.Namespace, pod.Name, pod.UID, s.Name),
+			filepath.Dir(cgc.manager.stopCheckpointPath(pod, s.Name)),
+		} {
+			// After an error, such as a missing directory, the usage is a lower bound.
+			usage, _ := fs.DiskUsage(dir)
+			used += usage.Bytes
+		}
+		if used > available {
+			excess = append(excess, s)
+		} else {
+			fitting, available = append(fitting, s), available-used
+		}
+	}
+	return fitting, excess
 }

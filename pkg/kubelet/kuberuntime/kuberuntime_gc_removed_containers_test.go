@@ -17,13 +17,17 @@ limitations under the License.
 package kuberuntime
 
 import (
+	"os"
+	"path/filepath"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	v1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
 	"k8s.io/apimachinery/pkg/types"
+	runtimeapi "k8s.io/cri-api/pkg/apis/runtime/v1"
 	featurestesting "k8s.io/kubernetes/pkg/features/testing"
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
 	"k8s.io/kubernetes/test/utils/ktesting"
@@ -31,11 +35,12 @@ import (
 
 type fakeRetainedContainers struct {
 	kubecontainer.RuntimeHelper
+	pod      *v1.Pod
 	retained []*kubecontainer.Status
 }
 
-func (f *fakeRetainedContainers) GetRemovedContainers(types.UID) (retained, unretained []*kubecontainer.Status) {
-	return f.retained, nil
+func (f *fakeRetainedContainers) GetRemovedContainers(types.UID) (_ *v1.Pod, retained, unretained []*kubecontainer.Status) {
+	return f.pod, f.retained, nil
 }
 
 func TestEvictRetainedContainers(t *testing.T) {
@@ -56,7 +61,7 @@ func TestEvictRetainedContainers(t *testing.T) {
 			runtime, _, m, err := createTestRuntimeManager(tCtx)
 			require.NoError(t, err)
 			_, containers := makeAndSetFakePod(tCtx, m, runtime, makeTestPod("pod", "ns", "uid", []v1.Container{{Name: "dead"}, {Name: "recent"}, {Name: "old"}}))
-			helper, units := &fakeRetainedContainers{RuntimeHelper: m.runtimeHelper}, containersByEvictUnit{}
+			helper, units := &fakeRetainedContainers{RuntimeHelper: m.runtimeHelper, pod: &v1.Pod{}}, containersByEvictUnit{}
 			for i, c := range containers {
 				units[evictUnit{uid: "uid", name: c.Metadata.Name}] = []containerGCInfo{{id: c.Id}}
 				if i > 0 {
@@ -71,6 +76,61 @@ func TestEvictRetainedContainers(t *testing.T) {
 			}
 			assert.ElementsMatch(t, tc.want, remaining)
 			assert.Len(t, units, len(tc.want))
+		})
+	}
+}
+
+func TestEvictRetainedContainersOverStorageLimit(t *testing.T) {
+	featurestesting.SetDynamicContainersDuringTest(t, true)
+	const mebibyte = 1 << 20
+	for name, tc := range map[string]struct {
+		limit string
+		// layers and logs are in MiB, by container. The containers exited in the order c, b, a.
+		layers, logs map[string]int
+		want         []string
+	}{
+		"no limit":                {"", map[string]int{"a": 50, "b": 50, "c": 50}, nil, []string{"a", "b", "c"}},
+		"within the limit":        {"10Mi", map[string]int{"a": 3, "b": 3, "c": 3}, nil, []string{"a", "b", "c"}},
+		"over the limit together": {"10Mi", map[string]int{"a": 4, "b": 4, "c": 4}, nil, []string{"a", "b"}},
+		"one is over the limit":   {"10Mi", map[string]int{"a": 12, "b": 4, "c": 4}, nil, []string{"b", "c"}},
+		"logs count":              {"10Mi", map[string]int{"a": 3, "b": 3, "c": 3}, map[string]int{"a": 2}, []string{"a", "b"}},
+		"unknown usage":           {"10Mi", map[string]int{"a": 1, "c": 1}, nil, []string{"a", "c"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			tCtx := ktesting.Init(t)
+			runtime, _, m, err := createTestRuntimeManager(tCtx)
+			require.NoError(t, err)
+			pod := makeTestPod("pod", "ns", "uid", []v1.Container{{Name: "a"}, {Name: "b"}, {Name: "c"}})
+			if tc.limit != "" {
+				pod.Spec.Containers[0].Resources.Limits = v1.ResourceList{v1.ResourceEphemeralStorage: resource.MustParse(tc.limit)}
+			}
+			_, containers := makeAndSetFakePod(tCtx, m, runtime, pod)
+			helper, units := &fakeRetainedContainers{RuntimeHelper: m.runtimeHelper, pod: pod}, containersByEvictUnit{}
+			m.runtimeHelper, m.podLogsDirectory = helper, t.TempDir()
+			var stats []*runtimeapi.ContainerStats
+			for _, c := range containers {
+				name := c.Metadata.Name
+				units[evictUnit{uid: "uid", name: name}] = []containerGCInfo{{id: c.Id}}
+				helper.retained = append(helper.retained, &kubecontainer.Status{Name: name, ID: kubecontainer.ContainerID{ID: c.Id}})
+				if size, ok := tc.layers[name]; ok {
+					stats = append(stats, &runtimeapi.ContainerStats{
+						Attributes:    &runtimeapi.ContainerAttributes{Id: c.Id},
+						WritableLayer: &runtimeapi.FilesystemUsage{UsedBytes: &runtimeapi.UInt64Value{Value: uint64(size * mebibyte)}},
+					})
+				}
+				dir := BuildContainerLogsDirectory(m.podLogsDirectory, pod.Namespace, pod.Name, pod.UID, name)
+				require.NoError(t, os.MkdirAll(dir, 0o750))
+				require.NoError(t, os.WriteFile(filepath.Join(dir, "0.log"), make([]byte, tc.logs[name]*mebibyte), 0o600))
+			}
+			runtime.SetFakeContainerStats(stats)
+
+			m.containerGC.evictRemovedContainers(tCtx, kubecontainer.GCPolicy{MaxContainers: -1, MaxPerPodContainer: 1}, false, units)
+
+			var remaining []string
+			for _, c := range runtime.Containers {
+				remaining = append(remaining, c.Metadata.Name)
+			}
+			assert.ElementsMatch(t, tc.want, remaining)
 		})
 	}
 }

@@ -17,6 +17,7 @@ limitations under the License.
 package testing
 
 import (
+	v1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
 )
@@ -25,6 +26,6 @@ import (
 func (f *FakeRuntimeHelper) IsDynamicPod(types.UID) bool { return false }
 
 // GetRemovedContainers returns no containers.
-func (f *FakeRuntimeHelper) GetRemovedContainers(types.UID) (retained, unretained []*kubecontainer.Status) {
-	return nil, nil
+func (f *FakeRuntimeHelper) GetRemovedContainers(types.UID) (_ *v1.Pod, retained, unretained []*kubecontainer.Status) {
+	return nil, nil, nil
 }
