@@ -68,10 +68,11 @@
   - plugin/pkg/auth/authorizer/rbac/
 
 - message: |
-    apiserver: add fail-closed admission for pods/dynamic
+    apiserver: apply webhooks and policies to pods/dynamic
 
     An update to pods/dynamic would bypass a webhook or policy that matches pod creation but not
-    the subresource. Also match the equivalent requests, and deny the update in that case.
+    the subresource. Also match the equivalent requests, and deny the update in that case. With
+    --enable-create-equivalent-admission, send the equivalent requests instead.
   files:
   - pkg/kubeapiserver/
   - staging/src/k8s.io/apiserver/pkg/admission/
@@ -80,7 +81,6 @@
     admission: apply pod creation checks to added containers
   files:
   - pkg/controller/resourcequota/
-  - pkg/kubeapiserver/admission/podadmission/
   - pkg/quota/
   - plugin/pkg/
   - staging/src/k8s.io/apiserver/pkg/admission/plugin/resourcequota/

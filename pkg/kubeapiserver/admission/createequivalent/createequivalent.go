@@ -1,0 +1,136 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+// Package createequivalent applies the webhooks and policies that were written for pods to updates
+// of pods/dynamic. It is an opt-in alternative to fail-closed admission, which denies such an
+// update unless every webhook and policy matches pods/dynamic.
+//
+// Each plugin that dispatches to webhooks or policies receives up to four requests, and matches
+// each as usual:
+//  1. The actual request.
+//  2. If the update adds containers, a dry-run CREATE of the resulting pod.
+//  3. An UPDATE of pods.
+//  4. An UPDATE of pods/resize.
+package createequivalent
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apiserver/pkg/admission"
+	mutatingpolicy "k8s.io/apiserver/pkg/admission/plugin/policy/mutating"
+	validatingpolicy "k8s.io/apiserver/pkg/admission/plugin/policy/validating"
+	mutatingwebhook "k8s.io/apiserver/pkg/admission/plugin/webhook/mutating"
+	validatingwebhook "k8s.io/apiserver/pkg/admission/plugin/webhook/validating"
+	api "k8s.io/kubernetes/pkg/apis/core"
+	"k8s.io/kubernetes/pkg/apis/core/pods"
+	"k8s.io/kubernetes/pkg/kubeapiserver/admission/podadmission"
+)
+
+// Decorate is an admission.DecoratorFunc. It wraps the plugins that dispatch to webhooks and
+// policies, and returns other plugins unchanged.
+func Decorate(plugin admission.Interface, name string) admission.Interface {
+	switch name {
+	case mutatingpolicy.PluginName, mutatingwebhook.PluginName:
+		return mutator{plugin.(admission.MutationInterface)}
+	case validatingpolicy.PluginName, validatingwebhook.PluginName:
+		return validator{plugin.(admission.ValidationInterface)}
+	}
+	return plugin
+}
+
+type mutator struct {
+	admission.MutationInterface
+}
+
+// Admit implements admission.MutationInterface. It applies a part of each equivalent request's
+// mutation to the pod, and returns a Forbidden error if that part is incomplete without the rest.
+func (m mutator) Admit(ctx context.Context, a admission.Attributes, o admission.ObjectInterfaces) error {
+	if err := m.MutationInterface.Admit(ctx, a, o); err != nil || !podadmission.IsDynamicUpdate(a) {
+		return err
+	}
+	pod, oldPod, err := podadmission.PodsOf(a)
+	if err != nil {
+		return err
+	}
+	admit := func(r *request, apply func(pod, mutated *api.Pod) error) error {
+		r.pod = r.pod.DeepCopy()
+		err := m.MutationInterface.Admit(ctx, r, o)
+		if err == nil {
+			if err = apply(pod, r.pod); err != nil {
+				err = admission.NewForbidden(a, err)
+			}
+		}
+		return r.explain(err)
+	}
+	if added := pods.DiffContainers(pod.Spec.Containers, oldPod.Spec.Containers).Added; len(added) > 0 {
+		if err := admit(newCreate(a, pod, pod.Labels), func(pod, mutated *api.Pod) error { return applyCreate(pod, mutated, added) }); err != nil {
+			return err
+		}
+	}
+	if err := admit(newUpdate(a, pod, ""), applyUpdate); err != nil {
+		return err
+	}
+	return admit(newUpdate(a, pod, "resize"), applyResize)
+}
+
+type validator struct {
+	admission.ValidationInterface
+}
+
+// Validate implements admission.ValidationInterface.
+func (v validator) Validate(ctx context.Context, a admission.Attributes, o admission.ObjectInterfaces) error {
+	if err := v.ValidationInterface.Validate(ctx, a, o); err != nil || !podadmission.IsDynamicUpdate(a) {
+		return err
+	}
+	pod, oldPod, err := podadmission.PodsOf(a)
+	if err != nil {
+		return err
+	}
+	var requests []*request
+	if len(pods.DiffContainers(pod.Spec.Containers, oldPod.Spec.Containers).Added) > 0 {
+		requests = append(requests, newCreate(a, pod, pod.Labels))
+		// For an update, an object selector matches either the old or the new labels.
+		if !maps.Equal(pod.Labels, oldPod.Labels) {
+			r := newCreate(a, pod, oldPod.Labels)
+			r.name, r.description = "as-create-with-old-labels", r.description+" with its old labels"
+			requests = append(requests, r)
+		}
+	}
+	for _, r := range append(requests, newUpdate(a, pod, ""), newUpdate(a, pod, "resize")) {
+		if err := v.ValidationInterface.Validate(ctx, r, o); err != nil {
+			return r.explain(err)
+		}
+	}
+	return nil
+}
+
+// explain adds the type of the request to the message of a denial, because the user did not send
+// that request.
+func (r *request) explain(err error) error {
+	if err == nil {
+		return nil
+	}
+	status := apierrors.NewInternalError(err).ErrStatus
+	if statusErr, ok := errors.AsType[*apierrors.StatusError](err); ok {
+		status = statusErr.ErrStatus
+	}
+	status.Message = fmt.Sprintf("%s (pods/dynamic was evaluated as %s)", status.Message, r.description)
+	return &apierrors.StatusError{ErrStatus: status}
+}
