@@ -19,6 +19,7 @@ package preflight
 import (
 	"context"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -36,7 +37,7 @@ type request struct {
 
 var (
 	dynamicRequest = request{v1.Update, "dynamic"}
-	// equivalentRequests mirrors the table in pkg/kubeapiserver/admission/dynamic.go.
+	// equivalentRequests mirrors the table in pkg/kubeapiserver/options/admission_dynamic.go.
 	equivalentRequests = []request{{v1.Create, ""}, {v1.Update, ""}, {v1.Update, "resize"}}
 )
 
@@ -44,8 +45,12 @@ const (
 	dynamicRule = `{apiGroups: [""], apiVersions: ["v1"], operations: ["UPDATE"], resources: ["pods/dynamic"]}`
 	// unlistedPod stands for any pod whose name is not in the resourceNames of a rule. The value is
 	// not a valid pod name.
-	unlistedPod = "/"
+	unlistedPod            = "/"
+	createEquivalentOption = "--enable-create-equivalent-admission"
 )
+
+// policyEngineWebhook matches the name of an interceptor that serves many independent policies.
+var policyEngineWebhook = regexp.MustCompile(`^\w+WebhookConfiguration/.*(gatekeeper|kyverno|openpolicyagent)`)
 
 // interceptor is a webhook, or a policy with one of its bindings. It intercepts a request if all of
 // its matchers match.
@@ -121,7 +126,8 @@ func checkAdmission(ctx context.Context, client kubernetes.Interface, mode enfor
 }
 
 // check returns a Warning if, for any pod, the interceptor matches one of equivalentRequests but
-// not pods/dynamic. Otherwise, it returns an Info result if the interceptor matches pods/dynamic.
+// not pods/dynamic, or if a policy engine matches pods/dynamic. Otherwise, it returns an Info
+// result if the interceptor matches pods/dynamic. Create-equivalent admission makes all of these OK.
 func (i interceptor) check(mode enforcement) []Result {
 	pods := sets.New(unlistedPod)
 	var scope []string
@@ -146,9 +152,19 @@ func (i interceptor) check(mode enforcement) []Result {
 		}
 	}
 	switch {
+	case mode == createEquivalent && len(covered)+len(uncovered) > 0:
+		message := "applies to pods/dynamic through create-equivalent admission"
+		return []Result{{Status: OK, Object: i.name, Message: message, Scope: append(scope, nameScope(covered.Union(uncovered), pods)...)}}
 	case len(uncovered) > 0:
 		message, fix := advice(mode, strings.Join(sets.List(missing), " and to "))
 		return []Result{{Status: Warning, Object: i.name, Message: message, Scope: append(scope, nameScope(uncovered, pods)...), Fix: fix}}
+	case len(covered) > 0 && policyEngineWebhook.MatchString(i.name):
+		message := "belongs to a policy engine and matches pods/dynamic; added containers BYPASS its policies that skip UPDATE or name only pods"
+		fix := "Start kube-apiserver with " + createEquivalentOption + ", or remove pods/dynamic from the webhook."
+		if mode == failOpen {
+			fix = "Revoke access to pods/dynamic or disable the feature, unless every policy checks added containers on UPDATE."
+		}
+		return []Result{{Status: Warning, Object: i.name, Message: message, Scope: append(scope, nameScope(covered, pods)...), Fix: fix}}
 	case len(covered) > 0:
 		// A wildcard rule can match pods/dynamic even if the webhook or policy ignores UPDATE requests.
 		message := "matches pods/dynamic; verify that it checks added containers on UPDATE"
@@ -166,7 +182,7 @@ func advice(mode enforcement, fields string) (message, fix string) {
 	const restrict = "Until it checks added containers, revoke access to pods/dynamic or disable the feature. "
 	switch mode {
 	case failClosed:
-		return "blocks pods/dynamic; Kubernetes 1.38 would bypass it instead", fix
+		return "blocks pods/dynamic; Kubernetes 1.38 would bypass it instead", "Start kube-apiserver with " + createEquivalentOption + ", or change the webhook or policy. " + fix
 	case failOpen:
 		return "BYPASSED by pods/dynamic", restrict + fix
 	default:

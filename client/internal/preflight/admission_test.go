@@ -124,3 +124,27 @@ func TestCheckAdmissionPolicy(t *testing.T) {
 		})
 	}
 }
+
+func TestCheckAdmissionPolicyEngines(t *testing.T) {
+	const (
+		gatekeeper = "|ValidatingWebhookConfiguration/x/validation.gatekeeper.sh|"
+		kyverno    = "|ValidatingWebhookConfiguration/x/validate.kyverno.svc-fail|"
+		other      = "|ValidatingWebhookConfiguration/x/other|"
+		applies    = "applies to pods/dynamic through create-equivalent admission"
+	)
+	rules := func(resource string) []v1.RuleWithOperations {
+		return []v1.RuleWithOperations{rule(resource).RuleWithOperations}
+	}
+	client := fake.NewSimpleClientset(&v1.ValidatingWebhookConfiguration{ObjectMeta: metav1.ObjectMeta{Name: "x"}, Webhooks: []v1.ValidatingWebhook{
+		{Name: "validation.gatekeeper.sh", Rules: rules("pods")},
+		{Name: "validate.kyverno.svc-fail", Rules: rules("pods/*")},
+		{Name: "other", Rules: rules("pods/*")},
+		{Name: "unrelated.gatekeeper.sh", Rules: rules("namespaces")},
+	}})
+	expectResults(t, []string{
+		"Warning" + gatekeeper + blocks,
+		"Warning" + kyverno + "belongs to a policy engine and matches pods/dynamic; added containers BYPASS its policies that skip UPDATE or name only pods",
+		"Info" + other + matches,
+	}, checkAdmission(t.Context(), client, failClosed))
+	expectResults(t, []string{"OK" + gatekeeper + applies, "OK" + kyverno + applies, "OK" + other + applies}, checkAdmission(t.Context(), client, createEquivalent))
+}

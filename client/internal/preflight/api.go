@@ -17,13 +17,16 @@ limitations under the License.
 package preflight
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/version"
 	"k8s.io/client-go/discovery"
+	"k8s.io/client-go/rest"
 )
 
 // enforcement is how the API server treats a webhook or policy that intercepts pods but not
@@ -34,10 +37,12 @@ const (
 	unknownEnforcement enforcement = iota
 	failClosed
 	failOpen
+	// createEquivalent means that the webhook or policy receives the equivalent requests.
+	createEquivalent
 )
 
 // checkAPI reports which subresources the API server serves, and returns its enforcement.
-func checkAPI(client discovery.DiscoveryInterface) ([]Result, enforcement) {
+func checkAPI(ctx context.Context, client discovery.DiscoveryInterface) ([]Result, enforcement) {
 	info, err := client.ServerVersion()
 	if err != nil {
 		return failures(err), unknownEnforcement
@@ -58,6 +63,11 @@ func checkAPI(client discovery.DiscoveryInterface) ([]Result, enforcement) {
 			Message: fmt.Sprintf("Kubernetes %s is assumed to have no fail-closed admission, like v1.38.0-rc.0", serverVersion),
 			Fix:     "Before you grant access to pods/dynamic, verify that every webhook and policy for pods also checks added containers.",
 		})
+	} else if enabled, err := hasCreateEquivalentAdmission(ctx, client.RESTClient()); err != nil {
+		results = append(results, Result{Status: Info, Message: fmt.Sprintf("assuming that create-equivalent admission is disabled: %v", err)})
+	} else if enabled {
+		mode = createEquivalent
+		results = append(results, Result{Status: OK, Message: "create-equivalent admission is enabled"})
 	}
 
 	list, err := client.ServerResourcesForGroupVersion("v1")
@@ -84,4 +94,20 @@ func checkAPI(client discovery.DiscoveryInterface) ([]Result, enforcement) {
 		results = append(results, result)
 	}
 	return results, mode
+}
+
+// createEquivalentFlag matches the flag in the text format of /flagz, whose delimiter is random.
+var createEquivalentFlag = regexp.MustCompile(`(?m)^enable-create-equivalent-admission\W+true$`)
+
+// hasCreateEquivalentAdmission reads the flags of the API server that handles the request. client
+// is nil in a fake clientset.
+func hasCreateEquivalentAdmission(ctx context.Context, client rest.Interface) (bool, error) {
+	if client == nil {
+		return false, nil
+	}
+	flags, err := client.Get().AbsPath("/flagz").SetHeader("Accept", "text/plain").DoRaw(ctx)
+	if err != nil {
+		return false, fmt.Errorf("reading /flagz: %w", err)
+	}
+	return createEquivalentFlag.Match(flags), nil
 }

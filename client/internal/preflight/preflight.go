@@ -56,7 +56,7 @@ type Result struct {
 // Run runs all checks in all namespaces. Each check returns at least one result. A check that
 // cannot run returns an Error result and does not prevent the other checks from running.
 func Run(ctx context.Context, client kubernetes.Interface) []Result {
-	api, enforcement := checkAPI(client.Discovery())
+	api, enforcement := checkAPI(ctx, client.Discovery())
 	return slices.Concat(
 		finish("api", api, ""),
 		finish("nodes", checkNodes(ctx, client), "the cluster has no nodes"),

@@ -122,7 +122,7 @@ func TestCheckAPI(t *testing.T) {
 		"empty discovery":         {"37", nil, []string{"Error||could not run: discovery of /api/v1 does not list pods"}, failClosed},
 	} {
 		t.Run(name, func(t *testing.T) {
-			results, mode := checkAPI(newCluster(tc.minor, tc.resources).Discovery())
+			results, mode := checkAPI(t.Context(), newCluster(tc.minor, tc.resources).Discovery())
 			expectResults(t, tc.want, results)
 			if mode != tc.wantMode {
 				t.Errorf("enforcement is %v, want %v", mode, tc.wantMode)
