@@ -31,7 +31,7 @@ source "${REPO_ROOT}/hack/lib/gotest.sh"
 if [[ ! -x ${GO_OUT}/etcd ]]; then
   log::die "etcd not found in ${GO_OUT}; run: hack/build.sh etcd"
 fi
-export PATH="${GO_OUT}:${PATH}"
+export PATH="${GO_OUT}:${PATH}" SAMPLE_POLICIES=${REPO_ROOT}/docs/operations/policies
 
 if (( $# > 0 )); then
   gotest::run integration "$@"

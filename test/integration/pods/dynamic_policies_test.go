@@ -18,11 +18,13 @@ package pods
 
 import (
 	"bufio"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -60,7 +62,10 @@ func readPolicy(t *testing.T, path string) []runtime.Object {
 	}
 }
 
-// Each sample policy in testdata/policies denies and allows the requests that it documents.
+// samplePolicies is the directory of the sample policies, which is outside the Kubernetes tree.
+var samplePolicies = cmp.Or(os.Getenv("SAMPLE_POLICIES"), "../../../../../docs/operations/policies")
+
+// Each sample policy denies and allows the requests that it documents.
 func TestDynamicPolicies(t *testing.T) {
 	client, _ := startDynamicServer(t, true)
 	ns := framework.CreateNamespaceOrDie(client, "dynamic-policies", t)
@@ -98,6 +103,17 @@ func TestDynamicPolicies(t *testing.T) {
 	label := func(subresource, value string) request {
 		return request{"label the pod " + value + " through pods/" + subresource, subresource, fmt.Sprintf(`{"metadata":{"labels":{"example.com/dynamic-containers":%q}}}`, value)}
 	}
+	const (
+		restartAll   = `"restartPolicy":"Never","restartPolicyRules":[{"action":"RestartAllContainers","exitCodes":{"operator":"In","values":[1]}}]`
+		unprivileged = `"securityContext":{"allowPrivilegeEscalation":false}`
+	)
+	addFields := func(fields string) request {
+		return request{"add a container with " + fields, "dynamic", `{"spec":{"containers":[{"name":"w","image":"image",` + fields + `}]}}`}
+	}
+	setMetadata := func(subresource, fields string) request {
+		return request{"set " + fields + " through pods/" + subresource, subresource, `{"metadata":{` + fields + `}}`}
+	}
+	swap := request{"swap", "dynamic", `{"spec":{"containers":[{"name":"b","$patch":"delete"},{"name":"w","image":"image"}]}}`}
 	withRequests := func(pod *v1.Pod) { pod.Spec.Containers[0].Resources = cpuRequests("100m") }
 	withContainers := func(names ...string) func(*v1.Pod) {
 		return func(pod *v1.Pod) {
@@ -134,16 +150,32 @@ func TestDynamicPolicies(t *testing.T) {
 			message: "container images must come from an allowed registry: ",
 		},
 		"protected-container.yaml": {
-			pod:     withContainers("agent"),
-			denied:  []request{remove("agent"), setImage("dynamic", "agent", "other"), setImage("", "agent", "other")},
+			pod: withContainers("agent"),
+			denied: []request{remove("agent"), setImage("dynamic", "agent", "other"), setImage("", "agent", "other"),
+				addFields(restartAll), {"set a deadline", "dynamic", `{"spec":{"activeDeadlineSeconds":1}}`}},
 			allowed: []request{addW("image"), remove("b"), setImage("dynamic", "a", "other"), {"reorder", "dynamic", `{"spec":{"$setElementOrder/containers":[{"name":"agent"},{"name":"b"},{"name":"a"}]}}`}},
-			message: "container 'agent' is protected and cannot be added, removed, or changed in an existing pod",
+			message: "container 'agent' is protected",
 		},
 		"max-containers.yaml": {
 			pod:     withContainers("c", "d", "e"),
-			denied:  []request{addW("image")},
-			allowed: []request{remove("b"), setImage("dynamic", "a", "other"), {"swap", "dynamic", `{"spec":{"containers":[{"name":"b","$patch":"delete"},{"name":"w","image":"image"}]}}`}},
-			message: "the pod would have 6 regular containers; at most 5 are allowed",
+			denied:  []request{addW("image"), swap},
+			allowed: []request{remove("b"), setImage("dynamic", "a", "other")},
+			message: "the pod would have 6 regular containers, including terminating ones; at most 5 are allowed",
+			exempt:  withContainers("c", "d"),
+		},
+		"immutable-metadata.yaml": {
+			pod: func(pod *v1.Pod) {
+				pod.Labels = map[string]string{"tier": "restricted"}
+				pod.Annotations = map[string]string{"owner": "a", v1.DeprecatedAppArmorBetaContainerAnnotationKeyPrefix + "b": "runtime/default"}
+			},
+			denied: []request{
+				setMetadata("dynamic", `"labels":{"tier":null}`), setMetadata("dynamic", `"labels":{"exempt":"true"}`),
+				setMetadata("dynamic", `"annotations":{"owner":null}`), setMetadata("dynamic", `"annotations":{"exempt":"true"}`),
+				setMetadata("dynamic", `"finalizers":["example.com/block"]`),
+				setMetadata("dynamic", `"ownerReferences":[{"apiVersion":"v1","kind":"Pod","name":"other","uid":"1"}]`),
+			},
+			allowed: []request{addW("image"), remove("b"), setMetadata("", `"labels":{"tier":null}`)},
+			message: "cannot be changed through pods/dynamic",
 		},
 		"limited-containers.yaml": {
 			pod: func(pod *v1.Pod) {
@@ -159,9 +191,21 @@ func TestDynamicPolicies(t *testing.T) {
 			},
 		},
 		"unprivileged-containers.yaml": {
-			denied:  []request{addW("image"), addWith("securityContext", `{"allowPrivilegeEscalation":true}`), addWith("securityContext", `{"allowPrivilegeEscalation":false,"capabilities":{"add":["NET_ADMIN"]}}`)},
-			allowed: []request{addWith("securityContext", `{"allowPrivilegeEscalation":false}`), addWith("securityContext", `{"allowPrivilegeEscalation":false,"capabilities":{"drop":["ALL"]}}`), remove("b"), setImage("dynamic", "a", "other")},
-			message: "added containers must set allowPrivilegeEscalation to false and must not add capabilities: w",
+			pod: func(pod *v1.Pod) {
+				pod.Spec.InitContainers = []v1.Container{{Name: "setup", Image: "image", SecurityContext: &v1.SecurityContext{Capabilities: &v1.Capabilities{Add: []v1.Capability{"SYS_ADMIN"}}}}}
+				pod.Spec.Containers[1].SecurityContext = &v1.SecurityContext{AllowPrivilegeEscalation: new(false)}
+				pod.Spec.Volumes = []v1.Volume{{Name: "host", VolumeSource: v1.VolumeSource{HostPath: &v1.HostPathVolumeSource{Path: "/"}}}}
+			},
+			denied: []request{
+				addW("image"), addWith("securityContext", `{"allowPrivilegeEscalation":true}`),
+				addWith("securityContext", `{"allowPrivilegeEscalation":false,"capabilities":{"add":["NET_ADMIN"]}}`),
+				addWith("securityContext", `{"allowPrivilegeEscalation":false,"seccompProfile":{"type":"Unconfined"}}`),
+				addFields(unprivileged + `,"volumeMounts":[{"name":"host","mountPath":"/host"}]`), addFields(unprivileged + "," + restartAll),
+				setImage("dynamic", "a", "other"),
+				{"change the image of an init container", "dynamic", `{"spec":{"initContainers":[{"name":"setup","image":"other"}]}}`},
+			},
+			allowed: []request{addFields(unprivileged), addWith("securityContext", `{"allowPrivilegeEscalation":false,"capabilities":{"drop":["ALL"]}}`), remove("b"), setImage("dynamic", "b", "other")},
+			message: "added containers and changed images must ",
 		},
 		"labeled-pods-only.yaml": {
 			denied: []request{addW("image"), remove("b"), label("dynamic", "allowed"),
@@ -171,10 +215,11 @@ func TestDynamicPolicies(t *testing.T) {
 			exempt:  func(pod *v1.Pod) { pod.Labels = map[string]string{"example.com/dynamic-containers": "allowed"} },
 		},
 	}
-	files, err := os.ReadDir("testdata/policies")
+	files, err := os.ReadDir(samplePolicies)
 	if err != nil {
 		t.Fatal(err)
 	}
+	files = slices.DeleteFunc(files, func(file os.DirEntry) bool { return file.Name() == "kustomization.yaml" })
 	for _, file := range files {
 		t.Run(file.Name(), func(t *testing.T) {
 			tc, found := tests[file.Name()]
@@ -193,7 +238,7 @@ func TestDynamicPolicies(t *testing.T) {
 				}
 			}
 
-			objects := readPolicy(t, filepath.Join("testdata/policies", file.Name()))
+			objects := readPolicy(t, filepath.Join(samplePolicies, file.Name()))
 			replaceObjects(t, client, objects)
 			defer func() {
 				deleteObjects(t, client, objects)

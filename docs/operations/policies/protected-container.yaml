@@ -1,0 +1,49 @@
+# Protects the container named "agent". Denies adding, removing, or changing a container with that
+# name in an existing Pod. Also denies the updates to pods/dynamic that could restart, starve or
+# kill the container.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: protected-container
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    resourceRules:
+      - apiGroups:   [""]
+        apiVersions: ["v1"]
+        operations:  ["UPDATE"]
+        resources:   ["pods", "pods/resize", "pods/dynamic"]
+  variables:
+    - name: containers
+      expression: object.spec.containers + object.spec.?initContainers.orValue([])
+    - name: oldContainers
+      expression: oldObject.spec.containers + oldObject.spec.?initContainers.orValue([])
+    - name: guarded
+      expression: >-
+        request.?subResource.orValue('') == 'dynamic' && variables.oldContainers.exists(c, c.name == 'agent')
+    - name: changed
+      expression: variables.containers.filter(c, !variables.oldContainers.exists(o, o.name == c.name && o == c))
+  validations:
+    - expression: >-
+        variables.containers.filter(c, c.name == 'agent') == variables.oldContainers.filter(c, c.name == 'agent')
+      message: "container 'agent' is protected and cannot be added, removed, or changed in an existing pod"
+    - expression: >-
+        !variables.guarded ||
+        variables.changed.all(c, c.?restartPolicyRules.orValue([]).all(rule, rule.action != 'RestartAllContainers'))
+      message: "container 'agent' is protected, so containers with a RestartAllContainers rule cannot be added or changed"
+    - expression: >-
+        !variables.guarded || size(variables.changed) == 0 ||
+        !object.spec.?shareProcessNamespace.orValue(false) && !object.spec.?hostPID.orValue(false)
+      message: "container 'agent' is protected, so containers that share its process namespace cannot be added or changed"
+    - expression: >-
+        !variables.guarded ||
+        object.spec.?activeDeadlineSeconds == oldObject.spec.?activeDeadlineSeconds && object.spec.?resources == oldObject.spec.?resources
+      message: "container 'agent' is protected, so spec.activeDeadlineSeconds and spec.resources cannot be changed"
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: protected-container
+spec:
+  policyName: protected-container
+  validationActions: ["Deny"]
