@@ -139,6 +139,11 @@ test-skew: build ## Test version skew between patched and unpatched components o
 test-upstream: build ## Test compatibility with Kubernetes 1.38 (UPSTREAM_VERSION=<version>)
 	@hack/test-upstream.sh
 
+.PHONY: test-policy-engines
+test-policy-engines: tree ## Test admission with Gatekeeper and Kyverno (ENGINES='gatekeeper kyverno')
+	@hack/build.sh cluster $(or $(ENGINES),gatekeeper kyverno)
+	@hack/test-policy-engines.sh $(ENGINES)
+
 .PHONY: test-conformance
 test-conformance: build ## Compare conformance results of patched and unpatched clusters (FOCUS=<regexp>)
 	@hack/test-conformance.sh $(if $(FOCUS),'$(FOCUS)')

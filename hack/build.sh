@@ -31,6 +31,7 @@
 #   images      pause, busybox and agnhost as docker-archives
 #   kind        for hack/kind.sh (optional)
 #   kwok        for the controlplane scenario of hack/bench.sh (optional)
+#   gatekeeper, kyverno   for hack/test-policy-engines.sh (optional)
 #   addons      coredns, kindnetd and local-path-provisioner, for building a node image
 #               without a registry (optional)
 #
@@ -61,7 +62,7 @@ CONTAINERD=(containerd containerd-shim-runc-v2 ctr)
 CLUSTER_TOOLS=(etcd "${CONTAINERD[@]}" runc crictl cni)
 TOOLS=("${CLUSTER_TOOLS[@]}" gotestsum metrics-server)
 # Built only when requested by name.
-OPTIONAL=(crun kind kwok addons golangci-lint govulncheck promtool vale)
+OPTIONAL=(crun kind kwok addons gatekeeper kyverno golangci-lint govulncheck promtool vale)
 
 # Disabling inlining cuts compile time by a quarter. Use these flags for large binaries whose
 # performance does not matter. The standard library keeps the usual flags to stay cached.
@@ -177,6 +178,10 @@ build::tools() {
         build::tool kind sigs.k8s.io/kind "${GO_OUT}/kind" -ldflags "-s -w" ;;
       kwok)
         build::tool kwok sigs.k8s.io/kwok/cmd/kwok "${GO_OUT}/kwok" -ldflags "-s -w" ;;
+      gatekeeper)
+        build::tool gatekeeper github.com/open-policy-agent/gatekeeper/v3 "${GO_OUT}/gatekeeper" "${FAST_COMPILE_FLAGS[@]}" -ldflags "-s -w" ;;
+      kyverno)
+        build::tool kyverno github.com/kyverno/kyverno/cmd/kyverno "${GO_OUT}/kyverno" "${FAST_COMPILE_FLAGS[@]}" -ldflags "-s -w" ;;
       addons)
         mkdir -p "${GO_OUT}/addons"
         build::tool addons github.com/rancher/local-path-provisioner "${GO_OUT}/addons/" "${FAST_COMPILE_FLAGS[@]}" -ldflags "-s -w" ./coredns ./kindnetd ;;

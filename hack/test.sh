@@ -79,6 +79,7 @@ not_run+=(
   "model-based tests beyond the first sequence: make test-model"
   "version skew tests: make test-skew"
   "compatibility with Kubernetes 1.38: make test-upstream"
+  "admission with Gatekeeper and Kyverno: make test-policy-engines"
   "upstream's conformance suite: make test-conformance"
   "linters (including go vet), generated files and vulnerability scan: make verify-all"
 )
