@@ -185,16 +185,17 @@ func (kl *Kubelet) removedContainerStatuses(ctx context.Context, pod *v1.Pod, po
 		s := &statuses[i]
 		old, _ := podutil.GetContainerStatus(oldPodStatus.ContainerStatuses, s.Name)
 		s.Started = new(s.State.Running != nil && old.Started != nil && *old.Started)
-		s.Ready, s.Resources, s.AllocatedResources = false, nil, nil
+		// Volume mounts and claims can be large, and no longer count toward the size limit of the spec.
+		s.Ready, s.Resources, s.AllocatedResources, s.VolumeMounts = false, nil, nil, nil
 		if terminated := s.State.Terminated; terminated != nil {
 			terminated.Message = terminated.Message[:min(len(terminated.Message), maxMessageLength)]
 			continue
 		}
 		// A terminating container holds its resources until it exits.
-		if old.Resources != nil && old.ContainerID == s.ContainerID {
-			s.Resources, s.AllocatedResources = old.Resources, old.AllocatedResources
-		} else if held := podcontainers.Find(kl.dynamicRuntime.GetHeldResources(pod).Containers, s.Name); held != nil {
-			s.Resources, s.AllocatedResources = &held.Resources, held.Resources.Requests
+		if held := podcontainers.Find(kl.dynamicRuntime.GetHeldResources(pod).Containers, s.Name); held != nil {
+			s.Resources, s.AllocatedResources = withoutClaims(&held.Resources), held.Resources.Requests
+		} else if old.Resources != nil && old.ContainerID == s.ContainerID {
+			s.Resources, s.AllocatedResources = withoutClaims(old.Resources), old.AllocatedResources
 		}
 	}
 	return statuses
@@ -216,9 +217,13 @@ func withCanceledStarts(pod *v1.Pod, podStatus *kubecontainer.PodStatus, removed
 			Image:              start.Container.Image,
 			State:              v1.ContainerState{Waiting: &v1.ContainerStateWaiting{Reason: ContainerCreating}},
 			Started:            new(false),
-			Resources:          start.Resources,
+			Resources:          withoutClaims(start.Resources),
 			AllocatedResources: start.Resources.Requests,
 		})
 	}
 	return removed
+}
+
+func withoutClaims(resources *v1.ResourceRequirements) *v1.ResourceRequirements {
+	return &v1.ResourceRequirements{Requests: resources.Requests, Limits: resources.Limits}
 }

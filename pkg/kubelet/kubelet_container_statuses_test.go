@@ -520,3 +520,26 @@ func TestWaitingMessagesAreTruncated(t *testing.T) {
 		assert.Equal(t, want, statuses[0].State.Waiting.Message, "dynamic: %t", dynamic)
 	}
 }
+
+// Otherwise, a user could grow the status without limit by adding and removing large containers.
+func TestRemovedContainerStatusesOmitLargeFields(t *testing.T) {
+	tCtx, testKubelet := newDynamicKubelet(t, true)
+	pod := podOfContainers("main")
+	podStatus, old := &kubecontainer.PodStatus{ID: pod.UID}, &v1.PodStatus{}
+	for _, state := range []kubecontainer.State{kubecontainer.ContainerStateRunning, kubecontainer.ContainerStateExited} {
+		s := &kubecontainer.Status{Name: string(state), ID: kubecontainer.ContainerID{Type: "test", ID: string(state)}, State: state, StartedAt: time.Now()}
+		podStatus.ContainerStatuses = append(podStatus.ContainerStatuses, s)
+		old.ContainerStatuses = append(old.ContainerStatuses, v1.ContainerStatus{
+			Name: s.Name, ContainerID: s.ID.String(), VolumeMounts: []v1.VolumeMountStatus{{Name: "volume"}},
+			Resources: &v1.ResourceRequirements{Claims: []v1.ResourceClaim{{Name: "claim"}}},
+		})
+	}
+
+	statuses := testKubelet.kubelet.removedContainerStatuses(tCtx, pod, asDynamic(pod, podStatus, nil), old)
+
+	require.Len(t, statuses, 2)
+	for _, s := range statuses {
+		assert.Empty(t, s.VolumeMounts, s.Name)
+		assert.Empty(t, ptr.Deref(s.Resources, v1.ResourceRequirements{}).Claims, s.Name)
+	}
+}

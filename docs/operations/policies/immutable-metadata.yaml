@@ -18,19 +18,22 @@ spec:
       expression: oldObject.metadata.?annotations.orValue({})
     - name: after
       expression: object.metadata.?annotations.orValue({})
-    # The API server, its LimitRanger plugin and kubectl write these annotations.
+    # The API server, its LimitRanger plugin, kubectl and "kubectl dynamic run" write these
+    # annotations.
+    - name: exemptKeys
+      expression: "['kubernetes.io/limit-ranger', 'kubectl.kubernetes.io/last-applied-configuration']"
     - name: exemptPrefixes
-      expression: >-
-        ['container.apparmor.security.beta.kubernetes.io/', 'kubernetes.io/limit-ranger',
-         'kubectl.kubernetes.io/last-applied-configuration']
+      expression: "['container.apparmor.security.beta.kubernetes.io/', 'expiry.dynamic-containers/']"
   validations:
     - expression: object.metadata.?labels.orValue({}) == oldObject.metadata.?labels.orValue({})
       message: "metadata.labels cannot be changed through pods/dynamic"
     - expression: >-
         [variables.before, variables.after].all(annotations, annotations.all(key,
-          variables.before[?key] == variables.after[?key] ||
+          variables.before[?key] == variables.after[?key] || key in variables.exemptKeys ||
           variables.exemptPrefixes.exists(prefix, key.startsWith(prefix))))
       message: "metadata.annotations cannot be changed through pods/dynamic"
+    - expression: object.metadata.?generateName == oldObject.metadata.?generateName
+      message: "metadata.generateName cannot be changed through pods/dynamic"
     - expression: object.metadata.?finalizers.orValue([]) == oldObject.metadata.?finalizers.orValue([])
       message: "metadata.finalizers cannot be changed through pods/dynamic"
     - expression: object.metadata.?ownerReferences.orValue([]) == oldObject.metadata.?ownerReferences.orValue([])

@@ -35,6 +35,10 @@ spec:
           !c.?securityContext.?seLinuxOptions.hasValue())
       message: "added containers and changed images must not relax seccomp, AppArmor, SELinux or procMount"
     - expression: >-
+        variables.changed.all(c,
+          c.?securityContext.?runAsUser.orValue(1) != 0 && c.?securityContext.?runAsNonRoot.orValue(true))
+      message: "added containers and changed images must not set runAsUser to 0 or runAsNonRoot to false"
+    - expression: >-
         variables.changed.all(c, c.?volumeMounts.orValue([]).all(m, !(m.name in variables.hostPaths)))
       message: "added containers and changed images must not mount hostPath volumes"
     - expression: >-

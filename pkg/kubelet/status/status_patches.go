@@ -79,8 +79,9 @@ func (m *manager) patchPodStatus(ctx context.Context, pod *v1.Pod, status v1.Pod
 	}
 
 	newPod, patchBytes, unchanged, err := patch(pod, status)
-	if err == nil {
-		return newPod, patchBytes, unchanged, nil
+	// PatchPodStatus does not wrap the error, so only its text shows a validation failure.
+	if err == nil || !strings.Contains(err.Error(), fmt.Sprintf("%q is invalid", pod.Name)) {
+		return newPod, patchBytes, unchanged, err
 	}
 	// A container can restart while its removal is deferred. A Kubernetes 1.38 API server rejects that
 	// transition, but accepts it in two steps.

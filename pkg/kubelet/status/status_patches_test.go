@@ -62,7 +62,7 @@ func TestRejectedRestartOfRemovedContainerIsPatchedInTwoSteps(t *testing.T) {
 	var patches []string
 	client.PrependReactor("patch", "pods", func(action core.Action) (bool, runtime.Object, error) {
 		patches = append(patches, string(action.(core.PatchAction).GetPatch()))
-		return len(patches) == 1, nil, errors.New("may not be transitioned to non-terminated state")
+		return len(patches) == 1, nil, errors.New(`Pod "foo" is invalid: may not be transitioned to non-terminated state`)
 	})
 	m := &manager{kubeClient: client}
 

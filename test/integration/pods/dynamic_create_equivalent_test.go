@@ -149,7 +149,7 @@ func testEquivalentRequests(t *testing.T, client clientset.Interface) {
 			patch string
 			want  []string
 		}{
-			{appendContainerW, slices.Insert(slices.Clone(updates), 1, "CREATE/")},
+			{appendContainerW, append(slices.Clone(updates), "CREATE/")},
 			{removeContainerB, updates},
 			{`{"spec":{"containers":[{"name":"a","image":"other"}]}}`, updates},
 		} {
@@ -221,10 +221,11 @@ func testEquivalentMutation(t *testing.T, client clientset.Interface) {
 	add := func(path, value string) string { return fmt.Sprintf(`{"op":"add","path":%q,"value":%s}`, path, value) }
 	// The pod has the containers a and b, and the volume "existing". The added container is third.
 	var (
-		mutateAll     = add("/spec/containers/0/workingDir", `"/mutated"`) + "," + add("/spec/containers/2/workingDir", `"/mutated"`)
-		injectSidecar = add("/spec/containers/0", `{"name":"sidecar","image":"image"}`)
-		injectVolume  = add("/spec/volumes/-", `{"name":"injected","emptyDir":{}}`)
-		injectLabel   = add("/metadata/labels", `{"injected":"true"}`)
+		mutateAll        = add("/spec/containers/0/workingDir", `"/mutated"`) + "," + add("/spec/containers/2/workingDir", `"/mutated"`)
+		injectSidecar    = add("/spec/containers/0", `{"name":"sidecar","image":"image"}`)
+		injectVolume     = add("/spec/volumes/-", `{"name":"injected","emptyDir":{}}`)
+		injectAnnotation = add("/metadata/annotations", `{"injected":"true"}`)
+		injectLabel      = add("/metadata/labels", `{"injected":"true"}`)
 	)
 	mount := func(name string) string {
 		return add("/spec/containers/2/volumeMounts", fmt.Sprintf(`[{"name":%q,"mountPath":"/mnt"}]`, name))
@@ -236,7 +237,7 @@ func testEquivalentMutation(t *testing.T, client clientset.Interface) {
 		want    func(*v1.Container)
 		wantErr string
 	}{
-		"only the added container changes": {rule: createPods, mutations: []string{mutateAll, injectSidecar, injectVolume, injectLabel, add("/spec/nodeSelector", `{"a":"b"}`)},
+		"only the added container changes": {rule: createPods, mutations: []string{mutateAll, injectSidecar, injectVolume, injectAnnotation, add("/spec/nodeSelector", `{"a":"b"}`)},
 			want: func(w *v1.Container) { w.WorkingDir = "/mutated" }},
 		"sidecar is injected again": {rule: createPods, mutations: []string{add("/spec/containers/0", `{"name":"b","image":"other"}`)}},
 		"volume is injected again": {rule: createPods, mutations: []string{add("/spec/volumes/-", `{"name":"existing","emptyDir":{}}`), mount("existing")},
@@ -247,11 +248,12 @@ func testEquivalentMutation(t *testing.T, client clientset.Interface) {
 		"runtime class":    {rule: createPods, mutations: []string{add("/spec/runtimeClassName", `"gvisor"`)}, wantErr: "spec.runtimeClassName"},
 		"pull secret":      {rule: createPods, mutations: []string{add("/spec/imagePullSecrets", `[{"name":"mirror"}]`)}, wantErr: "spec.imagePullSecrets"},
 		"AppArmor annotation": {rule: createPods, mutations: []string{add("/metadata/annotations", `{"container.apparmor.security.beta.kubernetes.io/w":"localhost/strict"}`)},
-			wantErr: "metadata.annotations[container.apparmor"},
-		"referenced label": {rule: createPods, mutations: []string{injectLabel, add("/spec/containers/2/env", `[{"name":"A","valueFrom":{"fieldRef":{"fieldPath":"metadata.labels['injected']"}}}]`)},
-			wantErr: "metadata.labels['injected']"},
-		"name of the sidecar": {rule: createPods, mutations: []string{add("/spec/containers/-", `{"name":"w","image":"other"}`)}, wantErr: "injects; use another name"},
-		"renamed container":   {rule: createPods, mutations: []string{add("/spec/containers/2/name", `"other"`)}, wantErr: `0 containers named "w"`},
+			wantErr: "metadata.annotations['container.apparmor"},
+		"referenced annotation": {rule: createPods, mutations: []string{injectAnnotation, add("/spec/containers/2/env", `[{"name":"A","valueFrom":{"fieldRef":{"fieldPath":"metadata.annotations['injected']"}}}]`)},
+			wantErr: "metadata.annotations['injected']"},
+		"label that could select a policy": {rule: createPods, mutations: []string{injectLabel}, wantErr: "changes metadata.labels[injected]"},
+		"name of the sidecar":              {rule: createPods, mutations: []string{add("/spec/containers/-", `{"name":"w","image":"other"}`)}, wantErr: "injects; use another name"},
+		"renamed container":                {rule: createPods, mutations: []string{add("/spec/containers/2/name", `"other"`)}, wantErr: `0 containers named "w"`},
 		"UPDATE mutates, but does not inject": {rule: updatePods, mutations: []string{add("/spec/containers/2/image", `"mirror"`), injectSidecar},
 			want: func(w *v1.Container) { w.Image = "mirror" }},
 		"resize mutates only resources": {rule: ruleFor("pods/resize", admissionregistrationv1.Update), mutations: []string{mutateAll, injectLabel, add("/spec/containers/2/resources", `{"requests":{"cpu":"1"}}`)},
@@ -274,7 +276,7 @@ func testEquivalentMutation(t *testing.T, client clientset.Interface) {
 				tc.want(&w)
 			}
 			pod.Spec.Containers = append(pod.Spec.Containers, w)
-			if diff := cmp.Diff([]any{pod.Spec, pod.Labels}, []any{got.Spec, got.Labels}); diff != "" {
+			if diff := cmp.Diff([]any{pod.Spec, pod.Labels, pod.Annotations}, []any{got.Spec, got.Labels, got.Annotations}); diff != "" {
 				t.Errorf("unexpected pod (-want +got):\n%s", diff)
 			}
 		})

@@ -171,10 +171,11 @@ func TestDynamicPolicies(t *testing.T) {
 			denied: []request{
 				setMetadata("dynamic", `"labels":{"tier":null}`), setMetadata("dynamic", `"labels":{"exempt":"true"}`),
 				setMetadata("dynamic", `"annotations":{"owner":null}`), setMetadata("dynamic", `"annotations":{"exempt":"true"}`),
+				setMetadata("dynamic", `"annotations":{"kubernetes.io/limit-ranger-x":"true"}`), setMetadata("dynamic", `"generateName":"other-"`),
 				setMetadata("dynamic", `"finalizers":["example.com/block"]`),
 				setMetadata("dynamic", `"ownerReferences":[{"apiVersion":"v1","kind":"Pod","name":"other","uid":"1"}]`),
 			},
-			allowed: []request{addW("image"), remove("b"), setMetadata("", `"labels":{"tier":null}`)},
+			allowed: []request{addW("image"), remove("b"), setMetadata("dynamic", `"annotations":{"expiry.dynamic-containers/w":"x"}`), setMetadata("", `"labels":{"tier":null}`)},
 			message: "cannot be changed through pods/dynamic",
 		},
 		"limited-containers.yaml": {
@@ -200,6 +201,7 @@ func TestDynamicPolicies(t *testing.T) {
 				addW("image"), addWith("securityContext", `{"allowPrivilegeEscalation":true}`),
 				addWith("securityContext", `{"allowPrivilegeEscalation":false,"capabilities":{"add":["NET_ADMIN"]}}`),
 				addWith("securityContext", `{"allowPrivilegeEscalation":false,"seccompProfile":{"type":"Unconfined"}}`),
+				addWith("securityContext", `{"allowPrivilegeEscalation":false,"runAsUser":0}`),
 				addFields(unprivileged + `,"volumeMounts":[{"name":"host","mountPath":"/host"}]`), addFields(unprivileged + "," + restartAll),
 				setImage("dynamic", "a", "other"),
 				{"change the image of an init container", "dynamic", `{"spec":{"initContainers":[{"name":"setup","image":"other"}]}}`},

@@ -21,9 +21,9 @@ limitations under the License.
 // Each plugin that dispatches to webhooks or policies receives up to four requests, and matches
 // each as usual:
 //  1. The actual request.
-//  2. If the update adds containers, a dry-run CREATE of the resulting pod.
-//  3. An UPDATE of pods.
-//  4. An UPDATE of pods/resize.
+//  2. An UPDATE of pods.
+//  3. An UPDATE of pods/resize.
+//  4. If the update adds containers, a dry-run CREATE of the resulting pod.
 package createequivalent
 
 import (
@@ -32,6 +32,7 @@ import (
 	"fmt"
 	"maps"
 
+	apiequality "k8s.io/apimachinery/pkg/api/equality"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apiserver/pkg/admission"
 	mutatingpolicy "k8s.io/apiserver/pkg/admission/plugin/policy/mutating"
@@ -41,6 +42,7 @@ import (
 	api "k8s.io/kubernetes/pkg/apis/core"
 	"k8s.io/kubernetes/pkg/apis/core/pods"
 	"k8s.io/kubernetes/pkg/kubeapiserver/admission/podadmission"
+	registrypod "k8s.io/kubernetes/pkg/registry/core/pod"
 )
 
 // Decorate is an admission.DecoratorFunc. It wraps the plugins that dispatch to webhooks and
@@ -69,25 +71,29 @@ func (m mutator) Admit(ctx context.Context, a admission.Attributes, o admission.
 	if err != nil {
 		return err
 	}
+	added := pods.DiffContainers(pod.Spec.Containers, oldPod.Spec.Containers).Added
+	if len(added) > 0 && len(pod.Spec.Containers) > registrypod.MaxDynamicContainers {
+		// Validation would reject the update too, but only after work that is quadratic in its size.
+		return admission.NewForbidden(a, fmt.Errorf("spec.containers: pods/dynamic allows at most %d regular containers; remove containers first, or use another pod", registrypod.MaxDynamicContainers))
+	}
 	admit := func(r *request, apply func(pod, mutated *api.Pod) error) error {
-		r.pod = r.pod.DeepCopy()
+		original := r.pod
+		r.pod = original.DeepCopy()
 		err := m.MutationInterface.Admit(ctx, r, o)
-		if err == nil {
+		if err == nil && !apiequality.Semantic.DeepEqual(r.pod, original) {
 			if err = apply(pod, r.pod); err != nil {
 				err = admission.NewForbidden(a, err)
 			}
 		}
 		return r.explain(err)
 	}
-	if added := pods.DiffContainers(pod.Spec.Containers, oldPod.Spec.Containers).Added; len(added) > 0 {
-		if err := admit(newCreate(a, pod, pod.Labels), func(pod, mutated *api.Pod) error { return applyCreate(pod, mutated, added) }); err != nil {
-			return err
-		}
-	}
 	if err := admit(newUpdate(a, pod, ""), applyUpdate); err != nil {
 		return err
 	}
-	return admit(newUpdate(a, pod, "resize"), applyResize)
+	if err := admit(newUpdate(a, pod, "resize"), applyResize); err != nil || len(added) == 0 {
+		return err
+	}
+	return admit(newCreate(a, pod, pod.Labels), func(pod, mutated *api.Pod) error { return applyCreate(pod, mutated, added) })
 }
 
 type validator struct {
@@ -103,7 +109,7 @@ func (v validator) Validate(ctx context.Context, a admission.Attributes, o admis
 	if err != nil {
 		return err
 	}
-	var requests []*request
+	requests := []*request{newUpdate(a, pod, ""), newUpdate(a, pod, "resize")}
 	if len(pods.DiffContainers(pod.Spec.Containers, oldPod.Spec.Containers).Added) > 0 {
 		requests = append(requests, newCreate(a, pod, pod.Labels))
 		// For an update, an object selector matches either the old or the new labels.
@@ -113,7 +119,7 @@ func (v validator) Validate(ctx context.Context, a admission.Attributes, o admis
 			requests = append(requests, r)
 		}
 	}
-	for _, r := range append(requests, newUpdate(a, pod, ""), newUpdate(a, pod, "resize")) {
+	for _, r := range requests {
 		if err := v.ValidationInterface.Validate(ctx, r, o); err != nil {
 			return r.explain(err)
 		}

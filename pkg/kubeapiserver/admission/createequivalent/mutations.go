@@ -19,7 +19,6 @@ package createequivalent
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"reflect"
 	"slices"
 	"strings"
@@ -29,7 +28,6 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 	api "k8s.io/kubernetes/pkg/apis/core"
 	"k8s.io/kubernetes/pkg/apis/core/pods"
-	"k8s.io/kubernetes/pkg/fieldpath"
 )
 
 // independentFields are the fields of a PodSpec that do not affect how a container runs, or that
@@ -45,6 +43,11 @@ var independentFields = sets.New(
 // applyCreate applies the mutations of the added containers, given by index, and discards the rest
 // of the mutated pod. It returns an error if an added container depends on a discarded change.
 func applyCreate(pod, mutated *api.Pod, added []int) error {
+	// Labels determine which webhooks and policies would validate a new pod.
+	if labels := changedKeys(pod.Labels, mutated.Labels); len(labels) > 0 {
+		return fmt.Errorf("a mutating webhook or policy changes metadata.labels[%s] in new pods; make the same change in this pod, or create a new pod instead", labels[0])
+	}
+	annotations := changedKeys(pod.Annotations, mutated.Annotations)
 	for _, i := range added {
 		c := &pod.Spec.Containers[i]
 		if len(named(mutated.Spec.Containers, c.Name)) > len(named(pod.Spec.Containers, c.Name)) {
@@ -55,7 +58,7 @@ func applyCreate(pod, mutated *api.Pod, added []int) error {
 			return err
 		}
 		*c = *version
-		if field := discardedDependency(c, pod, mutated); field != "" {
+		if field := cmp.Or(discardedDependency(c, pod, mutated), discardedAnnotation(c, annotations)); field != "" {
 			return fmt.Errorf("added container %q depends on a change to %s that a mutating webhook or policy makes in new pods, "+
 				"and that cannot be applied to a running pod; create a new pod instead", c.Name, field)
 		}
@@ -138,43 +141,42 @@ func discardedDependency(c *api.Container, pod, mutated *api.Pod) string {
 	}); claim != nil {
 		return fmt.Sprintf("spec.resourceClaims[%s]", claim.Name)
 	}
-	return cmp.Or(discardedEnvSource(c, pod, mutated), discardedAnnotation(c, pod, mutated))
-}
-
-// discardedEnvSource is discardedDependency for the fields that environment variables reference.
-func discardedEnvSource(c *api.Container, pod, mutated *api.Pod) string {
 	for _, env := range c.Env {
-		if env.ValueFrom == nil {
+		if env.ValueFrom == nil || env.ValueFrom.ResourceFieldRef == nil {
 			continue
 		}
-		if ref := env.ValueFrom.FieldRef; ref != nil {
-			switch path, key, _ := fieldpath.SplitMaybeSubscriptedPath(ref.FieldPath); {
-			case path == "metadata.labels" && pod.Labels[key] != mutated.Labels[key],
-				path == "metadata.annotations" && pod.Annotations[key] != mutated.Annotations[key]:
-				return ref.FieldPath
-			}
+		name := env.ValueFrom.ResourceFieldRef.ContainerName
+		has := func(pod *api.Pod) bool {
+			return pods.HasContainer(pod.Spec.Containers, name) || pods.HasContainer(pod.Spec.InitContainers, name)
 		}
-		if ref := env.ValueFrom.ResourceFieldRef; ref != nil {
-			has := func(pod *api.Pod) bool {
-				return pods.HasContainer(pod.Spec.Containers, ref.ContainerName) || pods.HasContainer(pod.Spec.InitContainers, ref.ContainerName)
-			}
-			if has(mutated) && !has(pod) {
-				return fmt.Sprintf("spec.containers[%s]", ref.ContainerName)
-			}
+		if has(mutated) && !has(pod) {
+			return fmt.Sprintf("spec.containers[%s]", name)
 		}
 	}
 	return ""
 }
 
-// discardedAnnotation is discardedDependency for annotations that configure one container, such as
-// the legacy AppArmor annotation. By convention, their keys end with the container's name.
-func discardedAnnotation(c *api.Container, pod, mutated *api.Pod) string {
-	for _, key := range slices.Concat(slices.Sorted(maps.Keys(mutated.Annotations)), slices.Sorted(maps.Keys(pod.Annotations))) {
-		if strings.HasSuffix(key, "/"+c.Name) && pod.Annotations[key] != mutated.Annotations[key] {
-			return fmt.Sprintf("metadata.annotations[%s]", key)
+// discardedAnnotation returns the path of one of the changed annotations that affects the container,
+// or "". By convention, the key of an annotation for one container ends with the container's name.
+func discardedAnnotation(c *api.Container, changed []string) string {
+	for _, key := range changed {
+		path := fmt.Sprintf("metadata.annotations['%s']", key)
+		if strings.HasSuffix(key, "/"+c.Name) || slices.ContainsFunc(c.Env, func(env api.EnvVar) bool {
+			return env.ValueFrom != nil && env.ValueFrom.FieldRef != nil && env.ValueFrom.FieldRef.FieldPath == path
+		}) {
+			return path
 		}
 	}
 	return ""
+}
+
+// changedKeys returns the sorted keys that are added, removed or changed.
+func changedKeys(a, b map[string]string) []string {
+	return slices.DeleteFunc(sets.List(sets.KeySet(a).Union(sets.KeySet(b))), func(key string) bool {
+		valueA, inA := a[key]
+		valueB, inB := b[key]
+		return inA == inB && valueA == valueB
+	})
 }
 
 // introduced returns an item of mutated that is used and is not in original, or nil. A copy of an

@@ -33,6 +33,10 @@ func hasContainersChanged(oldPod, newPod *v1.Pod) bool {
 	for _, old := range podcontainers.Statuses(oldPod, podcontainers.Removing, podcontainers.Removed) {
 		wasRemoving := podcontainers.StateOf(oldPod, old) == podcontainers.Removing
 		status := podcontainers.FindStatus(newPod, old.Name)
+		// The first status after an update shows which containers run at the same time.
+		if wasRemoving && oldPod.Status.ObservedGeneration != newPod.Status.ObservedGeneration {
+			return true
+		}
 		// A terminated container counts while its status has resources.
 		if (wasRemoving || old.Resources != nil) && (status == nil || podcontainers.StateOf(newPod, status) == podcontainers.Removed) {
 			return true

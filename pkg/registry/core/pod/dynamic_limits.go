@@ -18,8 +18,12 @@ package pod
 
 import (
 	"fmt"
+	"maps"
+	"math"
+	"slices"
 
 	v1 "k8s.io/api/core/v1"
+	apiequality "k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 	"k8s.io/component-helpers/podcontainers"
 	api "k8s.io/kubernetes/pkg/apis/core"
@@ -33,8 +37,8 @@ import (
 const (
 	// maxDynamicPodSize limits the metadata and spec, in bytes of protobuf. Managed fields count.
 	maxDynamicPodSize = 384 * 1024
-	// maxDynamicContainers limits the regular containers, including terminating ones.
-	maxDynamicContainers = 256
+	// MaxDynamicContainers limits the regular containers, including terminating ones.
+	MaxDynamicContainers = 256
 	// maxDynamicImageLength limits an image reference, which error messages in the status repeat.
 	// Every valid reference is shorter.
 	maxDynamicImageLength = 1024
@@ -45,14 +49,17 @@ const (
 func validateDynamicLimits(newPod, oldPod *api.Pod) field.ErrorList {
 	specPath := field.NewPath("spec")
 	changes := pods.DiffContainers(newPod.Spec.Containers, oldPod.Spec.Containers)
-	if count := countContainers(newPod); count > maxDynamicContainers && len(changes.Added) > 0 {
+	if count := countContainers(newPod); count > MaxDynamicContainers && len(changes.Added) > 0 {
 		return field.ErrorList{field.Forbidden(specPath.Child("containers"), fmt.Sprintf(
 			"the pod would have %d regular containers, including terminating ones, but pods/dynamic allows at most %d; remove containers first, or use another pod",
-			count, maxDynamicContainers))}
+			count, MaxDynamicContainers))}
 	}
 
-	allErrs := validateImageLengths(newPod.Spec.Containers, oldPod.Spec.Containers, specPath.Child("containers"))
-	allErrs = append(allErrs, validateImageLengths(newPod.Spec.InitContainers, oldPod.Spec.InitContainers, specPath.Child("initContainers"))...)
+	allErrs := validateValueLengths(newPod.Spec.Containers, oldPod.Spec.Containers, specPath.Child("containers"))
+	allErrs = append(allErrs, validateValueLengths(newPod.Spec.InitContainers, oldPod.Spec.InitContainers, specPath.Child("initContainers"))...)
+	if resources := newPod.Spec.Resources; resources != nil && !apiequality.Semantic.DeepEqual(resources, oldPod.Spec.Resources) {
+		allErrs = append(allErrs, validateQuantitySizes(resources, specPath.Child("resources"))...)
+	}
 	size, err := sizeWithoutStatus(newPod)
 	if err == nil && size > maxDynamicPodSize {
 		var oldSize int
@@ -78,12 +85,30 @@ func countContainers(pod *api.Pod) int {
 	return count
 }
 
-func validateImageLengths(containers, oldContainers []api.Container, path *field.Path) (allErrs field.ErrorList) {
-	for _, i := range pods.DiffContainers(containers, oldContainers).AddedOrChanged(func(c, old *api.Container) bool { return c.Image != old.Image }) {
+// validateValueLengths validates the added and changed values that a status repeats several times.
+func validateValueLengths(containers, oldContainers []api.Container, path *field.Path) (allErrs field.ErrorList) {
+	changes := pods.DiffContainers(containers, oldContainers)
+	for _, i := range changes.AddedOrChanged(func(c, old *api.Container) bool { return c.Image != old.Image }) {
 		if len(containers[i].Image) > maxDynamicImageLength {
 			allErrs = append(allErrs, field.TooLong(path.Index(i).Child("image"), "", maxDynamicImageLength))
 		}
 	}
+	for _, i := range changes.AddedOrChanged(func(c, old *api.Container) bool { return !apiequality.Semantic.DeepEqual(c.Resources, old.Resources) }) {
+		allErrs = append(allErrs, validateQuantitySizes(&containers[i].Resources, path.Index(i).Child("resources"))...)
+	}
+	return allErrs
+}
+
+func validateQuantitySizes(resources *api.ResourceRequirements, path *field.Path) (allErrs field.ErrorList) {
+	validate := func(list api.ResourceList, path *field.Path) {
+		for _, name := range slices.Sorted(maps.Keys(list)) {
+			if quantity := list[name]; quantity.CmpInt64(math.MaxInt64) > 0 {
+				allErrs = append(allErrs, field.Invalid(path.Key(string(name)), field.OmitValueType{}, "must be less than 2^63"))
+			}
+		}
+	}
+	validate(resources.Limits, path.Child("limits"))
+	validate(resources.Requests, path.Child("requests"))
 	return allErrs
 }
 

@@ -17,6 +17,7 @@ limitations under the License.
 package pod
 
 import (
+	"cmp"
 	"slices"
 
 	v1 "k8s.io/api/core/v1"
@@ -28,8 +29,8 @@ import (
 )
 
 // Quota, the scheduler and policies know a removed container only from its status. The kubelet may
-// have started a container that it has not reported yet. If such a container is removed, the API
-// server gives it a status until the kubelet has seen the removal.
+// have started or enlarged a container without having reported that yet. If such a container is
+// removed, the API server completes its status until the kubelet has seen the removal.
 
 // reportPendingRemovals ensures that each container that the update removes has a status with its
 // resources, unless the container cannot have started.
@@ -50,8 +51,8 @@ func reportPendingRemovals(newPod, oldPod *api.Pod) {
 			status = findStatus(statuses, c.Name)
 		}
 		// Until a container is created, the kubelet reports only its requests.
-		if status.State.Waiting != nil && status.Resources == nil && len(c.Resources.Requests)+len(c.Resources.Limits) > 0 {
-			status.Resources = c.Resources.DeepCopy()
+		if status.Resources == nil && status.State.Waiting != nil || status.Resources != nil && !isInfeasible(oldPod) {
+			status.Resources = maxResources(status.Resources, &c.Resources)
 		}
 	}
 	newPod.Status.ContainerStatuses = statuses
@@ -65,18 +66,39 @@ func preservePendingRemovals(newPod, oldPod *api.Pod) {
 	}
 	isStale := newPod.Status.ObservedGeneration != 0 && newPod.Status.ObservedGeneration < oldPod.Generation
 	for _, old := range oldPod.Status.ContainerStatuses {
-		if old.State.Waiting == nil || pods.HasContainer(oldPod.Spec.Containers, old.Name) {
+		if pods.HasContainer(oldPod.Spec.Containers, old.Name) {
 			continue
 		}
 		switch status := findStatus(newPod.Status.ContainerStatuses, old.Name); {
 		case status == nil || isUnallocated(status):
-			if isStale && old.State.Waiting.Reason == podcontainers.ReasonRemovalPending {
+			if isStale && old.State.Waiting != nil && old.State.Waiting.Reason == podcontainers.ReasonRemovalPending {
 				newPod.Status.ContainerStatuses = setStatus(newPod.Status.ContainerStatuses, old)
 			}
-		case status.State.Waiting != nil && status.Resources == nil:
-			status.Resources = old.Resources
+		case status.Resources == nil && status.State.Waiting != nil, status.Resources != nil && isStale:
+			status.Resources = maxResources(status.Resources, old.Resources)
 		}
 	}
+}
+
+// maxResources returns the larger of each request and limit, or a if b has none. Both can be nil.
+func maxResources(a, b *api.ResourceRequirements) *api.ResourceRequirements {
+	if b == nil || len(b.Requests)+len(b.Limits) == 0 {
+		return a
+	}
+	larger := func(a, b api.ResourceList) api.ResourceList {
+		result := a.DeepCopy()
+		for name, quantity := range b {
+			if current, ok := result[name]; !ok || quantity.Cmp(current) > 0 {
+				if result == nil {
+					result = api.ResourceList{}
+				}
+				result[name] = quantity
+			}
+		}
+		return result
+	}
+	a = cmp.Or(a, &api.ResourceRequirements{})
+	return &api.ResourceRequirements{Requests: larger(a.Requests, b.Requests), Limits: larger(a.Limits, b.Limits)}
 }
 
 func findStatus(statuses []api.ContainerStatus, name string) *api.ContainerStatus {

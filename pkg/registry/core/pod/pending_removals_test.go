@@ -34,8 +34,10 @@ func TestPendingRemovals(t *testing.T) {
 	unallocated, creating := statuses{statusWaiting("w", v1.ContainerReasonUnallocated)}, statuses{statusWaiting("w", "ContainerCreating")}
 	running, pending, charged := statuses{statusRunning("w")}, statuses{statusWaiting("w", "RemovalPending")}, statuses{creating[0]}
 	pending[0].Image, pending[0].Started, pending[0].Resources, charged[0].Resources = "image", new(false), &resources, &resources
+	small, enlarged := statuses{statusRunning("w")}, statuses{statusRunning("w")}
+	small[0].Resources, enlarged[0].Resources = &api.ResourceRequirements{Limits: api.ResourceList{api.ResourceCPU: resource.MustParse("10m")}}, &resources
 
-	// Generation 2 adds the container, and generation 3 removes it.
+	// Generation 2 adds or enlarges the container, and generation 3 removes it.
 	for name, tc := range map[string]struct {
 		before, wantAfterRemoval statuses
 		infeasibleIn, observed   int64
@@ -50,6 +52,9 @@ func TestPendingRemovals(t *testing.T) {
 		"reporter that sets no generation":      {wantAfterRemoval: pending},
 		"waiting container retains its limits":  {before: creating, wantAfterRemoval: charged, observed: 3, reported: creating, want: charged},
 		"reported container is left to kubelet": {before: running, wantAfterRemoval: running, observed: 2},
+		"stale report from before a resize":     {before: small, wantAfterRemoval: enlarged, observed: 1, reported: small, want: enlarged},
+		"resize that never happened":            {before: small, wantAfterRemoval: enlarged, observed: 3, reported: small, want: small},
+		"infeasible resize is not charged":      {before: small, infeasibleIn: 2, wantAfterRemoval: small, observed: 3},
 		"infeasible container is not charged":   {before: unallocated, infeasibleIn: 2, wantAfterRemoval: unallocated, observed: 3},
 		"stale Infeasible condition":            {before: unallocated, infeasibleIn: 1, wantAfterRemoval: pending, observed: 3},
 	} {
