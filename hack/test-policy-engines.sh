@@ -40,7 +40,7 @@ engine::install() {
     "$(go list -C "${REPO_ROOT}/hack/tools/$1" -m -f '{{.Dir}}' "$2")/$3" | kubectl create -f - >/dev/null
 }
 
-gatekeeper::start() {
+gatekeeper::install() {
   engine::install gatekeeper github.com/open-policy-agent/gatekeeper/v3 deploy/gatekeeper.yaml
   openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc -subj /CN=gatekeeper \
     -addext "subjectAltName=IP:${ADDRESS}" -keyout "${OUT}/tls.key" -out "${OUT}/tls.crt" 2>/dev/null
@@ -52,10 +52,13 @@ gatekeeper::start() {
   eventually kubectl run gatekeeper --namespace=gatekeeper-system --image=none --overrides='{"spec": {"schedulerName": "none",
     "securityContext": {"runAsNonRoot": true, "seccompProfile": {"type": "RuntimeDefault"}}, "containers": [{"name": "none", "image": "none",
     "securityContext": {"allowPrivilegeEscalation": false, "capabilities": {"drop": ["ALL"]}}}]}}'
+}
+
+gatekeeper::start() {
   # The default metrics backend would listen on all addresses.
   POD_NAME=gatekeeper POD_NAMESPACE=gatekeeper-system gatekeeper --host="${ADDRESS}" --port="${PORT}" --health-addr=0 \
     --metrics-backend=opentelemetry --otlp-endpoint=127.0.0.1:1 --cert-dir="${OUT}" --disable-cert-rotation --shutdown-delay=0 \
-    --operation={webhook,mutation-webhook,status,mutation-status,generate} &>"${OUT}/gatekeeper.log" &
+    --operation={webhook,mutation-webhook,status,mutation-status,generate} &>>"${OUT}/gatekeeper.log" &
   ENGINE_PID=$!
 }
 
@@ -65,16 +68,19 @@ gatekeeper::cover_dynamic() {
     jq '(.items[].webhooks[].rules[].resources | select(index("*"))) += ["pods/dynamic"]' | kubectl replace -f - >/dev/null
 }
 
-kyverno::start() {
+kyverno::install() {
   engine::install kyverno github.com/kyverno/kyverno config/install-latest-testing.yaml
   kubectl wait --for=condition=Established customresourcedefinitions --all >/dev/null
+}
+
+kyverno::start() {
   KYVERNO_NAMESPACE=kyverno KYVERNO_POD_NAME=kyverno KYVERNO_SVC=kyverno-svc INIT_CONFIG=kyverno METRICS_CONFIG=kyverno-metrics \
     KYVERNO_SERVICEACCOUNT_NAME=kyverno-admission-controller KYVERNO_DEPLOYMENT=kyverno-admission-controller KYVERNO_ROLE_NAME=kyverno:admission-controller \
     kyverno --kubeconfig="${KUBECONFIG}" --serverIP="${ADDRESS}:${PORT}" --webhookServerHost="${ADDRESS}" --webhookServerPort="${PORT}" \
     --caSecretName=kyverno-svc.kyverno.svc.kyverno-tls-ca --tlsSecretName=kyverno-svc.kyverno.svc.kyverno-tls-pair \
     --backgroundServiceAccountName=system:serviceaccount:kyverno:kyverno-background-controller \
     --reportsServiceAccountName=system:serviceaccount:kyverno:kyverno-reports-controller \
-    --disableMetrics --controllerRuntimeMetricsAddress=0 &>"${OUT}/kyverno.log" &
+    --disableMetrics --metricsHost="${ADDRESS}" --controllerRuntimeMetricsAddress=0 &>>"${OUT}/kyverno.log" &
   ENGINE_PID=$!
 }
 
@@ -147,6 +153,7 @@ engine::test() {
   kubectl create role dynamic --verb=get,patch --resource=pods/dynamic >/dev/null
   kubectl create rolebinding dynamic --role=dynamic --user=tenant >/dev/null
   kubectl create rolebinding view --clusterrole=view --user=tenant >/dev/null
+  "${ENGINE}::install"
   "${ENGINE}::start"
   eventually kubectl apply -f "${REPO_ROOT}/hack/policy-engines/${ENGINE}.yaml"
   eventually fails_with "SYS_ADMIN is forbidden" create_forbidden_pod
@@ -166,7 +173,10 @@ engine::test() {
   check "cost of an addition" measure
 
   log::step "fail-closed admission"
+  # An engine can exit while the API server is down, and has no Deployment to restart it.
+  engine::stop
   APISERVER_FLAGS=--enable-create-equivalent-admission=false "${CLUSTER}" restart kube-apiserver &>>"${OUT}/cluster.log"
+  "${ENGINE}::start"
   eventually fails_with "SYS_ADMIN is forbidden" create_forbidden_pod
   check "the stock webhook blocks pods/dynamic" fails_with "but not UPDATE of pods/dynamic" update "$(container good2 CHOWN)"
   "${ENGINE}::cover_dynamic"
@@ -175,12 +185,16 @@ engine::test() {
   check "cost of an addition" measure
 }
 
-cleanup() {
+engine::stop() {
   if [[ -n ${ENGINE_PID:-} ]]; then
     kill -KILL "${ENGINE_PID}" 2>/dev/null || true
     wait "${ENGINE_PID}" 2>/dev/null || true
     ENGINE_PID=
   fi
+}
+
+cleanup() {
+  engine::stop
   "${CLUSTER}" down &>>"${OUT}/cluster.log"
 }
 
