@@ -123,7 +123,8 @@
   files:
   - pkg/kubelet/config/
   - pkg/kubelet/kuberuntime/kuberuntime_container_statuses
-  - pkg/kubelet/pleg/
+  - pkg/kubelet/pleg/generic
+  - pkg/kubelet/pleg/relist_requests
   changes:
     pkg/kubelet/kuberuntime/kuberuntime_container.go:
     - m.containerStatuses(

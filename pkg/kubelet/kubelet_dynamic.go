@@ -29,6 +29,7 @@ import (
 	"k8s.io/kubernetes/pkg/kubelet/events"
 	runtimeutil "k8s.io/kubernetes/pkg/kubelet/kuberuntime/util"
 	"k8s.io/kubernetes/pkg/kubelet/metrics"
+	"k8s.io/kubernetes/pkg/kubelet/pleg"
 )
 
 // IsDynamicPod implements kubecontainer.RuntimeHelper.
@@ -45,6 +46,15 @@ func (kl *Kubelet) newPodCache(logger klog.Logger) kubecontainer.Cache {
 			kl.RequestPodRelist(logger, podUID)
 		}
 	})
+}
+
+// watchExitsOfDynamicPods makes an exit in a dynamic pod trigger a relist, as the EventedPLEG
+// feature does for all pods.
+func (kl *Kubelet) watchExitsOfDynamicPods() {
+	if utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) {
+		allPods := kl.eventedPlegWatcher != nil
+		kl.eventedPlegWatcher = pleg.NewSelectiveEventedPLEG(kl.runtimeService, kl.pleg, func(uid types.UID) bool { return allPods || kl.IsDynamicPod(uid) })
+	}
 }
 
 // prepareDynamicPodSync runs the steps of a dynamic pod's sync that precede its status.

@@ -59,6 +59,8 @@ type fakeRuntime struct {
 	// process is done while the runtime is down. Containers keep running in the meantime.
 	process context.Context
 	exit    context.CancelFunc
+	// events is the stream of the last call to GetContainerEvents.
+	events chan *runtimeapi.ContainerEventResponse
 }
 
 type sandbox struct {
@@ -143,6 +145,14 @@ func (w *world) exit(c *container, exitCode int32) {
 	c.state, c.exitCode, c.finishedAt = runtimeapi.ContainerState_CONTAINER_EXITED, exitCode, time.Now()
 	close(c.exited)
 	w.checker.containerExited(c)
+	// The send does nothing if there is no stream.
+	select {
+	case w.runtime.events <- &runtimeapi.ContainerEventResponse{
+		ContainerEventType: runtimeapi.ContainerEventType_CONTAINER_STOPPED_EVENT,
+		PodSandboxStatus:   &runtimeapi.PodSandboxStatus{Metadata: c.sandbox.config.Metadata},
+	}:
+	default:
+	}
 }
 
 // kill sends SIGKILL on behalf of the kubelet.
@@ -185,6 +195,29 @@ func (r *runtimeClient) serve(ctx context.Context, c *call, effect func() error)
 
 func notFound(id string) error {
 	return status.Errorf(codes.NotFound, "%q: not found", id)
+}
+
+// GetContainerEvents reports exits until the runtime or the kubelet crashes. With an odd seed, the
+// runtime has no event stream, so that the kubelet depends on the periodic relist.
+func (r *runtimeClient) GetContainerEvents(ctx context.Context, events chan *runtimeapi.ContainerEventResponse, _ func(runtimeapi.RuntimeService_GetContainerEventsClient)) error {
+	if r.w.trace.Seed%2 == 1 {
+		return status.Error(codes.Unimplemented, "no event stream")
+	}
+	stream := make(chan *runtimeapi.ContainerEventResponse, 100)
+	r.w.mu.Lock()
+	process := r.w.runtime.process
+	r.w.runtime.events = stream
+	r.w.mu.Unlock()
+	for process.Err() == nil && ctx.Err() == nil {
+		select {
+		case event := <-stream:
+			time.Sleep(time.Millisecond)
+			events <- event
+		case <-process.Done():
+		case <-ctx.Done():
+		}
+	}
+	return errUnavailable
 }
 
 func (r *runtimeClient) Close(context.Context) error {

@@ -1,0 +1,77 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package pleg
+
+import (
+	"context"
+	"math"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/wait"
+	internalapi "k8s.io/cri-api/pkg/apis"
+	runtimeapi "k8s.io/cri-api/pkg/apis/runtime/v1"
+	"k8s.io/klog/v2"
+)
+
+// maxReconnectDelay limits how long exits wait for the periodic relist after a runtime restart.
+const maxReconnectDelay = 30 * time.Second
+
+// NewSelectiveEventedPLEG returns an EventedPLEG that requests relists only for the selected pods,
+// and that keeps running across restarts of the runtime.
+func NewSelectiveEventedPLEG(runtimeService internalapi.RuntimeService, relister podRelister, isSelected func(types.UID) bool) *EventedPLEG {
+	return NewEventedPLEG(reconnectingRuntime{runtimeService}, selectiveRelister{relister, isSelected}, 1)
+}
+
+type selectiveRelister struct {
+	podRelister
+	isSelected func(types.UID) bool
+}
+
+func (r selectiveRelister) RequestRelist(logger klog.Logger, podUID types.UID) {
+	if r.isSelected(podUID) {
+		r.podRelister.RequestRelist(logger, podUID)
+	}
+}
+
+type reconnectingRuntime struct {
+	internalapi.RuntimeService
+}
+
+// GetContainerEvents reopens the stream with backoff. It returns only if the context is done or the
+// runtime does not implement the call.
+func (r reconnectingRuntime) GetContainerEvents(ctx context.Context, events chan *runtimeapi.ContainerEventResponse, connected func(runtimeapi.RuntimeService_GetContainerEventsClient)) error {
+	initial := wait.Backoff{Duration: 250 * time.Millisecond, Factor: 2, Steps: math.MaxInt, Cap: maxReconnectDelay}
+	for backoff := initial; ; {
+		began := time.Now()
+		err := r.RuntimeService.GetContainerEvents(ctx, events, connected)
+		if status.Code(err) == codes.Unimplemented {
+			return err
+		}
+		if time.Since(began) > maxReconnectDelay {
+			backoff = initial
+		}
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(backoff.Step()):
+		}
+	}
+}
