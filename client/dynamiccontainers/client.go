@@ -135,17 +135,27 @@ func (c Client) Add(ctx context.Context, pod *v1.Pod, containers ...v1.Container
 // Remove removes the named containers from the pod, regardless of their field manager. Names that
 // are not in the spec are ignored.
 func (c Client) Remove(ctx context.Context, pod *v1.Pod, names ...string) (*v1.Pod, error) {
-	// The slice must not be nil, because a null list deletes all containers.
-	deletions := []map[string]string{}
-	for _, name := range names {
+	return c.retryRemoval(ctx, pod, func(*v1.Pod) []string { return names }, func() (*v1.Pod, error) {
+		return c.patch(ctx, pod, types.StrategicMergePatchType, removalPatch(pod, names, names, ""))
+	})
+}
+
+// removalPatch returns a strategic merge patch that deletes containers and expiries by name. If
+// resourceVersion is not empty, it is a precondition.
+func removalPatch(pod *v1.Pod, containers, expiries []string, resourceVersion string) map[string]any {
+	// Neither may be nil, because null deletes all entries.
+	deletions, annotations := []map[string]string{}, map[string]any{}
+	for _, name := range containers {
 		deletions = append(deletions, map[string]string{"name": name, "$patch": "delete"})
 	}
-	return c.retryRemoval(ctx, pod, func(*v1.Pod) []string { return names }, func() (*v1.Pod, error) {
-		return c.patch(ctx, pod, types.StrategicMergePatchType, map[string]any{
-			"metadata": map[string]any{"uid": pod.UID},
-			"spec":     map[string]any{"containers": deletions},
-		})
-	})
+	for _, name := range expiries {
+		annotations[ExpiryAnnotationPrefix+name] = nil
+	}
+	metadata := map[string]any{"uid": pod.UID, "annotations": annotations}
+	if resourceVersion != "" {
+		metadata["resourceVersion"] = resourceVersion
+	}
+	return map[string]any{"metadata": metadata, "spec": map[string]any{"containers": deletions}}
 }
 
 // Replace atomically removes the named containers and inserts the given containers at the position
@@ -157,14 +167,14 @@ func (c Client) Remove(ctx context.Context, pod *v1.Pod, names ...string) (*v1.P
 // a result, only one of two concurrent calls can replace the same container.
 func (c Client) Replace(ctx context.Context, pod *v1.Pod, names []string, containers ...v1.Container) (*v1.Pod, error) {
 	removed := func(*v1.Pod) []string { return slices.DeleteFunc(slices.Clone(names), isIn(containers)) }
-	return c.retryRemoval(ctx, pod, removed, func() (*v1.Pod, error) { return c.replace(ctx, pod, names, containers) })
+	return c.retryRemoval(ctx, pod, removed, func() (*v1.Pod, error) { return c.replace(ctx, pod, names, containers, nil) })
 }
 
-func (c Client) replace(ctx context.Context, pod *v1.Pod, names []string, containers []v1.Container) (*v1.Pod, error) {
-	current := pod
+func (c Client) replace(ctx context.Context, pod *v1.Pod, names []string, containers []v1.Container, expiry *time.Time) (*v1.Pod, error) {
+	current, mayBeStale := pod, len(names) > 0
 	var updated *v1.Pod
 	err := retry.OnError(replaceBackoff, isStalePatch, func() error {
-		if len(names) > 0 {
+		if mayBeStale {
 			var err error
 			if current, err = c.get(ctx, pod); err != nil {
 				return err
@@ -176,7 +186,8 @@ func (c Client) replace(ctx context.Context, pod *v1.Pod, names []string, contai
 			}
 		}
 		var err error
-		updated, err = c.patch(ctx, pod, types.JSONPatchType, replacementPatch(current, names, containers))
+		updated, err = c.patch(ctx, pod, types.JSONPatchType, append(replacementPatch(current, names, containers), expiryPatch(current, names, containers, expiry)...))
+		mayBeStale = true
 		return err
 	})
 	if !apierrors.IsInvalid(err) {

@@ -57,7 +57,7 @@ func (c Client) retryRemoval(ctx context.Context, pod *v1.Pod, removed func(*v1.
 	}
 	// If the pod is not running or is being deleted, the API server rejects the update even after the
 	// container has a status, so do not wait.
-	if current.Status.Phase != v1.PodRunning || current.DeletionTimestamp != nil {
+	if !AcceptsUpdates(current) {
 		return nil, err
 	}
 	waitCtx, cancel := context.WithTimeout(ctx, statusTimeout)

@@ -60,6 +60,12 @@ func isUnallocated(status *v1.ContainerStatus) bool {
 	return status.State.Waiting != nil && status.State.Waiting.Reason == ReasonUnallocated
 }
 
+// AcceptsUpdates returns true if the pod's phase allows adding and removing containers, and the pod
+// is not being deleted.
+func AcceptsUpdates(pod *v1.Pod) bool {
+	return pod.Status.Phase == v1.PodRunning && pod.DeletionTimestamp == nil
+}
+
 // FindContainer returns a pointer to the named container in the list, or nil if there is none.
 func FindContainer(containers []v1.Container, name string) *v1.Container {
 	for i := range containers {

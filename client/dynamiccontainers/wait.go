@@ -29,7 +29,6 @@ import (
 	"k8s.io/apimachinery/pkg/watch"
 	"k8s.io/client-go/tools/cache"
 	watchtools "k8s.io/client-go/tools/watch"
-	"k8s.io/utils/ptr"
 )
 
 // Wait watches the pod until the named container reaches the milestone, and returns the last
@@ -92,7 +91,7 @@ func (c Client) Wait(ctx context.Context, pod *v1.Pod, name string, milestone Mi
 // reaching it.
 func checkMilestone(pod *v1.Pod, name string, milestone Milestone) (bool, error) {
 	reached, err := milestone(pod, name)
-	if !reached && err == nil && (pod.Status.Phase == v1.PodSucceeded || pod.Status.Phase == v1.PodFailed) {
+	if !reached && err == nil && isTerminal(pod) {
 		err = &Failure{Container: name, Explanation: fmt.Sprintf("the pod is in the terminal phase %s", pod.Status.Phase)}
 	}
 	return reached, err
@@ -136,40 +135,6 @@ func Ready(pod *v1.Pod, name string) (bool, error) {
 		return false, &Failure{Container: name, Explanation: fmt.Sprintf("exit code %d (%s) before it was ready", exit.ExitCode, exit.Reason)}
 	}
 	return false, startFailure(pod, name, status)
-}
-
-// Exited is the milestone for a container that has exited at least once. Use LastExit to get the
-// exit code. To run a container only once, set its restart policy to Never.
-//
-// Exited returns a Failure, regardless of the exit code, if the container had not exited when the
-// pod was deleted or evicted. It also returns a Failure if the container is still running after it
-// was removed from the spec.
-func Exited(pod *v1.Pod, name string) (bool, error) {
-	status := FindStatus(pod, name)
-	if status == nil || !hasRun(status) && status.State.Running == nil {
-		return false, startFailure(pod, name, status)
-	}
-	if terminationStart := terminationStartTime(pod); !terminationStart.IsZero() && !(hasRun(status) && LastExit(status).FinishedAt.Time.Before(terminationStart)) {
-		return false, &Failure{Container: name, Explanation: "the pod was deleted or evicted before the container exited"}
-	}
-	if !hasRun(status) && FindContainer(pod.Spec.Containers, name) == nil {
-		return false, &Failure{Container: name, Explanation: "the container was removed before it exited"}
-	}
-	return hasRun(status), nil
-}
-
-// terminationStartTime returns the time at which the pod was deleted or marked for disruption,
-// whichever is earlier. It returns the zero time if neither has happened.
-func terminationStartTime(pod *v1.Pod) (start time.Time) {
-	if pod.DeletionTimestamp != nil {
-		start = pod.DeletionTimestamp.Add(-time.Duration(ptr.Deref(pod.DeletionGracePeriodSeconds, 0)) * time.Second)
-	}
-	for _, c := range pod.Status.Conditions {
-		if c.Type == v1.DisruptionTarget && c.Status == v1.ConditionTrue && (start.IsZero() || c.LastTransitionTime.Time.Before(start)) {
-			start = c.LastTransitionTime.Time
-		}
-	}
-	return start
 }
 
 // Removed is the milestone for a container that was removed from the spec and is no longer running.

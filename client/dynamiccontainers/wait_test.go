@@ -130,10 +130,10 @@ func TestMilestones(t *testing.T) {
 		"exited":                                {pod: withStatus(exited), reached: "started exited", failed: "ready"},
 		"restarted":                             {pod: with(withStatus(running), func(_ *v1.Pod, w *v1.ContainerStatus) { w.LastTerminationState = exited }), reached: "started exited", failed: "ready"},
 		"terminating":                           {pod: with(withStatus(running), removed), reached: "started", failed: "ready exited"},
-		"removed":                               {pod: with(withStatus(exited), removed), reached: "started exited removed", failed: "ready"},
+		"removed":                               {pod: with(withStatus(exited), removed), reached: "started removed", failed: "ready exited"},
 		"exited with a deferred removal": {
 			pod:     with(with(with(withStatus(exited), removed), allocated), pending(v1.PodReasonDeferred, 2)),
-			reached: "started exited", failed: "ready",
+			reached: "started", failed: "ready exited",
 		},
 		"removal blocked by an infeasible update": {
 			pod:     with(with(with(withStatus(running), removed), allocated), pending(v1.PodReasonInfeasible, 2)),

@@ -1,0 +1,123 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package dynamiccontainers
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+	"strings"
+	"time"
+
+	v1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/client-go/util/retry"
+)
+
+// ExpiryAnnotationPrefix, followed by a container's name, is the key of a pod annotation with the
+// time, in RFC 3339 format, after which Prune removes that container. Only clients interpret it.
+const ExpiryAnnotationPrefix = "expiry.dynamic-containers/"
+
+// AddUntil is like Add for one container, and sets its expiry in the same update. Use it with Renew,
+// so that Prune can clean up if your process is killed. The container must set a restart policy.
+func (c Client) AddUntil(ctx context.Context, pod *v1.Pod, expiry time.Time, container v1.Container) (*v1.Pod, error) {
+	return c.replace(ctx, pod, nil, []v1.Container{container}, &expiry)
+}
+
+// Renew sets the expiry of the named container.
+func (c Client) Renew(ctx context.Context, pod *v1.Pod, name string, expiry time.Time) (*v1.Pod, error) {
+	return c.patch(ctx, pod, types.MergePatchType, map[string]any{
+		"metadata": map[string]any{"uid": pod.UID, "annotations": map[string]string{ExpiryAnnotationPrefix + name: formatExpiry(expiry)}},
+	})
+}
+
+// Prune removes the containers that expired before now, and returns the pod and their names. It
+// makes no request if the given pod has no expiry in the past.
+func (c Client) Prune(ctx context.Context, pod *v1.Pod, now time.Time) (_ *v1.Pod, removed []string, err error) {
+	current := pod
+	err = retry.RetryOnConflict(replaceBackoff, func() (err error) {
+		if current == nil {
+			if current, err = c.get(ctx, pod); err != nil {
+				return err
+			}
+		}
+		var annotated []string
+		annotated, removed = expired(current, now)
+		if len(annotated) > 0 && AcceptsUpdates(current) {
+			// The resource version prevents the removal of a container that was just renewed.
+			current, err = c.patch(ctx, pod, types.StrategicMergePatchType, removalPatch(current, removed, annotated, current.ResourceVersion))
+			return err
+		}
+		removed = nil
+		return nil
+	})
+	if err != nil {
+		return nil, nil, err
+	}
+	return current, removed, nil
+}
+
+// expired returns the names whose expiry is before now, and those of them that Prune removes.
+func expired(pod *v1.Pod, now time.Time) (annotated, containers []string) {
+	isExpired := map[string]bool{}
+	for key, value := range pod.Annotations {
+		name, ok := strings.CutPrefix(key, ExpiryAnnotationPrefix)
+		if expiry, err := time.Parse(time.RFC3339, value); ok && err == nil && expiry.Before(now) {
+			annotated, isExpired[name] = append(annotated, name), true
+		}
+	}
+	for _, c := range pod.Spec.Containers {
+		// The restart policy is immutable. Requiring it prevents a user who can only annotate the pod
+		// from having its usual containers removed.
+		if isExpired[c.Name] && c.RestartPolicy != nil {
+			containers = append(containers, c.Name)
+		}
+	}
+	return annotated, containers
+}
+
+func formatExpiry(expiry time.Time) string {
+	return expiry.UTC().Format(time.RFC3339)
+}
+
+// expiryPatch returns the JSON patch operations that delete the expiries of the removed containers,
+// and that set or delete the expiries of the added containers.
+func expiryPatch(pod *v1.Pod, removed []string, added []v1.Container, expiry *time.Time) (operations []jsonPatchOperation) {
+	const annotations = "/metadata/annotations"
+	path := func(name string) string {
+		return annotations + "/" + strings.ReplaceAll(ExpiryAnnotationPrefix+name, "/", "~1")
+	}
+	for key := range pod.Annotations {
+		name, ok := strings.CutPrefix(key, ExpiryAnnotationPrefix)
+		// A container that is both removed and added is only moved.
+		if ok && slices.Contains(removed, name) != isIn(added)(name) {
+			operations = append(operations, jsonPatchOperation{Op: "remove", Path: path(name)})
+		}
+	}
+	if expiry == nil {
+		return operations
+	}
+	if len(pod.Annotations) == 0 {
+		operations = append(operations,
+			jsonPatchOperation{Op: "test", Path: annotations, Value: json.RawMessage("null")},
+			jsonPatchOperation{Op: "add", Path: annotations, Value: json.RawMessage("{}")})
+	}
+	for i := range added {
+		operations = append(operations, jsonPatchOperation{Op: "add", Path: path(added[i].Name), Value: formatExpiry(*expiry)})
+	}
+	return operations
+}
