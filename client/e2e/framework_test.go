@@ -43,6 +43,8 @@ import (
 
 const (
 	busybox = "registry.k8s.io/e2e-test-images/busybox:1.37.0-2"
+	// pause has no shell.
+	pause = "registry.k8s.io/pause:3.10.2"
 	// missingImage fails to pull without any traffic leaving the node.
 	missingImage = "127.0.0.1:1/missing:1"
 	// timeout limits each wait. It is generous because the node can be busy.
@@ -51,7 +53,7 @@ const (
 
 // fixture gives a test its own namespace.
 type fixture struct {
-	t         *testing.T
+	t         testing.TB
 	client    kubernetes.Interface
 	namespace string
 	pods      corev1client.PodInterface
@@ -59,7 +61,7 @@ type fixture struct {
 
 // newFixture creates a namespace that is deleted after the test. It skips the test if there is no
 // cluster.
-func newFixture(t *testing.T) *fixture {
+func newFixture(t testing.TB) *fixture {
 	t.Helper()
 	// KUBECONFIG might point to one of the user's own clusters.
 	kubeconfig := os.Getenv("CLIENT_KUBECONFIG")

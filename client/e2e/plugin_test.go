@@ -43,13 +43,21 @@ func TestRun(t *testing.T) {
 		wantError    string // A regular expression.
 		wantExitCode int
 	}{
-		"command fails":             {args: []string{imageFlag, "--", "sh", "-c", "echo out; sleep 1; echo err >&2; exit 7"}, wantOutput: "out\nerr\n", wantExitCode: 7},
-		"command exits immediately": {args: []string{imageFlag, "--", "true"}},
-		"command is slow":           {args: []string{imageFlag, "--", "sh", "-c", "for i in 1 2 3; do echo $i; sleep 1; done"}, wantOutput: "1\n2\n3\n"},
-		"command reads stdin":       {args: []string{imageFlag, "-i", "--", "sh", "-c", "echo before; cat"}, stdin: "some\ninput\n", wantOutput: "before\nsome\ninput\n"},
-		"-it without a terminal":    {args: []string{imageFlag, "-it", "--", "sh"}, stdin: "echo out\n", wantOutput: "out\n"},
-		"command does not exist":    {args: []string{imageFlag, "--", "/no/such/command"}, wantError: "/no/such/command", wantExitCode: 1},
-		"image does not exist":      {args: []string{"--image=" + missingImage}, wantError: "ErrImagePull|ImagePullBackOff", wantExitCode: 1},
+		"command fails":                {args: []string{imageFlag, "--", "sh", "-c", "echo out; sleep 1; echo err >&2; exit 7"}, wantOutput: "out\n", wantError: "^err\n", wantExitCode: 7},
+		"command exits immediately":    {args: []string{imageFlag, "--", "true"}},
+		"command is slow":              {args: []string{imageFlag, "--", "sh", "-c", "for i in 1 2 3; do echo $i; sleep 1; done"}, wantOutput: "1\n2\n3\n"},
+		"command reads stdin":          {args: []string{imageFlag, "-i", "--", "sh", "-c", "echo before; cat"}, stdin: "some\ninput\n", wantOutput: "before\nsome\ninput\n"},
+		"-it without a terminal":       {args: []string{imageFlag, "-it", "--", "sh"}, stdin: "echo out\n", wantOutput: "out\n"},
+		"command does not exist":       {args: []string{imageFlag, "--", "/no/such/command"}, wantError: "/no/such/command", wantExitCode: 127},
+		"image does not exist":         {args: []string{"--image=" + missingImage}, wantError: "ErrImagePull|ImagePullBackOff", wantExitCode: 125},
+		"command is not executable":    {args: []string{imageFlag, "--", "/etc/hosts"}, wantExitCode: 126},
+		"unknown flag":                 {args: []string{"--missing"}, wantError: "unknown flag", wantExitCode: 125},
+		"output is exact":              {args: []string{imageFlag, "--", "printf", `a\r\nb\r\n\377`}, wantOutput: "a\r\nb\r\n\xff", wantError: "^$"},
+		"arguments arrive as typed":    {args: []string{imageFlag, "--env=A=$$ $(HOSTNAME)", "--", "sh", "-c", `echo "$A" "$0"`, "$$ $(A)"}, wantOutput: "$$ $(HOSTNAME) $$ $(A)\n"},
+		"output from the logs":         {args: []string{imageFlag, "--streams=logs", "--", "sh", "-c", "echo err >&2; exit 7"}, wantOutput: "err\n", wantExitCode: 7},
+		"logs, command does not exist": {args: []string{imageFlag, "--streams=logs", "--", "/no/such/command"}, wantExitCode: 127},
+		"image has no shell":           {args: []string{"named", "--image=" + pause, "--", "/pause", "-v"}, wantOutput: "pause.c v3.10.2-dynamic\n", wantError: "no usable /bin/sh; using the container's logs"},
+		"image has no shell, exact":    {args: []string{"--image=" + pause, "--streams=exact", "--", "/pause", "-v"}, wantError: "no usable /bin/sh", wantExitCode: 125},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := *f
@@ -108,8 +116,8 @@ func TestRunWithClosedStdout(t *testing.T) {
 	_, err = stdout.Read(make([]byte, len("out\n")))
 	f.must(err)
 	f.must(stdout.Close())
-	if err := command.Wait(); command.ProcessState.ExitCode() != 1 {
-		t.Errorf("got %v, want exit code 1", err)
+	if err := command.Wait(); command.ProcessState.ExitCode() != 125 {
+		t.Errorf("got %v, want exit code 125", err)
 	}
 	f.expectContainers(pod, "main")
 }

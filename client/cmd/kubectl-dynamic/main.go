@@ -28,6 +28,7 @@ import (
 	// Import to initialize client auth plugins.
 	_ "k8s.io/client-go/plugin/pkg/client/auth"
 
+	_ "dynamic-containers/client/internal/faststart"
 	"dynamic-containers/client/internal/plugin"
 )
 

@@ -121,8 +121,7 @@ func (o *AddOptions) Run(ctx context.Context) error {
 	}
 	if o.Wait {
 		if pod, err = o.wait(ctx, pod, o.Container.Name, dynamiccontainers.Started); err != nil {
-			return fmt.Errorf("%w\nThe container is still in the pod spec and might start later. To remove it, run: kubectl dynamic remove %s %s -n %s",
-				err, pod.Name, o.Container.Name, pod.Namespace)
+			return fmt.Errorf("%w%s", err, removalAdvice(err, pod, o.Container.Name))
 		}
 	}
 	return o.print(pod, "container %s added", o.Container.Name)

@@ -23,6 +23,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/distribution/reference"
 	"github.com/spf13/cobra"
@@ -96,18 +97,36 @@ func (f *containerFlags) applyTo(container *corev1.Container, command []string) 
 		}
 		container.Image = f.Image
 	}
+	for _, value := range slices.Concat(command, f.Env) {
+		if !utf8.ValidString(value) {
+			return fmt.Errorf("invalid argument %q: the API accepts only UTF-8; pass binary data through stdin or a volume", value)
+		}
+	}
 	if len(command) > 0 {
-		container.Command, container.Args = command, nil
+		container.Command, container.Args = nil, nil
+		for _, argument := range command {
+			container.Command = append(container.Command, escapeReferences(argument))
+		}
 	}
 
 	env, removed, _, err := cmdenv.ParseEnv(f.Env, nil)
 	if err != nil {
 		return err
 	}
-	container.Env = slices.DeleteFunc(container.Env, func(old corev1.EnvVar) bool {
-		return slices.Contains(removed, old.Name) || slices.ContainsFunc(env, func(e corev1.EnvVar) bool { return e.Name == old.Name })
-	})
-	container.Env = append(container.Env, env...)
+	container.Env = slices.DeleteFunc(container.Env, func(old corev1.EnvVar) bool { return slices.Contains(removed, old.Name) })
+	for _, variable := range env {
+		variable.Value = escapeReferences(variable.Value)
+		// An override keeps its place, because a variable can reference only earlier variables.
+		overridden := false
+		for i := range container.Env {
+			if container.Env[i].Name == variable.Name {
+				container.Env[i], overridden = variable, true
+			}
+		}
+		if !overridden {
+			container.Env = append(container.Env, variable)
+		}
+	}
 
 	for _, port := range f.Ports {
 		if !slices.ContainsFunc(container.Ports, func(p corev1.ContainerPort) bool { return p.ContainerPort == port }) {
@@ -139,4 +158,12 @@ func setResources(list *corev1.ResourceList, quantities map[string]string, flag 
 		(*list)[corev1.ResourceName(name)] = quantity
 	}
 	return nil
+}
+
+// escapeReferences prevents the kubelet from expanding $(NAME) and from replacing $$ with $.
+func escapeReferences(value string) string {
+	if !strings.Contains(value, "$$") && !strings.Contains(value, "$(") {
+		return value
+	}
+	return strings.ReplaceAll(value, "$", "$$")
 }

@@ -61,6 +61,15 @@ func TestContainerFlags(t *testing.T) {
 			flags: []string{"-f", file, "--image=i", "--env=A=1", "--env=B-"}, command: []string{"c"},
 			want: corev1.Container{Image: "i", Command: []string{"c"}, Env: []corev1.EnvVar{{Name: "A", Value: "1"}}},
 		},
+		"override keeps its place": {
+			flags: []string{"-f", file, "--env=C=1", "--env=A=1"}, command: []string{"c"},
+			want: corev1.Container{Image: "file", Command: []string{"c"}, Env: []corev1.EnvVar{{Name: "A", Value: "1"}, {Name: "B", Value: "file"}, {Name: "C", Value: "1"}}},
+		},
+		"references are escaped": {
+			flags: []string{"--image=i", "--env=A=$$"}, command: []string{"$(A)", "$B"},
+			want: corev1.Container{Image: "i", Command: []string{"$$(A)", "$B"}, Env: []corev1.EnvVar{{Name: "A", Value: "$$$$"}}},
+		},
+		"argument is not UTF-8":             {flags: []string{"--image=i"}, command: []string{"\xff"}, wantError: "only UTF-8"},
 		"standard input":                    {flags: []string{"-f", "-"}, stdin: `{"image": "stdin"}`, want: corev1.Container{Image: "stdin"}},
 		"no image":                          {wantError: "--image is required"},
 		"invalid image":                     {flags: []string{"--image=:"}, wantError: `invalid image name ":"`},

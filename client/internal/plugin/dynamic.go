@@ -47,6 +47,7 @@ func NewCmdDynamic(f cmdutil.Factory, streams genericiooptions.IOStreams) *cobra
 		NewCmdAdd(f, streams),
 		NewCmdRemove(f, streams),
 		NewCmdSwap(f, streams),
+		NewCmdPrune(f, streams),
 		NewCmdList(f, streams),
 		NewCmdCheck(f, streams),
 	)

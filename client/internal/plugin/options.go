@@ -26,10 +26,14 @@ import (
 
 	"github.com/spf13/cobra"
 
+	authorizationv1 "k8s.io/api/authorization/v1"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/cli-runtime/pkg/genericclioptions"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
+	"k8s.io/client-go/kubernetes"
+	"k8s.io/client-go/rest"
 	cmdutil "k8s.io/kubectl/pkg/cmd/util"
 	"k8s.io/kubectl/pkg/polymorphichelpers"
 	"k8s.io/kubectl/pkg/scheme"
@@ -64,8 +68,11 @@ type updateOptions struct {
 	DryRunStrategy cmdutil.DryRunStrategy
 	Timeout        time.Duration
 
-	Client dynamiccontainers.Client
-	Pod    *corev1.Pod
+	Config    *rest.Config
+	Clientset kubernetes.Interface
+	Clock     *serverClock
+	Client    dynamiccontainers.Client
+	Pod       *corev1.Pod
 }
 
 func newUpdateOptions(streams genericiooptions.IOStreams, timeout time.Duration) updateOptions {
@@ -88,15 +95,54 @@ func (o *updateOptions) addOutputFlags(cmd *cobra.Command) {
 	cmdutil.AddDryRunFlag(cmd)
 }
 
+// completeClient creates the client.
+func (o *updateOptions) completeClient(f cmdutil.Factory) (err error) {
+	if o.Config, err = f.ToRESTConfig(); err != nil {
+		return err
+	}
+	config := rest.CopyConfig(o.Config)
+	o.Clock, config.QPS = &serverClock{}, -1
+	config.Wrap(o.Clock.wrap)
+	if o.Clientset, err = kubernetes.NewForConfig(config); err != nil {
+		return err
+	}
+	o.Client.Pods = o.Clientset.CoreV1()
+	return nil
+}
+
 // complete creates the client and gets the pod.
 func (o *updateOptions) complete(f cmdutil.Factory, podName string) error {
-	clientset, err := f.KubernetesClientSet()
+	if err := o.completeClient(f); err != nil {
+		return err
+	}
+	namespace, _, err := f.ToRawKubeConfigLoader().Namespace()
 	if err != nil {
 		return err
 	}
-	o.Client.Pods = clientset.CoreV1()
-	o.Pod, err = getPod(f, podName)
+	// Resolving a type needs discovery, which is slow.
+	if strings.Contains(podName, "/") {
+		pod, err := getPod(f, podName)
+		if err != nil {
+			return err
+		}
+		podName = pod.Name
+	}
+	o.Pod, err = o.Client.Pods.Pods(namespace).Get(context.Background(), podName, metav1.GetOptions{})
 	return err
+}
+
+// isAllowed returns false if the API server says that the user cannot use the pod's subresource.
+func (o *updateOptions) isAllowed(ctx context.Context, verb, subresource string) bool {
+	review, err := o.Clientset.AuthorizationV1().SelfSubjectAccessReviews().Create(ctx, &authorizationv1.SelfSubjectAccessReview{
+		Spec: authorizationv1.SelfSubjectAccessReviewSpec{ResourceAttributes: &authorizationv1.ResourceAttributes{
+			Verb: verb, Resource: "pods", Subresource: subresource, Namespace: o.Pod.Namespace, Name: o.Pod.Name,
+		}},
+	}, metav1.CreateOptions{})
+	return err != nil || review.Status.Allowed
+}
+
+func (o *updateOptions) warn(format string, args ...any) {
+	fmt.Fprintf(o.ErrOut, "warning: "+format+"\n", args...) //nolint:errcheck
 }
 
 // completeOutput parses the flags that addOutputFlags adds.
@@ -184,6 +230,20 @@ func withHint(err error, pod *corev1.Pod) error {
 		return err
 	}
 	return &hinted
+}
+
+// removalAdvice returns a line with the command that removes the container, or "" if that command
+// cannot succeed. err is the last error.
+func removalAdvice(err error, pod *corev1.Pod, name string) string {
+	if dynamiccontainers.IsRejected(err) || isTerminating(pod) {
+		return ""
+	}
+	return fmt.Sprintf("\nTo remove container %s, run: kubectl dynamic remove %s %s -n %s", name, pod.Name, name, pod.Namespace)
+}
+
+// isTerminating returns true if the pod's containers can never be changed again.
+func isTerminating(pod *corev1.Pod) bool {
+	return pod.DeletionTimestamp != nil || pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodFailed
 }
 
 // findContainer returns the named regular container, or an error that lists the valid names.

@@ -35,7 +35,7 @@ import (
 func TestLostResponse(t *testing.T) {
 	run := func(t *testing.T, options updateOptions) error {
 		o := NewRunOptions(options.IOStreams)
-		o.updateOptions = options
+		o.updateOptions, o.Streams = options, streamsLogs
 		o.Container = &corev1.Container{Name: "new", Image: "image"}
 		return o.Run(t.Context())
 	}

@@ -17,9 +17,15 @@ limitations under the License.
 package plugin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -29,7 +35,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 	"k8s.io/cli-runtime/pkg/printers"
-	restclient "k8s.io/client-go/rest"
 	"k8s.io/kubectl/pkg/cmd/attach"
 	cmdutil "k8s.io/kubectl/pkg/cmd/util"
 	"k8s.io/kubectl/pkg/util/completion"
@@ -39,6 +44,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"dynamic-containers/client/dynamiccontainers"
+	"dynamic-containers/client/internal/stdio"
 )
 
 var (
@@ -48,8 +54,12 @@ var (
 		This command adds the container, prints its output, and removes the container after it exits. After the kubelet
 		allocates the container, the pod is not ready until the container is ready.
 
-		The exit code is the container's exit code, or 1 if the container could not be run. If you interrupt this command,
-		it removes the container and exits with code 130.`))
+		As with "kubectl exec", stdout and stderr are separate and byte-exact. This requires a command, /bin/sh in the image,
+		and permission to create pods/attach. Otherwise, the output comes from the container's logs, with a warning.
+
+		The exit code is the container's exit code, 125 if the container could not be run or was stopped from outside, 126 if
+		the command cannot be executed, and 127 if it was not found. If you interrupt this command, it removes the container
+		and exits with code 130. If this command is killed, a later run or "kubectl dynamic prune" removes the container.`))
 
 	runExample = templates.Examples(i18n.T(`
 		# Run a command in a new container in the pod web
@@ -62,23 +72,50 @@ var (
 		kubectl dynamic run web report --image=python:3 --volume-mount=data:/data:ro --rm=false -- python /data/report.py`))
 )
 
+// These exit codes follow the convention of shells and "docker run".
+const (
+	failedExitCode        = 125
+	notExecutableExitCode = 126
+	notFoundExitCode      = 127
+)
+
+// These are the values of --streams.
+const (
+	streamsAuto  = "auto"
+	streamsExact = "exact"
+	streamsLogs  = "logs"
+)
+
+const (
+	// expiryPeriod is how long a container outlives the last renewal of its expiry.
+	expiryPeriod = 30 * time.Second
+	renewPeriod  = expiryPeriod / 3
+)
+
+// errNotExact is wrapped by the errors after which the container can still run with its output from
+// the logs.
+var errNotExact = errors.New("cannot stream the output exactly")
+
 // RunOptions holds the options for "kubectl dynamic run".
 type RunOptions struct {
 	updateOptions
 	containerFlags
-	Stdin  bool
-	TTY    bool
-	Quiet  bool
-	Remove bool
+	Stdin   bool
+	TTY     bool
+	Quiet   bool
+	Remove  bool
+	Streams string
 
 	Container *corev1.Container
-	Config    *restclient.Config
-	Attach    attach.RemoteAttach
+	// Attach attaches to a container that is not held.
+	Attach attach.RemoteAttach
+	// CanAttach returns false if the user is not allowed to attach.
+	CanAttach func() bool
 }
 
 // NewRunOptions returns RunOptions with default values.
 func NewRunOptions(streams genericiooptions.IOStreams) *RunOptions {
-	return &RunOptions{updateOptions: newUpdateOptions(streams, time.Minute), Remove: true, Attach: &attach.DefaultRemoteAttach{}}
+	return &RunOptions{updateOptions: newUpdateOptions(streams, time.Minute), Remove: true, Streams: streamsAuto, Attach: &attach.DefaultRemoteAttach{}}
 }
 
 // NewCmdRun returns the "kubectl dynamic run" command.
@@ -92,18 +129,35 @@ func NewCmdRun(f cmdutil.Factory, streams genericiooptions.IOStreams) *cobra.Com
 		Example:               runExample,
 		ValidArgsFunction:     completion.PodResourceNameCompletionFunc(f),
 		Run: func(cmd *cobra.Command, args []string) {
-			cmdutil.CheckErr(o.Complete(f, cmd, args))
-			cmdutil.CheckErr(interruptible(cmd.Context(), o.Run))
+			checkRunErr(o.Complete(f, cmd, args))
+			checkRunErr(interruptible(cmd.Context(), o.Run))
 		},
 	}
+	cmd.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
+		return uexec.CodeExitError{Err: cmdutil.UsageErrorf(cmd, "%v", err), Code: failedExitCode}
+	})
 	o.containerFlags.addFlags(cmd)
 	o.containerFlags.addFilenameFlag(cmd)
 	cmd.Flags().BoolVarP(&o.Stdin, "stdin", "i", o.Stdin, i18n.T("Pass stdin to the container."))
 	cmd.Flags().BoolVarP(&o.TTY, "tty", "t", o.TTY, i18n.T("Stdin is a TTY."))
 	cmd.Flags().BoolVarP(&o.Quiet, "quiet", "q", o.Quiet, i18n.T("Only print the container's output and errors."))
 	cmd.Flags().BoolVar(&o.Remove, "rm", o.Remove, i18n.T("If false, leave the container in the pod, even if the container fails or this command is interrupted."))
+	cmd.Flags().StringVar(&o.Streams, "streams", o.Streams, i18n.T(`How to get the output. "exact" attaches before the command starts, or fails. "logs" reads the container's logs. "auto" tries "exact" first.`))
 	o.updateOptions.addFlags(cmd, "The length of time to wait for the container to start.")
 	return cmd
+}
+
+// checkRunErr is cmdutil.CheckErr with failedExitCode as the default exit code.
+func checkRunErr(err error) {
+	code := failedExitCode
+	if exit, ok := errors.AsType[uexec.CodeExitError](err); ok {
+		code = exit.Code
+	}
+	cmdutil.BehaviorOnFatal(func(message string, _ int) {
+		fmt.Fprintln(os.Stderr, strings.TrimSuffix(message, "\n")) //nolint:errcheck
+		os.Exit(code)
+	})
+	cmdutil.CheckErr(err)
 }
 
 // Complete parses the arguments and gets the pod.
@@ -112,6 +166,9 @@ func (o *RunOptions) Complete(f cmdutil.Factory, cmd *cobra.Command, args []stri
 	if len(names) < 1 || len(names) > 2 {
 		return cmdutil.UsageErrorf(cmd, "expected a pod and an optional container name; put the command after --")
 	}
+	if !slices.Contains([]string{streamsAuto, streamsExact, streamsLogs}, o.Streams) {
+		return cmdutil.UsageErrorf(cmd, "invalid --streams %q: must be auto, exact or logs", o.Streams)
+	}
 	if o.TTY && !o.Stdin {
 		return errors.New("-i/--stdin is required for containers with -t/--tty=true")
 	}
@@ -119,19 +176,17 @@ func (o *RunOptions) Complete(f cmdutil.Factory, cmd *cobra.Command, args []stri
 	if o.TTY && !printers.IsTerminal(o.In) {
 		o.TTY = false
 		if !o.Quiet {
-			fmt.Fprintln(o.ErrOut, "warning: stdin is not a terminal, so no TTY is allocated for the container") //nolint:errcheck
+			o.warn("stdin is not a terminal, so no TTY is allocated for the container")
 		}
 	}
 	var err error
 	if o.Container, err = o.containerFlags.container(o.In, command); err != nil {
 		return err
 	}
-	if o.Config, err = f.ToRESTConfig(); err != nil {
-		return err
-	}
 	if err := o.complete(f, names[0]); err != nil {
 		return err
 	}
+	o.CanAttach = func() bool { return o.isAllowed(cmd.Context(), "create", "attach") }
 	o.Container.Name = dynamiccontainers.GenerateName(o.Pod, "run-")
 	if len(names) == 2 {
 		o.Container.Name = names[1]
@@ -143,22 +198,81 @@ func (o *RunOptions) Complete(f cmdutil.Factory, cmd *cobra.Command, args []stri
 	return nil
 }
 
-// Run runs the container. If the container exits with a nonzero code, Run returns a CodeExitError
-// with that code.
+// Run runs the container. If the command fails, Run returns a CodeExitError with its exit code.
 func (o *RunOptions) Run(ctx context.Context) error {
+	if pod, _, err := o.Client.Prune(ctx, o.Pod, o.Clock.now()); err != nil {
+		o.warn("failed to remove expired containers: %v", err)
+	} else {
+		o.Pod = pod
+	}
+	if o.Streams != streamsLogs {
+		err := o.runExactly(ctx)
+		if !errors.Is(err, errNotExact) || o.Streams == streamsExact || ctx.Err() != nil {
+			return err
+		}
+		o.warn("%v; using the container's logs, which merge stderr into stdout and can alter or lose output", err)
+	}
+	return o.run(ctx, o.Container, o.streamLogs)
+}
+
+// runExactly runs the container with exact streams. If that is impossible, the command does not
+// start, and the error wraps errNotExact.
+func (o *RunOptions) runExactly(ctx context.Context) error {
+	held, err := stdio.Hold(o.Container)
+	if err != nil {
+		return fmt.Errorf("%w: %w", errNotExact, err)
+	}
+	if !o.CanAttach() {
+		return fmt.Errorf("%w: you are not allowed to create pods/attach", errNotExact)
+	}
+	err = o.run(ctx, held, o.streamExactly)
+	if exit, ok := errors.AsType[uexec.CodeExitError](err); ok && errors.As(exit.Err, new(*dynamiccontainers.Failure)) {
+		err = fmt.Errorf("the image has no usable %s", stdio.Shell)
+	} else if !errors.Is(err, stdio.ErrNotStarted) {
+		return err
+	}
+	if o.Streams == streamsAuto {
+		if releaseErr := o.releaseName(ctx); releaseErr != nil {
+			return errors.Join(err, releaseErr)
+		}
+	}
+	return fmt.Errorf("%w: %w", errNotExact, err)
+}
+
+// releaseName removes the held container. If the kubelet retains its status, releaseName renames the
+// container to run.
+func (o *RunOptions) releaseName(ctx context.Context) error {
 	name := o.Container.Name
-	// Do not cancel the request, because cleanup depends on whether the container was added.
-	pod, err := o.replace(context.WithoutCancel(ctx), nil, *o.Container)
-	if o.Remove && o.mayHaveAdded(name, err) {
-		defer o.remove(ctx, name)
+	pod, err := o.Client.Remove(ctx, o.Pod, name)
+	if err == nil {
+		pod, err = o.wait(ctx, pod, name, dynamiccontainers.Removed)
 	}
 	if err != nil {
 		return err
 	}
-	if pod, err = o.wait(ctx, pod, name, dynamiccontainers.Started); err != nil {
-		return err
+	if o.Pod = pod; dynamiccontainers.FindStatus(pod, name) != nil {
+		o.Container.Name = dynamiccontainers.GenerateName(pod, name+"-")
+		o.warn("the name %s is no longer available, so the container is named %s", name, o.Container.Name)
 	}
-	if pod, err = o.stream(ctx, pod); err != nil {
+	return nil
+}
+
+// run adds the container, streams its output until it exits, and removes it.
+func (o *RunOptions) run(ctx context.Context, container *corev1.Container, stream streamer) error {
+	name := container.Name
+	pod, err := o.add(ctx, container)
+	if o.Remove && o.mayHaveAdded(name, err) {
+		defer o.remove(ctx, name)
+		defer o.renewExpiry(ctx, name)()
+	}
+	if err != nil {
+		return withHint(err, o.Pod)
+	}
+	added := dynamiccontainers.FindContainer(pod.Spec.Containers, name)
+	if pod, err = o.wait(ctx, pod, name, dynamiccontainers.Started); err != nil {
+		return withStartExitCode(err)
+	}
+	if pod, err = o.stream(ctx, pod, cmp.Or(added, container), stream); err != nil {
 		return err
 	}
 	if exit := dynamiccontainers.LastExit(dynamiccontainers.FindStatus(pod, name)); exit.ExitCode != 0 {
@@ -170,22 +284,85 @@ func (o *RunOptions) Run(ctx context.Context) error {
 	return nil
 }
 
+func (o *RunOptions) add(ctx context.Context, container *corev1.Container) (*corev1.Pod, error) {
+	// Do not cancel the request, because cleanup depends on whether the container was added.
+	ctx = context.WithoutCancel(ctx)
+	if o.Remove {
+		return o.Client.AddUntil(ctx, o.Pod, o.Clock.now().Add(expiryPeriod), *container)
+	}
+	return o.Client.Add(ctx, o.Pod, *container)
+}
+
+// renewExpiry keeps the container from expiring until stop is called.
+func (o *RunOptions) renewExpiry(ctx context.Context, name string) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var renewing sync.WaitGroup
+	renewing.Go(func() {
+		for delay := renewPeriod; ; {
+			select {
+			case <-ctx.Done():
+				return
+			case <-time.After(delay):
+			}
+			requestCtx, cancel := context.WithTimeout(ctx, renewPeriod)
+			if _, err := o.Client.Renew(requestCtx, o.Pod, name, o.Clock.now().Add(expiryPeriod)); err != nil {
+				delay = time.Second
+			} else {
+				delay = renewPeriod
+			}
+			cancel()
+		}
+	})
+	return func() {
+		cancel()
+		renewing.Wait()
+	}
+}
+
+// exitedUnchanged returns the milestone Exited, but fails if an update makes the kubelet stop the
+// added container.
+func exitedUnchanged(added *corev1.Container) dynamiccontainers.Milestone {
+	return func(pod *corev1.Pod, name string) (bool, error) {
+		c := dynamiccontainers.FindContainer(pod.Spec.Containers, name)
+		if c != nil && (c.Image != added.Image || slices.ContainsFunc(c.ResizePolicy, func(policy corev1.ContainerResizePolicy) bool {
+			resource := policy.ResourceName
+			return policy.RestartPolicy == corev1.RestartContainer &&
+				!(c.Resources.Requests[resource].Equal(added.Resources.Requests[resource]) && c.Resources.Limits[resource].Equal(added.Resources.Limits[resource]))
+		})) {
+			return false, &dynamiccontainers.Failure{Container: name, Explanation: "its image or resources were updated, which restarts it"}
+		}
+		return dynamiccontainers.Exited(pod, name)
+	}
+}
+
+// withStartExitCode returns the exit code of a shell if the runtime could not execute the command.
+func withStartExitCode(err error) error {
+	failure, ok := errors.AsType[*dynamiccontainers.Failure](err)
+	// The patterns match the messages of runc and crun.
+	if !ok || !regexp.MustCompile(`exec: "|executable`).MatchString(failure.Explanation) {
+		return err
+	}
+	if regexp.MustCompile(`not found|[Nn]o such file`).MatchString(failure.Explanation) {
+		return uexec.CodeExitError{Err: err, Code: notFoundExitCode}
+	}
+	return uexec.CodeExitError{Err: err, Code: notExecutableExitCode}
+}
+
 // remove removes the container, even if the command was interrupted.
 func (o *RunOptions) remove(ctx context.Context, name string) {
 	err := cleanUp(ctx, func(ctx context.Context) error {
 		_, err := o.Client.Remove(ctx, o.Pod, name)
 		if err != nil {
 			// If the request to add the container failed, the removal can fail for the same reason. Ignore
-			// the error if the pod or the container does not exist.
+			// the error if the container does not exist, or if its pod is terminating.
 			current, getErr := o.Client.Pods.Pods(o.Pod.Namespace).Get(ctx, o.Pod.Name, metav1.GetOptions{})
-			if apierrors.IsNotFound(getErr) || getErr == nil && dynamiccontainers.FindContainer(current.Spec.Containers, name) == nil {
+			if apierrors.IsNotFound(getErr) || getErr == nil && (current.UID != o.Pod.UID || !hasContainer(current, name) || isTerminating(current)) {
 				return nil
 			}
 		}
 		return err
 	})
 	if err != nil {
-		//nolint:errcheck
-		fmt.Fprintf(o.ErrOut, "warning: container %s may still be in the pod: %v\nTo remove it, run: kubectl dynamic remove %s %s -n %s\n", name, err, o.Pod.Name, name, o.Pod.Namespace)
+		o.warn("container %s may still be in the pod: %v%s", name, err, removalAdvice(err, o.Pod, name))
 	}
 }

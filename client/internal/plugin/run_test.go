@@ -44,27 +44,74 @@ type closedPipe struct{}
 
 func (closedPipe) Write([]byte) (int, error) { return 0, syscall.EPIPE }
 
-// TestRunWithoutPermissionForLogs validates that the command warns and finishes promptly if the
-// user is not allowed to read logs.
-func TestRunWithoutPermissionForLogs(t *testing.T) {
+// newRunOptions returns the options to run a container named w, with its output from the logs.
+func newRunOptions(node *fakeNode, streams genericiooptions.IOStreams) *RunOptions {
+	o := NewRunOptions(streams)
+	o.updateOptions, o.Streams = node.options(streams), streamsLogs
+	o.Container = &corev1.Container{Name: "w", Image: "image", RestartPolicy: new(corev1.ContainerRestartPolicyNever)}
+	return o
+}
+
+func TestRunFallsBackToLogs(t *testing.T) {
+	for name, tc := range map[string]struct {
+		container corev1.Container
+		canAttach bool
+		want      string
+	}{
+		"no command":       {corev1.Container{}, true, "no command was specified"},
+		"no permission":    {corev1.Container{Command: []string{"true"}}, false, "not allowed to create pods/attach"},
+		"unusual variable": {corev1.Container{Command: []string{"true"}, Env: []corev1.EnvVar{{Name: "a.b"}}}, true, `environment variable "a.b"`},
+	} {
+		for _, mode := range []string{streamsAuto, streamsExact} {
+			t.Run(name+", "+mode, func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					node := newFakeNode(t, newPod("main"), exited(0))
+					node.logs("hello\n")
+					streams, _, out, errOut := genericiooptions.NewTestIOStreams()
+					o := newRunOptions(node, streams)
+					o.Streams, o.CanAttach = mode, func() bool { return tc.canAttach }
+					o.Container.Command, o.Container.Env = tc.container.Command, tc.container.Env
+					err := o.Run(t.Context())
+					if mode == streamsAuto && (err != nil || out.String() != "hello\n" || !strings.Contains(errOut.String(), tc.want)) ||
+						mode == streamsExact && (err == nil || out.Len() > 0 || !strings.Contains(err.Error(), tc.want)) {
+						t.Errorf("got output %q, warnings %q and error %v, want the reason %q", out, errOut, err, tc.want)
+					}
+				})
+			})
+		}
+	}
+}
+
+func TestRunRenewsExpiry(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		pod := newPod("main")
+		pod.Status.Phase = corev1.PodRunning
+		node := newFakeNode(t, pod, running)
+		o := newRunOptions(node, genericiooptions.NewTestIOStreamsDiscard())
+		go o.Run(t.Context()) //nolint:errcheck
+		time.Sleep(time.Hour)
+		for _, tc := range []struct {
+			after time.Duration
+			want  []string
+		}{{0, nil}, {expiryPeriod + time.Second, []string{"w"}}} {
+			if _, removed, err := o.Client.Prune(t.Context(), node.pod(), time.Now().Add(tc.after)); err != nil || !slices.Equal(removed, tc.want) {
+				t.Errorf("after %v without a renewal, got %v and error %v, want %v", tc.after, removed, err, tc.want)
+			}
+		}
+	})
+}
+
+func TestRunDoesNotAdviseARejectedRemoval(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node := newFakeNode(t, newPod("main"), exited(0))
-		node.PrependReactor("get", "pods", func(action clienttesting.Action) (bool, runtime.Object, error) {
-			return action.GetSubresource() == "log", nil, apierrors.NewForbidden(corev1.Resource("pods"), "p", errors.New(`User "u" cannot get resource "pods/log"`))
+		node.PrependReactor("patch", "pods", func(action clienttesting.Action) (bool, runtime.Object, error) {
+			isRemoval := strings.Contains(string(action.(clienttesting.PatchAction).GetPatch()), "delete")
+			return isRemoval, nil, apierrors.NewForbidden(corev1.Resource("pods"), "p", errors.New("denied by a policy"))
 		})
 		streams, _, _, errOut := genericiooptions.NewTestIOStreams()
-		o := NewRunOptions(streams)
-		o.updateOptions = node.options(streams)
-		o.Container = &corev1.Container{Name: "w", Image: "image"}
-		start := time.Now()
-		if err := o.Run(t.Context()); err != nil {
-			t.Error(err)
-		}
-		if took := time.Since(start); took > 5*time.Second {
-			t.Errorf("Run took %v, want at most 5s", took)
-		}
-		if !strings.Contains(errOut.String(), "cannot get resource") {
-			t.Errorf("got warnings %q, want a warning that explains the missing output", errOut)
+		err := newRunOptions(node, streams).Run(t.Context())
+		if warning := errOut.String(); err != nil || !strings.Contains(warning, "denied by a policy") || strings.Contains(warning, "kubectl dynamic remove") {
+			t.Errorf("got error %v and warning %q", err, warning)
 		}
 	})
 }
@@ -77,9 +124,7 @@ func TestRunWhenAllUpdatesFail(t *testing.T) {
 		down := apierrors.NewInternalError(errors.New("failed calling webhook"))
 		node.PrependReactor("patch", "pods", func(clienttesting.Action) (bool, runtime.Object, error) { return true, nil, down })
 		streams, _, _, errOut := genericiooptions.NewTestIOStreams()
-		o := NewRunOptions(streams)
-		o.updateOptions = node.options(streams)
-		o.Container = &corev1.Container{Name: "w", Image: "image"}
+		o := newRunOptions(node, streams)
 		start := time.Now()
 		if err := o.Run(t.Context()); !errors.Is(err, down) {
 			t.Errorf("got error %v, want %v", err, down)
@@ -93,34 +138,18 @@ func TestRunWhenAllUpdatesFail(t *testing.T) {
 	})
 }
 
-// TestRunWithBlockedReader validates that the command keeps reading logs, and can be interrupted,
-// while writes to stdout block.
+// TestRunWithBlockedReader validates that the command can be interrupted while writes to stdout
+// block.
 func TestRunWithBlockedReader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node := newFakeNode(t, newPod("main"), running)
-		start := time.Now()
-		node.PrependReactor("get", "pods", func(action clienttesting.Action) (bool, runtime.Object, error) {
-			line := time.Now().Format(time.RFC3339Nano) + " " + time.Since(start).String() + "\n"
-			return action.GetSubresource() == "log", &runtime.Unknown{Raw: []byte(line)}, nil
-		})
 		reader, writer := io.Pipe()
 		defer reader.Close() //nolint:errcheck
-		o := NewRunOptions(genericiooptions.IOStreams{Out: writer, ErrOut: io.Discard})
-		o.updateOptions = node.options(o.IOStreams)
-		o.Container = &corev1.Container{Name: "w", Image: "image"}
-		ctx, interrupt := context.WithCancel(t.Context())
-		go o.Run(ctx) //nolint:errcheck
-
-		time.Sleep(10 * time.Second)
-		const want = "1s\n2s\n3s\n"
-		got := make([]byte, len(want))
-		if _, err := io.ReadFull(reader, got); err != nil || string(got) != want {
-			t.Errorf("got output %q and error %v, want %q", got, err, want)
-		}
-		interrupt()
-		synctest.Wait()
-		if got := node.containers(); !slices.Equal(got, []string{"main"}) {
-			t.Errorf("the pod has containers %v", got)
+		ctx, interrupt := context.WithTimeout(t.Context(), 5*time.Second)
+		defer interrupt()
+		err := newRunOptions(node, genericiooptions.IOStreams{Out: writer, ErrOut: io.Discard}).Run(ctx)
+		if got := node.containers(); err == nil || !slices.Equal(got, []string{"main"}) {
+			t.Errorf("got error %v, and the pod has containers %v", err, got)
 		}
 	})
 }
@@ -143,26 +172,26 @@ func TestRun(t *testing.T) {
 		"container exits before it is reported as running": {statuses: []corev1.ContainerStatus{exited(7)}, wantExitCode: 7, wantOutput: "hello\n"},
 		"container is not removed with --rm=false":         {statuses: []corev1.ContainerStatus{exited(0)}, keep: true, wantOutput: "hello\n", wantContainers: []string{"main", "w"}},
 		"image does not exist":                             {statuses: []corev1.ContainerStatus{failing("ErrImagePull", "manifest unknown")}, wantError: `container "w" failed: ErrImagePull: manifest unknown`},
+		"command does not exist":                           {statuses: []corev1.ContainerStatus{failing("RunContainerError", `exec: "x": executable file not found in $PATH`)}, wantExitCode: 127},
+		"command is not executable":                        {statuses: []corev1.ContainerStatus{failing("RunContainerError", `exec: "/x": permission denied`)}, wantExitCode: 126},
 		"container is never allocated": {
 			statuses: []corev1.ContainerStatus{unallocated}, wantError: `timed out after 10s while waiting for container "w": Unallocated`,
 			wantProgress: "waiting for container w: Unallocated\n",
 		},
 		"interrupted while the container is waiting":   {statuses: []corev1.ContainerStatus{unallocated}, interruptAfter: 1500 * time.Millisecond, wantError: "canceled"},
 		"interrupted while the container is running":   {statuses: []corev1.ContainerStatus{running}, interruptAfter: 3 * time.Second, wantError: "canceled", wantOutput: "hello\n"},
-		"stdout closed while the container is running": {statuses: []corev1.ContainerStatus{running}, interruptAfter: time.Minute, out: closedPipe{}, wantError: "failed to write output: broken pipe"},
-		"stdout closed after the container exits":      {statuses: []corev1.ContainerStatus{exited(0)}, out: closedPipe{}, wantError: "failed to write output: broken pipe"},
+		"stdout closed while the container is running": {statuses: []corev1.ContainerStatus{running}, interruptAfter: time.Minute, out: closedPipe{}, wantError: "broken pipe"},
+		"stdout closed after the container exits":      {statuses: []corev1.ContainerStatus{exited(0)}, out: closedPipe{}, wantError: "broken pipe"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				node := newFakeNode(t, newPod("main"), tc.statuses...)
-				node.logs("2026-01-01T00:00:00.000000001Z hello\n")
+				node.logs("hello\n")
 				streams, _, out, errOut := genericiooptions.NewTestIOStreams()
 				if tc.out != nil {
 					streams.Out = tc.out
 				}
-				o := NewRunOptions(streams)
-				o.updateOptions = node.options(streams)
-				o.Container = &corev1.Container{Name: "w", Image: "image"}
+				o := newRunOptions(node, streams)
 				o.Remove = !tc.keep
 
 				ctx, cancel := context.WithCancel(t.Context())
@@ -226,10 +255,10 @@ func TestRunPassesStdin(t *testing.T) {
 	}{
 		"container reads stdin":              {statuses: []corev1.ContainerStatus{running, exited(0)}, wantStdin: "input"},
 		"container exits before attach":      {statuses: []corev1.ContainerStatus{running, exited(0)}, attachErr: errors.New("not running")},
-		"attach forbidden":                   {statuses: []corev1.ContainerStatus{running}, attachErr: errors.New("forbidden"), wantError: "failed to forward stdin: forbidden"},
+		"attach forbidden":                   {statuses: []corev1.ContainerStatus{running}, attachErr: errors.New("forbidden"), wantError: "failed to attach to the container: forbidden"},
 		"TTY, container reads stdin":         {tty: true, statuses: []corev1.ContainerStatus{running, exited(0)}, wantStdin: "input"},
 		"TTY, container exits before attach": {tty: true, statuses: []corev1.ContainerStatus{running, exited(0)}, attachErr: errors.New("not running")},
-		"TTY, attach forbidden":              {tty: true, statuses: []corev1.ContainerStatus{running}, attachErr: errors.New("forbidden"), wantError: "failed to attach the terminal: forbidden"},
+		"TTY, attach forbidden":              {tty: true, statuses: []corev1.ContainerStatus{running}, attachErr: errors.New("forbidden"), wantError: "failed to attach to the container: forbidden"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -237,8 +266,7 @@ func TestRunPassesStdin(t *testing.T) {
 				streams, in, _, _ := genericiooptions.NewTestIOStreams()
 				in.WriteString("input")
 				attach := &fakeAttach{tty: tc.tty, err: tc.attachErr}
-				o := NewRunOptions(streams)
-				o.updateOptions = node.options(streams)
+				o := newRunOptions(node, streams)
 				o.Attach = attach
 				o.Config = &restclient.Config{Host: "http://localhost", APIPath: "/api", ContentConfig: restclient.ContentConfig{
 					GroupVersion: &corev1.SchemeGroupVersion, NegotiatedSerializer: scheme.Codecs,

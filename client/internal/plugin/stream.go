@@ -19,112 +19,103 @@ package plugin
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
+	"io"
+	"net/url"
+	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
+	restclient "k8s.io/client-go/rest"
+	"k8s.io/client-go/tools/remotecommand"
 	"k8s.io/kubectl/pkg/cmd/attach"
 	"k8s.io/kubectl/pkg/cmd/exec"
 	"k8s.io/kubectl/pkg/util/interrupt"
 
-	"dynamic-containers/client/dynamiccontainers"
+	"dynamic-containers/client/internal/stdio"
 )
 
-// exitReportDelay is how long to wait for the pod status to report an exit after the container's
-// streams have closed.
+// exitReportDelay is how long to wait for the pod status to report an exit after attaching failed.
 const exitReportDelay = 5 * time.Second
 
-// stream connects the container to the command's streams until the container exits, and returns the
-// last observed version of the pod.
-//
-// The output comes from the logs, because attaching would miss any output that was written before
-// the connection is established. Only a TTY session receives its output through attach.
-func (o *RunOptions) stream(ctx context.Context, pod *corev1.Pod) (*corev1.Pod, error) {
+// streamer connects a running container to the command's streams, and returns after the end of its
+// output. exited is closed when the pod status reports the exit.
+type streamer func(ctx context.Context, name string, exited <-chan struct{}) error
+
+// streamExactly is the streamer for a held container.
+func (o *RunOptions) streamExactly(ctx context.Context, name string, _ <-chan struct{}) error {
+	streams := o.IOStreams
+	if !o.Stdin {
+		streams.In = strings.NewReader("")
+	}
+	return o.attach(ctx, name, streams, heldAttach{ctx})
+}
+
+// heldAttach implements attach.RemoteAttach for a held container.
+type heldAttach struct {
+	ctx context.Context
+}
+
+func (a heldAttach) Attach(url *url.URL, config *restclient.Config, stdin io.Reader, stdout, stderr io.Writer, tty bool, sizes remotecommand.TerminalSizeQueue) error {
+	return stdio.Stream(a.ctx, config, url, remotecommand.StreamOptions{Stdin: stdin, Stdout: stdout, Stderr: stderr, Tty: tty, TerminalSizeQueue: sizes})
+}
+
+// streamLogs is the streamer for a container that is not held. The output comes from the logs,
+// because attaching would miss its beginning. Only a terminal receives its output through attach.
+func (o *RunOptions) streamLogs(ctx context.Context, name string, exited <-chan struct{}) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	logs := &containerLogs{IOStreams: o.IOStreams, pods: o.Client.Pods.Pods(pod.Namespace), pod: pod.Name, container: o.Container.Name}
-	output := &spool{IOStreams: o.IOStreams, canceled: ctx.Done(), cancel: cancel}
-	logs.Out = output
-
-	if o.TTY {
-		logs.printRemaining(ctx)
-		output.flush()
-		attachErr := o.attachTerminal(ctx, pod)
-		exited, err := o.waitForExit(ctx, pod)
-		switch stillRunning := ctx.Err() == nil && errors.Is(err, context.DeadlineExceeded); {
-		case stillRunning && attachErr != nil:
-			// Fail, because the container could otherwise wait for input forever.
-			return exited, fmt.Errorf("failed to attach the terminal: %w", attachErr)
-		case stillRunning:
-			// The user detached, and the container is still running. Print only its new output.
-			logs.skip(ctx)
-		case attachErr == nil:
-			return exited, err
+	// A container that has exited cannot be attached. Any other container could wait for input forever.
+	failUnlessExited := func(err error) {
+		select {
+		case <-exited:
+		case <-ctx.Done():
+		case <-time.After(exitReportDelay):
+			cancel(fmt.Errorf("failed to attach to the container: %w", err))
 		}
-		// If the container exited before the terminal was attached, its output is in the logs.
+	}
+	if o.TTY {
+		o.warn("if you don't see a command prompt, try pressing enter")
+		err := o.attach(ctx, name, o.IOStreams, o.Attach)
+		if err == nil {
+			return nil
+		}
+		failUnlessExited(err)
 	} else if o.Stdin {
-		go o.passStdin(ctx, cancel, pod)
+		go func() {
+			if err := o.attach(ctx, name, genericiooptions.IOStreams{In: o.In}, o.Attach); err != nil {
+				failUnlessExited(err)
+			}
+		}()
 	}
 
-	// The log stream closes with a delay, so use the pod status to detect the exit.
-	following, stop := context.WithCancel(ctx)
-	defer stop()
-	followed := make(chan struct{})
-	go func() {
-		defer close(followed)
-		logs.follow(following)
-	}()
-	exited, err := o.Client.Wait(ctx, pod, o.Container.Name, dynamiccontainers.Exited)
+	logs, err := o.Client.Pods.Pods(o.Pod.Namespace).GetLogs(o.Pod.Name, &corev1.PodLogOptions{Container: name, Follow: true}).Stream(ctx)
 	if err == nil {
-		logs.catchUp(ctx)
+		defer logs.Close() //nolint:errcheck
+		_, err = io.Copy(o.Out, logs)
 	}
-	stop()
-	<-followed
-	if err == nil {
-		logs.printRemaining(ctx)
+	if err != nil {
+		return cmp.Or(context.Cause(ctx), fmt.Errorf("failed to copy the logs of container %s: %w", name, err))
 	}
-	output.flush()
-	return exited, cmp.Or(err, context.Cause(ctx))
-}
-
-// waitForExit waits up to exitReportDelay for the pod status to report that the container exited.
-func (o *RunOptions) waitForExit(ctx context.Context, pod *corev1.Pod) (*corev1.Pod, error) {
-	ctx, cancel := context.WithTimeout(ctx, exitReportDelay)
-	defer cancel()
-	return o.Client.Wait(ctx, pod, o.Container.Name, dynamiccontainers.Exited)
-}
-
-// passStdin forwards the command's standard input to the container. If forwarding fails while the
-// container is running, passStdin cancels the command, because the container could otherwise wait
-// for input forever.
-func (o *RunOptions) passStdin(ctx context.Context, cancel context.CancelCauseFunc, pod *corev1.Pod) {
-	err := o.attach(ctx, pod, genericiooptions.IOStreams{In: o.In})
-	if err == nil {
-		return
-	}
-	if _, exitErr := o.waitForExit(ctx, pod); errors.Is(exitErr, context.DeadlineExceeded) {
-		cancel(fmt.Errorf("failed to forward stdin: %w", err))
+	select {
+	case <-exited:
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
 	}
 }
 
-// attachTerminal attaches the terminal until the container exits or the user detaches.
-func (o *RunOptions) attachTerminal(ctx context.Context, pod *corev1.Pod) error {
-	if !o.Quiet {
-		fmt.Fprintln(o.ErrOut, "If you don't see a command prompt, try pressing enter.") //nolint:errcheck
-	}
-	return o.attach(ctx, pod, o.IOStreams)
-}
-
-// attach attaches the streams until the container exits or the context is done.
-func (o *RunOptions) attach(ctx context.Context, pod *corev1.Pod, streams genericiooptions.IOStreams) error {
+// attach attaches the streams until the container closes them or the context is done.
+func (o *RunOptions) attach(ctx context.Context, name string, streams genericiooptions.IOStreams, remote attach.RemoteAttach) error {
+	pod := o.Pod.DeepCopy()
+	pod.Spec.Containers = []corev1.Container{{Name: name, Stdin: true, TTY: o.TTY}}
 	options := &attach.AttachOptions{
 		StreamOptions: exec.StreamOptions{
 			IOStreams:     streams,
 			Namespace:     pod.Namespace,
 			PodName:       pod.Name,
-			ContainerName: o.Container.Name,
+			ContainerName: name,
 			Stdin:         true,
 			TTY:           o.TTY,
 			Quiet:         true,
@@ -134,15 +125,46 @@ func (o *RunOptions) attach(ctx context.Context, pod *corev1.Pod, streams generi
 		DisableStderr: streams.ErrOut == nil,
 		Pod:           pod,
 		Config:        o.Config,
-		Attach:        o.Attach,
+		Attach:        remote,
 		AttachFunc:    attach.DefaultAttachFunc,
 	}
+	return untilDone(ctx, options.Run)
+}
+
+// untilDone calls f, but returns early if the context is done. A read or write of a standard stream
+// cannot be canceled.
+func untilDone(ctx context.Context, f func() error) error {
 	done := make(chan error, 1)
-	go func() { done <- options.Run() }()
+	go func() { done <- f() }()
 	select {
 	case err := <-done:
 		return err
 	case <-ctx.Done():
 		return context.Cause(ctx)
+	}
+}
+
+// stream runs the streamer, and returns the pod after the container has exited and its output is
+// complete.
+func (o *RunOptions) stream(ctx context.Context, pod *corev1.Pod, added *corev1.Container, stream streamer) (*corev1.Pod, error) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	exited := make(chan struct{})
+	go func() {
+		var err error
+		if pod, err = o.Client.Wait(ctx, pod, added.Name, exitedUnchanged(added)); err != nil {
+			cancel(err)
+			return
+		}
+		close(exited)
+	}()
+	if err := untilDone(ctx, func() error { return stream(ctx, added.Name, exited) }); err != nil {
+		return nil, cmp.Or(context.Cause(ctx), err)
+	}
+	select {
+	case <-exited:
+		return pod, nil
+	case <-ctx.Done():
+		return nil, context.Cause(ctx)
 	}
 }

@@ -18,6 +18,7 @@ package plugin
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strconv"
 	"time"
@@ -30,6 +31,7 @@ import (
 	cmdutil "k8s.io/kubectl/pkg/cmd/util"
 	"k8s.io/kubectl/pkg/util/i18n"
 	"k8s.io/kubectl/pkg/util/templates"
+	"k8s.io/utils/ptr"
 
 	"dynamic-containers/client/dynamiccontainers"
 )
@@ -47,6 +49,10 @@ var (
 		is still in use, the kubelet restarts it according to its restart policy. If the new container does not become ready in
 		time, the command rolls back to a copy of the old container. The copy has a generated name, because the old name cannot
 		be reused immediately.
+
+		The old container can answer the probes of the new container. If the container has a readiness or liveness probe,
+		the command therefore waits until the old container has terminated and the probe had time to fail. If the new
+		container does not stay ready, the command rolls back to a copy of the old container.
 
 		If the old container has an HTTP, TCP or gRPC probe, you must use --in-place. The containers in a pod share their
 		ports, so the old container would answer the probes of the new container.
@@ -133,10 +139,10 @@ func (o *SwapOptions) Validate() error {
 	return nil
 }
 
-// checkRollback uses dry runs to verify that an in-place swap can be rolled back. An admission
-// policy that is newer than the old container might deny a copy of that container.
+// checkRollback uses dry runs to verify that the old container can be restored, if that might be
+// necessary. An admission policy that is newer than the old container might deny a copy of it.
 func (o *SwapOptions) checkRollback(ctx context.Context) error {
-	if !o.InPlace || o.DryRunStrategy == cmdutil.DryRunClient {
+	if !o.InPlace && probeWindow(o.Pod, o.New) == 0 || o.DryRunStrategy == cmdutil.DryRunClient {
 		return nil
 	}
 	dryRun := o.Client
@@ -145,7 +151,7 @@ func (o *SwapOptions) checkRollback(ctx context.Context) error {
 		return withHint(err, o.Pod)
 	}
 	if _, err := dryRun.Replace(ctx, o.Pod, []string{o.Old.Name}, *o.copyOfOld()); err != nil {
-		return fmt.Errorf("container %s could not be restored if %s fails: %w\nThe pod was not updated. Omit --in-place, or remove the old container and add the new container separately", o.Old.Name, o.New.Name, err)
+		return fmt.Errorf("container %s could not be restored if %s fails: %w\nThe pod was not updated. Add the new container and remove the old container separately", o.Old.Name, o.New.Name, err)
 	}
 	return nil
 }
@@ -193,13 +199,13 @@ func (o *SwapOptions) Run(ctx context.Context) error {
 	pod, err := o.replace(context.WithoutCancel(ctx), removed, *o.New)
 	if err != nil {
 		if o.DryRunStrategy == cmdutil.DryRunNone && o.mayHaveAdded(o.New.Name, err) {
-			return o.rollBack(ctx, err)
+			return o.rollBack(ctx, err, o.InPlace)
 		}
 		return err
 	}
 	if o.DryRunStrategy == cmdutil.DryRunNone {
 		if pod, err = o.wait(ctx, pod, o.New.Name, o.ready); err != nil {
-			return o.rollBack(ctx, err)
+			return o.rollBack(ctx, err, o.InPlace)
 		}
 	}
 	if len(removed) == 0 {
@@ -207,7 +213,79 @@ func (o *SwapOptions) Run(ctx context.Context) error {
 			return err
 		}
 	}
+	if o.DryRunStrategy == cmdutil.DryRunNone {
+		if pod, err = o.verify(ctx, pod); err != nil {
+			return o.rollBack(ctx, err, true)
+		}
+	}
 	return o.print(pod, "container %s replaced by %s", o.Old.Name, o.New.Name)
+}
+
+// verify checks that the new container stays ready without the old container, which may have
+// answered its probes so far.
+func (o *SwapOptions) verify(ctx context.Context, pod *corev1.Pod) (*corev1.Pod, error) {
+	window := probeWindow(pod, o.New)
+	if window == 0 {
+		return pod, nil
+	}
+	restarts := ptr.Deref(dynamiccontainers.FindStatus(pod, o.New.Name), corev1.ContainerStatus{}).RestartCount
+	staysReady := func(pod *corev1.Pod, _ string) (bool, error) {
+		if status := dynamiccontainers.FindStatus(pod, o.New.Name); status == nil || !status.Ready || status.RestartCount != restarts {
+			return false, &dynamiccontainers.Failure{Container: o.New.Name, Explanation: "it did not stay ready without container " + o.Old.Name}
+		}
+		return false, nil
+	}
+	fmt.Fprintf(o.ErrOut, "verifying that container %s stays ready until %v after %s has terminated\n", o.New.Name, window, o.Old.Name) //nolint:errcheck
+
+	terminating := o.updateOptions
+	if terminating.Timeout > 0 {
+		terminating.Timeout += gracePeriod(pod)
+	}
+	pod, err := terminating.wait(ctx, pod, o.Old.Name, func(pod *corev1.Pod, name string) (bool, error) {
+		if _, err := staysReady(pod, name); err != nil {
+			return false, err
+		}
+		return dynamiccontainers.Removed(pod, name)
+	})
+	if err != nil {
+		return nil, err
+	}
+	elapsed := errors.New("the verification period has elapsed")
+	windowCtx, cancel := context.WithTimeoutCause(ctx, window, elapsed)
+	defer cancel()
+	if _, err := o.Client.Wait(windowCtx, pod, o.New.Name, staysReady); !errors.Is(err, elapsed) {
+		return nil, err
+	}
+	// The watch may have been disconnected.
+	if err := cleanUp(ctx, func(ctx context.Context) (err error) {
+		pod, err = o.Client.Pods.Pods(o.Pod.Namespace).Get(ctx, o.Pod.Name, metav1.GetOptions{})
+		return err
+	}); err != nil {
+		return nil, err
+	}
+	_, err = staysReady(pod, o.New.Name)
+	return pod, err
+}
+
+// probeWindow returns the longest time until the pod status shows that a container fails its
+// probes, or zero if it has neither a readiness nor a liveness probe.
+func probeWindow(pod *corev1.Pod, container *corev1.Container) time.Duration {
+	const statusDelay = 2 * time.Second
+	toFail := func(probe *corev1.Probe) time.Duration {
+		return time.Duration(probe.FailureThreshold*max(probe.PeriodSeconds, probe.TimeoutSeconds)+probe.TimeoutSeconds)*time.Second + statusDelay
+	}
+	switch liveness := container.LivenessProbe; {
+	case container.ReadinessProbe != nil:
+		return toFail(container.ReadinessProbe)
+	case liveness != nil:
+		// The container stays ready until the kubelet has stopped it.
+		return time.Duration(liveness.InitialDelaySeconds)*time.Second + toFail(liveness) + gracePeriod(pod)
+	}
+	return 0
+}
+
+func gracePeriod(pod *corev1.Pod) time.Duration {
+	return time.Duration(ptr.Deref(pod.Spec.TerminationGracePeriodSeconds, 0)) * time.Second
 }
 
 // removeOld removes the old container and moves the new container to its position. The position
@@ -234,10 +312,9 @@ func (o *SwapOptions) removeOld(ctx context.Context) (pod *corev1.Pod, err error
 		return nil, fmt.Errorf("container %s is ready, but another client removed or replaced %s\nTo check the containers, run: kubectl dynamic list %s -n %s",
 			o.New.Name, o.Old.Name, o.Pod.Name, o.Pod.Namespace)
 	case allRejected && getErr == nil:
-		return nil, o.rollBack(ctx, err)
+		return nil, o.rollBack(ctx, err, false)
 	}
-	return nil, fmt.Errorf("container %s is ready, but %s may still be in the pod: %w\nTo remove it, run: kubectl dynamic remove %s %s -n %s",
-		o.New.Name, o.Old.Name, err, o.Pod.Name, o.Old.Name, o.Pod.Namespace)
+	return nil, fmt.Errorf("container %s is ready, but %s may still be in the pod: %w%s", o.New.Name, o.Old.Name, err, removalAdvice(err, o.Pod, o.Old.Name))
 }
 
 // hasContainer returns true if the pod spec has a regular container with the given name.
@@ -257,9 +334,9 @@ func (o *SwapOptions) ready(pod *corev1.Pod, name string) (bool, error) {
 	return false, err
 }
 
-// rollBack removes the new container and, after an in-place swap, adds a copy of the old container.
-// It returns an error that wraps cause and describes the result.
-func (o *SwapOptions) rollBack(ctx context.Context, cause error) error {
+// rollBack removes the new container and, if this command has removed the old container, adds a
+// copy of it. It returns an error that wraps cause and describes the result.
+func (o *SwapOptions) rollBack(ctx context.Context, cause error, removedOld bool) error {
 	oldCopy := o.copyOfOld()
 	var pod *corev1.Pod
 	err := cleanUp(ctx, func(ctx context.Context) (err error) {
@@ -268,7 +345,7 @@ func (o *SwapOptions) rollBack(ctx context.Context, cause error) error {
 			return err
 		}
 		var restored []corev1.Container
-		if o.InPlace && !hasContainer(pod, o.Old.Name) {
+		if removedOld && !hasContainer(pod, o.Old.Name) {
 			restored = append(restored, *oldCopy)
 		}
 		pod, err = o.Client.Replace(ctx, o.Pod, []string{o.New.Name}, restored...)

@@ -1,0 +1,82 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package e2e
+
+import (
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+
+	v1 "k8s.io/api/core/v1"
+
+	"dynamic-containers/client/dynamiccontainers"
+)
+
+// BenchmarkRoundTrip reports the median time that each way to run "sleep 0.3" needs on top of the
+// command's 300 ms. hack/bench.sh runs it.
+func BenchmarkRoundTrip(b *testing.B) {
+	f := newFixture(b)
+	pod, client := f.start(newPod("main")), dynamiccontainers.Client{Pods: f.client.CoreV1()}
+	command := func(binary string, args ...string) func() {
+		return func() {
+			if output, err := f.command(binary, append(args, "--", "sleep", "0.3")...).CombinedOutput(); err != nil {
+				b.Fatalf("%s: %v\n%s", binary, err, output)
+			}
+		}
+	}
+	methods := map[string]func(){
+		"kubectl-exec": command("kubectl", "exec", pod.Name, "--container=main"),
+		"plugin":       command("kubectl-dynamic", "run", pod.Name, imageFlag, "--streams=exact"),
+		// kubectl starts first, and then executes the plugin.
+		"kubectl-dynamic-run": func() {
+			run := f.command("kubectl-dynamic", "run", pod.Name, imageFlag, "--streams=exact", "--", "sleep", "0.3")
+			run.Path, run.Args = filepath.Join(os.Getenv("GO_OUT"), "kubectl"), append([]string{"kubectl", "dynamic"}, run.Args[1:]...)
+			run.Env = append(run.Env, "PATH="+os.Getenv("GO_OUT"))
+			f.must(run.Run())
+		},
+		"new-pod": func() {
+			command("kubectl", "run", dynamiccontainers.GenerateName(pod, "new-"), imageFlag, "--rm", "--attach", "--restart=Never")()
+		},
+		"go-client": func() {
+			name := dynamiccontainers.GenerateName(pod, "w-")
+			added, err := client.Add(b.Context(), pod, v1.Container{Name: name, Image: busybox, Command: []string{"sleep", "0.3"}, RestartPolicy: new(v1.ContainerRestartPolicyNever)})
+			f.must(err)
+			_, err = client.Wait(b.Context(), added, name, dynamiccontainers.Exited)
+			f.must(err)
+			_, err = client.Remove(b.Context(), pod, name)
+			f.must(err)
+		},
+	}
+	// Interleave the methods, so that a change in the speed of the machine affects them equally.
+	overheads := map[string][]time.Duration{}
+	for b.Loop() {
+		for name, run := range methods {
+			time.Sleep(250*time.Millisecond + rand.N(500*time.Millisecond))
+			start := time.Now()
+			run()
+			overheads[name] = append(overheads[name], time.Since(start)-300*time.Millisecond)
+		}
+	}
+	b.ReportMetric(0, "ns/op")
+	for name, values := range overheads {
+		slices.Sort(values)
+		b.ReportMetric(values[len(values)/2].Seconds()*1000, "ms/"+name)
+	}
+}

@@ -1,0 +1,189 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package e2e
+
+import (
+	"bufio"
+	"bytes"
+	"crypto/rand"
+	"crypto/sha256"
+	"fmt"
+	"io"
+	"strings"
+	"testing"
+	"time"
+
+	v1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+
+	"dynamic-containers/client/dynamiccontainers"
+)
+
+// slowWriter blocks once, at the end of the output, for longer than any timeout of the runtime.
+type slowWriter struct {
+	io.Writer
+	remaining int
+}
+
+func (w *slowWriter) Write(data []byte) (int, error) {
+	if w.remaining -= len(data); w.remaining < 0 && w.remaining+len(data) >= 0 {
+		time.Sleep(12 * time.Second)
+	}
+	return w.Writer.Write(data)
+}
+
+func TestRunStreamsLargeOutputExactly(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	pod := f.start(newPod("main"))
+	size, runs := int64(100e6), 10
+	if testing.Short() {
+		size, runs = 12e6, 1
+	}
+	for run := range runs {
+		// The command copies its input to stdout, and writes a transformed copy to stderr.
+		command := f.command("kubectl-dynamic", "run", pod.Name, "-i", imageFlag, "--", "sh", "-c", "mkfifo /tmp/copy; tr a b </tmp/copy >&2 & tee /tmp/copy; wait")
+		wantOut, wantErrOut, out, errOut := sha256.New(), sha256.New(), sha256.New(), sha256.New()
+		command.Stdin = io.TeeReader(io.LimitReader(rand.Reader, size), io.MultiWriter(wantOut, replacingWriter{wantErrOut}))
+		command.Stdout, command.Stderr = out, errOut
+		if run == 0 {
+			command.Stdout = &slowWriter{out, int(size) - 200e3}
+		}
+		if err := command.Run(); err != nil || !bytes.Equal(out.Sum(nil), wantOut.Sum(nil)) || !bytes.Equal(errOut.Sum(nil), wantErrOut.Sum(nil)) {
+			t.Errorf("run %d: got error %v and checksums %x and %x, want %x and %x", run, err, out.Sum(nil), errOut.Sum(nil), wantOut.Sum(nil), wantErrOut.Sum(nil))
+		}
+	}
+}
+
+type replacingWriter struct{ io.Writer }
+
+func (w replacingWriter) Write(data []byte) (int, error) {
+	return w.Writer.Write(bytes.ReplaceAll(data, []byte("a"), []byte("b")))
+}
+
+// startRun runs a container named w that exits with 0 on SIGTERM or after the given time. It
+// returns after the command has started.
+func (f *fixture) startRun(pod *v1.Pod, seconds int) (wait func() (exitCode int, stderr string), kill func() error) {
+	f.t.Helper()
+	command := f.command("kubectl-dynamic", "run", pod.Name, "w", imageFlag, "--", "sh", "-c", fmt.Sprintf("trap 'exit 0' TERM; echo started; sleep %d & wait", seconds))
+	var stderr bytes.Buffer
+	command.Stderr = &stderr
+	stdout, err := command.StdoutPipe()
+	f.must(err)
+	f.must(command.Start())
+	_, err = bufio.NewReader(stdout).ReadString('\n')
+	f.must(err)
+	return func() (int, string) {
+		_ = command.Wait()
+		return command.ProcessState.ExitCode(), stderr.String()
+	}, command.Process.Kill
+}
+
+func TestRunIsStoppedFromOutside(t *testing.T) {
+	t.Parallel()
+	patch := func(patch string, subresources ...string) func(*fixture, *v1.Pod) error {
+		return func(f *fixture, pod *v1.Pod) error {
+			_, err := f.pods.Patch(f.t.Context(), pod.Name, types.StrategicMergePatchType, []byte(patch), metav1.PatchOptions{}, subresources...)
+			return err
+		}
+	}
+	for name, stop := range map[string]func(*fixture, *v1.Pod) error{
+		"deadline":     patch(`{"spec":{"activeDeadlineSeconds":1}}`),
+		"image update": patch(`{"spec":{"containers":[{"name":"w","image":"` + pause + `"}]}}`),
+		"removal":      patch(`{"spec":{"containers":[{"name":"w","$patch":"delete"}]}}`, "dynamic"),
+		"deletion": func(f *fixture, pod *v1.Pod) error {
+			return f.pods.Delete(f.t.Context(), pod.Name, metav1.DeleteOptions{})
+		},
+		"eviction": func(f *fixture, pod *v1.Pod) error {
+			return f.pods.EvictV1(f.t.Context(), &policyv1.Eviction{ObjectMeta: metav1.ObjectMeta{Name: pod.Name}})
+		},
+		"storage limit": func(f *fixture, pod *v1.Pod) error {
+			return f.command("kubectl", "exec", pod.Name, "--container=main", "--", "sh", "-c", "head -c 3000000 /dev/zero >/proc/1/fd/1").Run()
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			f, pod := newFixture(t), newPod("main")
+			pod.Spec.Containers[0].Resources.Limits = v1.ResourceList{v1.ResourceEphemeralStorage: resource.MustParse("2Mi")}
+			pod = f.start(pod)
+			wait, _ := f.startRun(pod, 3600)
+			f.must(stop(f, pod))
+			if exitCode, stderr := wait(); exitCode != 125 || strings.Contains(stderr, "kubectl dynamic remove") {
+				t.Errorf("got exit code %d, want 125 and no advice to remove the container:\n%s", exitCode, stderr)
+			}
+		})
+	}
+}
+
+func TestKilledRunExpires(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	pruned, reused := f.start(newPod("main")), f.start(newPod("main"))
+	for _, pod := range []*v1.Pod{reused, pruned} {
+		wait, kill := f.startRun(pod, 1)
+		f.must(kill())
+		wait()
+		f.waitFor(pod, "w", dynamiccontainers.Exited)
+	}
+	f.eventually("prune to remove the container", func() bool {
+		stdout, stderr, exitCode := f.plugin("", "prune", pruned.Name)
+		if exitCode != 0 {
+			t.Fatal(stderr)
+		}
+		time.Sleep(time.Second)
+		return strings.Contains(stdout, "expired containers removed: w")
+	})
+	if _, stderr, exitCode := f.plugin("", "run", reused.Name, imageFlag, "--", "true"); exitCode != 0 {
+		t.Fatal(stderr)
+	}
+	for _, pod := range []*v1.Pod{reused, pruned} {
+		f.expectContainers(pod, "main")
+		f.eventually("a ready pod without expiries", func() bool { pod = f.get(pod); return isReady(pod) && len(pod.Annotations) == 0 })
+	}
+}
+
+// The old container answers the readiness probe of the new container until it has terminated.
+func TestSwapVerifiesWithoutOldContainer(t *testing.T) {
+	t.Parallel()
+	serve := []string{"sh", "-c", "trap 'exit 0' TERM; echo ok >/tmp/index.html; while :; do httpd -f -p 8080 -h /tmp & wait; sleep 0.1; done"}
+	for name, tc := range map[string]struct {
+		args     []string
+		wantName string
+	}{
+		"working container": {nil, "new"},
+		"broken container":  {[]string{"--", "sleep", "3600"}, "old-"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			f, pod := newFixture(t), newPod("old")
+			probe := []string{"wget", "-qO-", "127.0.0.1:8080"}
+			pod.Spec.Containers[0].Command = serve
+			pod.Spec.Containers[0].ReadinessProbe = &v1.Probe{PeriodSeconds: 2, TimeoutSeconds: 2, FailureThreshold: 4, ProbeHandler: v1.ProbeHandler{Exec: &v1.ExecAction{Command: probe}}}
+			pod = f.start(pod)
+			_, stderr, exitCode := f.plugin("", append([]string{"swap", pod.Name, "old", "new"}, tc.args...)...)
+			if names := containerNames(f.get(pod)); (exitCode == 0) != (tc.wantName == "new") || len(names) != 1 || !strings.HasPrefix(names[0], tc.wantName) {
+				t.Fatalf("got exit code %d and containers %v, want %s:\n%s", exitCode, names, tc.wantName, stderr)
+			}
+			f.eventually("the server", func() bool {
+				return f.command("kubectl", append([]string{"exec", pod.Name, "--"}, probe...)...).Run() == nil
+			})
+		})
+	}
+}

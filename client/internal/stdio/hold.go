@@ -1,0 +1,146 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+// Package stdio connects to the standard streams of an added container without losing or changing a
+// byte.
+//
+// An attached client receives only the output from after it connected. Hold therefore makes a shell
+// in the container wait, and Stream lets that shell execute the command:
+//
+//  1. Stream sends empty lines until the shell's answer, ACK, has arrived on each output stream.
+//  2. Stream sends a line that is not empty.
+//  3. The shell writes STX to each output stream, and replaces itself with the command.
+package stdio
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	v1 "k8s.io/api/core/v1"
+)
+
+// Shell is the program that the image of a held container must have.
+const Shell = "/bin/sh"
+
+const (
+	ack = 0o006
+	stx = 0o002
+	// pingPeriod is how often an unanswered empty line is repeated.
+	pingPeriod = 100 * time.Millisecond
+)
+
+var shellVariable = regexp.MustCompile(`^[A-Za-z_]\w*$`)
+
+// Hold returns a copy of the container whose command does not start until Stream has connected. It
+// returns an error if the container cannot be held.
+func Hold(container *v1.Container) (*v1.Container, error) {
+	if len(container.Command) == 0 {
+		return nil, errors.New("no command was specified")
+	}
+	for _, env := range container.Env {
+		if !shellVariable.MatchString(env.Name) {
+			return nil, fmt.Errorf("a shell could drop the environment variable %q", env.Name)
+		}
+	}
+	write := func(marker byte) string {
+		command := fmt.Sprintf(`printf '\%03o'`, marker)
+		if container.TTY {
+			return command
+		}
+		return command + "; " + command + " >&2"
+	}
+	// As process 1, the shell would ignore SIGTERM without the trap.
+	script := fmt.Sprintf(`trap 'exit 143' TERM; while read -r _line || exit 125; [ -z "$_line" ]; do %s; done; %s; exec "$@"`, write(ack), write(stx))
+	if !container.Stdin {
+		script += " </dev/null"
+	}
+	held := container.DeepCopy()
+	held.Command, held.Args = []string{Shell, "-c", script, "sh"}, slices.Concat(container.Command, container.Args)
+	held.Stdin, held.StdinOnce = true, true
+	return held, nil
+}
+
+// heldOutput discards a stream up to the beginning of the command's output.
+type heldOutput struct {
+	out          io.Writer
+	acknowledged chan struct{}
+	acknowledge  func()
+	hasBegun     bool
+}
+
+func newHeldOutput(out io.Writer) *heldOutput {
+	acknowledged := make(chan struct{})
+	return &heldOutput{out: out, acknowledged: acknowledged, acknowledge: sync.OnceFunc(func() { close(acknowledged) })}
+}
+
+func (o *heldOutput) Write(data []byte) (int, error) {
+	output := data
+	if !o.hasBegun {
+		if bytes.IndexByte(data, ack) >= 0 {
+			o.acknowledge()
+		}
+		_, output, o.hasBegun = bytes.Cut(data, []byte{stx})
+	}
+	if len(output) == 0 {
+		return len(data), nil
+	}
+	n, err := o.out.Write(output)
+	return len(data) - len(output) + n, err
+}
+
+// pings yields empty lines until all outputs have acknowledged one.
+type pings struct {
+	ctx     context.Context
+	outputs []*heldOutput
+	// repeat is nil until the first line.
+	repeat <-chan time.Time
+	// released is closed before the reader reports the end of the lines.
+	released chan struct{}
+}
+
+func (p *pings) Read(buffer []byte) (int, error) {
+	for p.repeat != nil && len(p.outputs) > 0 {
+		select {
+		case <-p.outputs[0].acknowledged:
+			p.outputs = p.outputs[1:]
+		case <-p.repeat:
+			p.repeat = nil
+		case <-p.ctx.Done():
+			return 0, errStreamClosed
+		}
+	}
+	if len(p.outputs) == 0 {
+		close(p.released)
+		return 0, io.EOF
+	}
+	p.repeat = time.After(pingPeriod)
+	return copy(buffer, "\n"), nil
+}
+
+// release returns the input that starts the command after all outputs are connected, and a channel
+// that is closed before the command can start.
+func release(ctx context.Context, outputs []*heldOutput) (input io.Reader, released <-chan struct{}) {
+	p := &pings{ctx: ctx, outputs: outputs, released: make(chan struct{})}
+	return io.MultiReader(p, strings.NewReader("start\n")), p.released
+}

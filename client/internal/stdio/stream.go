@@ -1,0 +1,187 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package stdio
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"time"
+
+	v1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/httpstream"
+	httpstreamspdy "k8s.io/apimachinery/pkg/util/httpstream/spdy"
+	remotecommandconsts "k8s.io/apimachinery/pkg/util/remotecommand"
+	"k8s.io/client-go/rest"
+	"k8s.io/client-go/tools/remotecommand"
+	"k8s.io/client-go/transport/spdy"
+	"k8s.io/klog/v2"
+)
+
+// releaseTimeout limits the time to connect to the shell.
+const releaseTimeout = 30 * time.Second
+
+var (
+	// ErrNotStarted is wrapped by an error of Stream if the command has not started and never will.
+	ErrNotStarted = errors.New("cannot attach to the container")
+
+	errStreamClosed = errors.New("the connection to the container was lost")
+)
+
+// Stream starts the command of a held container, and copies its streams until the command has
+// closed its output. attachURL is a URL of pods/attach. Stream returns nil only if the output is
+// complete.
+func Stream(ctx context.Context, config *rest.Config, attachURL *url.URL, options remotecommand.StreamOptions) error {
+	executor, err := newExecutor(config, attachURL)
+	if err != nil {
+		return fmt.Errorf("%w: %w", ErrNotStarted, err)
+	}
+	return stream(ctx, executor, options)
+}
+
+func stream(ctx context.Context, executor remotecommand.Executor, options remotecommand.StreamOptions) error {
+	// The executor only logs errors of the streams. The cause of this context returns them instead.
+	ctx, cancel := context.WithCancelCause(klog.NewContext(ctx, klog.Logger{}))
+	defer cancel(nil)
+
+	outputs := []*heldOutput{newHeldOutput(checkedWriter{options.Stdout, cancel})}
+	options.Stdout = outputs[0]
+	if !options.Tty {
+		outputs = append(outputs, newHeldOutput(checkedWriter{options.Stderr, cancel}))
+		options.Stderr = outputs[1]
+	}
+	input, released := release(ctx, outputs)
+	if options.Stdin != nil {
+		input = io.MultiReader(input, checkedReader{options.Stdin, cancel})
+	}
+	options.Stdin = input
+	isReleased := func() bool {
+		select {
+		case <-released:
+			return true
+		default:
+			return false
+		}
+	}
+	defer time.AfterFunc(releaseTimeout, func() {
+		if !isReleased() {
+			cancel(fmt.Errorf("%s did not respond in %v", Shell, releaseTimeout))
+		}
+	}).Stop()
+
+	err := executor.StreamWithContext(ctx, options)
+	if ctx.Err() != nil {
+		err = context.Cause(ctx)
+	}
+	switch {
+	case isReleased():
+		return err
+	case err == nil:
+		return fmt.Errorf("%w: %s exited", ErrNotStarted, Shell)
+	default:
+		return fmt.Errorf("%w: %w", ErrNotStarted, err)
+	}
+}
+
+type checkedWriter struct {
+	io.Writer
+	cancel context.CancelCauseFunc
+}
+
+func (w checkedWriter) Write(data []byte) (int, error) {
+	n, err := w.Writer.Write(data)
+	if err != nil {
+		w.cancel(fmt.Errorf("failed to write output: %w", err))
+	}
+	return n, err
+}
+
+type checkedReader struct {
+	reader io.Reader
+	cancel context.CancelCauseFunc
+}
+
+func (r checkedReader) Read(buffer []byte) (int, error) {
+	n, err := r.reader.Read(buffer)
+	if err != nil && !errors.Is(err, io.EOF) {
+		r.cancel(fmt.Errorf("failed to read input: %w", err))
+	}
+	return n, err
+}
+
+// newExecutor returns an executor that fails unless the container runtime has confirmed the end of
+// the streams. It uses SPDY, because a proxy that translates WebSockets reports a lost connection
+// to the runtime as a success.
+func newExecutor(config *rest.Config, attachURL *url.URL) (remotecommand.Executor, error) {
+	tlsConfig, err := rest.TLSConfigFor(config)
+	if err != nil {
+		return nil, err
+	}
+	// Send no pings. A ping that arrives after the server has closed its socket resets the connection,
+	// which discards the output that a slow reader has not read yet.
+	upgrader, err := httpstreamspdy.NewRoundTripperWithConfig(httpstreamspdy.RoundTripperConfig{TLS: tlsConfig, Proxier: config.Proxy})
+	if err != nil {
+		return nil, err
+	}
+	transport, err := rest.HTTPWrappersForConfig(config, upgrader)
+	if err != nil {
+		return nil, err
+	}
+	return remotecommand.NewSPDYExecutorForProtocols(transport, confirmingUpgrader{upgrader}, http.MethodPost, attachURL, remotecommandconsts.StreamProtocolV4Name)
+}
+
+type confirmingUpgrader struct {
+	spdy.Upgrader
+}
+
+func (u confirmingUpgrader) NewConnection(response *http.Response) (httpstream.Connection, error) {
+	connection, err := u.Upgrader.NewConnection(response)
+	if err != nil {
+		return nil, err
+	}
+	return confirmingConnection{connection}, nil
+}
+
+type confirmingConnection struct {
+	httpstream.Connection
+}
+
+func (c confirmingConnection) CreateStream(headers http.Header) (httpstream.Stream, error) {
+	stream, err := c.Connection.CreateStream(headers)
+	if err != nil || headers.Get(v1.StreamType) != v1.StreamTypeError {
+		return stream, err
+	}
+	return &statusStream{Stream: stream}, nil
+}
+
+// statusStream is the stream on which the runtime sends its final status. The executor would treat
+// an empty stream as a success.
+type statusStream struct {
+	httpstream.Stream
+	hasData bool
+}
+
+func (s *statusStream) Read(buffer []byte) (int, error) {
+	n, err := s.Stream.Read(buffer)
+	if s.hasData = s.hasData || n > 0; err != nil && !s.hasData {
+		return 0, errStreamClosed
+	}
+	return n, err
+}
