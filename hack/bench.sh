@@ -23,7 +23,8 @@
 #
 # Usage: hack/bench.sh [test/dynamic_perf flag...]
 #
-# Writes dynamic_perf.txt, .json (PerfData) and .svg to _output/bench/<run>.
+# Writes dynamic_perf.txt, .json (PerfData) and .svg to _output/bench/<run>. With the exit
+# scenario, also writes the round trips of a short command to round_trip.txt.
 
 set -o errexit -o nounset -o pipefail
 
@@ -94,3 +95,8 @@ mapfile -t flags < <(jq --raw-output '
 # The controlplane scenario looks up kwok in PATH.
 export PATH=${GO_OUT}:${PATH}
 run "${GO_OUT}/dynamic_perf" "${flags[@]}" --output-dir="${OUT}" "$@"
+if grep --quiet '^exit ' "${OUT}/dynamic_perf.txt"; then
+  log::step "measuring the round trip of 'sleep 0.3', excluding its 300 ms"
+  CLIENT_KUBECONFIG=$(jq --raw-output .kubeconfig <<<"${cluster}") GO_OUT=$(realpath "${GO_OUT}") \
+    run go test -C "${REPO_ROOT}/client" -vet=off -run='^$' -bench=RoundTrip -benchtime=20x ./e2e > >(tee "${OUT}/round_trip.txt")
+fi

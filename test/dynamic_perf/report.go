@@ -94,7 +94,7 @@ func (r *report) baseline(scenario string, op operation) (float64, bool) {
 		baseline, until = opStopBaseline, milestoneExited
 	}
 	res := cmp.Or(r.find(scenario, baseline), r.find("plain", baseline))
-	if res == nil {
+	if res == nil || op == opExit {
 		return 0, false
 	}
 	return milliseconds(percentile(durations(res.samples, until), 50)), true

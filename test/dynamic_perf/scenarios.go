@@ -54,6 +54,7 @@ var scenarios = []scenario{
 	{"burst", (*benchmark).burst},
 	{"claims", (*benchmark).claims},
 	{"stopping", (*benchmark).stopping},
+	{"exit", (*benchmark).exit},
 	{"churn", (*benchmark).churn},
 	{race, (*benchmark).race},
 	{controlPlane, (*benchmark).controlPlane},

@@ -34,6 +34,8 @@ const (
 	opEphemeral operation = "ephemeral"
 	opAdd       operation = "add"
 	opRemove    operation = "remove"
+	// The exit of an added container, measured from its last instruction.
+	opExit operation = "exit"
 	// The runtime baseline for a removal.
 	opStopBaseline operation = "floor of remove"
 	// Operations that do not need pods/dynamic.
@@ -61,8 +63,8 @@ const (
 	milestoneRunning milestone = "running in API"
 	// milestoneExited is the container runtime's timestamp of the container's exit.
 	milestoneExited milestone = "gone in runtime"
-	// milestoneStopReturned is when StopContainer returns. Only then does the container runtime report
-	// the container as exited.
+	// milestoneStopReturned is when StopContainer returns or the stop event arrives. Only then does
+	// the container runtime report the container as exited.
 	milestoneStopReturned milestone = "reported by runtime"
 	// milestoneTerminated is when a watch event reports the container as terminated.
 	milestoneTerminated milestone = "terminated in API"
@@ -80,6 +82,7 @@ var milestonesOf = map[operation][]milestone{
 	opAdd:          {milestoneAccepted, milestoneCreated, milestoneStarted, milestoneFirstInstruction, milestoneRunning},
 	opRemove:       {milestoneAccepted, milestoneExited, milestoneTerminated},
 	opStopBaseline: {milestoneExited, milestoneStopReturned},
+	opExit:         {milestoneStopReturned, milestoneTerminated},
 	opResize:       {milestoneAccepted, milestoneDone},
 	opImage:        {milestoneAccepted, milestoneDone},
 	opPatch:        {milestoneAccepted, milestoneRunning},
