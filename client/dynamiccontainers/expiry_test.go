@@ -48,9 +48,7 @@ func TestExpiry(t *testing.T) {
 			}
 		}
 	}
-	container := func(name string) v1.Container {
-		return v1.Container{Name: name, RestartPolicy: new(v1.ContainerRestartPolicyNever)}
-	}
+	container := func(name string) v1.Container { return v1.Container{Name: name} }
 	prune := func(after time.Duration) (*v1.Pod, error) {
 		pod, _, err := client.Prune(ctx, pod, now.Add(after))
 		return pod, err
@@ -60,7 +58,7 @@ func TestExpiry(t *testing.T) {
 	expect("main a b", "a b")(client.AddUntil(ctx, pod, now.Add(time.Minute), container("b")))
 	expect("main a b", "a b")(prune(0))
 	expect("main a b", "a b")(client.Renew(ctx, pod, "b", now.Add(time.Hour)))
-	// A container without a restart policy of its own never expires.
+	// Only a container from AddUntil expires.
 	expect("main a b", "a b main")(client.Renew(ctx, pod, "main", now))
 	expect("main b", "b")(prune(2 * time.Minute))
 	expect("main b c", "b c")(client.AddUntil(ctx, pod, now, container("c")))

@@ -77,13 +77,16 @@ func newFakeNode(t *testing.T, pod *corev1.Pod, statuses ...corev1.ContainerStat
 			for i := seen - 1; i < len(statuses) && !watcher.IsStopped(); i++ {
 				time.Sleep(time.Until(start.Add(time.Duration(i+1) * time.Second)))
 				pod := node.pod()
-				pod.ResourceVersion = strconv.Itoa(i + 2)
+				pod.ResourceVersion, pod.Status.ContainerStatuses = strconv.Itoa(i+2), nil
 				for _, container := range pod.Spec.Containers {
 					if dynamiccontainers.FindContainer(original.Spec.Containers, container.Name) == nil {
 						status := statuses[i]
 						status.Name = container.Name
 						pod.Status.ContainerStatuses = append(pod.Status.ContainerStatuses, status)
 					}
+				}
+				if err := node.Tracker().Update(corev1.SchemeGroupVersion.WithResource("pods"), pod, "ns"); err != nil {
+					t.Error(err)
 				}
 				watcher.Modify(pod)
 			}

@@ -200,10 +200,10 @@ func (o *RunOptions) Complete(f cmdutil.Factory, cmd *cobra.Command, args []stri
 
 // Run runs the container. If the command fails, Run returns a CodeExitError with its exit code.
 func (o *RunOptions) Run(ctx context.Context) error {
-	if pod, _, err := o.Client.Prune(ctx, o.Pod, o.Clock.now()); err != nil {
+	if pod, removed, err := o.Client.Prune(ctx, o.Pod, o.Clock.now()); err != nil {
 		o.warn("failed to remove expired containers: %v", err)
-	} else {
-		o.Pod = pod
+	} else if o.Pod = pod; len(removed) > 0 && !o.Quiet {
+		o.warn("removed expired containers: %s", strings.Join(removed, ", "))
 	}
 	if o.Streams != streamsLogs {
 		err := o.runExactly(ctx)
@@ -339,7 +339,7 @@ func exitedUnchanged(added *corev1.Container) dynamiccontainers.Milestone {
 func withStartExitCode(err error) error {
 	failure, ok := errors.AsType[*dynamiccontainers.Failure](err)
 	// The patterns match the messages of runc and crun.
-	if !ok || !regexp.MustCompile(`exec: "|executable`).MatchString(failure.Explanation) {
+	if !ok || !regexp.MustCompile(`exec: "|executable|not a regular file`).MatchString(failure.Explanation) {
 		return err
 	}
 	if regexp.MustCompile(`not found|[Nn]o such file`).MatchString(failure.Explanation) {

@@ -58,9 +58,11 @@ func TestRunFallsBackToLogs(t *testing.T) {
 		canAttach bool
 		want      string
 	}{
-		"no command":       {corev1.Container{}, true, "no command was specified"},
-		"no permission":    {corev1.Container{Command: []string{"true"}}, false, "not allowed to create pods/attach"},
-		"unusual variable": {corev1.Container{Command: []string{"true"}, Env: []corev1.EnvVar{{Name: "a.b"}}}, true, `environment variable "a.b"`},
+		"no command":            {corev1.Container{}, true, "no command was specified"},
+		"no permission":         {corev1.Container{Command: []string{"true"}}, false, "not allowed to create pods/attach"},
+		"variable of the shell": {corev1.Container{Command: []string{"true"}, Env: []corev1.EnvVar{{Name: "PWD"}}}, true, `environment variable "PWD"`},
+		"postStart hook":        {corev1.Container{Command: []string{"true"}, Lifecycle: &corev1.Lifecycle{PostStart: &corev1.LifecycleHandler{}}}, true, "postStart"},
+		"unusual variable":      {corev1.Container{Command: []string{"true"}, Env: []corev1.EnvVar{{Name: "a.b"}}}, true, `environment variable "a.b"`},
 	} {
 		for _, mode := range []string{streamsAuto, streamsExact} {
 			t.Run(name+", "+mode, func(t *testing.T) {
@@ -70,7 +72,7 @@ func TestRunFallsBackToLogs(t *testing.T) {
 					streams, _, out, errOut := genericiooptions.NewTestIOStreams()
 					o := newRunOptions(node, streams)
 					o.Streams, o.CanAttach = mode, func() bool { return tc.canAttach }
-					o.Container.Command, o.Container.Env = tc.container.Command, tc.container.Env
+					o.Container, tc.container.Name = &tc.container, "w"
 					err := o.Run(t.Context())
 					if mode == streamsAuto && (err != nil || out.String() != "hello\n" || !strings.Contains(errOut.String(), tc.want)) ||
 						mode == streamsExact && (err == nil || out.Len() > 0 || !strings.Contains(err.Error(), tc.want)) {
@@ -82,13 +84,26 @@ func TestRunFallsBackToLogs(t *testing.T) {
 	}
 }
 
+func TestRunWithoutPermissionForLogs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		node := newFakeNode(t, newPod("main"), exited(0))
+		node.PrependReactor("get", "pods", func(action clienttesting.Action) (bool, runtime.Object, error) {
+			return action.GetSubresource() == "log", nil, apierrors.NewForbidden(corev1.Resource("pods"), "p", errors.New(`cannot get resource "pods/log"`))
+		})
+		streams, _, _, errOut := genericiooptions.NewTestIOStreams()
+		if err := newRunOptions(node, streams).Run(t.Context()); err != nil || !strings.Contains(errOut.String(), "cannot get resource") {
+			t.Errorf("got error %v and warnings %q, want only a warning that explains the missing output", err, errOut)
+		}
+	})
+}
+
 func TestRunRenewsExpiry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		pod := newPod("main")
 		pod.Status.Phase = corev1.PodRunning
 		node := newFakeNode(t, pod, running)
 		o := newRunOptions(node, genericiooptions.NewTestIOStreamsDiscard())
-		go o.Run(t.Context()) //nolint:errcheck
+		go o.run(t.Context(), o.Container, func(context.Context, string, <-chan struct{}) error { return nil }) //nolint:errcheck
 		time.Sleep(time.Hour)
 		for _, tc := range []struct {
 			after time.Duration
@@ -172,6 +187,7 @@ func TestRun(t *testing.T) {
 		"container exits before it is reported as running": {statuses: []corev1.ContainerStatus{exited(7)}, wantExitCode: 7, wantOutput: "hello\n"},
 		"container is not removed with --rm=false":         {statuses: []corev1.ContainerStatus{exited(0)}, keep: true, wantOutput: "hello\n", wantContainers: []string{"main", "w"}},
 		"image does not exist":                             {statuses: []corev1.ContainerStatus{failing("ErrImagePull", "manifest unknown")}, wantError: `container "w" failed: ErrImagePull: manifest unknown`},
+		"logs close while the container is running":        {statuses: []corev1.ContainerStatus{running}, wantOutput: "hello\n", wantError: "logs of container w was lost"},
 		"command does not exist":                           {statuses: []corev1.ContainerStatus{failing("RunContainerError", `exec: "x": executable file not found in $PATH`)}, wantExitCode: 127},
 		"command is not executable":                        {statuses: []corev1.ContainerStatus{failing("RunContainerError", `exec: "/x": permission denied`)}, wantExitCode: 126},
 		"container is never allocated": {

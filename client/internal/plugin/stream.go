@@ -26,6 +26,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 	restclient "k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/remotecommand"
@@ -36,7 +37,7 @@ import (
 	"dynamic-containers/client/internal/stdio"
 )
 
-// exitReportDelay is how long to wait for the pod status to report an exit after attaching failed.
+// exitReportDelay is how long to wait for the pod status to report an exit after a stream closed.
 const exitReportDelay = 5 * time.Second
 
 // streamer connects a running container to the command's streams, and returns after the end of its
@@ -66,13 +67,13 @@ func (a heldAttach) Attach(url *url.URL, config *restclient.Config, stdin io.Rea
 func (o *RunOptions) streamLogs(ctx context.Context, name string, exited <-chan struct{}) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	// A container that has exited cannot be attached. Any other container could wait for input forever.
+	// A stream can fail or close only because the container has exited.
 	failUnlessExited := func(err error) {
 		select {
 		case <-exited:
 		case <-ctx.Done():
 		case <-time.After(exitReportDelay):
-			cancel(fmt.Errorf("failed to attach to the container: %w", err))
+			cancel(err)
 		}
 	}
 	if o.TTY {
@@ -81,11 +82,11 @@ func (o *RunOptions) streamLogs(ctx context.Context, name string, exited <-chan 
 		if err == nil {
 			return nil
 		}
-		failUnlessExited(err)
+		failUnlessExited(fmt.Errorf("failed to attach to the container: %w", err))
 	} else if o.Stdin {
 		go func() {
 			if err := o.attach(ctx, name, genericiooptions.IOStreams{In: o.In}, o.Attach); err != nil {
-				failUnlessExited(err)
+				failUnlessExited(fmt.Errorf("failed to attach to the container: %w", err))
 			}
 		}()
 	}
@@ -95,15 +96,15 @@ func (o *RunOptions) streamLogs(ctx context.Context, name string, exited <-chan 
 		defer logs.Close() //nolint:errcheck
 		_, err = io.Copy(o.Out, logs)
 	}
-	if err != nil {
+	switch {
+	case apierrors.IsForbidden(err):
+		o.warn("the output is not available: %v", err)
+		return nil
+	case err != nil:
 		return cmp.Or(context.Cause(ctx), fmt.Errorf("failed to copy the logs of container %s: %w", name, err))
 	}
-	select {
-	case <-exited:
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
+	failUnlessExited(fmt.Errorf("the connection to the logs of container %s was lost", name))
+	return context.Cause(ctx)
 }
 
 // attach attaches the streams until the container closes them or the context is done.

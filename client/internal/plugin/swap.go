@@ -50,9 +50,9 @@ var (
 		time, the command rolls back to a copy of the old container. The copy has a generated name, because the old name cannot
 		be reused immediately.
 
-		The old container can answer the probes of the new container. If the container has a readiness or liveness probe,
-		the command therefore waits until the old container has terminated and the probe had time to fail. If the new
-		container does not stay ready, the command rolls back to a copy of the old container.
+		The old container can answer the probes of the new container. The command therefore waits until the old container
+		has terminated and the probes had time to fail. If the new container does not stay ready, the command rolls back to
+		a copy of the old container.
 
 		If the old container has an HTTP, TCP or gRPC probe, you must use --in-place. The containers in a pod share their
 		ports, so the old container would answer the probes of the new container.
@@ -67,6 +67,10 @@ var (
 		# Replace the container in a single update
 		kubectl dynamic swap web proxy proxy-v2 --image=proxy:v2 --in-place`))
 )
+
+// minReadyTime is how long a new container must stay ready even without probes. It also covers the
+// delay of the pod status.
+const minReadyTime = 3 * time.Second
 
 // SwapOptions holds the options for "kubectl dynamic swap".
 type SwapOptions struct {
@@ -136,13 +140,16 @@ func (o *SwapOptions) Validate() error {
 		return fmt.Errorf("container %s has a probe on port %s and would also answer the probes of the new container; use --in-place, or add a container that uses a different port and then remove %s",
 			o.Old.Name, port, o.Old.Name)
 	}
+	if o.Old.StartupProbe != nil && o.Old.ReadinessProbe == nil && o.Old.LivenessProbe == nil {
+		return fmt.Errorf("container %s could answer the startup probe of the new container, and no other probe would detect a failure; remove %s with --wait, and then add the new container", o.Old.Name, o.Old.Name)
+	}
 	return nil
 }
 
-// checkRollback uses dry runs to verify that the old container can be restored, if that might be
-// necessary. An admission policy that is newer than the old container might deny a copy of it.
+// checkRollback uses dry runs to verify that the old container can be restored. An admission policy
+// that is newer than the old container might deny a copy of that container.
 func (o *SwapOptions) checkRollback(ctx context.Context) error {
-	if !o.InPlace && probeWindow(o.Pod, o.New) == 0 || o.DryRunStrategy == cmdutil.DryRunClient {
+	if o.DryRunStrategy == cmdutil.DryRunClient {
 		return nil
 	}
 	dryRun := o.Client
@@ -204,7 +211,11 @@ func (o *SwapOptions) Run(ctx context.Context) error {
 		return err
 	}
 	if o.DryRunStrategy == cmdutil.DryRunNone {
-		if pod, err = o.wait(ctx, pod, o.New.Name, o.ready); err != nil {
+		if pod, err = o.wait(ctx, pod, o.New.Name, o.ready); err == nil && !o.InPlace {
+			// A container without a readiness probe is ready even if it is about to crash.
+			pod, err = o.staysReadyFor(ctx, pod, minReadyTime)
+		}
+		if err != nil {
 			return o.rollBack(ctx, err, o.InPlace)
 		}
 	}
@@ -223,37 +234,52 @@ func (o *SwapOptions) Run(ctx context.Context) error {
 
 // verify checks that the new container stays ready without the old container, which may have
 // answered its probes so far.
-func (o *SwapOptions) verify(ctx context.Context, pod *corev1.Pod) (*corev1.Pod, error) {
+func (o *SwapOptions) verify(ctx context.Context, pod *corev1.Pod) (_ *corev1.Pod, err error) {
 	window := probeWindow(pod, o.New)
-	if window == 0 {
-		return pod, nil
-	}
-	restarts := ptr.Deref(dynamiccontainers.FindStatus(pod, o.New.Name), corev1.ContainerStatus{}).RestartCount
-	staysReady := func(pod *corev1.Pod, _ string) (bool, error) {
-		if status := dynamiccontainers.FindStatus(pod, o.New.Name); status == nil || !status.Ready || status.RestartCount != restarts {
-			return false, &dynamiccontainers.Failure{Container: o.New.Name, Explanation: "it did not stay ready without container " + o.Old.Name}
-		}
-		return false, nil
-	}
-	fmt.Fprintf(o.ErrOut, "verifying that container %s stays ready until %v after %s has terminated\n", o.New.Name, window, o.Old.Name) //nolint:errcheck
-
-	terminating := o.updateOptions
+	fmt.Fprintf(o.ErrOut, "verifying that container %s stays ready for %v after %s has terminated\n", o.New.Name, window, o.Old.Name) //nolint:errcheck
+	terminating, staysReady := o.updateOptions, o.staysReady(pod)
 	if terminating.Timeout > 0 {
 		terminating.Timeout += gracePeriod(pod)
 	}
-	pod, err := terminating.wait(ctx, pod, o.Old.Name, func(pod *corev1.Pod, name string) (bool, error) {
-		if _, err := staysReady(pod, name); err != nil {
+	pod, err = terminating.wait(ctx, pod, o.Old.Name, func(pod *corev1.Pod, name string) (bool, error) {
+		// In an in-place swap, the new container may fail until the old container releases its port.
+		if _, err := staysReady(pod, o.New.Name); err != nil && !o.InPlace {
 			return false, err
 		}
 		return dynamiccontainers.Removed(pod, name)
 	})
+	if err == nil {
+		pod, err = o.wait(ctx, pod, o.New.Name, o.ready)
+	}
 	if err != nil {
 		return nil, err
 	}
-	elapsed := errors.New("the verification period has elapsed")
-	windowCtx, cancel := context.WithTimeoutCause(ctx, window, elapsed)
+	return o.staysReadyFor(ctx, pod, window)
+}
+
+// staysReady returns a milestone that is never reached, and that fails if the new container is not
+// ready or has restarted since the given version of the pod.
+func (o *SwapOptions) staysReady(since *corev1.Pod) dynamiccontainers.Milestone {
+	restarts := ptr.Deref(dynamiccontainers.FindStatus(since, o.New.Name), corev1.ContainerStatus{}).RestartCount
+	return func(pod *corev1.Pod, name string) (bool, error) {
+		status := ptr.Deref(dynamiccontainers.FindStatus(pod, name), corev1.ContainerStatus{})
+		if status.Ready && status.RestartCount == restarts {
+			return false, nil
+		}
+		explanation := "it did not stay ready"
+		if exit := dynamiccontainers.LastExit(&status); exit != nil {
+			explanation += fmt.Sprintf("; its last exit code is %d", exit.ExitCode)
+		}
+		return false, &dynamiccontainers.Failure{Container: name, Explanation: explanation}
+	}
+}
+
+// staysReadyFor returns an error unless the new container stays ready for the duration.
+func (o *SwapOptions) staysReadyFor(ctx context.Context, pod *corev1.Pod, duration time.Duration) (*corev1.Pod, error) {
+	elapsed, staysReady := errors.New("the duration has elapsed"), o.staysReady(pod)
+	waitCtx, cancel := context.WithTimeoutCause(ctx, duration, elapsed)
 	defer cancel()
-	if _, err := o.Client.Wait(windowCtx, pod, o.New.Name, staysReady); !errors.Is(err, elapsed) {
+	if _, err := o.Client.Wait(waitCtx, pod, o.New.Name, staysReady); !errors.Is(err, elapsed) {
 		return nil, err
 	}
 	// The watch may have been disconnected.
@@ -263,25 +289,24 @@ func (o *SwapOptions) verify(ctx context.Context, pod *corev1.Pod) (*corev1.Pod,
 	}); err != nil {
 		return nil, err
 	}
-	_, err = staysReady(pod, o.New.Name)
+	_, err := staysReady(pod, o.New.Name)
 	return pod, err
 }
 
-// probeWindow returns the longest time until the pod status shows that a container fails its
-// probes, or zero if it has neither a readiness nor a liveness probe.
+// probeWindow returns the longest time until the pod status shows that a container fails.
 func probeWindow(pod *corev1.Pod, container *corev1.Container) time.Duration {
-	const statusDelay = 2 * time.Second
 	toFail := func(probe *corev1.Probe) time.Duration {
-		return time.Duration(probe.FailureThreshold*max(probe.PeriodSeconds, probe.TimeoutSeconds)+probe.TimeoutSeconds)*time.Second + statusDelay
+		return time.Duration(probe.FailureThreshold*max(probe.PeriodSeconds, probe.TimeoutSeconds)+probe.TimeoutSeconds) * time.Second
 	}
-	switch liveness := container.LivenessProbe; {
-	case container.ReadinessProbe != nil:
-		return toFail(container.ReadinessProbe)
-	case liveness != nil:
+	var window time.Duration
+	if container.ReadinessProbe != nil {
+		window = toFail(container.ReadinessProbe)
+	}
+	if liveness := container.LivenessProbe; liveness != nil {
 		// The container stays ready until the kubelet has stopped it.
-		return time.Duration(liveness.InitialDelaySeconds)*time.Second + toFail(liveness) + gracePeriod(pod)
+		window = max(window, time.Duration(liveness.InitialDelaySeconds)*time.Second+toFail(liveness)+gracePeriod(pod))
 	}
-	return 0
+	return window + minReadyTime
 }
 
 func gracePeriod(pod *corev1.Pod) time.Duration {

@@ -76,6 +76,14 @@ func TestSwap(t *testing.T) {
 		"in place, another client removes the new container": {
 			statuses: []corev1.ContainerStatus{running}, inPlace: true, removedByOther: "new", wantContainers: "main", wantError: `container old is also missing`,
 		},
+		"new container crashes after it was ready": {
+			statuses: []corev1.ContainerStatus{ready, exited(1)}, wantContainers: "old main",
+			wantError: `did not stay ready; its last exit code is 1\nContainer new was removed; container old keeps running$`,
+		},
+		"new container fails without the old container": {
+			statuses: []corev1.ContainerStatus{ready, ready, ready, ready, ready, running}, wantContainers: "old-..... main",
+			wantError: `did not stay ready\nContainer new was removed; container old-..... was added as a copy of old$`,
+		},
 		"new container times out": {statuses: []corev1.ContainerStatus{running}, wantContainers: "old main", wantError: `timed out after 10s`},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -163,6 +171,7 @@ func TestValidateSwap(t *testing.T) {
 		wantError string
 	}{
 		"same name":             {old: corev1.Container{Name: "new"}, wantError: "kubectl set image pod/p new=IMAGE"},
+		"only a startup probe":  {old: corev1.Container{Name: "old", StartupProbe: &corev1.Probe{}}, wantError: "remove old with --wait"},
 		"named port":            {old: named},
 		"probed port":           {old: probed, wantError: "use --in-place"},
 		"probed port, in place": {old: probed, inPlace: true},
@@ -219,6 +228,20 @@ func TestProbedPort(t *testing.T) {
 		container := &corev1.Container{ReadinessProbe: &corev1.Probe{}, LivenessProbe: &corev1.Probe{ProbeHandler: tc.handler}}
 		if got := probedPort(container); got != tc.want {
 			t.Errorf("%s: got port %q, want %q", name, got, tc.want)
+		}
+	}
+}
+
+func TestProbeWindow(t *testing.T) {
+	pod := &corev1.Pod{Spec: corev1.PodSpec{TerminationGracePeriodSeconds: new(int64(30))}}
+	probe := &corev1.Probe{PeriodSeconds: 10, TimeoutSeconds: 1, FailureThreshold: 3}
+	for want, container := range map[time.Duration]corev1.Container{
+		3 * time.Second:  {},
+		34 * time.Second: {ReadinessProbe: probe},
+		64 * time.Second: {ReadinessProbe: probe, LivenessProbe: probe},
+	} {
+		if got := probeWindow(pod, &container); got != want {
+			t.Errorf("got %v, want %v", got, want)
 		}
 	}
 }

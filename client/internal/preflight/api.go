@@ -68,6 +68,8 @@ func checkAPI(ctx context.Context, client discovery.DiscoveryInterface) ([]Resul
 	} else if enabled {
 		mode = createEquivalent
 		results = append(results, Result{Status: OK, Message: "create-equivalent admission is enabled"})
+	} else {
+		results = append(results, Result{Status: OK, Message: "fail-closed admission is enabled"})
 	}
 
 	list, err := client.ServerResourcesForGroupVersion("v1")

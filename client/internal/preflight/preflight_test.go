@@ -86,6 +86,9 @@ func TestRunReportsChecksThatCannotRun(t *testing.T) {
 			})
 			got := map[string]Status{}
 			for _, result := range Run(t.Context(), client) {
+				if result.Message == "fail-closed admission is enabled" {
+					continue
+				}
 				if previous, found := got[result.Check]; found && previous != result.Status {
 					t.Errorf("check %s is both %s and %s", result.Check, previous, result.Status)
 				}
@@ -107,6 +110,7 @@ func TestRunReportsChecksThatCannotRun(t *testing.T) {
 
 func TestCheckAPI(t *testing.T) {
 	const noFailClosed = "Warning||Kubernetes 1.38 is assumed to have no fail-closed admission, like v1.38.0-rc.0"
+	const mode = "OK||fail-closed admission is enabled"
 	const noAllocated = "Info|pods/allocated|not served; Kubernetes v1.38.0-rc.0 does not implement it"
 	for name, tc := range map[string]struct {
 		minor     string
@@ -114,18 +118,18 @@ func TestCheckAPI(t *testing.T) {
 		want      []string
 		wantMode  enforcement
 	}{
-		"enabled":                 {"37+", allResources, []string{"OK|pods/dynamic|served", "OK|pods/allocated|served"}, failClosed},
-		"not enabled yet":         {"37", allResources[:1], []string{"Warning|pods/dynamic|not served", "Warning|pods/allocated|not served"}, failClosed},
-		"pods/allocated disabled": {"37", allResources[:2], []string{"OK|pods/dynamic|served", "Warning|pods/allocated|not served"}, failClosed},
+		"enabled":                 {"37+", allResources, []string{mode, "OK|pods/dynamic|served", "OK|pods/allocated|served"}, failClosed},
+		"not enabled yet":         {"37", allResources[:1], []string{mode, "Warning|pods/dynamic|not served", "Warning|pods/allocated|not served"}, failClosed},
+		"pods/allocated disabled": {"37", allResources[:2], []string{mode, "OK|pods/dynamic|served", "Warning|pods/allocated|not served"}, failClosed},
 		"1.38":                    {"38", allResources[:2], []string{noFailClosed, "OK|pods/dynamic|served", noAllocated}, failOpen},
 		"1.38, not enabled yet":   {"38", allResources[:1], []string{noFailClosed, "Warning|pods/dynamic|not served", noAllocated}, failOpen},
-		"empty discovery":         {"37", nil, []string{"Error||could not run: discovery of /api/v1 does not list pods"}, failClosed},
+		"empty discovery":         {"37", nil, []string{mode, "Error||could not run: discovery of /api/v1 does not list pods"}, failClosed},
 	} {
 		t.Run(name, func(t *testing.T) {
-			results, mode := checkAPI(t.Context(), newCluster(tc.minor, tc.resources).Discovery())
+			results, got := checkAPI(t.Context(), newCluster(tc.minor, tc.resources).Discovery())
 			expectResults(t, tc.want, results)
-			if mode != tc.wantMode {
-				t.Errorf("enforcement is %v, want %v", mode, tc.wantMode)
+			if got != tc.wantMode {
+				t.Errorf("enforcement is %v, want %v", got, tc.wantMode)
 			}
 		})
 	}

@@ -50,7 +50,11 @@ const (
 	pingPeriod = 100 * time.Millisecond
 )
 
-var shellVariable = regexp.MustCompile(`^[A-Za-z_]\w*$`)
+var (
+	shellVariable = regexp.MustCompile(`^[A-Za-z_]\w*$`)
+	// reservedVariables are set by the script or by common shells.
+	reservedVariables = []string{"_", "_line", "IFS", "LINENO", "OLDPWD", "OPTIND", "PPID", "PS1", "PS2", "PS4", "PWD", "RANDOM", "SECONDS", "SHLVL"}
+)
 
 // Hold returns a copy of the container whose command does not start until Stream has connected. It
 // returns an error if the container cannot be held.
@@ -58,9 +62,15 @@ func Hold(container *v1.Container) (*v1.Container, error) {
 	if len(container.Command) == 0 {
 		return nil, errors.New("no command was specified")
 	}
+	if strings.HasPrefix(container.Command[0], "-") {
+		return nil, fmt.Errorf("a shell would parse the command %q as an option", container.Command[0])
+	}
+	if container.Lifecycle != nil && container.Lifecycle.PostStart != nil {
+		return nil, errors.New("the postStart hook would run before the command")
+	}
 	for _, env := range container.Env {
-		if !shellVariable.MatchString(env.Name) {
-			return nil, fmt.Errorf("a shell could drop the environment variable %q", env.Name)
+		if !shellVariable.MatchString(env.Name) || slices.Contains(reservedVariables, env.Name) {
+			return nil, fmt.Errorf("a shell could change the environment variable %q", env.Name)
 		}
 	}
 	write := func(marker byte) string {

@@ -1,6 +1,7 @@
 # Requires added containers to have CPU and memory limits, at either the container or the Pod level,
 # and denies removing those limits. A limit of 0 counts as no limit. Containers that already lack
-# limits are exempt, so that you can still update Pods that predate the policy.
+# limits are exempt, so that you can still update Pods that predate the policy. Also denies changes
+# to pod-level resources through pods/dynamic.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -32,6 +33,9 @@ spec:
     - expression: size(variables.denied) == 0
       messageExpression: >-
         'containers must have cpu and memory limits: ' + variables.denied.join(', ')
+    - expression: >-
+        request.subResource != 'dynamic' || object.spec.?resources == oldObject.spec.?resources
+      message: "containers must have cpu and memory limits: spec.resources cannot be changed through pods/dynamic"
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
