@@ -307,19 +307,19 @@ func TestDynamicContainersInPodStatus(t *testing.T) {
 }
 
 func TestRemovedContainerHoldsResourcesUntilTerminated(t *testing.T) {
-	reported := cpuRequest("3")
+	reported := cpuRequest("1")
 	for name, tc := range map[string]struct {
 		previous []v1.ContainerStatus
 		state    kubecontainer.State
 		wantCPU  string
 	}{
-		"resources were reported": {
+		"resized since the last status": {
 			previous: []v1.ContainerStatus{{
 				Name: "w", ContainerID: "test://w", State: v1.ContainerState{Running: &v1.ContainerStateRunning{}},
 				Resources: &reported, AllocatedResources: reported.Requests,
 			}},
 			state:   kubecontainer.ContainerStateRunning,
-			wantCPU: "4",
+			wantCPU: "3",
 		},
 		"removed before any status was reported": {
 			state:   kubecontainer.ContainerStateRunning,

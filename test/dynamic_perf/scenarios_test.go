@@ -149,6 +149,9 @@ func TestScenariosTakeAllSamplesAndDeleteTheirPods(t *testing.T) {
 		if s.name == "churn" || s.name == controlPlane {
 			continue // These scenarios read metrics, which the fake API server does not serve.
 		}
+		if s.name == "exit" {
+			continue // The fake runtime sends no events.
+		}
 		if err := s.run(b, t.Context()); err != nil {
 			t.Fatalf("%s: %v", s.name, err)
 		}

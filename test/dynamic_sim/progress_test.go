@@ -487,7 +487,8 @@ func (k *checker) lostRestart(p *podHistory, s *specHistory) bool {
 			interruptedAt = latest(interruptedAt, failures.last.Add(maxImageBackoff))
 		}
 	}
-	return last.staleAtStop && last.isStale(s.Container) && !last.postStartFailed && !last.failedLiveness && interruptedAt.Before(last.stopBeganAt)
+	// In a dead sandbox, the kubelet stops the container regardless of the update.
+	return last.staleAtStop && last.sandbox.isReady() && last.isStale(s.Container) && !last.postStartFailed && !last.failedLiveness && interruptedAt.Before(last.stopBeganAt)
 }
 
 // mayDelayStart returns true if the kubelet has a reason not to start the container yet.
