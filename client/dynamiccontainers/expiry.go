@@ -32,8 +32,8 @@ import (
 // time, in RFC 3339 format, after which Prune removes that container. Only clients interpret it.
 const ExpiryAnnotationPrefix = "expiry.dynamic-containers/"
 
-// expiryMarker is in the environment of each container that can expire. Unlike the annotation, it is
-// immutable, so a stale or forged annotation cannot cause the removal of another container.
+// expiryMarker is in the environment of each container that can expire. Unlike the annotation, it
+// is immutable, so a stale or forged annotation cannot cause the removal of another container.
 var expiryMarker = v1.EnvVar{Name: "DYNAMIC_CONTAINER_EXPIRES", Value: "true"}
 
 // AddUntil is like Add for one container, and sets its expiry in the same update. Use it with

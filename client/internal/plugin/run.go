@@ -239,8 +239,8 @@ func (o *RunOptions) runExactly(ctx context.Context) error {
 	return fmt.Errorf("%w: %w", errNotExact, err)
 }
 
-// releaseName removes the held container. If the kubelet retains its status, releaseName renames the
-// container to run.
+// releaseName removes the held container. If the kubelet retains its status, releaseName renames
+// the container to run.
 func (o *RunOptions) releaseName(ctx context.Context) error {
 	name := o.Container.Name
 	pod, err := o.Client.Remove(ctx, o.Pod, name)

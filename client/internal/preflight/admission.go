@@ -127,7 +127,8 @@ func checkAdmission(ctx context.Context, client kubernetes.Interface, mode enfor
 
 // check returns a Warning if, for any pod, the interceptor matches one of equivalentRequests but
 // not pods/dynamic, or if a policy engine matches pods/dynamic. Otherwise, it returns an Info
-// result if the interceptor matches pods/dynamic. Create-equivalent admission makes all of these OK.
+// result if the interceptor matches pods/dynamic. Create-equivalent admission makes all of these
+// OK.
 func (i interceptor) check(mode enforcement) []Result {
 	pods := sets.New(unlistedPod)
 	var scope []string

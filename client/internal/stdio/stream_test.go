@@ -33,8 +33,8 @@ import (
 	"k8s.io/client-go/tools/remotecommand"
 )
 
-// localExecutor runs a container's command on the host. Like a runtime, it connects stdin first, and
-// drops the output until it has connected the other streams.
+// localExecutor runs a container's command on the host. Like a runtime, it connects stdin first,
+// and drops the output until it has connected the other streams.
 type localExecutor struct {
 	remotecommand.Executor
 	container *v1.Container

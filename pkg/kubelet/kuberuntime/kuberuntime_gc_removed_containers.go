@@ -88,7 +88,8 @@ func (cgc *containerGC) evictRemovedContainers(ctx context.Context, gcPolicy kub
 
 // fitToStorageLimit splits the pod's retained containers, newest first, into those that fit its
 // ephemeral storage limit together and the rest. The eviction manager counts only running
-// containers. Retained containers have a budget of their own, so that they cannot cause an eviction.
+// containers. Retained containers have a budget of their own, so that they cannot cause an
+// eviction.
 func (cgc *containerGC) fitToStorageLimit(ctx context.Context, pod *v1.Pod, retained []*kubecontainer.Status) (fitting, excess []*kubecontainer.Status) {
 	if len(retained) == 0 {
 		return nil, nil

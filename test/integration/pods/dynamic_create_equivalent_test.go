@@ -283,8 +283,8 @@ func testEquivalentMutation(t *testing.T, client clientset.Interface) {
 	}
 }
 
-// A mutation of an added container reinvokes the built-in plugins. A webhook with reinvocationPolicy
-// Never is still called only once.
+// A mutation of an added container reinvokes the built-in plugins. A webhook with
+// reinvocationPolicy Never is still called only once.
 func testEquivalentReinvocation(t *testing.T, client clientset.Interface) {
 	engine, pod := startFakeEngine(t, client, "MutatingWebhookConfiguration", []admissionregistrationv1.RuleWithOperations{createPods},
 		withCPURequests("1", "1"), func(_ *admissionv1.AdmissionRequest, _ *v1.Pod, response *admissionv1.AdmissionResponse) {

@@ -156,8 +156,9 @@ func discardedDependency(c *api.Container, pod, mutated *api.Pod) string {
 	return ""
 }
 
-// discardedAnnotation returns the path of one of the changed annotations that affects the container,
-// or "". By convention, the key of an annotation for one container ends with the container's name.
+// discardedAnnotation returns the path of one of the changed annotations that affects the
+// container, or "". By convention, the key of an annotation for one container ends with the
+// container's name.
 func discardedAnnotation(c *api.Container, changed []string) string {
 	for _, key := range changed {
 		path := fmt.Sprintf("metadata.annotations['%s']", key)
