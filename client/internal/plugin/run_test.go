@@ -44,6 +44,13 @@ type closedPipe struct{}
 
 func (closedPipe) Write([]byte) (int, error) { return 0, syscall.EPIPE }
 
+type slowWriter struct{}
+
+func (slowWriter) Write(data []byte) (int, error) {
+	time.Sleep(time.Second)
+	return len(data), nil
+}
+
 // newRunOptions returns the options to run a container named w, with its output from the logs.
 func newRunOptions(node *fakeNode, streams genericiooptions.IOStreams) *RunOptions {
 	o := NewRunOptions(streams)
@@ -104,7 +111,7 @@ func TestRunRenewsExpiry(t *testing.T) {
 		node := newFakeNode(t, pod, running)
 		o := newRunOptions(node, genericiooptions.NewTestIOStreamsDiscard())
 		go o.run(t.Context(), o.Container, func(context.Context, string, <-chan struct{}) error { return nil }) //nolint:errcheck
-		time.Sleep(time.Hour)
+		time.Sleep(5 * expiryPeriod)
 		for _, tc := range []struct {
 			after time.Duration
 			want  []string
@@ -281,6 +288,8 @@ func TestRunPassesStdin(t *testing.T) {
 				node := newFakeNode(t, newPod("main"), tc.statuses...)
 				streams, in, _, _ := genericiooptions.NewTestIOStreams()
 				in.WriteString("input")
+				// The fake log stream closes immediately, which would race with the failure to attach.
+				streams.Out = slowWriter{}
 				attach := &fakeAttach{tty: tc.tty, err: tc.attachErr}
 				o := newRunOptions(node, streams)
 				o.Attach = attach
