@@ -75,6 +75,9 @@ type podHistory struct {
 	sandboxes int
 	// deferred has the specIDs in each generation that was reported as Deferred.
 	deferred sets.Set[string]
+	// skipped has the generations between two observed allocations. The kubelet can allocate two
+	// generations at the same instant.
+	skipped []*v1.Pod
 	// mayBeTerminal is true if the kubelet could have seen the pod complete since its last start.
 	mayBeTerminal bool
 	wasBlocked    bool
@@ -482,7 +485,8 @@ func (k *checker) containerCreated(c *container) {
 	}
 	s := p.specs[c.script.name]
 	if s == nil {
-		if !p.gone {
+		id := c.script.name
+		if !p.gone && (p.deferred.Has(id) || !slices.ContainsFunc(p.skipped, func(pod *v1.Pod) bool { return findSpec(pod, id) != nil })) {
 			k.report(p.name, "Allocation/CreatedUnallocated", "%s was created, but pods/allocated never had it", c.id)
 		}
 		return

@@ -51,7 +51,7 @@ const (
 func (k *checker) checkAllocation(p *podHistory) {
 	i := slices.IndexFunc(p.desired, func(desired *v1.Pod) bool { return sameAllocation(desired, p.allocated()) })
 	if i >= 0 {
-		p.desired = p.desired[i:]
+		p.skipped, p.desired = append(p.skipped, p.desired[:i]...), p.desired[i:]
 	} else if !k.w.trace.GateDisabled {
 		k.report(p.name, "Allocation/NotAtomic", "the allocated spec is not a generation of the pod since %d", p.desired[0].Generation)
 	}
