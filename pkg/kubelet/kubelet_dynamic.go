@@ -90,6 +90,12 @@ func (kl *Kubelet) collectOperationResults(pod *v1.Pod, podStatus *kubecontainer
 			kl.reasonCache.Update(pod.UID, kubecontainer.PodSyncResult{SyncResults: []*kubecontainer.SyncResult{op.Value.Result}})
 		}
 	}
+	// A cached error makes an exited container Waiting, but an ephemeral container never restarts.
+	for i := range pod.Spec.EphemeralContainers {
+		if s := podStatus.FindContainerStatusByName(pod.Spec.EphemeralContainers[i].Name); s != nil && s.State == kubecontainer.ContainerStateExited {
+			kl.reasonCache.Remove(pod.UID, s.Name)
+		}
+	}
 }
 
 // needsNetworkPlugin returns false for a dynamic pod that already has a sandbox. Its additions and

@@ -404,7 +404,7 @@ func (k *checker) expectContainer(p *podHistory, s *specHistory) {
 			default:
 				expect(p, "G2/StartLate", fmt.Sprintf("attempt %d of %s", len(s.attempts)+1, s.Name), 0)
 			}
-		} else if last.startFailed && s.kind == podutil.EphemeralContainers {
+		} else if last.startFailed && s.kind == podutil.EphemeralContainers && !p.isDynamic() {
 			// Kubernetes 1.37 reports the error of the start forever.
 			return
 		} else if status := p.status(last); (status == nil || status.State.Terminated == nil) && last.stopBeganAt.IsZero() && !last.stoppedAfterExit && !last.startedAt.IsZero() {
