@@ -21,7 +21,6 @@ limitations under the License.
 package dynamicsim
 
 import (
-	"cmp"
 	"flag"
 	"fmt"
 	"maps"
@@ -132,7 +131,10 @@ func search(t *testing.T) map[string]*finding {
 		defer mu.Unlock()
 		operations += r.Operations
 		for _, v := range r.Violations {
-			findings[v.Rule] = cmp.Or(findings[v.Rule], &finding{firstSeed: seed, message: v.Message, foundIn: time.Since(began)})
+			if findings[v.Rule] == nil {
+				t.Logf("seed %d violates %s: %s", seed, v.Rule, v.Message)
+				findings[v.Rule] = &finding{firstSeed: seed, message: v.Message, foundIn: time.Since(began)}
+			}
 			findings[v.Rule].seeds++
 		}
 	}
