@@ -130,6 +130,8 @@ func TestDynamicPolicies(t *testing.T) {
 		message string
 		// exempt modifies a pod so that the policy allows all of the denied requests.
 		exempt func(*v1.Pod)
+		// alwaysDenied holds the requests that the policy denies for an exempt pod.
+		alwaysDenied []request
 	}{
 		"disable-dynamic-containers.yaml": {
 			denied:  []request{addW("image"), remove("b")},
@@ -183,9 +185,10 @@ func TestDynamicPolicies(t *testing.T) {
 				withRequests(pod)
 				pod.Spec.Containers[1].Resources.Limits = v1.ResourceList{v1.ResourceCPU: resource.MustParse("1"), v1.ResourceMemory: resource.MustParse("100Mi")}
 			},
-			denied:  []request{removeLimits("dynamic", "b"), removeLimits("resize", "b"), addW("image"), addWith("resources", `{"requests":{"cpu":"100m","memory":"10Mi"}}`), addWith("resources", `{"limits":{"memory":"10Mi"}}`), addWith("resources", `{"limits":{"cpu":"0","memory":"0"}}`)},
-			allowed: []request{addWith("resources", `{"limits":{"cpu":"100m","memory":"10Mi"}}`), remove("b"), setImage("dynamic", "a", "other")},
-			message: "containers must have cpu and memory limits: ",
+			denied:       []request{removeLimits("dynamic", "b"), removeLimits("resize", "b"), addW("image"), addWith("resources", `{"requests":{"cpu":"100m","memory":"10Mi"}}`), addWith("resources", `{"limits":{"memory":"10Mi"}}`), addWith("resources", `{"limits":{"cpu":"0","memory":"0"}}`)},
+			alwaysDenied: []request{{"raise the pod-level limits", "dynamic", `{"spec":{"resources":{"limits":{"cpu":"2","memory":"200Mi"}}}}`}},
+			allowed:      []request{addWith("resources", `{"limits":{"cpu":"100m","memory":"10Mi"}}`), remove("b"), setImage("dynamic", "a", "other")},
+			message:      "containers must have cpu and memory limits: ",
 			exempt: func(pod *v1.Pod) {
 				limits := v1.ResourceList{v1.ResourceCPU: resource.MustParse("1"), v1.ResourceMemory: resource.MustParse("100Mi")}
 				pod.Spec.Resources = &v1.ResourceRequirements{Limits: limits}
@@ -253,12 +256,15 @@ func TestDynamicPolicies(t *testing.T) {
 				return nil
 			})
 			policy := objects[0].(*admissionregistrationv1.ValidatingAdmissionPolicy)
-			for _, r := range tc.denied {
-				err := patch(t, pod, r.subresource, r.patch)
-				if err == nil || !strings.Contains(err.Error(), fmt.Sprintf("ValidatingAdmissionPolicy '%s'", policy.Name)) || !strings.Contains(err.Error(), tc.message) {
-					t.Errorf("%s: want a denial containing %q, got: %v", r.name, tc.message, err)
+			expectDenied := func(pod *v1.Pod, requests []request) {
+				for _, r := range requests {
+					err := patch(t, pod, r.subresource, r.patch)
+					if err == nil || !strings.Contains(err.Error(), fmt.Sprintf("ValidatingAdmissionPolicy '%s'", policy.Name)) || !strings.Contains(err.Error(), tc.message) {
+						t.Errorf("%s: want a denial containing %q, got: %v", r.name, tc.message, err)
+					}
 				}
 			}
+			expectDenied(pod, tc.denied)
 			for _, r := range tc.allowed {
 				if err := patch(t, pod, r.subresource, r.patch); err != nil {
 					t.Errorf("%s: %v", r.name, err)
@@ -272,6 +278,7 @@ func TestDynamicPolicies(t *testing.T) {
 						t.Errorf("%s on an exempt pod: %v", r.name, err)
 					}
 				}
+				expectDenied(pod, tc.alwaysDenied)
 			}
 		})
 	}
