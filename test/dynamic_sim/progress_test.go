@@ -249,9 +249,11 @@ func (k *checker) checkProgress(p *podHistory) {
 	}
 	k.expectRetentionLimit(p)
 	// In a dynamic pod, a container that the kubelet has stopped may restart regardless of its policy.
+	// The kubelet cannot tell whether the container exited just before the stop.
 	awaitsRestart := func(s *specHistory) bool {
 		last := s.last()
-		return p.isDynamic() && !s.removed && last != nil && last.hasExited() && !last.stopBeganAt.IsZero() && !last.terminalStatusSeen && k.mayDelayStart(p, s)
+		return p.isDynamic() && !s.removed && last != nil && last.hasExited() && (!last.stopBeganAt.IsZero() || last.stoppedAfterExit) &&
+			!last.terminalStatusSeen && k.mayDelayStart(p, s)
 	}
 	switch {
 	case !p.deletedAt.IsZero():
