@@ -21,6 +21,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"net/http"
 	"os"
 	"os/exec"
 	"strings"
@@ -30,6 +31,7 @@ import (
 	"time"
 
 	v1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/httpstream"
 	"k8s.io/client-go/tools/remotecommand"
 )
 
@@ -109,6 +111,55 @@ func TestStream(t *testing.T) {
 			err = stream(t.Context(), localExecutor{container: held, delay: tc.delay}, remotecommand.StreamOptions{Stdin: tc.stdin, Stdout: tc.out, Stderr: &errOut})
 			if !errors.Is(err, tc.wantErr) || out.String() != tc.wantOut || errOut.String() != tc.wantErrOut {
 				t.Errorf("got %q, %q and error %v, want %q, %q and %v", &out, &errOut, err, tc.wantOut, tc.wantErrOut, tc.wantErr)
+			}
+		})
+	}
+}
+
+// The runtime can deliver the handshake and the command's first bytes in one frame.
+func TestHeldOutputKeepsBytesAfterHandshake(t *testing.T) {
+	var out bytes.Buffer
+	const frame = "\x06\x02a\x02"
+	if n, err := newHeldOutput(&out).Write([]byte(frame)); n != len(frame) || err != nil || out.String() != "a\x02" {
+		t.Errorf("got output %q, %d bytes written and error %v, want %q and %d bytes", &out, n, err, "a\x02", len(frame))
+	}
+}
+
+// fakeConnection creates streams that yield data and then end.
+type fakeConnection struct {
+	httpstream.Connection
+	data string
+}
+
+func (c fakeConnection) CreateStream(http.Header) (httpstream.Stream, error) {
+	return fakeStream{reader: strings.NewReader(c.data)}, nil
+}
+
+type fakeStream struct {
+	httpstream.Stream
+	reader io.Reader
+}
+
+func (s fakeStream) Read(buffer []byte) (int, error) { return s.reader.Read(buffer) }
+
+func TestConnectionRequiresFinalStatus(t *testing.T) {
+	for name, tc := range map[string]struct {
+		streamType, data string
+		wantErr          error
+	}{
+		"status":    {streamType: v1.StreamTypeError, data: `{"status":"Success"}`},
+		"no status": {streamType: v1.StreamTypeError, wantErr: errStreamClosed},
+		"no output": {streamType: v1.StreamTypeStdout},
+	} {
+		t.Run(name, func(t *testing.T) {
+			headers := http.Header{}
+			headers.Set(v1.StreamType, tc.streamType)
+			stream, err := confirmingConnection{fakeConnection{data: tc.data}}.CreateStream(headers)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if data, err := io.ReadAll(stream); string(data) != tc.data || !errors.Is(err, tc.wantErr) {
+				t.Errorf("got %q and error %v, want %q and %v", data, err, tc.data, tc.wantErr)
 			}
 		})
 	}
