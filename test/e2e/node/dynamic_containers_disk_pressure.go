@@ -27,6 +27,7 @@ import (
 	"github.com/onsi/ginkgo/v2"
 	"github.com/onsi/gomega"
 	v1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/kubernetes/pkg/features"
 	"k8s.io/kubernetes/test/e2e/framework"
@@ -115,4 +116,35 @@ var _ = SIGDescribe("Dynamic Containers under disk pressure", framework.WithFeat
 			}))
 		})
 	}
+})
+
+var _ = SIGDescribe("Dynamic Containers with an ephemeral storage limit", framework.WithFeatureGate(features.DynamicContainers), framework.WithSlow(), func() {
+	f := framework.NewDefaultFramework("dynamic-containers-storage-limit")
+	f.NamespacePodSecurityLevel = admissionapi.LevelBaseline
+
+	ginkgo.It("should retain only the removed containers that fit the limit", func(ctx context.Context) {
+		podClient := e2epod.NewPodClient(f)
+		pod := dynamicPod("main")
+		pod.Spec.Containers[0].Resources.Limits = v1.ResourceList{v1.ResourceEphemeralStorage: resource.MustParse("10Mi")}
+		pod = podClient.CreateSync(ctx, pod)
+
+		for _, name := range []string{"first", "second"} {
+			ginkgo.By("adding and removing a container that writes 6Mi")
+			container := sleepingContainer(name)
+			container.Command[2] = "dd if=/dev/zero of=/data bs=1M count=6; " + container.Command[2]
+			patchDynamic(ctx, f, pod.Name, patchToAdd(container))
+			waitForContainer(ctx, f, pod.Name, name, isRunning)
+			waitForLog(ctx, f, pod.Name, name, "records out")
+			patchDynamic(ctx, f, pod.Name, patchToRemove(name))
+			waitForContainer(ctx, f, pod.Name, name, isTerminated)
+		}
+
+		ginkgo.By("waiting for container garbage collection, which runs every minute")
+		var current *v1.Pod
+		gomega.Eventually(ctx, func() (statuses []v1.ContainerStatus, err error) {
+			current, err = podClient.Get(ctx, pod.Name, metav1.GetOptions{})
+			return current.Status.ContainerStatuses, err
+		}).WithTimeout(3 * time.Minute).WithPolling(time.Second).Should(gomega.ConsistOf(gomega.HaveField("Name", "main"), gomega.HaveField("Name", "second")))
+		expectUntouched(pod, current, "main")
+	})
 })
