@@ -519,7 +519,7 @@ func (k *checker) containerStarted(c *container) {
 
 func (k *checker) containerResized(c *container, old limits) {
 	if a := k.attempts[c]; a != nil && c.isRunning() {
-		k.checkWithinAllocation(k.pods[c.pod()], a, old)
+		k.checkWithinAllocation(k.pods[c.pod()], a, old, time.Now())
 		a.beforeResize = cmp.Or(a.beforeResize, &old)
 	}
 }

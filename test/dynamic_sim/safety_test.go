@@ -121,13 +121,13 @@ func (k *checker) checkStart(p *podHistory, a *attempt) {
 	if previous == nil {
 		// The container has held its resources since its first attempt, even if that never ran.
 		if len(a.spec.attempts) == 1 {
-			k.checkWithinAllocation(p, a, limits{})
+			k.checkWithinAllocation(p, a, limits{}, time.Now())
 		}
 		return
 	}
 	if previous.staleAtStop && previous.image() == a.image() {
-		// The restart is a resize.
-		k.checkWithinAllocation(p, a, limitsOf(previous.resources))
+		// The restart is a resize. The container can hold its new resources during its backoff.
+		k.checkWithinAllocation(p, a, limitsOf(previous.resources), previous.finishedAt)
 	}
 	policy := p.restartPolicy(a.spec)
 	completed := policy == v1.RestartPolicyNever ||
@@ -139,8 +139,9 @@ func (k *checker) checkStart(p *podHistory, a *attempt) {
 	}
 }
 
-// checkWithinAllocation checks G3 after the attempt's limits have changed from old.
-func (k *checker) checkWithinAllocation(p *podHistory, a *attempt, old limits) {
+// checkWithinAllocation checks G3 after the attempt's limits have changed from old. The kubelet
+// decided on the change at decidedAt or later.
+func (k *checker) checkWithinAllocation(p *podHistory, a *attempt, old limits, decidedAt time.Time) {
 	if p.isDynamic() && limitsOf(a.resources).cpuRequest > old.cpuRequest {
 		k.checkWithinNode(p, a)
 	}
@@ -151,8 +152,8 @@ func (k *checker) checkWithinAllocation(p *podHistory, a *attempt, old limits) {
 	// The kubelet may have acted on a recent allocation that has these limits for the container, and
 	// then on later allocations for other containers.
 	// Memory requests do not cross the CRI, but they are always half of the limits.
-	current, decidedAt := limitsOf(a.resources), time.Now()
-	if pull := p.lastPulls[a.image()]; time.Since(pull.last) < promptBound {
+	current := limitsOf(a.resources)
+	if pull := p.lastPulls[a.image()]; time.Since(pull.last) < promptBound && pull.first.Before(decidedAt) {
 		// A container holds its resources during its pull.
 		decidedAt = pull.first
 	}
