@@ -186,7 +186,7 @@ func TestDynamicPolicies(t *testing.T) {
 				pod.Spec.Containers[1].Resources.Limits = v1.ResourceList{v1.ResourceCPU: resource.MustParse("1"), v1.ResourceMemory: resource.MustParse("100Mi")}
 			},
 			denied:       []request{removeLimits("dynamic", "b"), removeLimits("resize", "b"), addW("image"), addWith("resources", `{"requests":{"cpu":"100m","memory":"10Mi"}}`), addWith("resources", `{"limits":{"memory":"10Mi"}}`), addWith("resources", `{"limits":{"cpu":"0","memory":"0"}}`)},
-			alwaysDenied: []request{{"raise the pod-level limits", "dynamic", `{"spec":{"resources":{"limits":{"cpu":"2","memory":"200Mi"}}}}`}},
+			alwaysDenied: []request{{"raise the pod-level limits", "dynamic", `{"spec":{"resources":{"limits":{"cpu":"2"},"requests":{"cpu":"2"}}}}`}},
 			allowed:      []request{addWith("resources", `{"limits":{"cpu":"100m","memory":"10Mi"}}`), remove("b"), setImage("dynamic", "a", "other")},
 			message:      "containers must have cpu and memory limits: ",
 			exempt: func(pod *v1.Pod) {
