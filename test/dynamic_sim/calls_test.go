@@ -23,10 +23,13 @@ import (
 	"hash/fnv"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+
+	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
 )
 
 // latencies are the longest durations of the calls that are scheduled by the seed, on an idle node.
@@ -154,7 +157,7 @@ func (w *world) serve(ctx context.Context, c *call, effect func() error) (err er
 
 	before, after := w.latency(c.method, c.pod+c.subject)
 	fault := w.faults[c.method]
-	if remaining := time.Until(fault.until); remaining <= 0 {
+	if remaining := time.Until(fault.until); remaining <= 0 || w.inspectsTerminalPod(c) {
 		fault.op = ""
 	} else if fault.op == "stall" {
 		before += remaining
@@ -179,6 +182,14 @@ func (w *world) serve(ctx context.Context, c *call, effect func() error) (err er
 		return errUnavailable
 	}
 	return result
+}
+
+// inspectsTerminalPod returns true for a status request about a terminal pod. If that request fails
+// while the kubelet starts, Kubernetes 1.37 counts the pod as active and can reject a running pod.
+func (w *world) inspectsTerminalPod(c *call) bool {
+	name, _, _ := strings.Cut(c.subject, ".")
+	pod := w.api.pods[name]
+	return (c.method == "PodSandboxStatus" || c.method == "ContainerStatus") && pod != nil && podutil.IsPodTerminal(pod)
 }
 
 // sleep releases w.mu until the duration has passed or done is closed. It returns an error if the
