@@ -29,9 +29,9 @@ import (
 	"k8s.io/kubernetes/pkg/kubelet/status"
 )
 
-// asAllocated returns the pod with its allocated spec. It returns the pod unchanged if the feature
-// gate is disabled or the pod is static.
-func (kl *Kubelet) asAllocated(pod *v1.Pod) *v1.Pod {
+// GetAllocatedPod returns the pod with its allocated spec. It returns the pod unchanged if the
+// feature gate is disabled or the pod is static.
+func (kl *Kubelet) GetAllocatedPod(pod *v1.Pod) *v1.Pod {
 	if kubecontainer.AllocatesPodSpec(pod) {
 		pod, _ = kl.allocationManager.UpdatePodFromAllocation(pod)
 	}
@@ -88,7 +88,7 @@ func (m *statusPodManager) GetPodByUID(uid types.UID) (*v1.Pod, bool) {
 	if !ok {
 		return pod, ok
 	}
-	return m.kl.asAllocated(pod), true
+	return m.kl.GetAllocatedPod(pod), true
 }
 
 // TranslatePodUID returns the UID of the static pod if podUID belongs to a mirror pod and

@@ -50,7 +50,7 @@ func (kl *Kubelet) withHeldContainers(pod *v1.Pod) *v1.Pod {
 	}
 	// Read these in this order, so that a concurrent allocation cannot hide a container.
 	admitted := kl.allocationManager.GetPodBeingAllocated(pod.UID)
-	pod = kl.asAllocated(pod)
+	pod = kl.GetAllocatedPod(pod)
 	var others []v1.Container
 	if kl.IsDynamicPod(pod.UID) {
 		others = slices.DeleteFunc(kl.dynamicRuntime.GetHeldResources(pod).Containers, func(c v1.Container) bool {

@@ -39,7 +39,7 @@ func (kl *Kubelet) GetRemovedContainers(podUID types.UID) (_ *v1.Pod, retained, 
 	if !ok || err != nil || !kubecontainer.AllocatesPodSpec(pod) {
 		return nil, nil, nil
 	}
-	pod, added, _ := kl.allocationManager.GetDynamicAllocation(kl.asAllocated(pod))
+	pod, added, _ := kl.allocationManager.GetDynamicAllocation(kl.GetAllocatedPod(pod))
 	podStatus = podStatus.WithAllocation(pod, added, nil)
 	return pod, podStatus.RetainedStatuses(pod), podStatus.UnretainedStatuses(pod)
 }

@@ -59,6 +59,7 @@ var (
 	// These are the reasons for canceling a start.
 	errContainerRemoved = errors.New("the container was removed from the pod")
 	errImageUpdated     = errors.New("the image of the container was updated")
+	errNotAllocated     = errors.New("the resources of the container are no longer allocated")
 )
 
 var _ kubecontainer.DynamicRuntime = &kubeGenericRuntimeManager{}
@@ -303,6 +304,23 @@ func (m *kubeGenericRuntimeManager) commitStart(ctx context.Context, pod *v1.Pod
 		return nil, nil, context.Cause(ctx)
 	}
 	return context.WithoutCancel(ctx), release, nil
+}
+
+// confirmAllocation cancels a start whose resources are no longer allocated, and returns an error
+// in that case. The sync that would cancel the start may not have run yet.
+//
+// Admission charges a pod the larger of its allocated and held resources. The container must
+// already hold its resources, so that a concurrent update cannot release them to another pod.
+func (m *kubeGenericRuntimeManager) confirmAllocation(ctx context.Context, pod *v1.Pod, op *kubecontainer.Operation) error {
+	if op == nil || op.Value.Resources == nil || !m.runtimeHelper.IsDynamicPod(pod.UID) {
+		return nil
+	}
+	pod = m.runtimeHelper.GetAllocatedPod(pod)
+	if c := kubecontainer.GetContainerSpec(pod, op.Value.Name); c != nil && !valuesOf(op.Value.Resources).exceeds(valuesOf(effectiveResources(pod, c))) {
+		return nil
+	}
+	op.Cancel(errNotAllocated)
+	return context.Cause(ctx)
 }
 
 // containerGeneration returns the generation that commitStart stored, or nil.

@@ -25,6 +25,9 @@ import (
 // IsDynamicPod returns false.
 func (f *FakeRuntimeHelper) IsDynamicPod(types.UID) bool { return false }
 
+// GetAllocatedPod returns the pod.
+func (f *FakeRuntimeHelper) GetAllocatedPod(pod *v1.Pod) *v1.Pod { return pod }
+
 // GetRemovedContainers returns no containers.
 func (f *FakeRuntimeHelper) GetRemovedContainers(types.UID) (_ *v1.Pod, retained, unretained []*kubecontainer.Status) {
 	return nil, nil, nil
