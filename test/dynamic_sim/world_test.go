@@ -204,6 +204,10 @@ func (w *world) apply(s step) {
 		w.log(s.Pod, "skipped", "%v: KEP-5972 forbids allocations in a terminal pod", s)
 		return
 	}
+	if w.trace.Differential && s.Op == "setImage" && w.checker.pods[s.Pod].resizePending() != nil {
+		w.log(s.Pod, "skipped", "%v: with KEP-5972, an image update waits for the pending resize", s)
+		return
+	}
 	if event := nodeEvents[s.Op]; event != nil {
 		w.log(s.Pod, "node", "%v", s)
 		event(w, s)
