@@ -440,7 +440,7 @@ func (k *checker) expectContainer(p *podHistory, s *specHistory) {
 		expect(p, "G2/StatusLate", "the running status of "+a.id, 0)
 	case status.Image != a.image():
 		expect(p, "G2/StatusLate", "the image in the status of "+a.id, 0)
-	case s.kind != podutil.EphemeralContainers && current == desired && !reportsResources(status, s):
+	case s.kind != podutil.EphemeralContainers && current == desired && current == limitsOf(a.resources) && !reportsResources(status, s):
 		expect(p, "G2/StatusLate", "the resources in the status of "+a.id, 0)
 	case status.Ready != ready && s.kind != podutil.EphemeralContainers:
 		expect(p, "G2/StatusLate", fmt.Sprintf("ready=%t in the status of %s", ready, a.id), 2*probePeriod)
