@@ -17,8 +17,8 @@
 # Runs upstream's generators on a copy of the composed tree and fails if any generated file is out
 # of date. Takes about three minutes on 2 cores.
 #
-# The protobuf generator is skipped, because no package provides the protoc version that upstream
-# requires. The overlay changes only comments in generated.proto, not messages.
+# The protobuf generator runs only for core/v1, and with Debian's protoc instead of the version that
+# upstream requires. protoc only parses the messages: a plugin in the tree generates the code.
 #
 # Environment:
 #   FIX   true updates the generated files in the tree; run 'make save' afterward
@@ -35,7 +35,7 @@ COPY=${REPO_ROOT}/_output/codegen
 if [[ -n $(git -C "${TREE}" status --porcelain) ]]; then
   log::die "the composed tree has unsaved edits; run: make save"
 fi
-deps::require jq curl openssl
+deps::require jq curl openssl protobuf-compiler
 
 rm -rf "${COPY}"
 git clone --quiet "${TREE}" "${COPY}"
@@ -46,7 +46,9 @@ cd "${COPY}"
 mkdir -p hack/tools
 sed -i '/kube::protoc::install/d' hack/update-codegen.sh
 sed -i '/^make -C/d; /kube::etcd::install/d' hack/update-openapi-spec.sh
-git update-index --assume-unchanged hack/update-codegen.sh hack/update-openapi-spec.sh
+sed -i '/kube::protoc::check_protoc/d' hack/_update-generated-protobuf-dockerized.sh
+git update-index --assume-unchanged hack/update-codegen.sh hack/update-openapi-spec.sh \
+  hack/_update-generated-protobuf-dockerized.sh
 GOMODCACHE=$(go env GOMODCACHE) GOCACHE=$(go env GOCACHE) GOTOOLCHAIN=$(go env GOVERSION)
 export GOMODCACHE GOCACHE GOTOOLCHAIN FORCE_HOST_GO=1
 
@@ -60,9 +62,17 @@ codegen::run() {
 
 # Download the modules first, because upstream builds its generators with GOPROXY=off.
 codegen::run go list -deps k8s.io/code-generator/... k8s.io/kube-openapi/cmd/... ./cmd/...
-codegen::run hack/update-codegen.sh validation swagger client applyconfigs openapi
+codegen::run hack/update-codegen.sh deepcopy conversions validation swagger openapi applyconfigs client
+# Upstream imports gogo.proto from its vendor directory, which the composed tree does not have.
+mkdir -p third_party/protobuf/github.com/gogo
+ln -s "$(go list -m -f '{{.Dir}}' github.com/gogo/protobuf)" third_party/protobuf/github.com/gogo/protobuf
+echo /third_party/protobuf/github.com >>.git/info/exclude
+codegen::run hack/_update-generated-protobuf-dockerized.sh k8s.io/api/core/v1
 codegen::run hack/update-featuregates.sh
 ETCD_PORT=23790 PATH=${GO_OUT}:${PATH} codegen::run hack/update-openapi-spec.sh
+
+# The go command prunes checksums that the generators do not need.
+git checkout --quiet go.work.sum
 
 if [[ ${FIX:-} == true ]]; then
   git add --all
