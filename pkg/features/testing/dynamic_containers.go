@@ -34,3 +34,10 @@ func SetDynamicContainersDuringTest(tb featuregatetesting.TB, enabled bool) {
 		features.DynamicContainers:         enabled,
 	})
 }
+
+// SetDynamicVolumesDuringTest enables or disables DynamicNodeLocalEphemeralVolumes for the duration
+// of the test.
+func SetDynamicVolumesDuringTest(tb featuregatetesting.TB, enabled bool) {
+	tb.Helper()
+	featuregatetesting.SetFeatureGateDuringTest(tb, utilfeature.DefaultFeatureGate, features.DynamicNodeLocalEphemeralVolumes, enabled)
+}

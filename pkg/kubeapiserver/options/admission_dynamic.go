@@ -44,8 +44,8 @@ var dynamicExpansions = expansion.Table{
 func (a *AdmissionOptions) addDynamicFlags(fs *pflag.FlagSet) {
 	fs.BoolVar(&a.EnableCreateEquivalent, "enable-create-equivalent-admission", a.EnableCreateEquivalent, ""+
 		"If true, admission webhooks and policies also receive each update of pods/dynamic as an UPDATE of pods and of pods/resize, "+
-		"and an addition of containers as a dry-run CREATE of the resulting pod. If false, such an update is denied if a webhook or "+
-		"policy matches one of these requests but not pods/dynamic. Has no effect unless the DynamicContainers feature gate is enabled.")
+		"and an addition of containers or volumes as a dry-run CREATE of the resulting pod. If false, such an update is denied if a webhook or "+
+		"policy matches one of these requests but not pods/dynamic. Has no effect unless a feature gate enables pods/dynamic.")
 }
 
 // guardDynamicUpdates prevents updates of pods/dynamic from bypassing the webhooks and policies for
@@ -53,7 +53,7 @@ func (a *AdmissionOptions) addDynamicFlags(fs *pflag.FlagSet) {
 // to use.
 func (a *AdmissionOptions) guardDynamicUpdates(gates featuregate.FeatureGate, initializers []admission.PluginInitializer) []admission.PluginInitializer {
 	switch {
-	case !gates.Enabled(features.DynamicContainers):
+	case !features.AnyDynamicPodGateEnabled(gates):
 		return initializers
 	case a.EnableCreateEquivalent:
 		// The first decorator is the innermost, so the plugin's metrics count only actual requests.

@@ -47,20 +47,27 @@ func DiffContainers(newSpec, oldSpec *core.PodSpec) ContainerChanges {
 	return podshelper.DiffContainers(newSpec.Containers, oldSpec.Containers)
 }
 
-// validateNoContainerChanges validates that an update to the main resource does not add or remove
-// regular containers. The error directs the user to pods/dynamic. If the feature gate is disabled,
-// the function returns nil and ValidateContainerUpdates rejects the update instead.
-func validateNoContainerChanges(newPod, oldPod *core.Pod, path *field.Path) field.ErrorList {
-	if !utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) || !DiffContainers(&newPod.Spec, &oldPod.Spec).Any() {
+// validateNoDynamicChanges validates that an update to the main resource does not add or remove
+// regular containers or volumes. The error directs the user to pods/dynamic. If the feature gate
+// for a change is disabled, the function returns nil and the caller rejects the update instead.
+func validateNoDynamicChanges(newPod, oldPod *core.Pod, specPath *field.Path) field.ErrorList {
+	var list string
+	switch {
+	case utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) && DiffContainers(&newPod.Spec, &oldPod.Spec).Any():
+		list = "containers"
+	case utilfeature.DefaultFeatureGate.Enabled(features.DynamicNodeLocalEphemeralVolumes) && podshelper.DiffVolumes(newPod.Spec.Volumes, oldPod.Spec.Volumes).Any():
+		list = "volumes"
+	default:
 		return nil
 	}
-	return field.ErrorList{field.Forbidden(path, "pod updates may not add or remove containers; use the "+
+	return field.ErrorList{field.Forbidden(specPath.Child(list), "pod updates may not add or remove "+list+"; use the "+
 		"pods/dynamic subresource (kubectl edit, patch or replace with --subresource=dynamic)")}
 }
 
 // ValidatePodDynamicUpdate validates an update to the pods/dynamic subresource. The update may add
-// and remove regular containers, and may change any field that the main resource or pods/resize may
-// change. Any other change returns an error for the changed field.
+// and remove regular containers and volumes, each subject to its feature gate, and may change any
+// field that the main resource or pods/resize may change. Any other change returns an error for the
+// changed field.
 //
 // opts are the validation options for an update of oldPod, and addedOpts are the options for pod
 // creation. Added containers are validated with addedOpts, so they cannot use values that are
@@ -95,8 +102,13 @@ func ValidatePodDynamicUpdate(newPod, oldPod *core.Pod, opts, addedOpts PodValid
 	}
 
 	// Validate the individual changes.
-	if changes.Any() {
-		allErrs = append(allErrs, validatePodAcceptsContainerChanges(oldPod)...)
+	switch {
+	case changes.Any() && !utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers):
+		return field.ErrorList{field.Forbidden(containersPath, "containers cannot be added or removed: the DynamicContainers feature gate is disabled")}
+	case changes.Any():
+		allErrs = append(allErrs, validatePodAcceptsChanges(oldPod, "containers")...)
+	case podshelper.DiffVolumes(newPod.Spec.Volumes, oldPod.Spec.Volumes).Any():
+		allErrs = append(allErrs, validatePodAcceptsChanges(oldPod, "volumes")...)
 	}
 	for _, i := range changes.Added {
 		allErrs = append(allErrs, validateAddedContainer(i, newPod, oldPod, containersPath.Index(i))...)
@@ -116,7 +128,7 @@ func ValidatePodDynamicUpdate(newPod, oldPod *core.Pod, opts, addedOpts PodValid
 		allErrs = append(allErrs, field.Forbidden(specPath.Child("ephemeralContainers"),
 			"ephemeral containers cannot be changed through pods/dynamic; add them through pods/ephemeralcontainers"))
 	}
-	allErrs = append(allErrs, validateDynamicVolumes(newPod, oldPod, specPath.Child("volumes"), opts)...)
+	allErrs = append(allErrs, validateDynamicVolumes(newPod, oldPod, specPath.Child("volumes"), opts, addedOpts)...)
 	allErrs = append(allErrs, validateDynamicResources(newPod, oldPod, changes, specPath, opts)...)
 
 	return explainAddedReferences(dedupeErrors(allErrs), changes.Added)
@@ -171,30 +183,30 @@ func validateRegularContainerNames(spec *core.PodSpec, added []int, path *field.
 	return allErrs
 }
 
-// validatePodAcceptsContainerChanges validates that the pod's current state allows adding and
-// removing containers.
-func validatePodAcceptsContainerChanges(pod *core.Pod) field.ErrorList {
+// validatePodAcceptsChanges validates that the pod's current state allows additions and removals.
+// subject is "containers" or "volumes".
+func validatePodAcceptsChanges(pod *core.Pod, subject string) field.ErrorList {
 	var allErrs field.ErrorList
 	if pod.DeletionTimestamp != nil {
 		allErrs = append(allErrs, field.Forbidden(field.NewPath("metadata", "deletionTimestamp"),
-			"containers cannot be added to or removed from a pod that is being deleted"))
+			subject+" cannot be added to or removed from a pod that is being deleted"))
 	}
 	if len(pod.Spec.NodeName) == 0 {
 		allErrs = append(allErrs, field.Forbidden(field.NewPath("spec", "nodeName"),
-			"containers cannot be added to or removed from a pod that is not scheduled; wait until the pod is Running"))
+			subject+" cannot be added to or removed from a pod that is not scheduled; wait until the pod is Running"))
 	}
 	switch pod.Status.Phase {
 	case core.PodRunning:
 		if !podIsInitialized(pod) {
 			allErrs = append(allErrs, field.Forbidden(field.NewPath("status", "conditions"),
-				"containers cannot be added or removed before all init containers have completed; wait until the Initialized condition is True"))
+				subject+" cannot be added or removed before all init containers have completed; wait until the Initialized condition is True"))
 		}
 	case core.PodSucceeded, core.PodFailed:
 		allErrs = append(allErrs, field.Forbidden(field.NewPath("status", "phase"),
-			fmt.Sprintf("containers can only be added to or removed from a Running pod, but this pod is in terminal phase %s; create a new pod instead", pod.Status.Phase)))
+			fmt.Sprintf("%s can only be added to or removed from a Running pod, but this pod is in terminal phase %s; create a new pod instead", subject, pod.Status.Phase)))
 	default:
 		allErrs = append(allErrs, field.Forbidden(field.NewPath("status", "phase"),
-			fmt.Sprintf("containers can only be added to or removed from a Running pod, but this pod is %s; wait until it is Running", pod.Status.Phase)))
+			fmt.Sprintf("%s can only be added to or removed from a Running pod, but this pod is %s; wait until it is Running", subject, pod.Status.Phase)))
 	}
 	return allErrs
 }
@@ -350,7 +362,7 @@ func validateRemovedContainer(removed *core.Container, refs []string, oldPod *co
 
 	if len(refs) > 0 {
 		allErrs = append(allErrs, field.Forbidden(path, fmt.Sprintf(
-			"the container cannot be removed while the downward API references its resources in %s; remove the referencing containers in the same update (volumes cannot be changed)", strings.Join(refs, ", "))))
+			"the container cannot be removed while the downward API references its resources in %s; remove the referencing containers and volumes in the same update", strings.Join(refs, ", "))))
 	}
 
 	for j := range removed.Ports {
@@ -568,36 +580,6 @@ func placeholderPod(pod *core.Pod, spec core.PodSpec) *core.Pod {
 	}
 }
 
-// validateDynamicVolumes validates that volumes change only as pods/resize allows.
-func validateDynamicVolumes(newPod, oldPod *core.Pod, path *field.Path, opts PodValidationOptions) field.ErrorList {
-	if apiequality.Semantic.DeepEqual(newPod.Spec.Volumes, oldPod.Spec.Volumes) {
-		return nil
-	}
-	if opts.InPlacePodVerticalScalingMemoryBackedVolumesEnabled {
-		newSpec, oldSpec := oldPod.Spec, oldPod.Spec
-		setPlaceholders(&newSpec)
-		setPlaceholders(&oldSpec)
-		newSpec.Volumes, oldSpec.Volumes = newPod.Spec.Volumes, oldPod.Spec.Volumes
-		return ValidatePodResize(placeholderPod(newPod, newSpec), placeholderPod(oldPod, oldSpec), opts)
-	}
-
-	const hint = "volumes cannot be added, removed, changed or reordered: containers can only mount volumes that the pod was created with"
-	old := make(map[string]*core.Volume, len(oldPod.Spec.Volumes))
-	for i := range oldPod.Spec.Volumes {
-		old[oldPod.Spec.Volumes[i].Name] = &oldPod.Spec.Volumes[i]
-	}
-	var allErrs field.ErrorList
-	for i := range newPod.Spec.Volumes {
-		if oldVolume, found := old[newPod.Spec.Volumes[i].Name]; !found || !apiequality.Semantic.DeepEqual(&newPod.Spec.Volumes[i], oldVolume) {
-			allErrs = append(allErrs, field.Forbidden(path.Index(i), hint))
-		}
-	}
-	if len(allErrs) == 0 {
-		allErrs = append(allErrs, field.Forbidden(path, hint))
-	}
-	return allErrs
-}
-
 // withoutRemovedStatuses returns a pod that has only the statuses of the containers in the spec,
 // for use with isPodResizeRequestSupported. The status of a removed container might not report
 // resources, which would wrongly suggest that the node does not support resize. If the feature gate
@@ -780,6 +762,8 @@ func explainAddedReferences(errs field.ErrorList, added []int) field.ErrorList {
 		switch {
 		case strings.HasPrefix(rest, ".resources.claims"):
 			err.Detail = "an added container can only reference resource claims in spec.resourceClaims, which cannot be changed on an existing pod"
+		case err.Detail == "" && utilfeature.DefaultFeatureGate.Enabled(features.DynamicNodeLocalEphemeralVolumes):
+			err.Detail = "an added container can only use volumes in spec.volumes; add the volume in the same update"
 		case err.Detail == "":
 			err.Detail = "an added container can only use volumes in spec.volumes, which cannot be changed on an existing pod"
 		}

@@ -53,7 +53,7 @@ func TestValidatePodDynamicUpdateAddedContainers(t *testing.T) {
 		},
 		"a container and its volume are added together": {
 			update:   tweaks(add("new", mount("data")), podtest.SetVolumes(podtest.MakeEmptyVolume("data"))),
-			wantErrs: []string{`spec.volumes[0]: Forbidden: volumes cannot be added, removed, changed or reordered`},
+			wantErrs: []string{`spec.volumes: Forbidden: volumes cannot be added, removed or reordered: the DynamicNodeLocalEphemeralVolumes feature gate is disabled`},
 		},
 		"an added container uses a block device that the pod does not have": {
 			update:   add("new", device("disk")),

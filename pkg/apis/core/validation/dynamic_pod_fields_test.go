@@ -36,13 +36,13 @@ func TestValidatePodDynamicUpdatePodFields(t *testing.T) {
 		"the limit of a memory-backed volume changes with volume resize disabled": {
 			old:      podtest.SetVolumes(memoryVolume("1Gi")),
 			update:   podtest.SetVolumes(memoryVolume("2Gi")),
-			wantErrs: []string{`spec.volumes[0]: Forbidden: volumes cannot be added, removed, changed or reordered`},
+			wantErrs: []string{`spec.volumes[0]: Forbidden: existing volume "cache" cannot be changed`},
 		},
 		"a volume is removed with volume resize enabled": {
 			opts:     func(opts *PodValidationOptions) { opts.InPlacePodVerticalScalingMemoryBackedVolumesEnabled = true },
 			old:      podtest.SetVolumes(memoryVolume("1Gi")),
 			update:   podtest.SetVolumes(),
-			wantErrs: []string{`spec.volumes: Forbidden: volumes may not be added or removed on resize`},
+			wantErrs: []string{`spec.volumes: Forbidden: volumes cannot be added, removed or reordered`},
 		},
 		"labels, annotations, a toleration and the deadline change together with containers": {
 			old: podtest.SetActiveDeadlineSeconds(100),

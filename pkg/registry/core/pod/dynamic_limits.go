@@ -24,6 +24,7 @@ import (
 
 	v1 "k8s.io/api/core/v1"
 	apiequality "k8s.io/apimachinery/pkg/api/equality"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 	"k8s.io/component-helpers/podcontainers"
 	api "k8s.io/kubernetes/pkg/apis/core"
@@ -33,12 +34,15 @@ import (
 
 // These limits keep a pod below etcd's default limit of 1.5 MiB, so that the kubelet can always
 // write its status. In the worst case, the status repeats the spec (384 KiB) and has another 2 KiB
-// for each container (532 KiB, including ten retained statuses).
+// for each container (532 KiB, including ten retained statuses), and 200 bytes for each volume
+// (100 KiB, including managed fields).
 const (
 	// maxDynamicPodSize limits the metadata and spec, in bytes of protobuf. Managed fields count.
 	maxDynamicPodSize = 384 * 1024
 	// MaxDynamicContainers limits the regular containers, including terminating ones.
 	MaxDynamicContainers = 256
+	// MaxDynamicVolumes limits the volumes, including removed ones that the status still lists.
+	MaxDynamicVolumes = 512
 	// maxDynamicImageLength limits an image reference, which error messages in the status repeat.
 	// Every valid reference is shorter.
 	maxDynamicImageLength = 1024
@@ -55,8 +59,20 @@ func validateDynamicLimits(newPod, oldPod *api.Pod) field.ErrorList {
 			count, MaxDynamicContainers))}
 	}
 
+	addedVolumes := pods.DiffVolumes(newPod.Spec.Volumes, oldPod.Spec.Volumes).Added
+	if count := countVolumes(newPod); count > MaxDynamicVolumes && len(addedVolumes) > 0 {
+		return field.ErrorList{field.Forbidden(specPath.Child("volumes"), fmt.Sprintf(
+			"the pod would have %d volumes, including those that are not unmounted yet, but pods/dynamic allows at most %d; remove volumes first, or use another pod",
+			count, MaxDynamicVolumes))}
+	}
+
 	allErrs := validateValueLengths(newPod.Spec.Containers, oldPod.Spec.Containers, specPath.Child("containers"))
 	allErrs = append(allErrs, validateValueLengths(newPod.Spec.InitContainers, oldPod.Spec.InitContainers, specPath.Child("initContainers"))...)
+	for _, i := range addedVolumes {
+		if image := newPod.Spec.Volumes[i].Image; image != nil && len(image.Reference) > maxDynamicImageLength {
+			allErrs = append(allErrs, field.TooLong(specPath.Child("volumes").Index(i).Child("image", "reference"), "", maxDynamicImageLength))
+		}
+	}
 	if resources := newPod.Spec.Resources; resources != nil && !apiequality.Semantic.DeepEqual(resources, oldPod.Spec.Resources) {
 		allErrs = append(allErrs, validateQuantitySizes(resources, specPath.Child("resources"))...)
 	}
@@ -83,6 +99,17 @@ func countContainers(pod *api.Pod) int {
 		}
 	}
 	return count
+}
+
+func countVolumes(pod *api.Pod) int {
+	names := sets.New[string]()
+	for i := range pod.Spec.Volumes {
+		names.Insert(pod.Spec.Volumes[i].Name)
+	}
+	for _, status := range pod.Status.VolumeStatuses {
+		names.Insert(status.Name)
+	}
+	return names.Len()
 }
 
 // validateValueLengths validates the added and changed values that a status repeats several times.

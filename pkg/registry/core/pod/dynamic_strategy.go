@@ -18,6 +18,7 @@ package pod
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -27,6 +28,7 @@ import (
 	utilfeature "k8s.io/apiserver/pkg/util/feature"
 	podutil "k8s.io/kubernetes/pkg/api/pod"
 	api "k8s.io/kubernetes/pkg/apis/core"
+	"k8s.io/kubernetes/pkg/apis/core/pods"
 	corevalidation "k8s.io/kubernetes/pkg/apis/core/validation"
 	"k8s.io/kubernetes/pkg/features"
 )
@@ -36,7 +38,7 @@ type podDynamicStrategy struct {
 }
 
 // DynamicStrategy is the update strategy of the pods/dynamic subresource, which adds and removes
-// regular containers. See KEP-5972, "Dynamic Subresource".
+// regular containers and volumes. See KEP-5972, "Dynamic Subresource".
 var DynamicStrategy = podDynamicStrategy{Strategy}
 
 // PrepareForUpdate resets the status, as the main resource does. Changes to immutable fields are
@@ -47,6 +49,7 @@ func (podDynamicStrategy) PrepareForUpdate(ctx context.Context, obj, old runtime
 
 	newPod.Status = oldPod.Status
 	reportPendingRemovals(newPod, oldPod)
+	reportVolumesOfRemovedContainers(newPod, oldPod)
 	dropAppArmorAnnotationsOfRemovedContainers(newPod, oldPod)
 
 	if utilfeature.DefaultFeatureGate.Enabled(features.PodLevelResourcesFixDefaulting) {
@@ -63,6 +66,7 @@ func (podDynamicStrategy) PrepareForUpdate(ctx context.Context, obj, old runtime
 
 	podutil.DropDisabledPodFields(newPod, oldPod)
 	dropDisabledFieldsOfAddedContainers(newPod, oldPod)
+	dropDisabledFieldsOfAddedVolumes(newPod, oldPod)
 	updatePodGeneration(newPod, oldPod)
 }
 
@@ -96,12 +100,27 @@ func dropDisabledFieldsOfAddedContainers(newPod, oldPod *api.Pod) {
 	}
 }
 
+// dropDisabledFieldsOfAddedVolumes is dropDisabledFieldsOfAddedContainers for volumes.
+func dropDisabledFieldsOfAddedVolumes(newPod, oldPod *api.Pod) {
+	for _, i := range pods.DiffVolumes(newPod.Spec.Volumes, oldPod.Spec.Volumes).Added {
+		volume := &newPod.Spec.Volumes[i]
+		single := &api.Pod{Spec: api.PodSpec{Volumes: []api.Volume{*volume}}}
+		podutil.DropDisabledPodFields(single, nil)
+		if len(single.Spec.Volumes) == 0 {
+			// The volume's type is disabled. Validation rejects a volume without a source.
+			volume.VolumeSource = api.VolumeSource{}
+		} else {
+			*volume = single.Spec.Volumes[0]
+		}
+	}
+}
+
 // ValidateUpdate validates that the update makes only the changes that pods/dynamic allows. It
-// rejects every update if the feature gate is disabled.
+// rejects every update if both feature gates are disabled.
 func (podDynamicStrategy) ValidateUpdate(ctx context.Context, obj, old runtime.Object) field.ErrorList {
 	newPod := obj.(*api.Pod)
 	oldPod := old.(*api.Pod)
-	if !utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) {
+	if !features.AnyDynamicPodGateEnabled(utilfeature.DefaultFeatureGate) {
 		return field.ErrorList{field.Forbidden(field.NewPath("spec", "containers"), "pods/dynamic cannot be used: the DynamicContainers feature gate is disabled")}
 	}
 	if errs := validateDynamicLimits(newPod, oldPod); len(errs) > 0 {
@@ -114,13 +133,18 @@ func (podDynamicStrategy) ValidateUpdate(ctx context.Context, obj, old runtime.O
 	return corevalidation.ValidatePodDynamicUpdate(newPod, oldPod, opts, addedOpts)
 }
 
-// WarningsOnUpdate returns the warnings that the added containers would cause in a new pod.
+// WarningsOnUpdate returns the warnings that the added containers and volumes would cause in a
+// new pod.
 func (podDynamicStrategy) WarningsOnUpdate(ctx context.Context, obj, old runtime.Object) []string {
 	newPod := obj.(*api.Pod)
 	oldPod := old.(*api.Pod)
 	var prefixes []string
 	for _, i := range corevalidation.DiffContainers(&newPod.Spec, &oldPod.Spec).Added {
 		prefixes = append(prefixes, field.NewPath("spec", "containers").Index(i).String())
+	}
+	for _, i := range pods.DiffVolumes(newPod.Spec.Volumes, oldPod.Spec.Volumes).Added {
+		// Warnings about overlapping paths identify the volume by name.
+		prefixes = append(prefixes, field.NewPath("spec", "volumes").Index(i).String(), fmt.Sprintf("volume %q", newPod.Spec.Volumes[i].Name))
 	}
 	if len(prefixes) == 0 {
 		return nil

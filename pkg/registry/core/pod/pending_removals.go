@@ -64,7 +64,7 @@ func preservePendingRemovals(newPod, oldPod *api.Pod) {
 	if !utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) || newPod.Status.Phase == api.PodSucceeded || newPod.Status.Phase == api.PodFailed {
 		return
 	}
-	isStale := newPod.Status.ObservedGeneration != 0 && newPod.Status.ObservedGeneration < oldPod.Generation
+	isStale := isStaleStatus(newPod, oldPod)
 	for _, old := range oldPod.Status.ContainerStatuses {
 		if pods.HasContainer(oldPod.Spec.Containers, old.Name) {
 			continue
@@ -78,6 +78,11 @@ func preservePendingRemovals(newPod, oldPod *api.Pod) {
 			status.Resources = maxResources(status.Resources, old.Resources)
 		}
 	}
+}
+
+// isStaleStatus returns true if the kubelet generated the new status before it saw the stored spec.
+func isStaleStatus(newPod, oldPod *api.Pod) bool {
+	return newPod.Status.ObservedGeneration != 0 && newPod.Status.ObservedGeneration < oldPod.Generation
 }
 
 // maxResources returns the larger of each request and limit, or a if b has none. Both can be nil.

@@ -1,0 +1,128 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package validation
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	apiequality "k8s.io/apimachinery/pkg/api/equality"
+	"k8s.io/apimachinery/pkg/util/sets"
+	"k8s.io/apimachinery/pkg/util/validation/field"
+	utilfeature "k8s.io/apiserver/pkg/util/feature"
+	"k8s.io/kubernetes/pkg/apis/core"
+	podshelper "k8s.io/kubernetes/pkg/apis/core/pods"
+	"k8s.io/kubernetes/pkg/features"
+)
+
+const dynamicVolumeTypes = "configMap, secret, projected, emptyDir and image"
+
+// validateDynamicVolumes validates the changes to the volumes in an update to pods/dynamic. See
+// KEP-6395.
+func validateDynamicVolumes(newPod, oldPod *core.Pod, path *field.Path, opts, addedOpts PodValidationOptions) field.ErrorList {
+	sameName := func(a, b core.Volume) bool { return a.Name == b.Name }
+	if !utilfeature.DefaultFeatureGate.Enabled(features.DynamicNodeLocalEphemeralVolumes) && !slices.EqualFunc(newPod.Spec.Volumes, oldPod.Spec.Volumes, sameName) {
+		return field.ErrorList{field.Forbidden(path, "volumes cannot be added, removed or reordered: the DynamicNodeLocalEphemeralVolumes "+
+			"feature gate is disabled, so containers can only mount volumes that the pod already has")}
+	}
+
+	var allErrs field.ErrorList
+	changes := podshelper.DiffVolumes(newPod.Spec.Volumes, oldPod.Spec.Volumes)
+	for _, i := range changes.Added {
+		allErrs = append(allErrs, validateAddedVolume(&changes.New[i], oldPod, path.Index(i), addedOpts)...)
+	}
+	for _, removed := range changes.Removed {
+		allErrs = append(allErrs, validateRemovedVolume(removed, newPod, path.Key(removed.Name))...)
+	}
+	for _, i := range changes.Existing {
+		allErrs = append(allErrs, validateExistingVolume(&changes.New[i], changes.Old[i], path.Index(i), opts)...)
+	}
+	return allErrs
+}
+
+func validateAddedVolume(volume *core.Volume, oldPod *core.Pod, path *field.Path, opts PodValidationOptions) field.ErrorList {
+	if !podshelper.IsNodeLocalEphemeral(volume) {
+		return field.ErrorList{field.Forbidden(path, "only "+dynamicVolumeTypes+" volumes can be added to a running pod; create a new pod instead")}
+	}
+	allErrs := validateVolumeSource(&volume.VolumeSource, path, volume.Name, &oldPod.ObjectMeta, opts)
+	inUse := func(reason string) field.ErrorList {
+		return append(allErrs, field.Forbidden(path.Child("name"), fmt.Sprintf("%q is in use: %s; use another name", volume.Name, reason)))
+	}
+	if podshelper.HasVolumeStatus(oldPod, volume.Name) {
+		return inUse("a removed volume with this name is still listed in status.volumeStatuses")
+	}
+	for _, status := range oldPod.Status.ContainerStatuses {
+		if status.State.Terminated == nil && slices.ContainsFunc(status.VolumeMounts, func(m core.VolumeMountStatus) bool { return m.Name == volume.Name }) {
+			return inUse(fmt.Sprintf("container %q has not terminated and mounts a removed volume with this name", status.Name))
+		}
+	}
+	return allErrs
+}
+
+func validateRemovedVolume(volume *core.Volume, newPod *core.Pod, path *field.Path) field.ErrorList {
+	if !podshelper.IsNodeLocalEphemeral(volume) {
+		return field.ErrorList{field.Forbidden(path, "only "+dynamicVolumeTypes+" volumes can be removed from a running pod; delete the pod instead")}
+	}
+	var users []string
+	podshelper.VisitContainersWithPath(&newPod.Spec, field.NewPath("spec"), func(c *core.Container, _ *field.Path) bool {
+		if podshelper.MountsVolume(c, volume.Name) {
+			users = append(users, c.Name)
+		}
+		return true
+	})
+	if len(users) == 0 {
+		return nil
+	}
+	return field.ErrorList{field.Forbidden(path, fmt.Sprintf("the volume cannot be removed while these containers mount it: %s; "+
+		"remove them in the same update (init and ephemeral containers cannot be removed)", strings.Join(users, ", ")))}
+}
+
+// validateExistingVolume validates that a volume changes only as pods/resize allows.
+func validateExistingVolume(newVolume, oldVolume *core.Volume, path *field.Path, opts PodValidationOptions) field.ErrorList {
+	isResizable := func(v *core.Volume) bool {
+		return v.EmptyDir != nil && v.EmptyDir.Medium == core.StorageMediumMemory && v.EmptyDir.SizeLimit != nil && !v.EmptyDir.SizeLimit.IsZero()
+	}
+	if opts.InPlacePodVerticalScalingMemoryBackedVolumesEnabled && isResizable(newVolume) && isResizable(oldVolume) {
+		newVolume = newVolume.DeepCopy()
+		newVolume.EmptyDir.SizeLimit = oldVolume.EmptyDir.SizeLimit // +k8s:verify-mutation:reason=clone
+	}
+	if apiequality.Semantic.DeepEqual(newVolume, oldVolume) {
+		return nil
+	}
+	return field.ErrorList{field.Forbidden(path, fmt.Sprintf("existing volume %q cannot be changed; use a volume with another name", newVolume.Name))}
+}
+
+var supportedVolumeHostPhases = []core.VolumeHostPhase{core.VolumeHostPhasePending, core.VolumeHostPhaseHostMounted, core.VolumeHostPhaseUnmounting}
+
+// validatePodVolumeStatuses validates status.volumeStatuses. The list can have removed volumes, so
+// its names need not be in the spec.
+func validatePodVolumeStatuses(statuses []core.PodVolumeStatus, path *field.Path) field.ErrorList {
+	var allErrs field.ErrorList
+	names := sets.New[string]()
+	for i, status := range statuses {
+		allErrs = append(allErrs, ValidateDNS1123Label(status.Name, path.Index(i).Child("name"))...)
+		if names.Has(status.Name) {
+			allErrs = append(allErrs, field.Duplicate(path.Index(i).Child("name"), status.Name))
+		}
+		names.Insert(status.Name)
+		if status.HostPhase != "" && !slices.Contains(supportedVolumeHostPhases, status.HostPhase) {
+			allErrs = append(allErrs, field.NotSupported(path.Index(i).Child("hostPhase"), status.HostPhase, supportedVolumeHostPhases))
+		}
+	}
+	return allErrs
+}

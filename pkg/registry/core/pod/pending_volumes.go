@@ -1,0 +1,69 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package pod
+
+import (
+	"cmp"
+	"slices"
+
+	utilfeature "k8s.io/apiserver/pkg/util/feature"
+	api "k8s.io/kubernetes/pkg/apis/core"
+	"k8s.io/kubernetes/pkg/apis/core/pods"
+	"k8s.io/kubernetes/pkg/features"
+)
+
+// The name of a volume can be reused as soon as the status no longer lists it. The kubelet may have
+// mounted a volume without having reported that yet, and could then mistake a new volume for the
+// old one. If the container that mounts such a volume is removed, the API server lists the volume
+// until the kubelet has seen the removal.
+
+// reportVolumesOfRemovedContainers ensures that the status lists each volume that a removed
+// container mounts.
+func reportVolumesOfRemovedContainers(newPod, oldPod *api.Pod) {
+	if !utilfeature.DefaultFeatureGate.Enabled(features.DynamicNodeLocalEphemeralVolumes) {
+		return
+	}
+	for _, c := range pods.DiffContainers(newPod.Spec.Containers, oldPod.Spec.Containers).Removed {
+		for i := range oldPod.Spec.Volumes {
+			if volume := &oldPod.Spec.Volumes[i]; pods.IsNodeLocalEphemeral(volume) && pods.MountsVolume(c, volume.Name) {
+				ensureVolumeStatus(newPod, volume.Name)
+			}
+		}
+	}
+}
+
+// preservePendingVolumes prevents a stale status update from dropping what
+// reportVolumesOfRemovedContainers has written.
+func preservePendingVolumes(newPod, oldPod *api.Pod) {
+	if !isStaleStatus(newPod, oldPod) || newPod.Status.Phase != api.PodRunning {
+		return
+	}
+	for _, old := range oldPod.Status.VolumeStatuses {
+		if old.HostPhase == api.VolumeHostPhasePending {
+			ensureVolumeStatus(newPod, old.Name)
+		}
+	}
+}
+
+func ensureVolumeStatus(pod *api.Pod, name string) {
+	if pods.HasVolumeStatus(pod, name) {
+		return
+	}
+	statuses := append(slices.Clone(pod.Status.VolumeStatuses), api.PodVolumeStatus{Name: name, HostPhase: api.VolumeHostPhasePending})
+	slices.SortFunc(statuses, func(a, b api.PodVolumeStatus) int { return cmp.Compare(a.Name, b.Name) })
+	pod.Status.VolumeStatuses = statuses
+}
