@@ -1,5 +1,6 @@
 # Requires container images to come from the listed registries, regardless of how the container is
-# added. Unchanged images are exempt, so that you can still update Pods that predate the policy.
+# added. The same applies to image volumes. Unchanged images are exempt, so that you can still
+# update Pods that predate the policy.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -34,6 +35,11 @@ spec:
     - expression: size(variables.denied) == 0
       messageExpression: >-
         'container images must come from an allowed registry: ' + variables.denied.map(c, c.name + ' (' + c.image + ')').join(', ')
+    - expression: >-
+        object.spec.?volumes.orValue([]).all(v, !has(v.image) ||
+          oldObject != null && oldObject.spec.?volumes.orValue([]).exists(o, o.name == v.name) ||
+          variables.allowedPrefixes.exists(prefix, v.image.reference.startsWith(prefix)))
+      message: "image volumes must come from an allowed registry"
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

@@ -1,6 +1,6 @@
-# Allows adding and removing containers only in Pods that already have the opt-in label. The label
-# cannot be changed through pods/dynamic, so setting it requires permission to create or update
-# Pods.
+# Allows adding and removing containers and volumes only in Pods that already have the opt-in label.
+# The label cannot be changed through pods/dynamic, so setting it requires permission to create or
+# update Pods.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -28,6 +28,11 @@ spec:
         object.spec.containers.map(c, c.name) == oldObject.spec.containers.map(c, c.name)
       messageExpression: >-
         'containers can only be added to and removed from pods with the label ' + variables.label + '=allowed'
+    - expression: >-
+        variables.before == 'allowed' ||
+        object.spec.?volumes.orValue([]).map(v, v.name) == oldObject.spec.?volumes.orValue([]).map(v, v.name)
+      messageExpression: >-
+        'volumes can only be added to and removed from pods with the label ' + variables.label + '=allowed'
     - expression: variables.after == variables.before
       messageExpression: >-
         'the label ' + variables.label + ' cannot be changed through pods/dynamic'

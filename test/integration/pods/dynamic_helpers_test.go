@@ -34,6 +34,7 @@ import (
 	clientset "k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
 	"k8s.io/component-helpers/nodedeclaredfeatures/features/dynamiccontainers"
+	"k8s.io/component-helpers/nodedeclaredfeatures/features/dynamicvolumes"
 	"k8s.io/component-helpers/nodedeclaredfeatures/features/inplacepodresize"
 	"k8s.io/component-helpers/nodedeclaredfeatures/features/restartallcontainers"
 	kubeapiservertesting "k8s.io/kubernetes/cmd/kube-apiserver/app/testing"
@@ -61,7 +62,7 @@ func startDynamicServerWithFlags(t testing.TB, enabled bool, flags []string) (*c
 	server := kubeapiservertesting.StartTestServerOrDie(t, nil, flags, framework.SharedEtcd())
 	t.Cleanup(server.TearDownFn)
 	client := clientset.NewForConfigOrDie(server.ClientConfig)
-	dynamicFeatures := []string{dynamiccontainers.Feature.Name(), inplacepodresize.PodLevelResourcesResizeFeature.Name(), restartallcontainers.Feature.Name()}
+	dynamicFeatures := []string{dynamiccontainers.Feature.Name(), dynamicvolumes.Feature.Name(), inplacepodresize.PodLevelResourcesResizeFeature.Name(), restartallcontainers.Feature.Name()}
 	for name, declared := range map[string][]string{dynamicNode: dynamicFeatures, staticNode: nil} {
 		resources := v1.ResourceList{v1.ResourceCPU: resource.MustParse("4"), v1.ResourceMemory: resource.MustParse("4Gi")}
 		node := &v1.Node{

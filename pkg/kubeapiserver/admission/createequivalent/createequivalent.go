@@ -76,6 +76,10 @@ func (m mutator) Admit(ctx context.Context, a admission.Attributes, o admission.
 		// Validation would reject the update too, but only after work that is quadratic in its size.
 		return admission.NewForbidden(a, fmt.Errorf("spec.containers: pods/dynamic allows at most %d regular containers; remove containers first, or use another pod", registrypod.MaxDynamicContainers))
 	}
+	addedVolumes := pods.DiffVolumes(pod.Spec.Volumes, oldPod.Spec.Volumes).Added
+	if len(addedVolumes) > 0 && len(pod.Spec.Volumes) > registrypod.MaxDynamicVolumes {
+		return admission.NewForbidden(a, fmt.Errorf("spec.volumes: pods/dynamic allows at most %d volumes; remove volumes first, or use another pod", registrypod.MaxDynamicVolumes))
+	}
 	admit := func(r *request, apply func(pod, mutated *api.Pod) error) error {
 		original := r.pod
 		r.pod = original.DeepCopy()
@@ -90,10 +94,20 @@ func (m mutator) Admit(ctx context.Context, a admission.Attributes, o admission.
 	if err := admit(newUpdate(a, pod, ""), applyUpdate); err != nil {
 		return err
 	}
-	if err := admit(newUpdate(a, pod, "resize"), applyResize); err != nil || len(added) == 0 {
+	if err := admit(newUpdate(a, pod, "resize"), applyResize); err != nil || !hasAdditions(pod, oldPod) {
 		return err
 	}
-	return admit(newCreate(a, pod, pod.Labels), func(pod, mutated *api.Pod) error { return applyCreate(pod, mutated, added) })
+	return admit(newCreate(a, pod, pod.Labels), func(pod, mutated *api.Pod) error {
+		if err := applyToAddedVolumes(pod, oldPod, mutated); err != nil {
+			return err
+		}
+		return applyCreate(pod, mutated, added)
+	})
+}
+
+// hasAdditions returns true if the update adds a container or a volume.
+func hasAdditions(pod, oldPod *api.Pod) bool {
+	return len(pods.DiffContainers(pod.Spec.Containers, oldPod.Spec.Containers).Added) > 0 || len(pods.DiffVolumes(pod.Spec.Volumes, oldPod.Spec.Volumes).Added) > 0
 }
 
 type validator struct {
@@ -110,7 +124,7 @@ func (v validator) Validate(ctx context.Context, a admission.Attributes, o admis
 		return err
 	}
 	requests := []*request{newUpdate(a, pod, ""), newUpdate(a, pod, "resize")}
-	if len(pods.DiffContainers(pod.Spec.Containers, oldPod.Spec.Containers).Added) > 0 {
+	if hasAdditions(pod, oldPod) {
 		requests = append(requests, newCreate(a, pod, pod.Labels))
 		// For an update, an object selector matches either the old or the new labels.
 		if !maps.Equal(pod.Labels, oldPod.Labels) {

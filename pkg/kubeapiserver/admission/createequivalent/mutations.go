@@ -66,6 +66,19 @@ func applyCreate(pod, mutated *api.Pod, added []int) error {
 	return nil
 }
 
+// applyToAddedVolumes applies the mutations of the volumes that the update adds to oldPod.
+func applyToAddedVolumes(pod, oldPod, mutated *api.Pod) error {
+	for _, i := range pods.DiffVolumes(pod.Spec.Volumes, oldPod.Spec.Volumes).Added {
+		volume := &pod.Spec.Volumes[i]
+		versions := filter(mutated.Spec.Volumes, func(v *api.Volume) bool { return v.Name == volume.Name })
+		if len(versions) != 1 {
+			return fmt.Errorf("after mutating admission, the pod has %d volumes named %q instead of one; use another name, or create a new pod instead", len(versions), volume.Name)
+		}
+		*volume = *versions[0]
+	}
+	return nil
+}
+
 // applyUpdate applies the mutated pod, but does not inject or reorder containers. An update of the
 // main resource cannot do that.
 func applyUpdate(pod, mutated *api.Pod) error {

@@ -25,9 +25,9 @@ import (
 	"k8s.io/kubernetes/pkg/kubeapiserver/admission/podadmission"
 )
 
-// admitDynamic sets imagePullPolicy to Always on added containers. The policy of an existing
-// container is immutable, so admitDynamic also restores Always on the containers that already had
-// it. This lets a client reapply its original manifest.
+// admitDynamic sets the pull policy to Always on added containers and image volumes. Existing
+// policies are immutable, so admitDynamic also restores Always wherever it was already set. This
+// lets a client reapply its original manifest.
 func admitDynamic(attributes admission.Attributes) error {
 	pod, oldPod, err := podadmission.PodsOf(attributes)
 	if err != nil {
@@ -44,13 +44,18 @@ func admitDynamic(attributes admission.Attributes) error {
 		}
 		return true
 	})
+	for i, old := range pods.DiffVolumes(pod.Spec.Volumes, oldPod.Spec.Volumes).Old {
+		if image := pod.Spec.Volumes[i].Image; image != nil && (old == nil || old.Image != nil && old.Image.PullPolicy == api.PullAlways) {
+			image.PullPolicy = api.PullAlways
+		}
+	}
 	return nil
 }
 
-// validateDynamic validates that added containers and containers with a changed image always pull.
-// The rule applies even if another container in the pod uses the same image, because the user who
-// adds the container may not have access to that image. Other containers are ignored, so that a pod
-// created before the plugin was enabled can still be updated.
+// validateDynamic validates that added containers, added image volumes and containers with a
+// changed image always pull. The rule applies even if the pod already uses the same image, because
+// the user may not have access to that image. The rest of the pod is ignored, so that a pod created
+// before the plugin was enabled can still be updated.
 func validateDynamic(attributes admission.Attributes) error {
 	pod, oldPod, err := podadmission.PodsOf(attributes)
 	if err != nil {
@@ -69,5 +74,11 @@ func validateDynamic(attributes admission.Attributes) error {
 		}
 		return true
 	})
+	for _, i := range pods.DiffVolumes(pod.Spec.Volumes, oldPod.Spec.Volumes).Added {
+		if image := pod.Spec.Volumes[i].Image; image != nil && image.PullPolicy != api.PullAlways {
+			allErrs = append(allErrs, admission.NewForbidden(attributes,
+				field.NotSupported(field.NewPath("spec", "volumes").Index(i).Child("image", "pullPolicy"), image.PullPolicy, []string{string(api.PullAlways)})))
+		}
+	}
 	return utilerrors.NewAggregate(allErrs)
 }

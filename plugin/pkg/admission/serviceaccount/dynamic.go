@@ -17,8 +17,9 @@ limitations under the License.
 package serviceaccount
 
 import (
+	"context"
 	"fmt"
-	"strings"
+	"slices"
 
 	"k8s.io/apiserver/pkg/admission"
 	api "k8s.io/kubernetes/pkg/apis/core"
@@ -29,9 +30,17 @@ import (
 // admitDynamic mounts the service account token in added containers if the pod has a token volume.
 // A manifest cannot specify this mount, because the volume name has a random suffix.
 func (s *Plugin) admitDynamic(a admission.Attributes) error {
-	pod, added, err := addedContainers(a)
-	if err != nil || len(added) == 0 || !s.MountServiceAccountToken || !hasTokenVolume(pod) {
+	pod, oldPod, err := podadmission.PodsOf(a)
+	if err != nil {
 		return err
+	}
+	// Validation would reject the removal of a mounted volume with a less helpful error.
+	if err := validateTokenVolumeUnchanged(a, pod, oldPod); err != nil {
+		return err
+	}
+	added := pods.DiffContainers(pod.Spec.Containers, oldPod.Spec.Containers).Added
+	if len(added) == 0 || !s.MountServiceAccountToken || !slices.ContainsFunc(pod.Spec.Volumes, isTokenVolume) {
+		return nil
 	}
 	serviceAccount, err := s.getServiceAccount(a.GetNamespace(), pod.Spec.ServiceAccountName)
 	if err != nil {
@@ -49,12 +58,23 @@ func (s *Plugin) admitDynamic(a admission.Attributes) error {
 	return nil
 }
 
-// validateDynamic validates that added containers reference only the service account's mountable
-// secrets. The check includes the volumes that they mount, because a volume may predate the
-// enforcement of mountable secrets.
-func (s *Plugin) validateDynamic(a admission.Attributes) error {
-	pod, added, err := addedContainers(a)
-	if err != nil || len(added) == 0 {
+// validateDynamic validates the credentials in added volumes, and that added containers and volumes
+// reference only the service account's mountable secrets. That check includes the volumes that
+// added containers mount, because a volume may predate the enforcement of mountable secrets.
+func (s *Plugin) validateDynamic(ctx context.Context, a admission.Attributes) error {
+	pod, oldPod, err := podadmission.PodsOf(a)
+	if err != nil {
+		return err
+	}
+	if err := validateTokenVolumeUnchanged(a, pod, oldPod); err != nil {
+		return err
+	}
+	added := pods.DiffContainers(pod.Spec.Containers, oldPod.Spec.Containers).Added
+	volumes := pods.DiffVolumes(pod.Spec.Volumes, oldPod.Spec.Volumes)
+	if len(added) == 0 && len(volumes.Added) == 0 {
+		return nil
+	}
+	if err := s.authorizeAddedCredentials(ctx, a, pod, oldPod); err != nil {
 		return err
 	}
 	if len(pod.Spec.ServiceAccountName) == 0 {
@@ -68,8 +88,8 @@ func (s *Plugin) validateDynamic(a admission.Attributes) error {
 		return nil
 	}
 	partial := &api.Pod{Spec: api.PodSpec{Containers: copyContainers(pod, added)}}
-	for _, volume := range pod.Spec.Volumes {
-		if mountsVolume(partial.Spec.Containers, volume.Name) {
+	for i, volume := range pod.Spec.Volumes {
+		if volumes.Old[i] == nil || slices.ContainsFunc(partial.Spec.Containers, func(c api.Container) bool { return pods.MountsVolume(&c, volume.Name) }) {
 			partial.Spec.Volumes = append(partial.Spec.Volumes, volume)
 		}
 	}
@@ -79,39 +99,10 @@ func (s *Plugin) validateDynamic(a admission.Attributes) error {
 	return nil
 }
 
-// addedContainers returns the updated pod and the indices of its added containers.
-func addedContainers(a admission.Attributes) (*api.Pod, []int, error) {
-	pod, oldPod, err := podadmission.PodsOf(a)
-	if err != nil {
-		return nil, nil, err
-	}
-	return pod, pods.DiffContainers(pod.Spec.Containers, oldPod.Spec.Containers).Added, nil
-}
-
 func copyContainers(pod *api.Pod, indices []int) []api.Container {
 	var containers []api.Container
 	for _, i := range indices {
 		containers = append(containers, *pod.Spec.Containers[i].DeepCopy())
 	}
 	return containers
-}
-
-func hasTokenVolume(pod *api.Pod) bool {
-	for _, volume := range pod.Spec.Volumes {
-		if strings.HasPrefix(volume.Name, ServiceAccountVolumeName+"-") {
-			return true
-		}
-	}
-	return false
-}
-
-func mountsVolume(containers []api.Container, volume string) bool {
-	for _, container := range containers {
-		for _, mount := range container.VolumeMounts {
-			if mount.Name == volume {
-				return true
-			}
-		}
-	}
-	return false
 }
