@@ -40,7 +40,7 @@ func (kl *Kubelet) GetAllocatedPod(pod *v1.Pod) *v1.Pod {
 
 // isAllocated returns true if the pod has an allocation or the feature gate is disabled.
 func (kl *Kubelet) isAllocated(pod *v1.Pod) bool {
-	return !utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) || kl.allocationManager.HasPodAllocatedResources(pod.UID)
+	return !features.AnyDynamicPodGateEnabled(utilfeature.DefaultFeatureGate) || kl.allocationManager.HasPodAllocatedResources(pod.UID)
 }
 
 // getAllocatablePodByUID returns the pod unless it is terminating or terminal. The kubelet does not
@@ -62,7 +62,7 @@ func (kl *Kubelet) getAllocatablePodByUID(uid types.UID) (*v1.Pod, bool) {
 func (kl *Kubelet) addSource(ctx context.Context, source string) {
 	wereReady := kl.sourcesReady.AllReady()
 	kl.sourcesReady.AddSource(source)
-	if wereReady || !utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) || !kl.sourcesReady.AllReady() {
+	if wereReady || !features.AnyDynamicPodGateEnabled(utilfeature.DefaultFeatureGate) || !kl.sourcesReady.AllReady() {
 		return
 	}
 	kl.allocationManager.RetryPendingResizes(ctx, allocation.TriggerReasonPodsAdded)
@@ -76,7 +76,7 @@ type statusPodManager struct {
 }
 
 func (kl *Kubelet) podManagerForStatus() status.PodManager {
-	if !utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) {
+	if !features.AnyDynamicPodGateEnabled(utilfeature.DefaultFeatureGate) {
 		return kl.podManager
 	}
 	return &statusPodManager{PodManager: kl.podManager, kl: kl}
@@ -94,7 +94,7 @@ func (m *statusPodManager) GetPodByUID(uid types.UID) (*v1.Pod, bool) {
 // TranslatePodUID returns the UID of the static pod if podUID belongs to a mirror pod and
 // DynamicContainers is enabled. Otherwise, it returns podUID.
 func (kl *Kubelet) TranslatePodUID(podUID types.UID) types.UID {
-	if !utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) {
+	if !features.AnyDynamicPodGateEnabled(utilfeature.DefaultFeatureGate) {
 		return podUID
 	}
 	return types.UID(kl.podManager.TranslatePodUID(podUID))

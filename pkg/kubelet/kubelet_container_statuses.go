@@ -191,6 +191,10 @@ func (kl *Kubelet) removedContainerStatuses(ctx context.Context, pod *v1.Pod, po
 			terminated.Message = terminated.Message[:min(len(terminated.Message), maxMessageLength)]
 			continue
 		}
+		if old.ContainerID == s.ContainerID && (&v1.ContainerStatus{VolumeMounts: old.VolumeMounts}).Size() <= maxWaitingMessageLength {
+			// The container has no waiting message, so its mounts can use that part of its size budget.
+			s.VolumeMounts = old.VolumeMounts
+		}
 		// A terminating container holds its resources until it exits.
 		if held := podcontainers.Find(kl.dynamicRuntime.GetHeldResources(pod).Containers, s.Name); held != nil {
 			s.Resources, s.AllocatedResources = withoutClaims(&held.Resources), held.Resources.Requests

@@ -30,8 +30,11 @@ import (
 // pod does not wait, because each start calls prepareContainerVolumes. A volume that cannot be
 // mounted therefore blocks only the containers that use it.
 func (kl *Kubelet) waitForPodVolumes(ctx context.Context, pod *v1.Pod, podStatus *kubecontainer.PodStatus) error {
+	if kubecontainer.AllocatesPodSpec(pod) {
+		kl.volumeManager.SyncPod(pod, podStatus.VolumesOfRemovedContainers())
+	}
 	if podStatus.Dynamic {
-		kl.volumeManager.ReprocessPod(pod)
+		kl.podCertificateManager.TrackPod(ctx, pod)
 		return nil
 	}
 	ctx, release := podStatus.Operations.UntilDetached(ctx)

@@ -34,7 +34,7 @@ import (
 
 // IsDynamicPod implements kubecontainer.RuntimeHelper.
 func (kl *Kubelet) IsDynamicPod(podUID types.UID) bool {
-	return utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) &&
+	return features.AnyDynamicPodGateEnabled(utilfeature.DefaultFeatureGate) &&
 		(kl.allocationManager.IsDynamicPod(podUID) || kl.podWorkers.IsDynamicPod(podUID))
 }
 
@@ -51,7 +51,7 @@ func (kl *Kubelet) newPodCache(logger klog.Logger) kubecontainer.Cache {
 // watchExitsOfDynamicPods makes an exit in a dynamic pod trigger a relist, as the EventedPLEG
 // feature does for all pods.
 func (kl *Kubelet) watchExitsOfDynamicPods() {
-	if utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) {
+	if features.AnyDynamicPodGateEnabled(utilfeature.DefaultFeatureGate) {
 		allPods := kl.eventedPlegWatcher != nil
 		kl.eventedPlegWatcher = pleg.NewSelectiveEventedPLEG(kl.runtimeService, kl.pleg, func(uid types.UID) bool { return allPods || kl.IsDynamicPod(uid) })
 	}

@@ -31,7 +31,7 @@ import (
 // the write if the content is unchanged. An atomic rename is not possible, because the file is
 // bind-mounted into the containers.
 func updateHostsFile(fileName string, content []byte, perm os.FileMode) error {
-	if !utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) {
+	if !features.AnyDynamicPodGateEnabled(utilfeature.DefaultFeatureGate) {
 		return os.WriteFile(fileName, content, perm)
 	}
 	file, err := os.OpenFile(fileName, os.O_RDWR|os.O_CREATE, perm)

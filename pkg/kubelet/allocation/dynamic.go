@@ -82,7 +82,7 @@ func (m *manager) checkpointAllocation(logger klog.Logger, pod *v1.Pod) error {
 		info.ContainerGenerations = kubecontainer.NextContainerGenerations(current.AllocatedSpec, current.ContainerGenerations, pod)
 		// The status identifies a removal if the checkpoint was lost.
 		info.Dynamic = current.Dynamic || len(podcontainers.Statuses(pod, podcontainers.Removing)) > 0 ||
-			current.AllocatedSpec != nil && addsOrRemovesContainers(&v1.Pod{Spec: *current.AllocatedSpec}, pod)
+			current.AllocatedSpec != nil && addsOrRemoves(&v1.Pod{Spec: *current.AllocatedSpec}, pod)
 	}
 	start := time.Now()
 	err := m.allocated.SetPodResourceInfo(logger, pod.UID, info)
@@ -94,10 +94,10 @@ func (m *manager) checkpointAllocation(logger klog.Logger, pod *v1.Pod) error {
 	return err
 }
 
-// updateContainersFromAllocation replaces the pod's regular containers and init container images
-// with the allocated values. It copies the pod before the first change, unless alreadyUpdated
-// indicates that the pod is already a copy. The boolean result is true if the returned pod is an
-// updated copy.
+// updateContainersFromAllocation replaces the pod's regular containers, init container images
+// and volumes with the allocated values. It copies the pod before the first change, unless
+// alreadyUpdated indicates that the pod is already a copy. The boolean result is true if the
+// returned pod is an updated copy.
 func updateContainersFromAllocation(pod *v1.Pod, allocated state.PodResourceInfo, alreadyUpdated bool) (*v1.Pod, bool) {
 	updated := alreadyUpdated
 	copyOnce := func() {
@@ -127,6 +127,14 @@ func updateContainersFromAllocation(pod *v1.Pod, allocated state.PodResourceInfo
 			copyOnce()
 			pod.Spec.InitContainers[i].Image = c.Image
 		}
+	}
+	if volumes := allocated.AllocatedSpec.Volumes; !apiequality.Semantic.DeepEqual(volumes, pod.Spec.Volumes) {
+		copyOnce()
+		pod.Spec.Volumes = (&v1.PodSpec{Volumes: volumes}).DeepCopy().Volumes
+		// Ephemeral containers are not allocated, but they must wait for their volumes.
+		pod.Spec.EphemeralContainers = slices.DeleteFunc(pod.Spec.EphemeralContainers, func(c v1.EphemeralContainer) bool {
+			return slices.ContainsFunc(c.VolumeMounts, func(m v1.VolumeMount) bool { return podcontainers.FindVolume(volumes, m.Name) == nil })
+		})
 	}
 	return pod, updated
 }
@@ -211,15 +219,16 @@ func resourcesDiffer(allocatedPod, pod *v1.Pod) bool {
 }
 
 // isResize returns true if the update from allocatedPod to pod adds or removes containers or
-// changes resources. The kubelet reports such an update through the resize conditions and events.
+// volumes, or changes resources. The kubelet reports such an update through the resize conditions
+// and events.
 func isResize(allocatedPod, pod *v1.Pod) bool {
-	return addsOrRemovesContainers(allocatedPod, pod) || resourcesDiffer(allocatedPod, pod)
+	return addsOrRemoves(allocatedPod, pod) || resourcesDiffer(allocatedPod, pod)
 }
 
 // isPlainResize returns true if the update from allocatedPod to pod only changes the resources of a
 // pod that is not dynamic. The kubelet handles such an update as it does without the feature.
 func (m *manager) isPlainResize(allocatedPod, pod *v1.Pod) bool {
-	plain := resourcesDiffer(allocatedPod, pod) && !addsOrRemovesContainers(allocatedPod, pod) && !m.IsDynamicPod(pod.UID)
+	plain := resourcesDiffer(allocatedPod, pod) && !addsOrRemoves(allocatedPod, pod) && !m.IsDynamicPod(pod.UID)
 	forEachExistingContainer(allocatedPod, pod, func(allocated, desired *v1.Container) {
 		plain = plain && allocated.Image == desired.Image
 	})
@@ -236,16 +245,9 @@ func needsCapacityAdmission(allocatedPod, pod *v1.Pod) bool {
 	})
 	allocated, desired := ptr.Deref(allocatedPod.Spec.Resources, v1.ResourceRequirements{}), ptr.Deref(pod.Spec.Resources, v1.ResourceRequirements{})
 	increases = increases || resourcesIncrease(&allocated, &desired)
-	for i := range pod.Spec.Volumes {
-		volume := &pod.Spec.Volumes[i]
-		if !VolHasMemoryBackedEmptyDirSizeLimit(volume) {
-			continue
-		}
-		for j := range allocatedPod.Spec.Volumes {
-			allocated := &allocatedPod.Spec.Volumes[j]
-			if allocated.Name == volume.Name && VolHasMemoryBackedEmptyDirSizeLimit(allocated) {
-				increases = increases || volume.EmptyDir.SizeLimit.Cmp(*allocated.EmptyDir.SizeLimit) > 0
-			}
+	for i, allocated := range podcontainers.DiffVolumes(pod.Spec.Volumes, allocatedPod.Spec.Volumes).Old {
+		if volume := &pod.Spec.Volumes[i]; VolHasMemoryBackedEmptyDirSizeLimit(volume) && VolHasMemoryBackedEmptyDirSizeLimit(allocated) {
+			increases = increases || volume.EmptyDir.SizeLimit.Cmp(*allocated.EmptyDir.SizeLimit) > 0
 		}
 	}
 	return increases
@@ -381,7 +383,7 @@ func (m *manager) canAllocateUpdate(ctx context.Context, allocatedPod, pod *v1.P
 // maxDescribedContainers limits the length of condition and event messages.
 const maxDescribedContainers = 10
 
-// describeUpdate summarizes the containers and requests that change from allocatedPod to pod.
+// describeUpdate summarizes the changes from allocatedPod to pod.
 func describeUpdate(allocatedPod, pod *v1.Pod) string {
 	var parts []string
 	diff := kubecontainer.DiffContainers(allocatedPod, pod)
@@ -396,6 +398,13 @@ func describeUpdate(allocatedPod, pod *v1.Pod) string {
 	})
 	for _, c := range diff.Removed {
 		parts = append(parts, describeContainer("removed", c, ": frees "))
+	}
+	volumes := podcontainers.DiffVolumes(pod.Spec.Volumes, allocatedPod.Spec.Volumes)
+	for _, i := range volumes.Added {
+		parts = append(parts, fmt.Sprintf("added volume %q", volumes.New[i].Name))
+	}
+	for _, volume := range volumes.Removed {
+		parts = append(parts, fmt.Sprintf("removed volume %q", volume.Name))
 	}
 	if !apiequality.Semantic.DeepEqual(allocatedPod.Spec.Resources, pod.Spec.Resources) && pod.Spec.Resources != nil {
 		parts = append(parts, "pod: "+describeRequests(pod.Spec.Resources.Requests))
@@ -430,15 +439,18 @@ func describeRequests(requests v1.ResourceList) string {
 }
 
 // disallowContainerChanges returns true, a message and a metric label if this node cannot add
-// containers to the pod regardless of available capacity. A removal is always allowed, because
-// users cannot undo it and rejecting it would block every later update of the pod.
+// containers or volumes to the pod regardless of available capacity. A removal is always allowed,
+// because users cannot undo it and rejecting it would block every later update of the pod.
 func (h *podResizesAdmitHandler) disallowContainerChanges(pod, allocatedPod *v1.Pod) (bool, string, string) {
+	// The API server may have accepted the update before a feature gate was disabled on this node.
+	if added := podcontainers.DiffVolumes(pod.Spec.Volumes, allocatedPod.Spec.Volumes).Added; len(added) > 0 && !utilfeature.DefaultFeatureGate.Enabled(features.DynamicNodeLocalEphemeralVolumes) {
+		return true, fmt.Sprintf("Volume %q cannot be added: the %s feature gate is disabled on this node", pod.Spec.Volumes[added[0]].Name, features.DynamicNodeLocalEphemeralVolumes), "dynamic_volumes_disabled"
+	}
 	added := kubecontainer.DiffContainers(allocatedPod, pod).Added
 	if len(added) == 0 {
 		return false, "", ""
 	}
-	if !kubecontainer.AllocatesPodSpec(pod) {
-		// The API server accepted the update before the feature gate was disabled on this node.
+	if !kubecontainer.AllocatesPodSpec(pod) || !utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) {
 		return true, fmt.Sprintf("Container %q cannot be added: the %s feature gate is disabled on this node", added[0].Name, features.DynamicContainers), "dynamic_containers_disabled"
 	}
 

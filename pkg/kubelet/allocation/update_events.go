@@ -22,6 +22,7 @@ import (
 	"strings"
 
 	v1 "k8s.io/api/core/v1"
+	"k8s.io/component-helpers/podcontainers"
 	"k8s.io/klog/v2"
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
 	"k8s.io/kubernetes/pkg/kubelet/events"
@@ -31,18 +32,18 @@ import (
 // infeasible. The usual container events report the progress after that. A resize without container
 // changes emits the upstream events, one when it starts and one when it completes.
 
-// addsOrRemovesContainers returns true if the update from allocatedPod to pod adds or removes
-// containers.
-func addsOrRemovesContainers(allocatedPod, pod *v1.Pod) bool {
+// addsOrRemoves returns true if the update from allocatedPod to pod adds or removes containers or
+// volumes.
+func addsOrRemoves(allocatedPod, pod *v1.Pod) bool {
 	diff := kubecontainer.DiffContainers(allocatedPod, pod)
-	return len(diff.Added) > 0 || len(diff.Removed) > 0
+	return len(diff.Added) > 0 || len(diff.Removed) > 0 || podcontainers.DiffVolumes(pod.Spec.Volumes, allocatedPod.Spec.Volumes).Any()
 }
 
 // reportAllocated sets the PodResizeInProgress condition and emits an event for the update from
 // allocatedPod to pod.
 func (m *manager) reportAllocated(logger klog.Logger, allocatedPod, pod *v1.Pod) {
 	reason, eventType, msg := "", events.ResizeStarted, ""
-	if addsOrRemovesContainers(allocatedPod, pod) {
+	if addsOrRemoves(allocatedPod, pod) {
 		reason, eventType = events.ContainersChanged, events.ContainersChanged
 		msg = describeUpdate(allocatedPod, pod)
 		msg = strings.ToUpper(msg[:1]) + msg[1:]
@@ -77,7 +78,7 @@ func (m *manager) reportPending(logger klog.Logger, allocatedPod, pod *v1.Pod, r
 	logger.Info("Pod update cannot be allocated", "pod", klog.KObj(pod), "podUID", pod.UID, "reason", reason, "message", description)
 	logBlockedImages(logger, allocatedPod, pod, reason, description)
 	// Do not repeat the event if a new generation has the same pending container changes.
-	alreadyReported := addsOrRemovesContainers(allocatedPod, pod) && slices.ContainsFunc(m.statusManager.GetPodResizeConditions(pod.UID),
+	alreadyReported := addsOrRemoves(allocatedPod, pod) && slices.ContainsFunc(m.statusManager.GetPodResizeConditions(pod.UID),
 		func(c *v1.PodCondition) bool { return c.Type == v1.PodResizePending && c.Message == description })
 	if !m.statusManager.SetPodResizePendingCondition(pod.UID, reason, description, pod.Generation) || alreadyReported {
 		return
@@ -87,7 +88,7 @@ func (m *manager) reportPending(logger klog.Logger, allocatedPod, pod *v1.Pod, r
 		eventType, verdict = events.ResizeInfeasible, "infeasible"
 	}
 	msg := fmt.Sprintf("Container update is %s: %s", verdict, description)
-	if !addsOrRemovesContainers(allocatedPod, pod) {
+	if !addsOrRemoves(allocatedPod, pod) {
 		msg = events.PodResizePendingMsg(logger, pod, reason, message, pod.Generation)
 	}
 	m.recorder.WithLogger(logger).Eventf(pod, v1.EventTypeWarning, eventType, "%s", msg)

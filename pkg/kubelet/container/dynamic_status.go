@@ -89,11 +89,11 @@ type ContainerOperation struct {
 	Result *SyncResult
 }
 
-// AllocatesPodSpec returns true if the kubelet allocates the pod's containers and images, in
-// addition to its resources. This requires the DynamicContainers feature gate. The spec of a static
-// pod is never allocated, because its updates do not pass the validation of pods/dynamic.
+// AllocatesPodSpec returns true if the kubelet allocates the pod's containers, images and volumes,
+// in addition to its resources. This requires a feature gate for pods/dynamic. The spec of a static
+// pod is never allocated, because its updates do not pass the validation of that subresource.
 func AllocatesPodSpec(pod *v1.Pod) bool {
-	return utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) && !kubetypes.IsStaticPod(pod)
+	return features.AnyDynamicPodGateEnabled(utilfeature.DefaultFeatureGate) && !kubetypes.IsStaticPod(pod)
 }
 
 // WithAllocation returns a copy of the runtime status in which the removed containers are separate
@@ -127,13 +127,13 @@ func (s *Status) isRemoved(allocatedPod *v1.Pod, added map[string]int64) bool {
 // implies that a regular container was removed.
 func IsRegularContainer(spec *v1.PodSpec, name string) bool {
 	return podcontainers.Find(spec.Containers, name) != nil ||
-		utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) && GetContainerSpec(&v1.Pod{Spec: *spec}, name) == nil
+		features.AnyDynamicPodGateEnabled(utilfeature.DefaultFeatureGate) && GetContainerSpec(&v1.Pod{Spec: *spec}, name) == nil
 }
 
 // IsRegular is like IsRegularContainer, but also recognizes a removed container whose name an
 // ephemeral container has reused.
 func (s *Status) IsRegular(spec *v1.PodSpec) bool {
-	return s.Generation != nil && utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) || IsRegularContainer(spec, s.Name)
+	return s.Generation != nil && features.AnyDynamicPodGateEnabled(utilfeature.DefaultFeatureGate) || IsRegularContainer(spec, s.Name)
 }
 
 // HasOperation returns true if the named container has an operation in progress.

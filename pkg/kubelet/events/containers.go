@@ -34,7 +34,7 @@ const ContainersChanged = "ContainersChanged"
 // enabled, warnings are rate-limited per container instead of per pod, so that a crash-looping
 // container cannot suppress warnings about other containers or about the pod.
 func CorrelatorOptions() record.CorrelatorOptions {
-	if !utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) {
+	if !features.AnyDynamicPodGateEnabled(utilfeature.DefaultFeatureGate) {
 		return record.CorrelatorOptions{}
 	}
 	return record.CorrelatorOptions{SpamKeyFunc: func(event *v1.Event) string {

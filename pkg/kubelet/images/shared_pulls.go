@@ -38,7 +38,7 @@ const lateImageDelay = 5 * time.Second
 // sharePull returns as soon as the caller's operation is canceled, even if the pull is still queued
 // behind another one. Without the DynamicContainers feature gate, sharePull only calls pull.
 func (m *imageManager) sharePull(ctx context.Context, podUID types.UID, image string, spec kubecontainer.ImageSpec, pull func() (imageRef, message string, err error)) (string, string, error) {
-	if !utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) {
+	if !features.AnyDynamicPodGateEnabled(utilfeature.DefaultFeatureGate) {
 		return pull()
 	}
 	type result struct{ imageRef, message string }

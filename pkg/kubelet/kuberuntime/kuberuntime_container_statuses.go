@@ -37,7 +37,7 @@ func (m *kubeGenericRuntimeManager) containerStatuses(ctx context.Context, conta
 	fetch := func(i int) (*runtimeapi.ContainerStatusResponse, error) {
 		return m.runtimeService.ContainerStatus(ctx, containers[i].ID.ID, false)
 	}
-	if !utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) {
+	if !features.AnyDynamicPodGateEnabled(utilfeature.DefaultFeatureGate) {
 		return fetch
 	}
 	responses := make([]*runtimeapi.ContainerStatusResponse, len(containers))

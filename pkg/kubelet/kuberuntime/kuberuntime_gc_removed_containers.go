@@ -42,7 +42,7 @@ import (
 //   - Retained containers, starting with the earliest exit: all of them under disk pressure, and
 //     otherwise as many as exceed MaxContainers. The next sync of their pod drops their statuses.
 func (cgc *containerGC) evictRemovedContainers(ctx context.Context, gcPolicy kubecontainer.GCPolicy, evictAll bool, evictUnits containersByEvictUnit) {
-	if !utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) {
+	if !features.AnyDynamicPodGateEnabled(utilfeature.DefaultFeatureGate) {
 		return
 	}
 	podUIDs, dead := sets.New[types.UID](), 0

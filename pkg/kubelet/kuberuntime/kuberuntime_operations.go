@@ -21,6 +21,7 @@ import (
 	"errors"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	v1 "k8s.io/api/core/v1"
@@ -47,6 +48,9 @@ const (
 	// containerTTYAnnotation is set if a regular container has a terminal. The kubelet needs it to
 	// attach to a removed container.
 	containerTTYAnnotation = "io.kubernetes.container.tty"
+	// containerVolumesAnnotation lists the volumes of a regular container, separated by commas. The
+	// kubelet needs it to keep them mounted while a removed container terminates.
+	containerVolumesAnnotation = "io.kubernetes.container.volumes"
 
 	// maxConcurrentStarts limits the containers per pod that the runtime creates or starts at a time.
 	maxConcurrentStarts = 10
@@ -70,6 +74,7 @@ func (m *kubeGenericRuntimeManager) PreparePodSync(ctx context.Context, pod *v1.
 	cancelStaleStarts(pod, podStatus)
 	podStatus.PendingRestarts = m.pendingRestarts(logger, pod, podStatus, reported)
 	m.updateHeldResources(logger, pod, podStatus)
+	m.updateActuatedVolumes(logger, pod)
 	// SyncPod retries and reports the error.
 	_ = m.syncPodCgroup(ctx, pod, podStatus)
 	m.fitToAllocation(pod, podStatus)
@@ -292,6 +297,7 @@ func (m *kubeGenericRuntimeManager) commitStart(ctx context.Context, pod *v1.Pod
 	}
 	if spec.ephemeralContainer == nil && podcontainers.Find(pod.Spec.Containers, spec.container.Name) != nil {
 		config.Annotations[containerGenerationAnnotation] = strconv.FormatInt(op.Value.Generation, 10)
+		config.Annotations[containerVolumesAnnotation] = strings.Join(kubecontainer.VolumesOf(spec.container), ",")
 		if spec.container.TTY {
 			config.Annotations[containerTTYAnnotation] = "true"
 		}
@@ -330,6 +336,15 @@ func containerGeneration(annotations map[string]string) *int64 {
 		return nil
 	}
 	return &generation
+}
+
+// containerVolumes returns the volumes that commitStart stored, or nil.
+func containerVolumes(annotations map[string]string) []string {
+	volumes, ok := annotations[containerVolumesAnnotation]
+	if !ok {
+		return nil
+	}
+	return strings.Split(volumes, ",")
 }
 
 // killAfterPostStart stops a container whose postStart hook has failed or was canceled.
@@ -371,7 +386,7 @@ func (m *kubeGenericRuntimeManager) getContainerImageVolumes(ctx context.Context
 // activeStatuses returns the statuses from the evented PLEG if their sandbox is ready. A dynamic
 // pod needs ActiveContainerStatuses to tell whether it is initialized.
 func activeStatuses(sandbox *runtimeapi.PodSandboxStatus, statuses []*kubecontainer.Status) []*kubecontainer.Status {
-	if !utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) || sandbox.State != runtimeapi.PodSandboxState_SANDBOX_READY {
+	if !features.AnyDynamicPodGateEnabled(utilfeature.DefaultFeatureGate) || sandbox.State != runtimeapi.PodSandboxState_SANDBOX_READY {
 		return nil
 	}
 	return slices.Clone(statuses)

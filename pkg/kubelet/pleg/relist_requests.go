@@ -26,7 +26,7 @@ import (
 // containers at once queues one request per container. Without this check, an addition would wait
 // for all of those relists.
 func (g *GenericPLEG) isServed(req relistRequest) bool {
-	if !utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) {
+	if !features.AnyDynamicPodGateEnabled(utilfeature.DefaultFeatureGate) {
 		return false
 	}
 	if _, reinspect := g.podsToReinspect.Load(req.podUID); reinspect {

@@ -31,5 +31,5 @@ func hasContainer(pod *v1.Pod, name string) bool {
 		return true
 	}
 	_, found := podutil.GetContainerStatus(pod.Status.ContainerStatuses, name)
-	return found && utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers)
+	return found && features.AnyDynamicPodGateEnabled(utilfeature.DefaultFeatureGate)
 }

@@ -28,14 +28,14 @@ import (
 // isUnallocated returns true if the feature gate is enabled and the status reports an added
 // container that is not allocated yet.
 func isUnallocated(status *v1.ContainerStatus) bool {
-	return utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) && podcontainers.IsUnallocated(status)
+	return features.AnyDynamicPodGateEnabled(utilfeature.DefaultFeatureGate) && podcontainers.IsUnallocated(status)
 }
 
 // wasRemoved returns true if the terminated regular container has since been removed from the pod,
 // even if a new container reuses its name. A new container has a restart count of 0 and a different
 // or empty ID. wasRemoved returns false if the feature gate is disabled.
 func wasRemoved(podSpec *v1.PodSpec, terminated *v1.ContainerStatus, newStatuses *v1.PodStatus) bool {
-	if !utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) {
+	if !features.AnyDynamicPodGateEnabled(utilfeature.DefaultFeatureGate) {
 		return false
 	}
 	if podcontainers.Find(podSpec.Containers, terminated.Name) == nil {
@@ -48,12 +48,12 @@ func wasRemoved(podSpec *v1.PodSpec, terminated *v1.ContainerStatus, newStatuses
 // isRemoved returns true if the feature gate is enabled and the container is not in the pod spec. A
 // removed container is never ready, although its readiness probe runs until it exits.
 func isRemoved(pod *v1.Pod, containerName string) bool {
-	return utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) && kubecontainer.GetContainerSpec(pod, containerName) == nil
+	return features.AnyDynamicPodGateEnabled(utilfeature.DefaultFeatureGate) && kubecontainer.GetContainerSpec(pod, containerName) == nil
 }
 
 // pendingReasonChanged returns true if the feature gate is enabled and a pending update changed
 // between Deferred and Infeasible. The pending resize metric is labeled by reason, so it must be
 // updated.
 func pendingReasonChanged(previous *v1.PodCondition, reason string) bool {
-	return utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) && previous.Reason != reason
+	return features.AnyDynamicPodGateEnabled(utilfeature.DefaultFeatureGate) && previous.Reason != reason
 }

@@ -20,6 +20,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -39,10 +40,9 @@ const (
 	refreshTimeout = 2 * time.Second
 )
 
-// ReprocessPod implements VolumeManager.
-func (vm *volumeManager) ReprocessPod(pod *v1.Pod) {
-	vm.desiredStateOfWorldPopulator.ReprocessPod(util.GetUniquePodName(pod))
-}
+// mountBackoff spaces the checks of WaitForVolumes. A local volume takes one run of the populator
+// and two of the reconciler, so the first checks trigger these runs in quick succession.
+var mountBackoff = wait.Backoff{Duration: 500 * time.Microsecond, Factor: 1.2, Steps: math.MaxInt, Cap: podAttachAndMountRetryInterval}
 
 // WaitForVolumes implements VolumeManager.
 func (vm *volumeManager) WaitForVolumes(ctx context.Context, pod *v1.Pod, names sets.Set[string]) error {
@@ -50,16 +50,28 @@ func (vm *volumeManager) WaitForVolumes(ctx context.Context, pod *v1.Pod, names 
 	if len(vm.getUnmountedVolumes(podName, expected)) == 0 {
 		return nil
 	}
-	vm.ReprocessPod(pod)
-	// The first interval gives the populator time to run.
-	err := wait.PollUntilContextTimeout(ctx, podAttachAndMountRetryInterval, podAttachAndMountTimeout, false, func(context.Context) (bool, error) {
-		// The populator's errors are for the whole pod. They cannot concern a volume that it has added.
+	ctx, cancel := context.WithTimeout(ctx, podAttachAndMountTimeout)
+	defer cancel()
+	began := time.Now()
+	err := mountBackoff.DelayFunc().Until(ctx, true, true, func(context.Context) (bool, error) {
 		if len(vm.getVolumesNotInDSW(podName, expected)) > 0 {
-			if errs := vm.desiredStateOfWorld.PopPodErrors(podName); len(errs) > 0 {
-				return false, errors.New(strings.Join(errs, "; "))
+			// The populator's errors are for the whole pod. They cannot concern a volume that it has added.
+			// Give it time to replace the errors of an earlier run.
+			if time.Since(began) >= podAttachAndMountRetryInterval {
+				if errs := vm.desiredStateOfWorld.PopPodErrors(podName); len(errs) > 0 {
+					return false, errors.New(strings.Join(errs, "; "))
+				}
 			}
+			vm.desiredStateOfWorldPopulator.ReprocessPod(podName)
+			vm.desiredStateOfWorldPopulator.Trigger()
 		}
-		return len(vm.getUnmountedVolumes(podName, expected)) == 0, nil
+		if len(vm.getUnmountedVolumes(podName, expected)) == 0 {
+			return true, nil
+		}
+		if time.Since(began) < podAttachAndMountRetryInterval {
+			vm.reconciler.Trigger()
+		}
+		return false, nil
 	})
 	if err != nil {
 		return fmt.Errorf("unmounted volumes=%v: %w", vm.getUnmountedVolumes(podName, expected), err)
@@ -101,9 +113,6 @@ func (vm *volumeManager) RefreshVolumes(ctx context.Context, pod *v1.Pod, names 
 func hasAPIContent(volume *v1.Volume) bool {
 	return volume != nil && (volume.ConfigMap != nil || volume.Secret != nil || volume.Projected != nil || volume.DownwardAPI != nil)
 }
-
-// ReprocessPod does nothing.
-func (f *FakeVolumeManager) ReprocessPod(*v1.Pod) {}
 
 // WaitForVolumes does nothing.
 func (f *FakeVolumeManager) WaitForVolumes(context.Context, *v1.Pod, sets.Set[string]) error {

@@ -30,6 +30,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/kubernetes/pkg/kubelet/volumemanager/cache"
 	"k8s.io/kubernetes/pkg/kubelet/volumemanager/populator"
+	"k8s.io/kubernetes/pkg/kubelet/volumemanager/reconciler"
 	"k8s.io/kubernetes/pkg/volume"
 	"k8s.io/kubernetes/pkg/volume/util/nestedpendingoperations"
 	"k8s.io/kubernetes/pkg/volume/util/operationexecutor"
@@ -124,6 +125,8 @@ type slowVolume struct {
 
 func (slowVolume) ReprocessPod(volumetypes.UniquePodName) {}
 
+func (slowVolume) Trigger() {}
+
 func (slowVolume) PopPodErrors(volumetypes.UniquePodName) []string {
 	return []string{"PVC is not bound"}
 }
@@ -135,6 +138,10 @@ func (slowVolume) GetVolumeNamesForPod(volumetypes.UniquePodName) map[string]v1.
 func (slowVolume) GetVolumesToMount() []cache.VolumeToMount {
 	return []cache.VolumeToMount{{VolumeToMount: operationexecutor.VolumeToMount{OuterVolumeSpecNames: []string{"slow"}}}}
 }
+
+type idleReconciler struct{ reconciler.Reconciler }
+
+func (idleReconciler) Trigger() {}
 
 // delayedMounts is an actual state in which every volume is mounted from mountedAt on.
 type delayedMounts struct {
@@ -149,7 +156,7 @@ func (d delayedMounts) GetMountedVolumeForPod(volumetypes.UniquePodName, v1.Uniq
 func TestWaitForVolumesIgnoresOtherVolumes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		mountedAt := time.Now().Add(time.Minute)
-		vm := &volumeManager{desiredStateOfWorld: slowVolume{}, desiredStateOfWorldPopulator: slowVolume{}, actualStateOfWorld: delayedMounts{mountedAt: mountedAt}}
+		vm := &volumeManager{desiredStateOfWorld: slowVolume{}, desiredStateOfWorldPopulator: slowVolume{}, reconciler: idleReconciler{}, actualStateOfWorld: delayedMounts{mountedAt: mountedAt}}
 		require.EqualError(t, vm.WaitForVolumes(t.Context(), &v1.Pod{}, sets.New("claim")), "unmounted volumes=[claim]: PVC is not bound")
 		require.NoError(t, vm.WaitForVolumes(t.Context(), &v1.Pod{}, sets.New("slow")))
 		assert.WithinDuration(t, mountedAt, time.Now(), time.Second)

@@ -36,7 +36,7 @@ import (
 // Permissions are not narrowed until the content changes, because a removed container may still be
 // running.
 func (w *AtomicWriter) ensureReadable(payload map[string]FileProjection) error {
-	if !utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) {
+	if !features.AnyDynamicPodGateEnabled(utilfeature.DefaultFeatureGate) {
 		return nil
 	}
 	for name, file := range payload {

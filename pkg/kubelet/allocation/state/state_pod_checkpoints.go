@@ -301,8 +301,17 @@ func (s *PodCheckpointState) SetEmptyDirVolumeLimit(podUID types.UID, volumeName
 		if info.EmptyDirVolumeLimits == nil {
 			info.EmptyDirVolumeLimits = map[string]*resource.Quantity{}
 		}
-		info.EmptyDirVolumeLimits[volumeName] = limit
+		setOrDeleteLimit(info.EmptyDirVolumeLimits, volumeName, limit)
 	})
+}
+
+// setOrDeleteLimit sets the limit of a volume, or deletes it if limit is nil.
+func setOrDeleteLimit(limits map[string]*resource.Quantity, volumeName string, limit *resource.Quantity) {
+	if limit == nil {
+		delete(limits, volumeName)
+	} else {
+		limits[volumeName] = limit
+	}
 }
 
 // RemovePod deletes the pod's allocation. It returns an error if the checkpoint file cannot be

@@ -33,7 +33,7 @@ import (
 // and no container uses them anymore. Otherwise, the kubelet would retry a mount that may never
 // succeed.
 func (dswp *desiredStateOfWorldPopulator) dropUnmountedVolumes(pod *v1.Pod, used sets.Set[string]) {
-	if !utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) {
+	if !features.AnyDynamicPodGateEnabled(utilfeature.DefaultFeatureGate) {
 		return
 	}
 	podName := util.GetUniquePodName(pod)
@@ -65,7 +65,7 @@ func (dswp *desiredStateOfWorldPopulator) dropUnmountedVolumes(pod *v1.Pod, used
 // desired state until the pod terminates. Without this step, the kubelet would unmount volumes that
 // terminating containers still use, and delete data that a later container expects.
 func (dswp *desiredStateOfWorldPopulator) addVolumesFoundOnDisk(ctx context.Context, pod *v1.Pod) {
-	if !utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) {
+	if !features.AnyDynamicPodGateEnabled(utilfeature.DefaultFeatureGate) {
 		return
 	}
 	podName := util.GetUniquePodName(pod)

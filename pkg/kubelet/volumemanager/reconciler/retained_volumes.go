@@ -1,0 +1,28 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package reconciler
+
+import "k8s.io/kubernetes/pkg/kubelet/volumemanager/cache"
+
+// RetainVolumes implements Reconciler.
+func (rc *reconciler) RetainVolumes(retain func(cache.MountedVolume) bool) {
+	rc.retain = retain
+}
+
+func (rc *reconciler) retains(volume cache.MountedVolume) bool {
+	return rc.retain != nil && rc.retain(volume)
+}
