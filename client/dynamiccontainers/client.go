@@ -76,6 +76,8 @@ type Client struct {
 	FieldManager string
 	// DryRun makes the API server validate updates without persisting them.
 	DryRun bool
+
+	volumes []v1.Volume
 }
 
 // Apply uses server-side apply to set the containers that the field manager owns in the pod. It
@@ -97,6 +99,10 @@ func (c Client) Apply(ctx context.Context, pod *v1.Pod, containers ...v1.Contain
 		}
 		list = append(list, container)
 	}
+	spec := map[string]any{"containers": list}
+	if len(c.volumes) > 0 {
+		spec["volumes"] = c.volumes
+	}
 	removed := func(current *v1.Pod) []string {
 		return slices.DeleteFunc(appliedContainers(current, c.FieldManager), isIn(containers))
 	}
@@ -105,7 +111,7 @@ func (c Client) Apply(ctx context.Context, pod *v1.Pod, containers ...v1.Contain
 			"apiVersion": "v1",
 			"kind":       "Pod",
 			"metadata":   map[string]any{"name": pod.Name, "namespace": pod.Namespace, "uid": pod.UID},
-			"spec":       map[string]any{"containers": list},
+			"spec":       spec,
 		})
 	})
 }
@@ -136,17 +142,34 @@ func (c Client) Add(ctx context.Context, pod *v1.Pod, containers ...v1.Container
 // are not in the spec are ignored.
 func (c Client) Remove(ctx context.Context, pod *v1.Pod, names ...string) (*v1.Pod, error) {
 	return c.retryRemoval(ctx, pod, func(*v1.Pod) []string { return names }, func() (*v1.Pod, error) {
-		return c.patch(ctx, pod, types.StrategicMergePatchType, removalPatch(pod, names, names, ""))
+		updated, err := c.patch(ctx, pod, types.StrategicMergePatchType, removalPatch(pod, names, names, ""))
+		// If the pod is stale, the patch can miss a volume, or remove one that is in use.
+		if apierrors.IsInvalid(err) && len(OrphanedVolumes(pod, names...)) > 0 {
+			updated, err = c.get(ctx, pod)
+		} else if err != nil || c.DryRun || len(OrphanedVolumes(updated)) == 0 {
+			return updated, err
+		}
+		if err != nil {
+			return nil, err
+		}
+		return c.patch(ctx, pod, types.StrategicMergePatchType, removalPatch(updated, names, names, ""))
 	})
 }
 
-// removalPatch returns a strategic merge patch that deletes containers and expiries by name. If
-// resourceVersion is not empty, it is a precondition.
+// removalPatch returns a strategic merge patch that deletes containers and expiries by name, and
+// the volumes that are orphaned as a result. If resourceVersion is not empty, it is a precondition.
 func removalPatch(pod *v1.Pod, containers, expiries []string, resourceVersion string) map[string]any {
-	// Neither may be nil, because null deletes all entries.
-	deletions, annotations := []map[string]string{}, map[string]any{}
-	for _, name := range containers {
-		deletions = append(deletions, map[string]string{"name": name, "$patch": "delete"})
+	// Neither the lists nor the map may be nil, because null deletes all entries.
+	deletions := func(names []string) []map[string]string {
+		list := []map[string]string{}
+		for _, name := range names {
+			list = append(list, map[string]string{"name": name, "$patch": "delete"})
+		}
+		return list
+	}
+	spec, annotations := map[string]any{"containers": deletions(containers)}, map[string]any{}
+	if volumes := OrphanedVolumes(pod, containers...); len(volumes) > 0 {
+		spec["volumes"] = deletions(volumes)
 	}
 	for _, name := range expiries {
 		annotations[ExpiryAnnotationPrefix+name] = nil
@@ -155,7 +178,7 @@ func removalPatch(pod *v1.Pod, containers, expiries []string, resourceVersion st
 	if resourceVersion != "" {
 		metadata["resourceVersion"] = resourceVersion
 	}
-	return map[string]any{"metadata": metadata, "spec": map[string]any{"containers": deletions}}
+	return map[string]any{"metadata": metadata, "spec": spec}
 }
 
 // Replace atomically removes the named containers and inserts the given containers at the position
@@ -185,8 +208,13 @@ func (c Client) replace(ctx context.Context, pod *v1.Pod, names []string, contai
 				return apierrors.NewNotFound(v1.Resource("containers"), name)
 			}
 		}
+		var orphaned []string
+		if len(names) > 0 {
+			orphaned = orphanedVolumes(current, names, containers)
+		}
 		var err error
-		updated, err = c.patch(ctx, pod, types.JSONPatchType, append(replacementPatch(current, names, containers), expiryPatch(current, names, containers, expiry)...))
+		updated, err = c.patch(ctx, pod, types.JSONPatchType, slices.Concat(
+			replacementPatch(current, names, containers), expiryPatch(current, names, containers, expiry), volumePatch(current, orphaned, c.volumes)))
 		mayBeStale = true
 		return err
 	})

@@ -42,10 +42,12 @@ import (
 
 func main() {
 	image := flag.String("image", "", "container image of the workload")
+	secret := flag.String("secret", "", "name of a Secret to mount at /secret, for this workload only")
+	scratch := flag.Bool("scratch", false, "mount an empty directory at /scratch, for this workload only")
 	reuse := flag.Bool("reuse", false, "wait for the workload to exit, then return the pod to the pool")
 	compare := flag.Bool("compare", false, "also run the workload in a new pod and print that startup latency")
 	flag.Usage = func() {
-		fmt.Fprintln(flag.CommandLine.Output(), "Usage: warmpool --image=IMAGE [--reuse] [--compare] [-- COMMAND [ARG...]]\nThe workload must write output, because the startup latency is measured up to its first output.")
+		fmt.Fprintln(flag.CommandLine.Output(), "Usage: warmpool --image=IMAGE [--secret=NAME] [--scratch] [--reuse] [--compare] [-- COMMAND [ARG...]]\nThe workload must write output, because the startup latency is measured up to its first output.")
 		flag.PrintDefaults()
 	}
 	flag.Parse()
@@ -55,13 +57,21 @@ func main() {
 	}
 	// A real controller would derive the name from its task, so that it finds the claimed pod again
 	// after a restart.
-	if err := run(v1.Container{Name: "work-" + rand.String(8), Image: *image, Command: flag.Args()}, *reuse, *compare); err != nil {
+	workload := v1.Container{Name: "work-" + rand.String(8), Image: *image, Command: flag.Args()}
+	var volumes []v1.Volume
+	if *secret != "" {
+		volumes = append(volumes, dynamiccontainers.Mount(&workload, "/secret", v1.VolumeSource{Secret: &v1.SecretVolumeSource{SecretName: *secret}}))
+	}
+	if *scratch {
+		volumes = append(volumes, dynamiccontainers.Mount(&workload, "/scratch", v1.VolumeSource{EmptyDir: &v1.EmptyDirVolumeSource{}}))
+	}
+	if err := run(workload, volumes, *reuse, *compare); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
 }
 
-func run(workload v1.Container, reuse, compare bool) error {
+func run(workload v1.Container, volumes []v1.Volume, reuse, compare bool) error {
 	client, namespace, err := exampleclient.New()
 	if err != nil {
 		return err
@@ -78,7 +88,7 @@ func run(workload v1.Container, reuse, compare bool) error {
 		return err
 	}
 	claimed := time.Now()
-	pod, err := warmPool.Claim(ctx, workload)
+	pod, err := warmPool.Claim(ctx, workload, volumes...)
 	if err != nil {
 		return err
 	}

@@ -49,6 +49,9 @@ var (
 		# Add a container with requests, limits and a volume mount, and wait for it to start
 		kubectl dynamic add web worker --image=worker:1.2 --requests=cpu=100m,memory=64Mi --limits=memory=128Mi --volume-mount=data:/data --wait
 
+		# Add a container with its own Secret and scratch directory
+		kubectl dynamic add web worker --image=worker:1.2 --volume=secret:credentials:/run/credentials --volume=emptydir:/scratch
+
 		# Add a container that is defined in a file
 		kubectl dynamic add web worker -f container.yaml
 
@@ -86,7 +89,7 @@ func NewCmdAdd(f cmdutil.Factory, streams genericiooptions.IOStreams) *cobra.Com
 		},
 	}
 	o.containerFlags.addFlags(cmd)
-	o.containerFlags.addFilenameFlag(cmd)
+	o.containerFlags.addNewContainerFlags(cmd)
 	cmd.Flags().BoolVar(&o.Wait, "wait", o.Wait, i18n.T("If true, wait for the container to start."))
 	o.updateOptions.addFlags(cmd, "The length of time to wait for the container to start when --wait is set.")
 	o.updateOptions.addOutputFlags(cmd)
@@ -101,6 +104,9 @@ func (o *AddOptions) Complete(f cmdutil.Factory, cmd *cobra.Command, args []stri
 	}
 	var err error
 	if o.Container, err = o.containerFlags.container(o.In, command); err != nil {
+		return err
+	}
+	if err := o.mountVolumes(o.Container, o.Volumes); err != nil {
 		return err
 	}
 	o.Container.Name = names[1]

@@ -44,6 +44,7 @@ type containerFlags struct {
 	Requests     map[string]string
 	Limits       map[string]string
 	VolumeMounts []string
+	Volumes      []string
 }
 
 func (f *containerFlags) addFlags(cmd *cobra.Command) {
@@ -56,8 +57,9 @@ func (f *containerFlags) addFlags(cmd *cobra.Command) {
 	flags.StringArrayVar(&f.VolumeMounts, "volume-mount", f.VolumeMounts, i18n.T("An existing pod volume to mount, as VOLUME:PATH or VOLUME:PATH:ro. Can be repeated."))
 }
 
-// addFilenameFlag adds --filename, for commands that do not copy an existing container.
-func (f *containerFlags) addFilenameFlag(cmd *cobra.Command) {
+// addNewContainerFlags adds the flags of the commands that do not copy an existing container.
+func (f *containerFlags) addNewContainerFlags(cmd *cobra.Command) {
+	cmd.Flags().StringArrayVar(&f.Volumes, "volume", f.Volumes, i18n.T("A volume to add and remove together with the container, as "+volumeFormats+". Can be repeated."))
 	cmd.Flags().StringVarP(&f.Filename, "filename", "f", f.Filename, i18n.T("A YAML or JSON file that defines the container, in the format of a spec.containers entry. Use - for standard input. Other flags override the file."))
 }
 

@@ -26,6 +26,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/duration"
 	"k8s.io/cli-runtime/pkg/genericclioptions"
@@ -48,7 +49,8 @@ var (
 		not terminated yet, and Removed after it has terminated. The kubelet retains the statuses and logs of up to ten removed
 		containers. You cannot reuse their names.
 
-		AGE is the time since the container started or exited. With --output, the command prints the pod instead of the table.`))
+		AGE is the time since the container started or exited. A second table shows the volumes in status.volumeStatuses. With
+		--output, the command prints the pod instead of the tables.`))
 
 	listExample = templates.Examples(i18n.T(`
 		# List the containers of the pod web
@@ -61,6 +63,8 @@ type ListOptions struct {
 	PrintFlags *genericclioptions.PrintFlags
 
 	Pod     *corev1.Pod
+	Volumes []dynamiccontainers.VolumeStatus
+	// Printer is nil for the tables.
 	Printer printers.ResourcePrinter
 }
 
@@ -95,26 +99,48 @@ func (o *ListOptions) Complete(f cmdutil.Factory, cmd *cobra.Command, args []str
 	}
 	var err error
 	if cmd.Flags().Changed("output") || cmd.Flags().Changed("template") {
-		o.Printer, err = o.PrintFlags.ToPrinter()
-	} else {
-		o.Printer = printers.ResourcePrinterFunc(printContainers)
+		if o.Printer, err = o.PrintFlags.ToPrinter(); err != nil {
+			return err
+		}
 	}
+	if o.Pod, err = getPod(f, args[0]); err != nil {
+		return err
+	}
+	client, err := f.KubernetesClientSet()
 	if err != nil {
 		return err
 	}
-	o.Pod, err = getPod(f, args[0])
+	o.Volumes, err = dynamiccontainers.GetVolumeStatuses(cmd.Context(), client.CoreV1().RESTClient(), o.Pod)
 	return err
 }
 
-// Run prints the containers as a table, or the pod in the requested output format.
+// Run prints the containers and volumes as tables, or the pod in the requested output format.
 func (o *ListOptions) Run() error {
-	return o.Printer.PrintObj(o.Pod, o.Out)
+	if o.Printer == nil {
+		if err := printContainers(o.Pod, o.Out); err != nil {
+			return err
+		}
+		return printVolumes(o.Pod, o.Volumes, o.Out)
+	}
+	fields, err := runtime.DefaultUnstructuredConverter.ToUnstructured(o.Pod)
+	if err != nil {
+		return err
+	}
+	if status, ok := fields["status"].(map[string]any); ok && len(o.Volumes) > 0 {
+		var volumes []any
+		for _, volume := range o.Volumes {
+			volumes = append(volumes, map[string]any{"name": volume.Name, "hostPhase": volume.HostPhase})
+		}
+		status["volumeStatuses"] = volumes
+	}
+	pod := &unstructured.Unstructured{Object: fields}
+	pod.SetGroupVersionKind(corev1.SchemeGroupVersion.WithKind("Pod"))
+	return o.Printer.PrintObj(pod, o.Out)
 }
 
 // printContainers prints a table of the pod's regular containers. The containers in the spec come
 // first, followed by the removed containers that still have a status.
-func printContainers(object runtime.Object, out io.Writer) error {
-	pod := object.(*corev1.Pod)
+func printContainers(pod *corev1.Pod, out io.Writer) error {
 	table := &metav1.Table{ColumnDefinitions: []metav1.TableColumnDefinition{
 		{Name: "Name", Type: "string", Format: "name"},
 		{Name: "State", Type: "string"},

@@ -73,6 +73,9 @@ type updateOptions struct {
 	Clock     *serverClock
 	Client    dynamiccontainers.Client
 	Pod       *corev1.Pod
+
+	// newVolumes are the volumes that Client adds.
+	newVolumes []corev1.Volume
 }
 
 func newUpdateOptions(streams genericiooptions.IOStreams, timeout time.Duration) updateOptions {
@@ -169,6 +172,8 @@ func (o *updateOptions) replace(ctx context.Context, removed []string, added ...
 			insertAt = len(pod.Spec.Containers)
 		}
 		pod.Spec.Containers = slices.Insert(pod.Spec.Containers, insertAt, added...)
+		orphaned := dynamiccontainers.OrphanedVolumes(pod)
+		pod.Spec.Volumes = slices.DeleteFunc(append(pod.Spec.Volumes, o.newVolumes...), func(v corev1.Volume) bool { return slices.Contains(orphaned, v.Name) })
 		return pod, nil
 	}
 	pod, err := o.Client.Replace(ctx, o.Pod, removed, added...)

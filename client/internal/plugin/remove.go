@@ -38,7 +38,8 @@ var (
 		Remove containers from a running pod.
 
 		The kubelet terminates the containers gracefully, using the pod's termination grace period. It retains the statuses
-		and logs of up to ten removed containers.`))
+		and logs of up to ten removed containers. A volume that was added with --volume is removed together with the last
+		container that mounts it.`))
 
 	removeExample = templates.Examples(i18n.T(`
 		# Remove the container shell from the pod web

@@ -137,7 +137,7 @@ func NewCmdRun(f cmdutil.Factory, streams genericiooptions.IOStreams) *cobra.Com
 		return uexec.CodeExitError{Err: cmdutil.UsageErrorf(cmd, "%v", err), Code: failedExitCode}
 	})
 	o.containerFlags.addFlags(cmd)
-	o.containerFlags.addFilenameFlag(cmd)
+	o.containerFlags.addNewContainerFlags(cmd)
 	cmd.Flags().BoolVarP(&o.Stdin, "stdin", "i", o.Stdin, i18n.T("Pass stdin to the container."))
 	cmd.Flags().BoolVarP(&o.TTY, "tty", "t", o.TTY, i18n.T("Stdin is a TTY."))
 	cmd.Flags().BoolVarP(&o.Quiet, "quiet", "q", o.Quiet, i18n.T("Only print the container's output and errors."))
@@ -181,6 +181,9 @@ func (o *RunOptions) Complete(f cmdutil.Factory, cmd *cobra.Command, args []stri
 	}
 	var err error
 	if o.Container, err = o.containerFlags.container(o.In, command); err != nil {
+		return err
+	}
+	if err := o.mountVolumes(o.Container, o.Volumes); err != nil {
 		return err
 	}
 	if err := o.complete(f, names[0]); err != nil {
@@ -250,6 +253,11 @@ func (o *RunOptions) releaseName(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	// The names of the removed volumes are still in use.
+	o.Container.VolumeMounts = o.Container.VolumeMounts[:len(o.Container.VolumeMounts)-len(o.Volumes)]
+	if err := o.mountVolumes(o.Container, o.Volumes); err != nil {
+		return err
+	}
 	if o.Pod = pod; dynamiccontainers.FindStatus(pod, name) != nil {
 		o.Container.Name = dynamiccontainers.GenerateName(pod, name+"-")
 		o.warn("the name %s is no longer available, so the container is named %s", name, o.Container.Name)
@@ -261,6 +269,10 @@ func (o *RunOptions) releaseName(ctx context.Context) error {
 func (o *RunOptions) run(ctx context.Context, container *corev1.Container, stream streamer) error {
 	name := container.Name
 	pod, err := o.add(ctx, container)
+	if err == nil {
+		// Remove finds the container's volumes in this version.
+		o.Pod = pod
+	}
 	if o.Remove && o.mayHaveAdded(name, err) {
 		defer o.remove(ctx, name)
 		defer o.renewExpiry(ctx, name)()

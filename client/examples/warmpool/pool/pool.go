@@ -81,14 +81,19 @@ func New(ctx context.Context, client kubernetes.Interface, namespace string) (*P
 	return pool, nil
 }
 
-// Claim adds the container to an idle pod and labels the pod as Claimed in a single update. If no
-// pod is idle and ready, Claim waits for one. The container's restart policy defaults to Never.
+// Claim adds the container and its volumes to an idle pod, and labels the pod as Claimed, in a
+// single update. If no pod is idle and ready, Claim waits for one. The container's restart policy
+// defaults to Never. Create the volumes with dynamiccontainers.Mount.
 //
 // The container name identifies the claim. A restarted caller that claims with the same name gets
 // the same pod.
-func (p *Pool) Claim(ctx context.Context, container v1.Container) (*v1.Pod, error) {
+func (p *Pool) Claim(ctx context.Context, container v1.Container, volumes ...v1.Volume) (*v1.Pod, error) {
 	if container.RestartPolicy == nil {
 		container.RestartPolicy = ptr.To(v1.ContainerRestartPolicyNever)
+	}
+	spec := map[string]any{"containers": []v1.Container{container}}
+	if len(volumes) > 0 {
+		spec["volumes"] = volumes
 	}
 	var claimed *v1.Pod
 	err := wait.PollUntilContextCancel(ctx, 100*time.Millisecond, true, func(ctx context.Context) (bool, error) {
@@ -115,7 +120,7 @@ func (p *Pool) Claim(ctx context.Context, container v1.Container) (*v1.Pod, erro
 			patch, err := json.Marshal(map[string]any{
 				// The resourceVersion precondition prevents two clients from claiming the same pod.
 				"metadata": map[string]any{"resourceVersion": pod.ResourceVersion, "labels": map[string]string{Label: Claimed}},
-				"spec":     map[string]any{"containers": []v1.Container{container}},
+				"spec":     spec,
 			})
 			if err != nil {
 				return false, err
@@ -163,20 +168,13 @@ func (p *Pool) Claim(ctx context.Context, container v1.Container) (*v1.Pod, erro
 	return claimed, err
 }
 
-// Release removes the container from a claimed pod and labels the pod as Idle in a single update.
-// The pod can be claimed again after the container has terminated. If the update does not succeed
-// within one minute, Release returns an error and the pod stays claimed.
+// Release removes the container and its volumes from a claimed pod, and labels the pod as Idle, in
+// a single update. The pod can be claimed again after the container has terminated. If the update
+// does not succeed within one minute, Release returns an error and the pod stays claimed.
 //
 // Use Release only if the Deployment also selects claimed pods and the next workload may see the
-// data that this workload leaves behind. Otherwise, delete the pod.
+// data that this workload leaves outside its own volumes. Otherwise, delete the pod.
 func (p *Pool) Release(ctx context.Context, pod *v1.Pod, container string) error {
-	patch, err := json.Marshal(map[string]any{
-		"metadata": map[string]any{"uid": pod.UID, "labels": map[string]string{Label: Idle}},
-		"spec":     map[string]any{"containers": []any{map[string]string{"name": container, "$patch": "delete"}}},
-	})
-	if err != nil {
-		return err
-	}
 	ctx, cancel := context.WithTimeout(ctx, releaseTimeout)
 	defer cancel()
 	return dynamiccontainers.Retry(ctx, func(ctx context.Context) error {
@@ -189,6 +187,10 @@ func (p *Pool) Release(ctx context.Context, pod *v1.Pod, container string) error
 		if err != nil {
 			return err
 		}
+		patch, err := releasePatch(current, pod.UID, container)
+		if err != nil {
+			return err
+		}
 		_, err = p.client.CoreV1().Pods(pod.Namespace).Patch(ctx, pod.Name, types.StrategicMergePatchType, patch, metav1.PatchOptions{}, "dynamic")
 		if apierrors.IsInvalid(err) && dynamiccontainers.FindStatus(current, container) == nil {
 			// Return a new error without wrapping err, because Retry stops at an Invalid error.
@@ -196,6 +198,20 @@ func (p *Pool) Release(ctx context.Context, pod *v1.Pod, container string) error
 		}
 		return err
 	})
+}
+
+func releasePatch(pod *v1.Pod, uid types.UID, container string) ([]byte, error) {
+	deletions := func(names ...string) (list []map[string]string) {
+		for _, name := range names {
+			list = append(list, map[string]string{"name": name, "$patch": "delete"})
+		}
+		return list
+	}
+	spec := map[string]any{"containers": deletions(container)}
+	if volumes := dynamiccontainers.OrphanedVolumes(pod, container); len(volumes) > 0 {
+		spec["volumes"] = deletions(volumes...)
+	}
+	return json.Marshal(map[string]any{"metadata": map[string]any{"uid": uid, "labels": map[string]string{Label: Idle}}, "spec": spec})
 }
 
 // hasWorkload returns true if the pod has the named container and is not being deleted.

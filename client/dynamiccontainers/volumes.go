@@ -1,0 +1,122 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package dynamiccontainers
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	v1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/util/rand"
+	"k8s.io/client-go/rest"
+)
+
+// ContainerVolumePrefix begins the name of each volume that Mount creates. Remove, Replace and Prune
+// remove such a volume together with the last container that mounts it.
+const ContainerVolumePrefix = "dynamic-volume-"
+
+// Mount mounts a new volume into the container at the path, and returns that volume. Pass the
+// volume to WithVolumes. The source must be a ConfigMap, Secret, projected, emptyDir or image
+// volume.
+func Mount(container *v1.Container, path string, source v1.VolumeSource) v1.Volume {
+	name := ContainerVolumePrefix + rand.String(8)
+	container.VolumeMounts = append(container.VolumeMounts, v1.VolumeMount{Name: name, MountPath: path})
+	return v1.Volume{Name: name, VolumeSource: source}
+}
+
+// WithVolumes returns a client whose Add, AddUntil and Replace also add the volumes in the same
+// update. Its Apply sets the volumes that the field manager owns. Adding a volume requires the
+// DynamicNodeLocalEphemeralVolumes feature gate.
+func (c Client) WithVolumes(volumes ...v1.Volume) Client {
+	c.volumes = volumes
+	return c
+}
+
+// OrphanedVolumes returns the names of the volumes from Mount that no container mounts once the
+// named regular containers are removed from the pod.
+func OrphanedVolumes(pod *v1.Pod, removed ...string) []string {
+	return orphanedVolumes(pod, removed, nil)
+}
+
+func orphanedVolumes(pod *v1.Pod, removed []string, added []v1.Container) (names []string) {
+	var mounts []v1.VolumeMount
+	remaining := slices.DeleteFunc(slices.Clone(pod.Spec.Containers), func(c v1.Container) bool { return slices.Contains(removed, c.Name) })
+	for _, c := range slices.Concat(pod.Spec.InitContainers, remaining, added) {
+		mounts = append(mounts, c.VolumeMounts...)
+	}
+	for _, c := range pod.Spec.EphemeralContainers {
+		mounts = append(mounts, c.VolumeMounts...)
+	}
+	for _, volume := range pod.Spec.Volumes {
+		if strings.HasPrefix(volume.Name, ContainerVolumePrefix) && !slices.ContainsFunc(mounts, func(m v1.VolumeMount) bool { return m.Name == volume.Name }) {
+			names = append(names, volume.Name)
+		}
+	}
+	return names
+}
+
+// volumePatch returns the JSON patch operations that remove and add volumes.
+func volumePatch(pod *v1.Pod, removed []string, added []v1.Volume) (operations []jsonPatchOperation) {
+	const volumes = "/spec/volumes"
+	// Iterate backward so that the lower indices stay valid.
+	for i, volume := range slices.Backward(pod.Spec.Volumes) {
+		if path := fmt.Sprintf("%s/%d", volumes, i); slices.Contains(removed, volume.Name) {
+			operations = append(operations, jsonPatchOperation{Op: "test", Path: path + "/name", Value: volume.Name}, jsonPatchOperation{Op: "remove", Path: path})
+		}
+	}
+	if len(added) > 0 && len(pod.Spec.Volumes) == 0 {
+		operations = append(operations,
+			jsonPatchOperation{Op: "test", Path: volumes, Value: json.RawMessage("null")},
+			jsonPatchOperation{Op: "add", Path: volumes, Value: json.RawMessage("[]")})
+	}
+	for i := range added {
+		operations = append(operations, jsonPatchOperation{Op: "add", Path: volumes + "/-", Value: &added[i]})
+	}
+	return operations
+}
+
+// VolumeStatus is an entry of status.volumeStatuses, which the published 1.37 types lack.
+type VolumeStatus struct {
+	Name string `json:"name"`
+	// HostPhase is "Pending", "HostMounted" or "Unmounting".
+	HostPhase string `json:"hostPhase"`
+}
+
+// GetVolumeStatuses gets the current status.volumeStatuses of the pod with the REST client of
+// core/v1. The result is empty unless the DynamicNodeLocalEphemeralVolumes feature gate is enabled.
+// If the pod was deleted or recreated, GetVolumeStatuses returns a NotFound error.
+func GetVolumeStatuses(ctx context.Context, client rest.Interface, pod *v1.Pod) ([]VolumeStatus, error) {
+	data, err := client.Get().Namespace(pod.Namespace).Resource("pods").Name(pod.Name).SetHeader("Accept", "application/json").Do(ctx).Raw()
+	if err != nil {
+		return nil, err
+	}
+	var current struct {
+		Metadata struct{ UID string }
+		Status   struct{ VolumeStatuses []VolumeStatus }
+	}
+	if err := json.Unmarshal(data, &current); err != nil {
+		return nil, err
+	}
+	if current.Metadata.UID != string(pod.UID) {
+		return nil, apierrors.NewNotFound(v1.Resource("pods"), pod.Name)
+	}
+	return current.Status.VolumeStatuses, nil
+}

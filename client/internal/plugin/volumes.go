@@ -1,0 +1,136 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package plugin
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/distribution/reference"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/validation"
+	"k8s.io/cli-runtime/pkg/printers"
+
+	"dynamic-containers/client/dynamiccontainers"
+)
+
+const volumeFormats = "secret:NAME:PATH, configmap:NAME:PATH, image:IMAGE:PATH, emptydir[:SIZE]:PATH or memory[:SIZE]:PATH"
+
+// mountVolumes mounts a new volume into the container for each value of --volume. The next update
+// adds these volumes.
+func (o *updateOptions) mountVolumes(container *corev1.Container, values []string) error {
+	o.newVolumes = nil
+	for _, value := range values {
+		// An image reference can contain a colon, but not before a slash.
+		before, path, ok := strings.Cut(value, ":/")
+		kind, name, _ := strings.Cut(before, ":")
+		if !ok || strings.Contains(path, ":") {
+			return fmt.Errorf("invalid --volume %q: expected %s, with an absolute PATH", value, volumeFormats)
+		}
+		source, err := volumeSource(kind, name)
+		if err != nil {
+			return fmt.Errorf("invalid --volume %q: %w", value, err)
+		}
+		o.newVolumes = append(o.newVolumes, dynamiccontainers.Mount(container, "/"+path, source))
+	}
+	o.Client = o.Client.WithVolumes(o.newVolumes...)
+	return nil
+}
+
+func volumeSource(kind, name string) (source corev1.VolumeSource, err error) {
+	switch kind = strings.ToLower(kind); {
+	case (kind == "secret" || kind == "configmap") && len(validation.IsDNS1123Subdomain(name)) > 0:
+		err = fmt.Errorf("%q is not a valid name of a %s", name, kind)
+	case kind == "secret":
+		source.Secret = &corev1.SecretVolumeSource{SecretName: name}
+	case kind == "configmap":
+		source.ConfigMap = &corev1.ConfigMapVolumeSource{LocalObjectReference: corev1.LocalObjectReference{Name: name}}
+	case kind == "image" && !reference.ReferenceRegexp.MatchString(name):
+		err = reference.ErrReferenceInvalidFormat
+	case kind == "image":
+		source.Image = &corev1.ImageVolumeSource{Reference: name}
+	case kind == "emptydir" || kind == "memory":
+		source.EmptyDir = &corev1.EmptyDirVolumeSource{}
+		if kind == "memory" {
+			source.EmptyDir.Medium = corev1.StorageMediumMemory
+		}
+		if name != "" {
+			source.EmptyDir.SizeLimit = new(resource.Quantity)
+			*source.EmptyDir.SizeLimit, err = resource.ParseQuantity(name)
+		}
+	default:
+		err = fmt.Errorf("expected %s", volumeFormats)
+	}
+	return source, err
+}
+
+// printVolumes prints a table of the volumes that have a status, except for the service account
+// token. It prints nothing if there are none.
+func printVolumes(pod *corev1.Pod, statuses []dynamiccontainers.VolumeStatus, out io.Writer) error {
+	table := &metav1.Table{ColumnDefinitions: []metav1.TableColumnDefinition{
+		{Name: "Volume", Type: "string"},
+		{Name: "Phase", Type: "string"},
+		{Name: "Source", Type: "string"},
+		{Name: "Containers", Type: "string"},
+	}}
+	for _, status := range statuses {
+		if strings.HasPrefix(status.Name, "kube-api-access-") {
+			continue
+		}
+		var source string
+		if i := slices.IndexFunc(pod.Spec.Volumes, func(v corev1.Volume) bool { return v.Name == status.Name }); i >= 0 {
+			source = describeSource(&pod.Spec.Volumes[i].VolumeSource)
+		}
+		var containers []string
+		for _, c := range pod.Spec.Containers {
+			if slices.ContainsFunc(c.VolumeMounts, func(m corev1.VolumeMount) bool { return m.Name == status.Name }) {
+				containers = append(containers, c.Name)
+			}
+		}
+		table.Rows = append(table.Rows, metav1.TableRow{Cells: []any{status.Name, status.HostPhase, source, strings.Join(containers, ",")}})
+	}
+	if len(table.Rows) == 0 {
+		return nil
+	}
+	if _, err := fmt.Fprintln(out); err != nil {
+		return err
+	}
+	return printers.NewTablePrinter(printers.PrintOptions{}).PrintObj(table, out)
+}
+
+// describeSource returns the source in the format of --volume.
+func describeSource(source *corev1.VolumeSource) string {
+	switch {
+	case source.Secret != nil:
+		return "secret:" + source.Secret.SecretName
+	case source.ConfigMap != nil:
+		return "configmap:" + source.ConfigMap.Name
+	case source.Image != nil:
+		return "image:" + source.Image.Reference
+	case source.EmptyDir == nil:
+		return "projected"
+	case source.EmptyDir.Medium == corev1.StorageMediumMemory:
+		return "memory"
+	default:
+		return "emptydir"
+	}
+}
