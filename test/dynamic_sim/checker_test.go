@@ -34,7 +34,8 @@ import (
 )
 
 // checker records what crosses the API and the CRI, and reports violations. This file maintains the
-// history. The rules are in safety_test.go, progress_test.go and differential_test.go.
+// history. The rules are in safety_test.go, progress_test.go, volumes_test.go and
+// differential_test.go.
 type checker struct {
 	w    *world
 	pods map[string]*podHistory
@@ -65,6 +66,7 @@ type podHistory struct {
 	desired     []*v1.Pod
 	allocations []allocation
 	specs       map[string]*specHistory
+	volumes     []*volumeHistory
 
 	// dynamicAt is when the kubelet first allocated an addition or a removal.
 	dynamicAt     time.Time
@@ -179,6 +181,7 @@ func sameAllocation(a, b *v1.Pod) bool {
 	}
 	return slices.EqualFunc(a.Spec.Containers, b.Spec.Containers, same) &&
 		slices.EqualFunc(a.Spec.InitContainers, b.Spec.InitContainers, same) &&
+		slices.EqualFunc(a.Spec.Volumes, b.Spec.Volumes, func(a, b v1.Volume) bool { return a.Name == b.Name }) &&
 		limitsOfSpec(a.Spec.Resources) == limitsOfSpec(b.Spec.Resources)
 }
 
@@ -346,6 +349,7 @@ func (k *checker) podChanged(name string, pod *v1.Pod) {
 	defer k.checkRemovedAreCharged(p)
 	if pod.Generation != old.Generation {
 		p.desired = append(p.desired, pod)
+		p.observeVolumes(old)
 		return
 	}
 	if k.w.options.Timeline && describeStatus(pod) != describeStatus(old) {
@@ -378,6 +382,9 @@ func describeStatus(pod *v1.Pod) string {
 			state = "Ready"
 		}
 		parts = append(parts, s.Name+"="+state)
+	}
+	for _, s := range pod.Status.VolumeStatuses {
+		parts = append(parts, s.Name+"="+string(s.HostPhase))
 	}
 	return strings.Join(parts, " ")
 }
@@ -513,6 +520,7 @@ func (k *checker) mayMistakeForRestart(p *podHistory, s *specHistory) bool {
 func (k *checker) containerStarted(c *container) {
 	if a := k.attempts[c]; a != nil {
 		k.checkStart(k.pods[c.pod()], a)
+		k.checkVolumesAtStart(k.pods[c.pod()], a)
 		k.checkRemovedAreCharged(k.pods[c.pod()])
 	}
 }

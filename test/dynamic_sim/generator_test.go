@@ -51,7 +51,7 @@ type generator struct {
 type generatedPod struct {
 	name                string
 	containers, removed []string
-	sidecars            []string
+	sidecars, volumes   []string
 	hasResources        bool
 	restart             v1.RestartPolicy
 }
@@ -333,10 +333,23 @@ func (g *generator) some(names []string) []string {
 	}
 }
 
+// volume returns the name of a dynamic volume. An earlier name shares that volume, or reuses its
+// name.
+func (g *generator) volume(p *generatedPod) string {
+	if len(p.volumes) > 0 && g.sometimes("reuseVolumes", 3) {
+		return oneOf(g, p.volumes[max(len(p.volumes)-3, 0):]...)
+	}
+	p.volumes = append(p.volumes, g.name(oneOf(g, "scratch", "scratch", "scratch", "scratch", "config", "config", missingVolume)+"-"))
+	return p.volumes[len(p.volumes)-1]
+}
+
 func (g *generator) add(p *generatedPod) []containerSpec {
 	template := g.container(p)
 	if g.sometimes("volumes", 6) {
 		template.Volume = oneOf(g, "config", "config", missingVolume)
+	}
+	if g.sometimes("dynamicVolumes", 2) {
+		template.Volume = g.volume(p)
 	}
 	count := oneOf(g, 1, 1, 1, 1, 2, 3)
 	if g.sometimes("bursts", 20) {
@@ -389,9 +402,9 @@ func (g *generator) step(op string, p *generatedPod) step {
 	all := slices.Concat(p.sidecars, p.containers)
 	switch op {
 	case "add":
-		s.Containers = g.add(p)
+		s.Containers, s.KeepVolumes = g.add(p), g.uses("keepVolumes")
 	case "remove", "swap":
-		s.Names = g.remove(p)
+		s.Names, s.KeepVolumes = g.remove(p), g.sometimes("keepVolumes", 2)
 		if op == "swap" {
 			s.Containers = g.add(p)
 			if p.hasResources && g.IntN(4) == 0 {
@@ -416,6 +429,9 @@ func (g *generator) step(op string, p *generatedPod) step {
 		}
 	case "debug":
 		s.Containers = []containerSpec{{Name: g.name("debug"), Image: g.image(), ExitAfter: oneOf(g, 0, time.Second)}}
+		if len(p.volumes) > 0 && g.IntN(2) == 0 {
+			s.Containers[0].Volume = p.volumes[len(p.volumes)-1]
+		}
 	case "delete", "forceDelete", "setDeadline", "evict":
 		if op == "delete" {
 			s.Grace = oneOf[int64](g, 0, 0, 1, 5)

@@ -67,6 +67,7 @@ func (k *checker) checkPeriodically() {
 		for _, name := range slices.Sorted(maps.Keys(k.pods)) {
 			if k.w.kubelet != nil {
 				k.checkProgress(k.pods[name])
+				k.checkVolumes(k.pods[name])
 			}
 		}
 		maps.DeleteFunc(k.obligations, func(_ obligationKey, o *obligation) bool { return time.Since(o.seenAt) > 0 })
@@ -507,7 +508,7 @@ func (k *checker) mayDelayStart(p *podHistory, s *specHistory) bool {
 	if s.last() != nil && time.Since(s.createFailedAt) < maxRestartBackoff+syncBackoff {
 		return true
 	}
-	return len(s.VolumeMounts) > 0 && s.VolumeMounts[0].Name == missingVolume ||
+	return len(s.VolumeMounts) > 0 && strings.HasPrefix(s.VolumeMounts[0].Name, missingVolume) ||
 		p.inImageBackoff(s.Image) || k.mayWaitForOrder(p, s) || k.mayWaitForSlot(p, "StartContainer") ||
 		s.last() == nil && k.mayWaitForResources(p, s, limits{})
 }

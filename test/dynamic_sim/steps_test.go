@@ -36,6 +36,7 @@ var userOperations = map[string]func(*world, step) error{
 	// create creates Pod from Restart, Grace, CPU, Memory, Init and Containers.
 	"create": (*world).createPod,
 	// add, remove and swap remove Names, add Containers and apply Updates, through pods/dynamic.
+	// They also add and remove the containers' dynamic volumes, subject to KeepVolumes.
 	"add":    updateThrough("dynamic"),
 	"remove": updateThrough("dynamic"),
 	"swap":   updateThrough("dynamic"),
@@ -143,11 +144,11 @@ func (w *world) createPod(s step) error {
 	if w.checker.pods[s.Pod] != nil {
 		return errNoChange
 	}
-	// A pod must declare the volumes that later containers mount.
+	// A pod must declare the volumes that later containers mount, unless they are dynamic.
 	volumes := sets.New[string]()
 	for _, other := range w.trace.Steps {
 		for _, c := range other.Containers {
-			if other.Pod == s.Pod && c.Volume != "" {
+			if other.Pod == s.Pod && c.Volume != "" && !dynamicVolumeName.MatchString(c.Volume) {
 				volumes.Insert(c.Volume)
 			}
 		}
@@ -193,6 +194,9 @@ func updateThrough(subresource string) func(*world, step) error {
 			if pod.Spec.Resources != nil {
 				setResources(pod.Spec.Resources, s.CPU, s.Memory)
 			}
+			if subresource == "dynamic" {
+				updateVolumes(pod, s.KeepVolumes)
+			}
 		})
 	}
 }
@@ -211,6 +215,7 @@ func (w *world) revert(s step) error {
 			}
 		}
 		pod.Spec.Containers = containers
+		updateVolumes(pod, false)
 	})
 }
 

@@ -45,8 +45,8 @@ type trace struct {
 	// Differential runs the steps with the feature gate enabled and disabled, and compares the
 	// results. Each step then waits for the previous one to take effect, and At is ignored.
 	Differential bool `yaml:"differential,omitempty"`
-	// GateDisabled disables the DynamicContainers feature gate, so that the API server rejects
-	// additions and removals.
+	// GateDisabled disables both feature gates, so that the API server rejects additions and
+	// removals.
 	GateDisabled bool   `yaml:"gateDisabled,omitempty"`
 	Steps        []step `yaml:"steps,omitempty"`
 }
@@ -73,6 +73,8 @@ type step struct {
 	Containers []containerSpec `yaml:"containers,omitempty"`
 	// Updates have the name of an existing container and its new image or resources.
 	Updates []containerSpec `yaml:"updates,omitempty"`
+	// KeepVolumes leaves the dynamic volumes in the spec that no container mounts.
+	KeepVolumes bool `yaml:"keepVolumes,omitempty"`
 
 	ExitCode int32 `yaml:"exitCode,omitempty"`
 	// Status is a part of a status line in the timeline, such as "c1=Ready".
@@ -89,7 +91,9 @@ type containerSpec struct {
 	// Image is an image tag. Pulling "slow-20s" takes 20 seconds. Pulling "failing-20s" fails until
 	// 20 seconds after the first attempt. All other images are cached.
 	Image string `yaml:"image,omitempty"`
-	// Volume is "config" to mount a ConfigMap, or "missing" to mount one that does not exist.
+	// Volume is "config" to mount a ConfigMap, or "missing" to mount one that does not exist. The pod
+	// is created with these. A dynamic volume is named "config-X", "missing-X" or, for an emptyDir,
+	// "scratch-X".
 	Volume  string                    `yaml:"volume,omitempty"`
 	Restart v1.ContainerRestartPolicy `yaml:"restart,omitempty"`
 	// CPU is the request in millicores. The limit is twice the request.
@@ -196,7 +200,9 @@ func (s step) validate(earlier []step) error {
 		pullTime, outage := parseImage(c.Image)
 		check(!strings.Contains(c.Image, "-") || pullTime+outage > 0, "image: %q must end in a duration, such as slow-20s", c.Image)
 		checkDurations(c.ExitAfter, c.StopAfter, c.PostStart, c.PreStop)
-		checkOneOf("volume", c.Volume, "", "config", missingVolume)
+		if s.Op == "create" || !dynamicVolumeName.MatchString(c.Volume) {
+			checkOneOf("volume", c.Volume, "", "config", missingVolume)
+		}
 		check(c.Volume != missingVolume || s.Op != "create", "volume: a pod never starts if its own containers mount %q", missingVolume)
 		for _, probe := range c.Probes {
 			checkOneOf("probes", probe, startup, liveness, readiness)

@@ -180,6 +180,7 @@ func simulate(t *testing.T, request workerRequest, dir string) (r result) {
 			}
 		}()
 		featuregatetesting.SetFeatureGateDuringTest(t, utilfeature.DefaultFeatureGate, features.DynamicContainers, !request.Trace.GateDisabled)
+		featuregatetesting.SetFeatureGateDuringTest(t, utilfeature.DefaultFeatureGate, features.DynamicNodeLocalEphemeralVolumes, !request.Trace.GateDisabled)
 		rand.Seed(int64(request.Trace.Seed)) //nolint:staticcheck // The kubelet's jitter uses the global source.
 		r = newWorld(request.Trace, request.Options, dir).run()
 		finished = true

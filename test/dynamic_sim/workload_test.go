@@ -174,8 +174,7 @@ func buildPod(s step, volumes []string) *v1.Pod {
 		pod.Spec.Containers = append(pod.Spec.Containers, c.build(0))
 	}
 	for _, name := range volumes {
-		source := &v1.ConfigMapVolumeSource{LocalObjectReference: v1.LocalObjectReference{Name: name}}
-		pod.Spec.Volumes = append(pod.Spec.Volumes, v1.Volume{Name: name, VolumeSource: v1.VolumeSource{ConfigMap: source}})
+		pod.Spec.Volumes = append(pod.Spec.Volumes, buildVolume(name))
 	}
 	return pod
 }
