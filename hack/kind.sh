@@ -55,7 +55,7 @@ Environment:
   NODES          number of nodes, including the control plane node (default: 1)
   KIND_CONFIG    kind configuration file (default: generated into _output/kind/config.yaml)
   FEATURE_GATES  feature gates; may be empty
-                 (default: DynamicContainers=true)
+                 (default: DynamicContainers=true,DynamicNodeLocalEphemeralVolumes=true)
   NODE_IMAGES    space-separated images, one per node (default: ${KIND_IMAGE})
   RUNTIME        runc (default) or crun; crun is linked against the host's libraries
 END
@@ -79,7 +79,7 @@ kind: Cluster
 apiVersion: kind.x-k8s.io/v1alpha4
 featureGates:
 END
-  IFS=, read -ra gates <<<"${FEATURE_GATES-DynamicContainers=true}"
+  IFS=, read -ra gates <<<"${FEATURE_GATES-DynamicContainers=true,DynamicNodeLocalEphemeralVolumes=true}"
   for gate in "${gates[@]}"; do
     echo "  ${gate%=*}: ${gate#*=}"
   done

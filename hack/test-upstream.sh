@@ -50,11 +50,11 @@ run::e2e() {
   socket=$("${LOCAL_UP_CLUSTER}" status -o json | jq --raw-output .runtimeEndpoint)
   ctr+=(--address="${socket#unix://}")
   local -x CONTAINERD_SUPPRESS_DEPRECATION_WARNINGS=true
-  # The specs use a newer agnhost image, and there may be no registry to pull it from. Give the
-  # local agnhost image the newer tag, because the two versions are similar enough.
+  # The specs use a newer agnhost image, and mount the kitten image as a volume. There may be no
+  # registry to pull them from. Give the local agnhost image both tags.
   image=$("${ctr[@]}" images list --quiet | grep /agnhost:)
-  "${GO_OUT}/e2e.test" --list-images | grep e2e-test-images/agnhost: | xargs "${ctr[@]}" images tag --force "${image}" >/dev/null &&
-    "${REPO_ROOT}/hack/test-e2e.sh" '\[sig-node\] DynamicContainers'
+  "${GO_OUT}/e2e.test" --list-images | grep -E 'e2e-test-images/(agnhost|kitten):' | xargs "${ctr[@]}" images tag --force "${image}" >/dev/null &&
+    "${REPO_ROOT}/hack/test-e2e.sh" '\[sig-node\] DynamicContainers|Dynamic Node-Local Ephemeral Volumes'
 }
 
 # run::client runs the tests of the client library and the kubectl plugin.

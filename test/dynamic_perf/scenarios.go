@@ -55,6 +55,7 @@ var scenarios = []scenario{
 	{"claims", (*benchmark).claims},
 	{"stopping", (*benchmark).stopping},
 	{"exit", (*benchmark).exit},
+	{"volumes", (*benchmark).volumes},
 	{"churn", (*benchmark).churn},
 	{race, (*benchmark).race},
 	{controlPlane, (*benchmark).controlPlane},

@@ -77,7 +77,7 @@ settings::load() {
   # all, kubeletonly, nokubelet, nokubeproxy or nokubelet,nokubeproxy
   setting START_MODE all
 
-  setting FEATURE_GATES DynamicContainers=true
+  setting FEATURE_GATES DynamicContainers=true,DynamicNodeLocalEphemeralVolumes=true
   setting RUNTIME_CONFIG ""
   setting EMULATED_VERSION ""
 
