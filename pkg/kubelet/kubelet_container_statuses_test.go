@@ -18,6 +18,7 @@ package kubelet
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -530,7 +531,7 @@ func TestRemovedContainerStatusesOmitLargeFields(t *testing.T) {
 		s := &kubecontainer.Status{Name: string(state), ID: kubecontainer.ContainerID{Type: "test", ID: string(state)}, State: state, StartedAt: time.Now()}
 		podStatus.ContainerStatuses = append(podStatus.ContainerStatuses, s)
 		old.ContainerStatuses = append(old.ContainerStatuses, v1.ContainerStatus{
-			Name: s.Name, ContainerID: s.ID.String(), VolumeMounts: []v1.VolumeMountStatus{{Name: "volume"}},
+			Name: s.Name, ContainerID: s.ID.String(), VolumeMounts: slices.Repeat([]v1.VolumeMountStatus{{Name: "volume"}}, 100),
 			Resources: &v1.ResourceRequirements{Claims: []v1.ResourceClaim{{Name: "claim"}}},
 		})
 	}
@@ -541,5 +542,12 @@ func TestRemovedContainerStatusesOmitLargeFields(t *testing.T) {
 	for _, s := range statuses {
 		assert.Empty(t, s.VolumeMounts, s.Name)
 		assert.Empty(t, ptr.Deref(s.Resources, v1.ResourceRequirements{}).Claims, s.Name)
+	}
+
+	for i := range old.ContainerStatuses {
+		old.ContainerStatuses[i].VolumeMounts = old.ContainerStatuses[i].VolumeMounts[:1]
+	}
+	for _, s := range testKubelet.kubelet.removedContainerStatuses(tCtx, pod, asDynamic(pod, podStatus, nil), old) {
+		assert.Equal(t, s.State.Running != nil, len(s.VolumeMounts) == 1, "only a terminating container keeps its mounts: %s", s.Name)
 	}
 }

@@ -17,8 +17,10 @@ limitations under the License.
 package kubelet
 
 import (
+	"fmt"
 	"maps"
 	"slices"
+	"sync"
 
 	v1 "k8s.io/api/core/v1"
 	utilfeature "k8s.io/apiserver/pkg/util/feature"
@@ -60,20 +62,23 @@ func (kl *Kubelet) volumeStatuses(pod *v1.Pod, status *v1.PodStatus, previous []
 		}
 	}
 
-	var statuses []v1.PodVolumeStatus
-	var mounted kubecontainer.VolumeMap
-	for _, name := range slices.Sorted(maps.Keys(phases)) {
-		phase := phases[name]
-		if volume := podcontainers.FindVolume(pod.Spec.Volumes, name); volume != nil && phase != v1.VolumeHostPhaseHostMounted {
-			if mounted == nil {
-				mounted = kl.volumeManager.GetMountedVolumesForPod(volumeutil.GetUniquePodName(pod))
-			}
-			// The runtime mounts an image volume when it creates a container.
-			if phase = v1.VolumeHostPhasePending; volume.Image == nil && mounted[name].Mounter != nil || isMountedByCreatedContainer(status, name) {
-				phase = v1.VolumeHostPhaseHostMounted
-			}
+	mounted := sync.OnceValue(func() kubecontainer.VolumeMap {
+		return kl.volumeManager.GetMountedVolumesForPod(volumeutil.GetUniquePodName(pod))
+	})
+	for i := range pod.Spec.Volumes {
+		volume := &pod.Spec.Volumes[i]
+		if phases[volume.Name] == v1.VolumeHostPhaseHostMounted || !podcontainers.IsNodeLocalEphemeral(volume) {
+			continue
 		}
-		statuses = append(statuses, v1.PodVolumeStatus{Name: name, HostPhase: phase})
+		// The runtime mounts an image volume when it creates a container.
+		if volume.Image == nil && mounted()[volume.Name].Mounter != nil || isMountedByCreatedContainer(status, volume.Name) {
+			phases[volume.Name] = v1.VolumeHostPhaseHostMounted
+		}
+	}
+
+	var statuses []v1.PodVolumeStatus
+	for _, name := range slices.Sorted(maps.Keys(phases)) {
+		statuses = append(statuses, v1.PodVolumeStatus{Name: name, HostPhase: phases[name]})
 	}
 	return statuses
 }
@@ -84,6 +89,25 @@ func isMountedByCreatedContainer(status *v1.PodStatus, volume string) bool {
 	return slices.ContainsFunc(slices.Concat(status.InitContainerStatuses, status.ContainerStatuses, status.EphemeralContainerStatuses), func(s v1.ContainerStatus) bool {
 		return s.ContainerID != "" && slices.ContainsFunc(s.VolumeMounts, func(m v1.VolumeMountStatus) bool { return m.Name == volume })
 	})
+}
+
+// reportVolumeWaits names the first pending volume in the status of each container of a dynamic pod
+// that waits for one.
+func reportVolumeWaits(pod *v1.Pod, podStatus *kubecontainer.PodStatus, status *v1.PodStatus) {
+	for i := range status.ContainerStatuses {
+		s := &status.ContainerStatuses[i]
+		if !podStatus.Dynamic || s.State.Waiting == nil || s.State.Waiting.Reason != ContainerCreating {
+			continue
+		}
+		c := podcontainers.Find(pod.Spec.Containers, s.Name)
+		for j := 0; c != nil && j < len(c.VolumeMounts); j++ {
+			pending := v1.PodVolumeStatus{Name: c.VolumeMounts[j].Name, HostPhase: v1.VolumeHostPhasePending}
+			if slices.Contains(status.VolumeStatuses, pending) {
+				s.State.Waiting = &v1.ContainerStateWaiting{Reason: ContainerCreating, Message: fmt.Sprintf("Volume %q is not mounted yet; see the events of the pod", pending.Name)}
+				break
+			}
+		}
+	}
 }
 
 // volumeStatusHandler syncs a dynamic pod after the volume manager has mounted or unmounted one of

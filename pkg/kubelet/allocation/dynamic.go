@@ -130,13 +130,25 @@ func updateContainersFromAllocation(pod *v1.Pod, allocated state.PodResourceInfo
 	}
 	if volumes := allocated.AllocatedSpec.Volumes; !apiequality.Semantic.DeepEqual(volumes, pod.Spec.Volumes) {
 		copyOnce()
-		pod.Spec.Volumes = (&v1.PodSpec{Volumes: volumes}).DeepCopy().Volumes
-		// Ephemeral containers are not allocated, but they must wait for their volumes.
 		pod.Spec.EphemeralContainers = slices.DeleteFunc(pod.Spec.EphemeralContainers, func(c v1.EphemeralContainer) bool {
-			return slices.ContainsFunc(c.VolumeMounts, func(m v1.VolumeMount) bool { return podcontainers.FindVolume(volumes, m.Name) == nil })
+			return waitsForVolumes(pod, &c, volumes)
 		})
+		pod.Spec.Volumes = (&v1.PodSpec{Volumes: volumes}).DeepCopy().Volumes
 	}
 	return pod, updated
+}
+
+// waitsForVolumes returns true if an ephemeral container of the desired pod mounts a volume that is
+// not allocated yet. An unused volume has no status, so its name may have been reused.
+func waitsForVolumes(pod *v1.Pod, c *v1.EphemeralContainer, allocatedVolumes []v1.Volume) bool {
+	if podutil.GetExistingContainerStatus(pod.Status.EphemeralContainerStatuses, c.Name).ContainerID != "" {
+		return false
+	}
+	return slices.ContainsFunc(c.VolumeMounts, func(m v1.VolumeMount) bool {
+		allocated, desired := podcontainers.FindVolume(allocatedVolumes, m.Name), podcontainers.FindVolume(pod.Spec.Volumes, m.Name)
+		isResizable := VolHasMemoryBackedEmptyDirSizeLimit(allocated) && VolHasMemoryBackedEmptyDirSizeLimit(desired)
+		return !isResizable && !apiequality.Semantic.DeepEqual(allocated, desired)
+	})
 }
 
 // allocatedContainers returns the allocated regular containers of the pod. A checkpoint that was

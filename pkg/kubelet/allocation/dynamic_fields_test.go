@@ -46,11 +46,10 @@ const (
 var podSpecFields = map[string]origin{
 	"Containers": fromAllocation,
 	"Resources":  fromAllocation,
+	"Volumes":    fromAllocation,
 
 	// Classified per field in initContainerFields.
 	"InitContainers": fromAPI,
-	// Only the size limits of memory-backed volumes come from the allocation.
-	"Volumes": fromAPI,
 
 	// Mutable fields that take effect immediately.
 	"ActiveDeadlineSeconds":         fromAPI,

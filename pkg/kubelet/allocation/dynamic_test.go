@@ -406,7 +406,7 @@ func TestAllocateDynamicContainers(t *testing.T) {
 			}
 			if tc.wantInProgress {
 				wantConditions[v1.PodResizeInProgress] = ""
-				if addsOrRemovesContainers(initial, pod) {
+				if addsOrRemoves(initial, pod) {
 					wantConditions[v1.PodResizeInProgress] = events.ContainersChanged
 				}
 			}

@@ -18,19 +18,17 @@ package podcertificate
 
 import (
 	"maps"
-	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/component-helpers/podcontainers"
 )
 
-// forgetRemovedVolumes deletes the credentials of the pod's removed volumes, unless their removal
-// is still pending. A later volume with the same name must get its own.
+// forgetRemovedVolumes deletes the credentials of the volumes that are no longer in the allocated
+// pod. A later volume with the same name must get its own.
 func (m *IssuingManager) forgetRemovedVolumes(pod *corev1.Pod) {
 	m.lock.Lock()
 	defer m.lock.Unlock()
 	maps.DeleteFunc(m.credStore, func(key projectionKey, _ *projectionRecord) bool {
-		return key.PodUID == string(pod.UID) && podcontainers.FindVolume(pod.Spec.Volumes, key.VolumeName) == nil &&
-			!slices.Contains(pod.Status.VolumeStatuses, corev1.PodVolumeStatus{Name: key.VolumeName, HostPhase: corev1.VolumeHostPhaseHostMounted})
+		return key.PodUID == string(pod.UID) && podcontainers.FindVolume(pod.Spec.Volumes, key.VolumeName) == nil
 	})
 }

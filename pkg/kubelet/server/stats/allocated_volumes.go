@@ -17,21 +17,53 @@ limitations under the License.
 package stats
 
 import (
+	"slices"
+
 	v1 "k8s.io/api/core/v1"
-	utilfeature "k8s.io/apiserver/pkg/util/feature"
-	"k8s.io/kubernetes/pkg/features"
+	"k8s.io/apimachinery/pkg/types"
+	stats "k8s.io/kubelet/pkg/apis/stats/v1alpha1"
+	"k8s.io/kubernetes/pkg/volume"
 )
 
-// allocatedPodProvider is a Provider that knows the allocated spec of its pods.
-type allocatedPodProvider interface {
+// dynamicPodProvider is a Provider whose pods can have volumes added and removed.
+type dynamicPodProvider interface {
+	IsDynamicPod(podUID types.UID) bool
 	GetAllocatedPod(pod *v1.Pod) *v1.Pod
 }
 
 // allocatedVolumes returns the current volumes of the pod. s.pod lacks added volumes, which must
 // count toward the pod's ephemeral storage.
 func (s *volumeStatCalculator) allocatedVolumes() []v1.Volume {
-	if provider, ok := s.statsProvider.(allocatedPodProvider); ok && utilfeature.DefaultFeatureGate.Enabled(features.DynamicNodeLocalEphemeralVolumes) {
+	if provider, ok := s.statsProvider.(dynamicPodProvider); ok && provider.IsDynamicPod(s.pod.UID) {
 		return provider.GetAllocatedPod(s.pod).Spec.Volumes
 	}
 	return s.pod.Spec.Volumes
+}
+
+// emptyDirs returns the mounted volumes that are emptyDirs. An emptyDir is never remounted, so its
+// volume.Volume distinguishes it from a later volume with the same name.
+func emptyDirs(mounted map[string]volume.Volume, specs map[string]v1.Volume) map[string]volume.Volume {
+	result := map[string]volume.Volume{}
+	for name, v := range mounted {
+		if specs[name].EmptyDir != nil {
+			result[name] = v
+		}
+	}
+	return result
+}
+
+// withoutRemovedVolumes drops the stats of the emptyDirs that were removed since the calculation.
+// Their usage could otherwise get the pod evicted.
+func (s *volumeStatCalculator) withoutRemovedVolumes(cached PodVolumeStats) PodVolumeStats {
+	if provider, ok := s.statsProvider.(dynamicPodProvider); !ok || len(cached.emptyDirs) == 0 || !provider.IsDynamicPod(s.pod.UID) {
+		return cached
+	}
+	mounted, _ := s.statsProvider.ListVolumesForPod(s.pod.UID)
+	wasRemoved := func(v stats.VolumeStats) bool {
+		measured, ok := cached.emptyDirs[v.Name]
+		return ok && measured != mounted[v.Name]
+	}
+	cached.EphemeralVolumes = slices.DeleteFunc(slices.Clone(cached.EphemeralVolumes), wasRemoved)
+	cached.PersistentVolumes = slices.DeleteFunc(slices.Clone(cached.PersistentVolumes), wasRemoved)
+	return cached
 }
