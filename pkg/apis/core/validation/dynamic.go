@@ -763,7 +763,7 @@ func explainAddedReferences(errs field.ErrorList, added []int) field.ErrorList {
 		case strings.HasPrefix(rest, ".resources.claims"):
 			err.Detail = "an added container can only reference resource claims in spec.resourceClaims, which cannot be changed on an existing pod"
 		case err.Detail == "" && utilfeature.DefaultFeatureGate.Enabled(features.DynamicNodeLocalEphemeralVolumes):
-			err.Detail = "an added container can only use volumes in spec.volumes; add the volume in the same update"
+			err.Detail = "an added container can only use volumes in spec.volumes; add a valid volume with this name in the same update"
 		case err.Detail == "":
 			err.Detail = "an added container can only use volumes in spec.volumes, which cannot be changed on an existing pod"
 		}

@@ -48,7 +48,7 @@ func TestValidatePodDynamicUpdateRemovedContainers(t *testing.T) {
 		"a removed container is referenced by the environment of an existing container": {
 			old:      change("main", env("CPU", cpuOf("side"))),
 			update:   remove("side"),
-			wantErrs: []string{`spec.containers[side]: Forbidden: the container cannot be removed while the downward API references its resources in spec.containers[0].env[0].valueFrom.resourceFieldRef; remove the referencing containers in the same update`},
+			wantErrs: []string{`spec.containers[side]: Forbidden: the container cannot be removed while the downward API references its resources in spec.containers[0].env[0].valueFrom.resourceFieldRef; remove the referencing containers and volumes in the same update`},
 		},
 		"a removed container is referenced by the environment of an added container": {
 			update:   tweaks(remove("side"), add("new", env("CPU", cpuOf("side")))),

@@ -79,17 +79,20 @@ func validateRemovedVolume(volume *core.Volume, newPod *core.Pod, path *field.Pa
 		return field.ErrorList{field.Forbidden(path, "only "+dynamicVolumeTypes+" volumes can be removed from a running pod; delete the pod instead")}
 	}
 	var users []string
+	fix := "remove them in the same update"
 	podshelper.VisitContainersWithPath(&newPod.Spec, field.NewPath("spec"), func(c *core.Container, _ *field.Path) bool {
 		if podshelper.MountsVolume(c, volume.Name) {
 			users = append(users, c.Name)
+			if !podshelper.HasContainer(newPod.Spec.Containers, c.Name) {
+				fix = "init and ephemeral containers cannot be removed, so delete the pod instead"
+			}
 		}
 		return true
 	})
 	if len(users) == 0 {
 		return nil
 	}
-	return field.ErrorList{field.Forbidden(path, fmt.Sprintf("the volume cannot be removed while these containers mount it: %s; "+
-		"remove them in the same update (init and ephemeral containers cannot be removed)", strings.Join(users, ", ")))}
+	return field.ErrorList{field.Forbidden(path, fmt.Sprintf("the volume cannot be removed while these containers mount it: %s; %s", strings.Join(users, ", "), fix))}
 }
 
 // validateExistingVolume validates that a volume changes only as pods/resize allows.

@@ -144,5 +144,25 @@ func sizeWithoutStatus(pod *api.Pod) (int, error) {
 	// The generation and the resource version grow even if an update shrinks the pod.
 	external.Generation, external.ResourceVersion = 0, ""
 	err := apiv1.Convert_core_PodSpec_To_v1_PodSpec(&pod.Spec, &external.Spec, nil)
-	return external.Size(), err
+	return external.Size() + imageVolumeStatusSize(pod), err
+}
+
+// imageVolumeStatusSize returns how many bytes the status can have in addition to the spec, because
+// it reports an image reference for each mount of an image volume.
+func imageVolumeStatusSize(pod *api.Pod) (size int) {
+	const maxImageRefLength = 256
+	images := sets.New[string]()
+	for i := range pod.Spec.Volumes {
+		if pod.Spec.Volumes[i].Image != nil {
+			images.Insert(pod.Spec.Volumes[i].Name)
+		}
+	}
+	for i := range pod.Spec.Containers {
+		for _, mount := range pod.Spec.Containers[i].VolumeMounts {
+			if images.Has(mount.Name) {
+				size += maxImageRefLength
+			}
+		}
+	}
+	return size
 }
