@@ -102,17 +102,24 @@ func (c Client) Apply(ctx context.Context, pod *v1.Pod, containers ...v1.Contain
 	spec := map[string]any{"containers": list}
 	if len(c.volumes) > 0 {
 		spec["volumes"] = c.volumes
+		if err := c.ownTokenVolume(ctx, pod); err != nil {
+			return nil, err
+		}
 	}
 	removed := func(current *v1.Pod) []string {
 		return slices.DeleteFunc(appliedContainers(current, c.FieldManager), isIn(containers))
 	}
 	return c.retryRemoval(ctx, pod, removed, func() (*v1.Pod, error) {
-		return c.patch(ctx, pod, types.ApplyYAMLPatchType, map[string]any{
-			"apiVersion": "v1",
-			"kind":       "Pod",
-			"metadata":   map[string]any{"name": pod.Name, "namespace": pod.Namespace, "uid": pod.UID},
-			"spec":       spec,
-		})
+		return c.apply(ctx, pod, spec)
+	})
+}
+
+func (c Client) apply(ctx context.Context, pod *v1.Pod, spec map[string]any) (*v1.Pod, error) {
+	return c.patch(ctx, pod, types.ApplyYAMLPatchType, map[string]any{
+		"apiVersion": "v1",
+		"kind":       "Pod",
+		"metadata":   map[string]any{"name": pod.Name, "namespace": pod.Namespace, "uid": pod.UID},
+		"spec":       spec,
 	})
 }
 
@@ -142,17 +149,15 @@ func (c Client) Add(ctx context.Context, pod *v1.Pod, containers ...v1.Container
 // are not in the spec are ignored.
 func (c Client) Remove(ctx context.Context, pod *v1.Pod, names ...string) (*v1.Pod, error) {
 	return c.retryRemoval(ctx, pod, func(*v1.Pod) []string { return names }, func() (*v1.Pod, error) {
-		updated, err := c.patch(ctx, pod, types.StrategicMergePatchType, removalPatch(pod, names, names, ""))
-		// If the pod is stale, the patch can miss a volume, or remove one that is in use.
-		if apierrors.IsInvalid(err) && len(OrphanedVolumes(pod, names...)) > 0 {
-			updated, err = c.get(ctx, pod)
-		} else if err != nil || c.DryRun || len(OrphanedVolumes(updated)) == 0 {
-			return updated, err
+		current := pod
+		// Only the current pod shows whether other containers use the same volumes.
+		if slices.ContainsFunc(names, func(name string) bool { return mayHaveVolumes(pod, name) }) {
+			var err error
+			if current, err = c.get(ctx, pod); err != nil {
+				return nil, err
+			}
 		}
-		if err != nil {
-			return nil, err
-		}
-		return c.patch(ctx, pod, types.StrategicMergePatchType, removalPatch(updated, names, names, ""))
+		return c.patch(ctx, pod, types.StrategicMergePatchType, removalPatch(current, names, names, ""))
 	})
 }
 

@@ -25,12 +25,13 @@ import (
 
 	v1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/rand"
 	"k8s.io/client-go/rest"
 )
 
-// ContainerVolumePrefix begins the name of each volume that Mount creates. Remove, Replace and Prune
-// remove such a volume together with the last container that mounts it.
+// ContainerVolumePrefix begins the name of each volume that Mount creates. Remove, Replace and
+// Prune remove such a volume together with the last container that uses it.
 const ContainerVolumePrefix = "dynamic-volume-"
 
 // Mount mounts a new volume into the container at the path, and returns that volume. Pass the
@@ -50,27 +51,60 @@ func (c Client) WithVolumes(volumes ...v1.Volume) Client {
 	return c
 }
 
-// OrphanedVolumes returns the names of the volumes from Mount that no container mounts once the
-// named regular containers are removed from the pod.
+// ownTokenVolume gives the pod's service account token volume a field manager. Admission adds that
+// volume without one, and server-side apply deletes the whole list along with its last owned item.
+func (c Client) ownTokenVolume(ctx context.Context, pod *v1.Pod) error {
+	c.FieldManager = "dynamic-containers-token-volume"
+	i := slices.IndexFunc(pod.Spec.Volumes, func(v v1.Volume) bool { return strings.HasPrefix(v.Name, "kube-api-access-") })
+	if i < 0 || slices.ContainsFunc(pod.ManagedFields, func(e metav1.ManagedFieldsEntry) bool { return e.Manager == c.FieldManager }) {
+		return nil
+	}
+	_, err := c.apply(ctx, pod, map[string]any{"volumes": []map[string]string{{"name": pod.Spec.Volumes[i].Name}}})
+	return err
+}
+
+// OrphanedVolumes returns the names of the volumes from Mount that only the named regular
+// containers use.
 func OrphanedVolumes(pod *v1.Pod, removed ...string) []string {
 	return orphanedVolumes(pod, removed, nil)
 }
 
 func orphanedVolumes(pod *v1.Pod, removed []string, added []v1.Container) (names []string) {
-	var mounts []v1.VolumeMount
-	remaining := slices.DeleteFunc(slices.Clone(pod.Spec.Containers), func(c v1.Container) bool { return slices.Contains(removed, c.Name) })
-	for _, c := range slices.Concat(pod.Spec.InitContainers, remaining, added) {
-		mounts = append(mounts, c.VolumeMounts...)
-	}
+	remaining := slices.Concat(pod.Spec.InitContainers, added)
 	for _, c := range pod.Spec.EphemeralContainers {
-		mounts = append(mounts, c.VolumeMounts...)
+		remaining = append(remaining, v1.Container(c.EphemeralContainerCommon))
+	}
+	var gone []v1.Container
+	for _, c := range pod.Spec.Containers {
+		if slices.Contains(removed, c.Name) {
+			gone = append(gone, c)
+		} else {
+			remaining = append(remaining, c)
+		}
 	}
 	for _, volume := range pod.Spec.Volumes {
-		if strings.HasPrefix(volume.Name, ContainerVolumePrefix) && !slices.ContainsFunc(mounts, func(m v1.VolumeMount) bool { return m.Name == volume.Name }) {
+		if strings.HasPrefix(volume.Name, ContainerVolumePrefix) && usesVolume(gone, volume.Name) && !usesVolume(remaining, volume.Name) {
 			names = append(names, volume.Name)
 		}
 	}
 	return names
+}
+
+// usesVolume returns true if one of the containers mounts the volume, or reads variables from it.
+func usesVolume(containers []v1.Container, name string) bool {
+	return slices.ContainsFunc(containers, func(c v1.Container) bool {
+		return slices.ContainsFunc(c.VolumeMounts, func(m v1.VolumeMount) bool { return m.Name == name }) ||
+			slices.ContainsFunc(c.Env, func(e v1.EnvVar) bool {
+				return e.ValueFrom != nil && e.ValueFrom.FileKeyRef != nil && e.ValueFrom.FileKeyRef.VolumeName == name
+			})
+	})
+}
+
+// mayHaveVolumes returns false if the pod has the named container, and that container has no volume
+// from Mount.
+func mayHaveVolumes(pod *v1.Pod, name string) bool {
+	c := FindContainer(pod.Spec.Containers, name)
+	return c == nil || slices.ContainsFunc(c.VolumeMounts, func(m v1.VolumeMount) bool { return strings.HasPrefix(m.Name, ContainerVolumePrefix) })
 }
 
 // volumePatch returns the JSON patch operations that remove and add volumes.

@@ -78,7 +78,7 @@ func TestPluginBringsVolumes(t *testing.T) {
 
 	succeed("add", pod.Name, "w", imageFlag, "--volume=secret:mine:/secret", "--wait", "--", "sleep", "3600")
 	f.eventually("the volume in the list", func() bool {
-		return regexp.MustCompile(`dynamic-volume-\w+ +HostMounted +secret:mine +w\n`).MatchString(succeed("list", pod.Name))
+		return regexp.MustCompile(`dynamic-volume-\w+ +HostMounted +secret:mine +w:/secret\n`).MatchString(succeed("list", pod.Name))
 	})
 	if out := succeed("list", pod.Name, "-o=jsonpath={.status.volumeStatuses[*].hostPhase}"); out != "HostMounted" {
 		t.Errorf("got phases %q, want HostMounted", out)

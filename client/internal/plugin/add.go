@@ -130,5 +130,9 @@ func (o *AddOptions) Run(ctx context.Context) error {
 			return fmt.Errorf("%w%s", err, removalAdvice(err, pod, o.Container.Name))
 		}
 	}
-	return o.print(pod, "container %s added", o.Container.Name)
+	var volumes []string
+	for _, volume := range o.newVolumes {
+		volumes = append(volumes, volume.Name)
+	}
+	return o.print(pod, "container %s added%s", o.Container.Name, withVolumes(volumes))
 }

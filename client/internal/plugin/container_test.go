@@ -82,7 +82,7 @@ func TestContainerFlags(t *testing.T) {
 			flags := containerFlags{}
 			cmd := &cobra.Command{}
 			flags.addFlags(cmd)
-			flags.addFilenameFlag(cmd)
+			flags.addNewContainerFlags(cmd)
 			if err := cmd.ParseFlags(tc.flags); err != nil {
 				t.Fatal(err)
 			}

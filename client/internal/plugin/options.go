@@ -172,7 +172,10 @@ func (o *updateOptions) replace(ctx context.Context, removed []string, added ...
 			insertAt = len(pod.Spec.Containers)
 		}
 		pod.Spec.Containers = slices.Insert(pod.Spec.Containers, insertAt, added...)
-		orphaned := dynamiccontainers.OrphanedVolumes(pod)
+		var orphaned []string
+		if len(added) == 0 {
+			orphaned = dynamiccontainers.OrphanedVolumes(o.Pod, removed...)
+		}
 		pod.Spec.Volumes = slices.DeleteFunc(append(pod.Spec.Volumes, o.newVolumes...), func(v corev1.Volume) bool { return slices.Contains(orphaned, v.Name) })
 		return pod, nil
 	}

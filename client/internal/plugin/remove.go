@@ -116,8 +116,9 @@ func (o *RemoveOptions) Run(ctx context.Context) error {
 			}
 		}
 	}
+	volumes := withVolumes(dynamiccontainers.OrphanedVolumes(o.Pod, o.Names...))
 	if len(o.Names) == 1 {
-		return o.print(pod, "container %s removed", o.Names[0])
+		return o.print(pod, "container %s removed%s", o.Names[0], volumes)
 	}
-	return o.print(pod, "containers %s removed", strings.Join(o.Names, ", "))
+	return o.print(pod, "containers %s removed%s", strings.Join(o.Names, ", "), volumes)
 }

@@ -270,7 +270,7 @@ func (o *RunOptions) run(ctx context.Context, container *corev1.Container, strea
 	name := container.Name
 	pod, err := o.add(ctx, container)
 	if err == nil {
-		// Remove finds the container's volumes in this version.
+		// With this version, Remove does not need to look up the container's volumes.
 		o.Pod = pod
 	}
 	if o.Remove && o.mayHaveAdded(name, err) {

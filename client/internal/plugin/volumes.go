@@ -17,6 +17,7 @@ limitations under the License.
 package plugin
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -43,10 +44,13 @@ func (o *updateOptions) mountVolumes(container *corev1.Container, values []strin
 		// An image reference can contain a colon, but not before a slash.
 		before, path, ok := strings.Cut(value, ":/")
 		kind, name, _ := strings.Cut(before, ":")
-		if !ok || strings.Contains(path, ":") {
+		if !ok {
 			return fmt.Errorf("invalid --volume %q: expected %s, with an absolute PATH", value, volumeFormats)
 		}
 		source, err := volumeSource(kind, name)
+		if err == nil && strings.Contains(path, ":") {
+			err = errors.New("PATH must come last; Secret, ConfigMap and image volumes are always read-only")
+		}
 		if err != nil {
 			return fmt.Errorf("invalid --volume %q: %w", value, err)
 		}
@@ -74,13 +78,24 @@ func volumeSource(kind, name string) (source corev1.VolumeSource, err error) {
 			source.EmptyDir.Medium = corev1.StorageMediumMemory
 		}
 		if name != "" {
-			source.EmptyDir.SizeLimit = new(resource.Quantity)
-			*source.EmptyDir.SizeLimit, err = resource.ParseQuantity(name)
+			size, err := resource.ParseQuantity(name)
+			if err != nil || size.Sign() <= 0 {
+				return source, errors.New("SIZE must be a positive quantity, such as 1Gi")
+			}
+			source.EmptyDir.SizeLimit = &size
 		}
 	default:
-		err = fmt.Errorf("expected %s", volumeFormats)
+		err = fmt.Errorf("volumes of type %q cannot be added; expected %s", kind, volumeFormats)
 	}
 	return source, err
+}
+
+// withVolumes returns a suffix for the message about an update that adds or removes volumes.
+func withVolumes(names []string) string {
+	if len(names) == 0 {
+		return ""
+	}
+	return " with " + strings.Join(names, ", ")
 }
 
 // printVolumes prints a table of the volumes that have a status, except for the service account
@@ -90,8 +105,12 @@ func printVolumes(pod *corev1.Pod, statuses []dynamiccontainers.VolumeStatus, ou
 		{Name: "Volume", Type: "string"},
 		{Name: "Phase", Type: "string"},
 		{Name: "Source", Type: "string"},
-		{Name: "Containers", Type: "string"},
+		{Name: "Mounts", Type: "string"},
 	}}
+	containers := slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers)
+	for _, c := range pod.Spec.EphemeralContainers {
+		containers = append(containers, corev1.Container(c.EphemeralContainerCommon))
+	}
 	for _, status := range statuses {
 		if strings.HasPrefix(status.Name, "kube-api-access-") {
 			continue
@@ -100,13 +119,15 @@ func printVolumes(pod *corev1.Pod, statuses []dynamiccontainers.VolumeStatus, ou
 		if i := slices.IndexFunc(pod.Spec.Volumes, func(v corev1.Volume) bool { return v.Name == status.Name }); i >= 0 {
 			source = describeSource(&pod.Spec.Volumes[i].VolumeSource)
 		}
-		var containers []string
-		for _, c := range pod.Spec.Containers {
-			if slices.ContainsFunc(c.VolumeMounts, func(m corev1.VolumeMount) bool { return m.Name == status.Name }) {
-				containers = append(containers, c.Name)
+		var mounts []string
+		for _, c := range containers {
+			for _, mount := range c.VolumeMounts {
+				if mount.Name == status.Name {
+					mounts = append(mounts, c.Name+":"+mount.MountPath)
+				}
 			}
 		}
-		table.Rows = append(table.Rows, metav1.TableRow{Cells: []any{status.Name, status.HostPhase, source, strings.Join(containers, ",")}})
+		table.Rows = append(table.Rows, metav1.TableRow{Cells: []any{status.Name, status.HostPhase, source, strings.Join(mounts, ",")}})
 	}
 	if len(table.Rows) == 0 {
 		return nil

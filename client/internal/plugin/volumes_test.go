@@ -33,9 +33,10 @@ func TestMountVolumes(t *testing.T) {
 		"memory:64Mi:/mnt":             `{"emptyDir":{"medium":"Memory","sizeLimit":"64Mi"}}`,
 		"secret:/mnt":                  `"" is not a valid name of a secret`,
 		"secret:creds:mnt":             "with an absolute PATH",
-		"secret:creds:/mnt:ro":         "expected secret:NAME:PATH",
-		"hostpath:/mnt":                "expected secret:NAME:PATH",
-		"emptydir:big:/mnt":            "quantities must match",
+		"secret:creds:/mnt:ro":         "PATH must come last",
+		"hostpath:/tmp:/mnt":           `volumes of type "hostpath" cannot be added`,
+		"emptydir:1GB:/mnt":            "SIZE must be a positive quantity",
+		"memory:-1:/mnt":               "SIZE must be a positive quantity",
 		"image:Not Valid:/mnt":         "invalid reference format",
 	} {
 		var o updateOptions

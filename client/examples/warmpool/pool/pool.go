@@ -91,6 +91,11 @@ func (p *Pool) Claim(ctx context.Context, container v1.Container, volumes ...v1.
 	if container.RestartPolicy == nil {
 		container.RestartPolicy = ptr.To(v1.ContainerRestartPolicyNever)
 	}
+	for _, volume := range volumes {
+		if !strings.HasPrefix(volume.Name, dynamiccontainers.ContainerVolumePrefix) {
+			return nil, fmt.Errorf("volume %s would outlast the claim; create it with dynamiccontainers.Mount", volume.Name)
+		}
+	}
 	spec := map[string]any{"containers": []v1.Container{container}}
 	if len(volumes) > 0 {
 		spec["volumes"] = volumes
@@ -208,7 +213,14 @@ func releasePatch(pod *v1.Pod, uid types.UID, container string) ([]byte, error) 
 		return list
 	}
 	spec := map[string]any{"containers": deletions(container)}
-	if volumes := dynamiccontainers.OrphanedVolumes(pod, container); len(volumes) > 0 {
+	volumes := dynamiccontainers.OrphanedVolumes(pod, container)
+	for _, volume := range pod.Spec.Volumes {
+		if strings.HasPrefix(volume.Name, dynamiccontainers.ContainerVolumePrefix) && !slices.Contains(volumes, volume.Name) {
+			// Retry stops at this type of error.
+			return nil, apierrors.NewBadRequest(fmt.Sprintf("volume %s is in use by another container, so the next claim could read it; delete pod %s instead", volume.Name, pod.Name))
+		}
+	}
+	if len(volumes) > 0 {
 		spec["volumes"] = deletions(volumes...)
 	}
 	return json.Marshal(map[string]any{"metadata": map[string]any{"uid": uid, "labels": map[string]string{Label: Idle}}, "spec": spec})
