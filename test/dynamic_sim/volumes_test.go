@@ -143,7 +143,7 @@ func (k *checker) checkVolumes(p *podHistory) {
 		}
 		return
 	}
-	for _, v := range p.volumes {
+	for i, v := range p.volumes {
 		running, busy := false, false
 		for _, id := range v.users {
 			if s := p.specs[id]; s != nil {
@@ -162,7 +162,9 @@ func (k *checker) checkVolumes(p *podHistory) {
 			if !slices.Contains(p.pod.Status.VolumeStatuses, want) {
 				k.expect(p, "Volumes/StatusLate", "the phase "+string(want.HostPhase)+" of "+v.Name, promptBound)
 			}
-		case busy || podcontainers.FindVolume(p.pod.Spec.Volumes, v.Name) != nil || podcontainers.FindVolume(p.allocated().Spec.Volumes, v.Name) != nil:
+		case busy || !v.removed || podcontainers.FindVolume(p.allocated().Spec.Volumes, v.Name) != nil:
+		case slices.ContainsFunc(p.volumes[i+1:], func(later *volumeHistory) bool { return later.Name == v.Name }):
+			// The directory and the status belong to the later volume.
 		case exists(k.volumeDir(p, v)):
 			k.expect(p, "Volumes/UnmountLate", "the unmount of "+v.Name, promptBound)
 		case podcontainers.HasVolumeStatus(p.pod, v.Name):
