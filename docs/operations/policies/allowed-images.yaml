@@ -39,7 +39,7 @@ spec:
         object.spec.?volumes.orValue([]).all(v, !has(v.image) ||
           oldObject != null && oldObject.spec.?volumes.orValue([]).exists(o, o.name == v.name) ||
           variables.allowedPrefixes.exists(prefix, v.image.reference.startsWith(prefix)))
-      message: "image volumes must come from an allowed registry"
+      message: "container images must come from an allowed registry: this includes image volumes"
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

@@ -39,6 +39,12 @@ spec:
         !variables.guarded ||
         object.spec.?activeDeadlineSeconds == oldObject.spec.?activeDeadlineSeconds && object.spec.?resources == oldObject.spec.?resources
       message: "container 'agent' is protected, so spec.activeDeadlineSeconds and spec.resources cannot be changed"
+    # Exceeding a sizeLimit evicts the whole Pod, and data in memory outlasts its container's limit.
+    - expression: >-
+        !variables.guarded ||
+        object.spec.?volumes.orValue([]).all(v, oldObject.spec.?volumes.orValue([]).exists(o, o.name == v.name) ||
+          !v.?emptyDir.?sizeLimit.hasValue() && v.?emptyDir.?medium.orValue('') == '')
+      message: "container 'agent' is protected, so emptyDir volumes with a sizeLimit or a medium cannot be added"
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

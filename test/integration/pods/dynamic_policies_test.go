@@ -34,6 +34,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/yaml"
 	"k8s.io/client-go/kubernetes/scheme"
+	featurestesting "k8s.io/kubernetes/pkg/features/testing"
 	"k8s.io/kubernetes/test/integration/framework"
 )
 
@@ -67,6 +68,7 @@ var samplePolicies = cmp.Or(os.Getenv("SAMPLE_POLICIES"), "../../../../../docs/o
 
 // Each sample policy denies and allows the requests that it documents.
 func TestDynamicPolicies(t *testing.T) {
+	featurestesting.SetDynamicVolumesDuringTest(t, true)
 	client, _ := startDynamicServer(t, true)
 	ns := framework.CreateNamespaceOrDie(client, "dynamic-policies", t)
 	defer framework.DeleteNamespaceOrDie(client, ns, t)
@@ -123,6 +125,10 @@ func TestDynamicPolicies(t *testing.T) {
 		}
 	}
 
+	bring := func(source string) request {
+		return request{"add a volume with " + source, "dynamic", addVolume(source)}
+	}
+
 	tests := map[string]struct {
 		pod     func(*v1.Pod)
 		denied  []request
@@ -147,15 +153,16 @@ func TestDynamicPolicies(t *testing.T) {
 			message: "immutable",
 		},
 		"allowed-images.yaml": {
-			denied:  []request{addW("example.com/image"), addW("image"), setImage("dynamic", "a", "example.com/image"), setImage("", "a", "example.com/image"), debug("example.com/image")},
-			allowed: []request{addW("registry.example.com/image"), addW("registry.k8s.io/pause:3.10"), remove("b"), setImage("dynamic", "a", "registry.example.com/image"), debug("registry.k8s.io/image")},
+			denied:  []request{addW("example.com/image"), addW("image"), setImage("dynamic", "a", "example.com/image"), setImage("", "a", "example.com/image"), debug("example.com/image"), bring(`"image":{"reference":"example.com/image"}`)},
+			allowed: []request{addW("registry.example.com/image"), addW("registry.k8s.io/pause:3.10"), remove("b"), setImage("dynamic", "a", "registry.example.com/image"), debug("registry.k8s.io/image"), bring(`"image":{"reference":"registry.k8s.io/image"}`)},
 			message: "container images must come from an allowed registry: ",
 		},
 		"protected-container.yaml": {
 			pod: withContainers("agent"),
 			denied: []request{remove("agent"), setImage("dynamic", "agent", "other"), setImage("", "agent", "other"),
-				addFields(restartAll), {"set a deadline", "dynamic", `{"spec":{"activeDeadlineSeconds":1}}`}},
-			allowed: []request{addW("image"), remove("b"), setImage("dynamic", "a", "other"), {"reorder", "dynamic", `{"spec":{"$setElementOrder/containers":[{"name":"agent"},{"name":"b"},{"name":"a"}]}}`}},
+				addFields(restartAll), {"set a deadline", "dynamic", `{"spec":{"activeDeadlineSeconds":1}}`},
+				bring(`"emptyDir":{"sizeLimit":"1Ki"}`), bring(`"emptyDir":{"medium":"Memory"}`)},
+			allowed: []request{addW("image"), bring(`"emptyDir":{}`), remove("b"), setImage("dynamic", "a", "other"), {"reorder", "dynamic", `{"spec":{"$setElementOrder/containers":[{"name":"agent"},{"name":"b"},{"name":"a"}]}}`}},
 			message: "container 'agent' is protected",
 		},
 		"max-containers.yaml": {
@@ -213,7 +220,7 @@ func TestDynamicPolicies(t *testing.T) {
 			message: "added containers and changed images must ",
 		},
 		"labeled-pods-only.yaml": {
-			denied: []request{addW("image"), remove("b"), label("dynamic", "allowed"),
+			denied: []request{addW("image"), remove("b"), bring(`"emptyDir":{}`), label("dynamic", "allowed"),
 				{"label the pod and add a container", "dynamic", `{"metadata":{"labels":{"example.com/dynamic-containers":"allowed"}},"spec":{"containers":[{"name":"w","image":"image"}]}}`}},
 			allowed: []request{label("", "allowed"), setImage("dynamic", "a", "other")},
 			message: "example.com/dynamic-containers",
