@@ -31,12 +31,14 @@
 - message: |
     Add the dynamic containers API
 
-    Add the DynamicContainers feature gate, and the generator tags for the pods/dynamic and
-    pods/allocated subresources. The podcontainers and pods packages classify the containers of
-    a pod as unallocated, allocated, terminating or removed, for all components to share.
+    Add the DynamicContainers and DynamicNodeLocalEphemeralVolumes feature gates,
+    status.volumeStatuses, and the generator tags for the pods/dynamic and pods/allocated
+    subresources. The podcontainers and pods packages classify the containers of a pod as
+    unallocated, allocated, terminating or removed, for all components to share.
   files:
   - pkg/apis/core/pod_subresources.go
   - pkg/apis/core/pods/
+  - pkg/apis/core/types.go.patch
   - pkg/features/
   - staging/src/k8s.io/api/core/v1/types.go.patch
   - staging/src/k8s.io/component-helpers/nodedeclaredfeatures/
@@ -49,18 +51,21 @@
   files:
   - api/
   - pkg/apis/core/v1/
+  - pkg/apis/core/zz_generated
   - pkg/generated/
   - staging/src/k8s.io/api/core/v1/
+  - staging/src/k8s.io/api/testdata/
   - staging/src/k8s.io/client-go/
 
 - message: |
     kube-apiserver: serve pods/dynamic and pods/allocated
 
-    An update to pods/dynamic atomically adds and removes containers in a running pod.
+    An update to pods/dynamic atomically adds and removes containers and volumes in a running pod.
     pods/allocated returns the spec that the kubelet has allocated. --disable-pod-subresources
     disables subresources regardless of feature gates.
   files:
   - cmd/kube-apiserver/
+  - pkg/api/
   - pkg/apis/core/validation/
   - pkg/controlplane/
   - pkg/printers/
