@@ -426,7 +426,12 @@ func (k *checker) expectContainer(p *podHistory, s *specHistory) {
 		}
 		return
 	case current != desired && !resizeMayWait() && s.kind != podutil.EphemeralContainers:
-		expect(p, "G2/ResizeLate", fmt.Sprintf("the resize of %s from %v to %v", a.id, current, desired), 0)
+		// Kubernetes 1.37 resizes a sidecar only once it has a successful result of the startup probe.
+		var probing time.Duration
+		if s.isSidecar() && s.StartupProbe != nil {
+			probing = 2 * probePeriod
+		}
+		expect(p, "G2/ResizeLate", fmt.Sprintf("the resize of %s from %v to %v", a.id, current, desired), probing)
 	}
 
 	if !a.stopBeganAt.IsZero() && !a.postStartFailed && !k.mayBeTerminating(p) && k.track(p, "OutlivedStop", a.id, promptBound) != nil {
