@@ -64,6 +64,11 @@ func BenchmarkRoundTrip(b *testing.B) {
 			f.must(err)
 		},
 	}
+	reportOverheads(b, methods)
+}
+
+// reportOverheads reports the median time that each method needs on top of 300 ms.
+func reportOverheads(b *testing.B, methods map[string]func()) {
 	// Interleave the methods, so that a change in the speed of the machine affects them equally.
 	overheads := map[string][]time.Duration{}
 	for b.Loop() {

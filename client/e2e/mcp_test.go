@@ -1,0 +1,282 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package e2e
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/modelcontextprotocol/go-sdk/mcp"
+
+	authenticationv1 "k8s.io/api/authentication/v1"
+	v1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/tools/clientcmd"
+	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
+
+	"dynamic-containers/client/dynamiccontainers"
+)
+
+// buildMCPServer builds the example once, and returns the path of the binary.
+var buildMCPServer = sync.OnceValues(func() (string, error) {
+	path := filepath.Join(os.Getenv("GO_OUT"), "mcp")
+	if output, err := exec.Command("go", "build", "-o", path, "../examples/mcp").CombinedOutput(); err != nil {
+		return "", fmt.Errorf("%w: %s", err, output)
+	}
+	return path, nil
+})
+
+// agent is a client of an MCP server that has only the permissions in pool.yaml.
+type agent struct {
+	*fixture
+	session *mcp.ClientSession
+	server  *exec.Cmd
+}
+
+type arguments = map[string]any
+
+type toolOutput struct {
+	Text              string
+	Base64, Truncated bool
+}
+
+const noExitCode = -1
+
+// toolResult has the fields of all results.
+type toolResult struct {
+	toolOutput
+	Workspace, Reason string
+	Stdout, Stderr    toolOutput
+	ExitCode          int
+}
+
+func newMCPFixture(t testing.TB) *fixture {
+	f := newFixture(t)
+	if output, err := f.command("kubectl", "apply", "-f", "../examples/mcp/pool.yaml").CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, output)
+	}
+	return f
+}
+
+func startAgent(f *fixture, flags ...string) *agent {
+	binary, err := buildMCPServer()
+	f.must(err)
+	token, err := f.client.CoreV1().ServiceAccounts(f.namespace).CreateToken(f.t.Context(), "mcp", &authenticationv1.TokenRequest{}, metav1.CreateOptions{})
+	f.must(err)
+	config, err := clientcmd.LoadFromFile(os.Getenv("CLIENT_KUBECONFIG"))
+	f.must(err)
+	f.must(clientcmd.ResolveLocalPaths(config))
+	current := config.Contexts[config.CurrentContext]
+	current.Namespace, config.AuthInfos[current.AuthInfo] = f.namespace, &clientcmdapi.AuthInfo{Token: token.Status.Token}
+	kubeconfig := filepath.Join(f.t.TempDir(), "kubeconfig")
+	f.must(clientcmd.WriteToFile(*config, kubeconfig))
+
+	a := &agent{fixture: f, server: exec.Command(binary, append(flags, imageFlag, "--image="+pause)...)}
+	a.server.Env, a.server.Stderr = append(os.Environ(), "KUBECONFIG="+kubeconfig), f.t.Output()
+	a.session, err = mcp.NewClient(&mcp.Implementation{Name: "test"}, nil).Connect(f.t.Context(), &mcp.CommandTransport{Command: a.server}, nil)
+	f.must(err)
+	f.t.Cleanup(func() { _ = a.session.Close() })
+	return a
+}
+
+func (a *agent) try(ctx context.Context, tool string, args arguments) (r toolResult, err error) {
+	response, err := a.session.CallTool(ctx, &mcp.CallToolParams{Name: tool, Arguments: args})
+	if err != nil {
+		return r, err
+	}
+	text := response.Content[0].(*mcp.TextContent).Text
+	if response.IsError {
+		return r, errors.New(text)
+	}
+	r.ExitCode = noExitCode
+	err = json.Unmarshal([]byte(text), &r)
+	return r, err
+}
+
+func (a *agent) call(tool string, args arguments) toolResult {
+	a.t.Helper()
+	r, err := a.try(a.t.Context(), tool, args)
+	a.must(err)
+	return r
+}
+
+// createWorkspace returns the ID of a new workspace, and its pod.
+func (a *agent) createWorkspace() (string, *v1.Pod) {
+	id := a.call("create_workspace", arguments{}).Workspace
+	name, _, _ := strings.Cut(id, "/")
+	return id, a.get(&v1.Pod{ObjectMeta: metav1.ObjectMeta{Name: name}})
+}
+
+func shell(workspace, script string) arguments {
+	return arguments{"workspace": workspace, "command": []string{"sh", "-c", script}}
+}
+
+// waitForNoCommands waits until no container other than the idle one is in the spec or running.
+func (a *agent) waitForNoCommands(pod *v1.Pod) {
+	a.t.Helper()
+	a.eventually("the removal of all commands", func() bool {
+		current := a.get(pod)
+		return len(current.Spec.Containers) == 1 && current.Status.ObservedGeneration == current.Generation &&
+			!slices.ContainsFunc(current.Status.ContainerStatuses, func(s v1.ContainerStatus) bool {
+				return dynamiccontainers.StateOf(current, &s) == dynamiccontainers.StateRemoving
+			})
+	})
+}
+
+func TestMCPTools(t *testing.T) {
+	t.Parallel()
+	a := startAgent(newMCPFixture(t))
+	id, pod := a.createWorkspace()
+	with := func(args arguments, key string, value any) arguments {
+		args[key] = value
+		return args
+	}
+
+	a.call("write_file", arguments{"workspace": id, "path": "a dir/it's $HOME", "text": "AP8=", "base64": true})
+	if got := a.call("read_file", arguments{"workspace": id, "path": "a dir/it's $HOME"}); got.toolOutput != (toolOutput{Text: "AP8=", Base64: true}) {
+		t.Errorf("read %+v", got.toolOutput)
+	}
+	for script, want := range map[string]string{
+		"ls; echo err >&2; exit 7":                          `7 Error "a dir\n" "err\n"`,
+		"echo '$$ $(HOSTNAME)'; id -u":                      `0 Completed "$$ $(HOSTNAME)\n65532\n" ""`,
+		"test ! -e /var/run/secrets":                        `0 Completed "" ""`,
+		"exec dd if=/dev/zero of=/dev/null bs=200M count=1": `137 `,
+	} {
+		r := a.call("run_command", shell(id, script))
+		if got := fmt.Sprintf("%d %s %q %q", r.ExitCode, r.Reason, r.Stdout.Text, r.Stderr.Text); !strings.HasPrefix(got, want) {
+			t.Errorf("%s: got %s, want %s", script, got, want)
+		}
+	}
+	if r := a.call("run_command", with(shell(id, "dd if=/dev/zero of=/dev/null bs=200M count=1"), "memory", "300Mi")); r.ExitCode != 0 {
+		t.Errorf("got %+v, want success with a larger limit", r)
+	}
+	if r := a.call("run_command", shell(id, "head -c 5000000 /dev/zero")); len(r.Stdout.Text) != 64*1024 || !r.Stdout.Truncated || r.ExitCode != 0 {
+		t.Errorf("got %d bytes, want truncated output", len(r.Stdout.Text))
+	}
+	if r := a.call("run_command", with(shell(id, "echo partial; sleep 600"), "timeoutSeconds", 5)); r.Reason != "TimedOut" || r.ExitCode != noExitCode || r.Stdout.Text != "partial\n" {
+		t.Errorf("got %+v, want a timeout", r)
+	}
+
+	for _, tc := range []struct {
+		tool, want string
+		args       arguments
+	}{
+		{"run_command", `"other" is not allowed`, with(shell(id, "true"), "image", "other")},
+		{"run_command", "/bin/sh", with(shell(id, "true"), "image", pause)},
+		{"run_command", "memory: ", with(shell(id, "true"), "memory", "lots")},
+		{"run_command", "pod limits", with(shell(id, "true"), "memory", "1Gi")},
+		{"run_command", "does not exist", shell(pod.Name, "true")},
+		{"read_file", "No such file", arguments{"workspace": id, "path": "missing"}},
+		{"read_file", "path: ", arguments{"workspace": id, "path": "../etc/passwd"}},
+	} {
+		if _, err := a.try(t.Context(), tc.tool, tc.args); err == nil || !strings.Contains(err.Error(), tc.want) {
+			t.Errorf("%s %v: got error %v, want %q", tc.tool, tc.args, err, tc.want)
+		}
+	}
+	a.waitForNoCommands(pod)
+
+	other, _ := a.createWorkspace()
+	if r := a.call("run_command", shell(other, "ls")); r.Stdout.Text != "" {
+		t.Errorf("a new workspace has the files %q", r.Stdout.Text)
+	}
+	a.call("release_workspace", arguments{"workspace": id})
+	a.eventually("the deletion of the workspace", func() bool { return len(a.list("workspace=claimed")) == 1 })
+}
+
+// Every tenth call is canceled, either while its container starts or while it runs.
+func TestMCPConcurrentCalls(t *testing.T) {
+	t.Parallel()
+	calls := 200
+	if testing.Short() {
+		calls = 40
+	}
+	a := startAgent(newMCPFixture(t))
+	id, pod := a.createWorkspace()
+	// The duration identifies the processes of this test.
+	sleep := fmt.Sprint("sleep ", 1_000_000+rand.N(1_000_000))
+	var wg sync.WaitGroup
+	for worker := range 4 {
+		wg.Go(func() {
+			for i := worker; i < calls; i += 4 {
+				if i%10 == 9 {
+					ctx, cancel := context.WithTimeout(t.Context(), rand.N(time.Second))
+					if _, err := a.try(ctx, "run_command", shell(id, sleep)); !errors.Is(err, context.DeadlineExceeded) {
+						t.Errorf("call %d: got %v, want a cancellation", i, err)
+					}
+					cancel()
+				} else if r, err := a.try(t.Context(), "run_command", shell(id, fmt.Sprintf("echo %d; exit %d", i, i))); err != nil || r.ExitCode != i || r.Stdout.Text != fmt.Sprintln(i) {
+					t.Errorf("call %d: got %+v and error %v", i, r, err)
+				}
+			}
+		})
+	}
+	wg.Wait()
+	a.waitForNoCommands(pod)
+	// The processes of a local node are visible here.
+	commands, err := filepath.Glob("/proc/[0-9]*/cmdline")
+	a.must(err)
+	for _, path := range commands {
+		if data, _ := os.ReadFile(path); strings.Contains(strings.ReplaceAll(string(data), "\x00", " "), sleep) {
+			t.Errorf("%s is left: %q", path, data)
+		}
+	}
+	a.call("release_workspace", arguments{"workspace": id})
+	a.eventually("the deletion of the workspace", func() bool { return len(a.list("workspace=claimed")) == 0 })
+}
+
+func TestMCPServerIsKilled(t *testing.T) {
+	t.Parallel()
+	const expireAfter = 10 * time.Second
+	f := newMCPFixture(t)
+	first := startAgent(f, "--expire-after="+expireAfter.String())
+	id, pod := first.createWorkspace()
+	go func() { _, _ = first.try(t.Context(), "run_command", shell(id, "echo data >file; sleep 600")) }()
+	// A running command keeps its workspace from expiring.
+	time.Sleep(2 * expireAfter)
+	second := startAgent(f, "--expire-after="+expireAfter.String())
+	f.must(first.server.Process.Kill())
+
+	if r := second.call("read_file", arguments{"workspace": id, "path": "file"}); r.Text != "data\n" {
+		t.Errorf("another server read %q", r.Text)
+	}
+	if containers := containerNames(f.get(pod)); len(containers) != 2 {
+		t.Errorf("got containers %v, want the idle one and the abandoned command", containers)
+	}
+	f.eventually("the expiry of the workspace", func() bool { return len(f.list("workspace=claimed")) == 0 })
+}
+
+// BenchmarkMCPRoundTrip reports the median time that a command needs on top of its own 300 ms.
+func BenchmarkMCPRoundTrip(b *testing.B) {
+	a := startAgent(newMCPFixture(b))
+	id, _ := a.createWorkspace()
+	pod := a.start(newPod("main"))
+	reportOverheads(b, map[string]func(){
+		"mcp":          func() { a.call("run_command", arguments{"workspace": id, "command": []string{"sleep", "0.3"}}) },
+		"kubectl-exec": func() { a.must(a.command("kubectl", "exec", pod.Name, "--", "sleep", "0.3").Run()) },
+	})
+}
