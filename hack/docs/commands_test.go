@@ -55,8 +55,11 @@ var placeholders = strings.NewReplacer(
 // codeBlock matches the code blocks that the test runs.
 var codeBlock = regexp.MustCompile("(?ms)^( *)```(bash|yaml)\n(.*?)^ *```$")
 
+// exactOutput matches the code blocks whose lines the commands must print.
+var exactOutput = regexp.MustCompile("(?ms)^<!-- exact -->\n```text\n(.*?)^```$")
+
 // TestCommands runs each page as one script: it runs the bash code blocks and applies the yaml code
-// blocks, in order. The test fails if any command fails.
+// blocks, in order. The test fails if any command fails, or if an exactOutput is missing.
 func TestCommands(t *testing.T) {
 	// KUBECONFIG might point to one of the user's own clusters.
 	if os.Getenv("DOCS_KUBECONFIG") == "" {
@@ -85,7 +88,14 @@ func TestCommands(t *testing.T) {
 		}
 		if script != "" {
 			name := strings.ToLower(strings.TrimSuffix(filepath.Base(page), ".md"))
-			t.Run(name, func(t *testing.T) { run(t, root, script) })
+			t.Run(name, func(t *testing.T) {
+				output := run(t, root, script)
+				for _, block := range exactOutput.FindAllStringSubmatch(string(text), -1) {
+					if !strings.Contains("\n"+output, "\n"+block[1]) {
+						t.Errorf("got output:\n%s\nwant it to contain:\n%s", output, block[1])
+					}
+				}
+			})
 		}
 	}
 }
@@ -103,8 +113,8 @@ func apply(manifest string) string {
 }
 
 // run runs the commands in a new namespace that has the pod web. The working directory has links to
-// the parts of the repository that the pages use.
-func run(t *testing.T, root, commands string) {
+// the parts of the repository that the pages use. It returns the commands' stdout and stderr.
+func run(t *testing.T, root, commands string) string {
 	dir, namespace := t.TempDir(), "docs-"+strings.ToLower(filepath.Base(t.Name()))
 	if err := os.WriteFile(filepath.Join(dir, "web.yaml"), []byte(web), 0o600); err != nil {
 		t.Fatal(err)
@@ -114,15 +124,17 @@ func run(t *testing.T, root, commands string) {
 			t.Fatal(err)
 		}
 	}
-	shell := func(script string) {
+	shell := func(script string) string {
 		t.Helper()
 		// Unlike a context deadline, timeout also terminates the shell's child processes.
 		cmd := exec.CommandContext(t.Context(), "timeout", "--verbose", "--kill-after=5s", "6m", "bash", "-o", "errexit", "-o", "nounset", "-o", "pipefail", "-c", script)
 		cmd.Dir = dir
 		cmd.Env = append(os.Environ(), "KUBECONFIG="+filepath.Join(dir, "kubeconfig"), "NAMESPACE="+namespace)
-		if output, err := cmd.CombinedOutput(); err != nil {
+		output, err := cmd.CombinedOutput()
+		if err != nil {
 			t.Fatalf("%v\n%s\n%s", err, script, output)
 		}
+		return string(output)
 	}
 	// Clean up after a failure too, so that the next page's pods fit on the node.
 	defer shell(`kubectl delete namespace "$NAMESPACE" --wait=false --ignore-not-found`)
@@ -132,5 +144,5 @@ func run(t *testing.T, root, commands string) {
 		until kubectl get serviceaccount default; do sleep 0.1; done
 		kubectl apply -f web.yaml
 		kubectl wait --for=condition=Ready pod/web --timeout=5m`, os.Getenv("DOCS_KUBECONFIG")))
-	shell(commands)
+	return shell(commands)
 }
