@@ -58,6 +58,10 @@ down: ## Stop the local cluster and revert its changes to the host
 demo: up ## Add a container to a running pod, then remove the container
 	@hack/demo.sh
 
+.PHONY: demo-slurm
+demo-slurm: up ## Start Slurm in a pod, and run a job step as an added container
+	@hack/slurm.sh demo
+
 .PHONY: kind-image
 kind-image: build ## Build the kind node image kindest/node:dynamic
 	@hack/kind-image.sh
@@ -143,6 +147,10 @@ test-upstream: build ## Test compatibility with Kubernetes 1.38 (UPSTREAM_VERSIO
 test-policy-engines: tree ## Test admission with Gatekeeper and Kyverno (ENGINES='gatekeeper kyverno')
 	@hack/build.sh cluster $(or $(ENGINES),gatekeeper kyverno)
 	@hack/test-policy-engines.sh $(ENGINES)
+
+.PHONY: test-slurm
+test-slurm: build ## Test the Slurm example and its task page on the local cluster (FLAGS=<flags>)
+	@hack/slurm.sh test $(FLAGS)
 
 .PHONY: test-conformance
 test-conformance: build ## Compare conformance results of patched and unpatched clusters (FOCUS=<regexp>)

@@ -1,0 +1,414 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package e2e
+
+import (
+	"bufio"
+	"bytes"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	v1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"dynamic-containers/client/dynamiccontainers"
+)
+
+const (
+	inBusybox = "--container=" + busybox
+	// slurmSleep identifies the processes of tasks that run until they are canceled.
+	slurmSleep = "sleep 56056"
+	// untilCanceled is a script that prints its job ID, and exits with code 99 on SIGTERM.
+	untilCanceled = `trap 'echo terminating; exit 99' TERM; ` + slurmSleep + ` & echo $SLURM_JOB_ID; wait`
+)
+
+// slurm is a namespace with the pod of client/examples/slurm.
+type slurm struct {
+	*fixture
+	pod *v1.Pod
+}
+
+// TestSlurm runs its subtests sequentially in one pod. Each subtest must leave nothing behind.
+func TestSlurm(t *testing.T) {
+	if os.Getenv("SLURM_RUNTIME_ENDPOINT") == "" {
+		t.Skip("requires the Slurm image; run make test-slurm")
+	}
+	f := newFixture(t)
+	(&slurm{fixture: f}).mustRun(f.command("kubectl", "apply", "--filename=../examples/slurm/slurm.yaml"))
+	pod := &v1.Pod{ObjectMeta: metav1.ObjectMeta{Name: "slurm"}}
+	f.eventually("Slurm to become ready", func() bool { pod = f.get(pod); return isReady(pod) })
+
+	for _, test := range []struct {
+		name string
+		run  func(*slurm)
+	}{
+		{"Page", (*slurm).testPage},
+		{"Steps", (*slurm).testSteps},
+		{"Isolation", (*slurm).testIsolation},
+		{"Cancel", (*slurm).testCancel},
+		{"TimeLimit", (*slurm).testTimeLimit},
+		{"Latency", (*slurm).testLatency},
+		{"200Steps", (*slurm).test200Steps},
+		{"BrokerRestart", (*slurm).testBrokerRestart},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			s := &slurm{&fixture{t: t, client: f.client, namespace: f.namespace, pods: f.pods}, pod}
+			test.run(s)
+			s.expectNothingLeft()
+			s.expectUntouched(pod, "slurm")
+		})
+	}
+}
+
+func (s *slurm) as(user string, args ...string) *exec.Cmd {
+	return s.command("kubectl", slices.Concat([]string{"exec", "--stdin", "slurm", "--", "run-as", user}, args)...)
+}
+
+func (s *slurm) mustRun(command *exec.Cmd) string {
+	s.t.Helper()
+	output, err := command.CombinedOutput()
+	if err != nil {
+		s.t.Fatalf("%v: %v\n%s", command, err, output)
+	}
+	return string(output)
+}
+
+// expect runs the command, and checks its exit code, its whole stdout and a part of its stderr.
+func (s *slurm) expect(command *exec.Cmd, wantCode int, wantOut, wantErr string) {
+	s.t.Helper()
+	var stdout, stderr bytes.Buffer
+	command.Stdout, command.Stderr = &stdout, &stderr
+	_ = command.Run()
+	if code := command.ProcessState.ExitCode(); code != wantCode || stdout.String() != wantOut || !strings.Contains(stderr.String(), wantErr) {
+		s.t.Errorf("%q:\n got exit code %d, stdout %.500q, stderr %q\nwant exit code %d, stdout %.500q, stderr with %q",
+			command.Args[7:], code, &stdout, &stderr, wantCode, wantOut, wantErr)
+	}
+}
+
+// startSrun starts srun and returns the first line of its output. wait returns the exit code and
+// the rest of the output.
+func (s *slurm) startSrun(args ...string) (firstLine string, wait func() (int, string)) {
+	command := s.as("alice", append([]string{"srun"}, args...)...)
+	var stderr bytes.Buffer
+	command.Stderr = &stderr
+	pipe, err := command.StdoutPipe()
+	if err == nil {
+		err = command.Start()
+	}
+	if err != nil {
+		return "", func() (int, string) { return -1, err.Error() }
+	}
+	stdout := bufio.NewReader(pipe)
+	firstLine, _ = stdout.ReadString('\n')
+	return strings.TrimSpace(firstLine), func() (int, string) {
+		rest, _ := io.ReadAll(stdout)
+		_ = command.Wait()
+		return command.ProcessState.ExitCode(), string(rest) + stderr.String()
+	}
+}
+
+// leftovers lists what remains of tasks in the API, in the runtime, on the host and in Slurm.
+func (s *slurm) leftovers() []string {
+	pod := s.get(s.pod)
+	left := containerNames(pod)[2:]
+	for _, entry := range pod.ManagedFields {
+		if strings.HasPrefix(entry.Manager, "task-") {
+			left = append(left, "field manager "+entry.Manager)
+		}
+	}
+	if pods := s.list(""); len(pods) != 1 {
+		left = append(left, fmt.Sprintf("%d pods", len(pods)))
+	}
+	running := s.mustRun(exec.Command(filepath.Join(os.Getenv("GO_OUT"), "crictl"), "--config=/dev/null", "--runtime-endpoint="+os.Getenv("SLURM_RUNTIME_ENDPOINT"),
+		"ps", "--quiet", "--label=io.kubernetes.pod.uid="+string(pod.UID)))
+	if len(strings.Fields(running)) != 2 {
+		left = append(left, "running containers "+running)
+	}
+	files, err := filepath.Glob("/proc/[0-9]*/cmdline")
+	s.must(err)
+	for _, file := range files {
+		if cmdline, _ := os.ReadFile(file); strings.ReplaceAll(string(cmdline), "\x00", " ") == slurmSleep+" " {
+			left = append(left, "process "+file)
+		}
+	}
+	if output := s.mustRun(s.as("alice", "sh", "-c",
+		`squeue --noheader; pgrep -l 'slurmstepd|slurm-dynamic|srun'; find /var/spool/slurmd -maxdepth 1 -name '*job*'`)); output != "" {
+		left = append(left, output)
+	}
+	return left
+}
+
+func (s *slurm) expectNothingLeft() {
+	s.t.Helper()
+	for start := time.Now(); ; time.Sleep(time.Second) {
+		left := s.leftovers()
+		if len(left) == 0 {
+			return
+		}
+		if time.Since(start) > time.Minute {
+			s.t.Fatalf("left behind: %q", left)
+		}
+	}
+}
+
+// testPage runs each shell block of the task page that has expected output, and compares the
+// output.
+func (s *slurm) testPage() {
+	page, err := os.ReadFile("../../docs/tasks/run-slurm.md")
+	s.must(err)
+	blocks := regexp.MustCompile("```shell\n([^`]*)```\n\n```text\n([^`]*)```").FindAllStringSubmatch(string(page), -1)
+	// The blocks in "Before you begin" and "Clean up" have no output.
+	if want := strings.Count(string(page), "```shell") - 2; len(blocks) != want {
+		s.t.Fatalf("found %d blocks with expected output, want %d", len(blocks), want)
+	}
+	var script, want string
+	for _, block := range blocks {
+		script += strings.ReplaceAll(block[1], "--namespace=slurm", "--namespace="+s.namespace)
+		want += block[2]
+	}
+	command := exec.Command("timeout", "2m", "bash", "-c", script)
+	command.Env = append(os.Environ(), "KUBECONFIG="+os.Getenv("CLIENT_KUBECONFIG"), "PATH="+os.Getenv("GO_OUT")+":"+os.Getenv("PATH"))
+	normalize := func(text string) string {
+		return regexp.MustCompile(`(?m)(task-\d+-)\w+| +$`).ReplaceAllString(text, "$1")
+	}
+	if diff := cmp.Diff(normalize(want), normalize(s.mustRun(command))); diff != "" {
+		s.t.Errorf("unexpected output (-want +got):\n%s", diff)
+	}
+}
+
+func (s *slurm) testSteps() {
+	srun := func(args ...string) *exec.Cmd { return s.as("alice", append([]string{"srun", inBusybox}, args...)...) }
+	s.expect(srun("sh", "-c", "echo out; echo err >&2; exit 42"), 42, "out\n", "err\n")
+	s.expect(srun("no-such-command"), 127, "", "not found")
+	// Only this image has the file.
+	s.expect(s.as("alice", "srun", "--container=registry.k8s.io/e2e-test-images/agnhost:2.66.1", "ls", "/agnhost"), 0, "/agnhost\n", "")
+	s.expect(s.as("alice", "srun", "--container="+missingImage, "true"), 125, "", "ErrImagePull")
+
+	args := []string{"it's", "'", `'"'"'`, "' '", "':x", "", "a\nb", "$(HOME)", "$$", "`id`", `\`, "# '", "%b", "é"}
+	s.expect(srun(append([]string{"printf", "<%s>"}, args...)...), 0, "<"+strings.Join(args, "><")+">", "")
+	value := "it's $(HOME) $$\nline"
+	s.expect(s.as("alice", "env", "VALUE="+value, "srun", inBusybox, "sh", "-c", `echo "$VALUE"`), 0, value+"\n", "")
+
+	data := strings.Repeat("\x00\xff\x02\x06binary\n", 100_000)
+	cat := srun("cat")
+	cat.Stdin = strings.NewReader(data)
+	s.expect(cat, 0, data, "")
+
+	// Print the CPU quota and the memory limit in MiB, with cgroup v2 or v1.
+	const limits = `cd /sys/fs/cgroup; set -- $(cat cpu.max cpu/cpu.cfs_quota_us 2>/dev/null)
+		echo $1 $(($(cat memory.max memory/memory.limit_in_bytes 2>/dev/null) >> 20))`
+	s.expect(srun("--mem=64M", "-c1", "sh", "-c", limits), 0, "100000 64\n", "")
+	s.expect(srun("--mem-per-cpu=48M", "-c2", "sh", "-c", limits), 0, "200000 96\n", "")
+	s.expect(srun("--mem=64M", "-n2", "sh", "-c", limits), 0, "100000 32\n100000 32\n", "")
+	s.expect(s.as("alice", "salloc", "--quiet", "--mem=256M", "srun", inBusybox, "--mem=40M", "sh", "-c", limits), 0, "100000 40\n", "")
+	s.expect(srun("--mem=32M", "dd", "if=/dev/zero", "of=/dev/null", "bs=100M", "count=1"), 137, "", "")
+
+	s.expect(srun("-n2", "sh", "-c", "exit $((SLURM_PROCID * 7))"), 7, "", "task 1: Exited with exit code 7")
+	s.expect(s.as("alice", "sbatch", "--quiet", "--wait", "-c2", "--mem=80M", "--output=batch.out", inBusybox, "--wrap="+limits+"; exit 5"), 5, "", "")
+	s.expect(s.as("alice", "cat", "batch.out"), 0, "200000 80\n", "")
+}
+
+func (s *slurm) testIsolation() {
+	for _, image := range []string{"x; touch pwned", "$(touch pwned)", "`touch pwned`", "x\ntouch pwned\n#", "x\n) (", "x' ; touch pwned; '", `x"`, "--privileged", "/etc"} {
+		s.expect(s.as("alice", "srun", "--container="+image, "true"), 125, "", fmt.Sprintf("--container=%q is not an image name", image))
+	}
+	s.expect(s.as("root", "find", "/", "-xdev", "-name", "pwned"), 0, "", "")
+	s.expect(s.as("root", "find", "/home", "/var/spool/slurmd", "-name", "pwned"), 0, "", "")
+
+	// The token exists, but neither a plain step nor a container step can find it.
+	const findToken = `find /run /var/run/ /proc/[0-9]*/root/run/ /proc/[0-9]*/root/var/run/ -name token 2>/dev/null | grep -q . && echo found; true`
+	s.expect(s.command("kubectl", "exec", "--container=broker", "slurm", "--", "env", "--", "sh", "-c", findToken), 0, "found\n", "")
+	s.expect(s.as("alice", "srun", "sh", "-c", findToken), 0, "", "")
+	s.expect(s.as("alice", "srun", inBusybox, "sh", "-c", findToken), 0, "", "")
+	s.expect(s.as("alice", "srun", "rm", "/run/broker/socket"), 1, "", "Read-only file system")
+
+	const identity = `echo $(id -u) $(id -G) $(grep -E '^(CapBnd|NoNewPrivs)' /proc/self/status)`
+	const unprivileged = " CapBnd: 0000000000000000 NoNewPrivs: 1\n"
+	s.expect(s.as("bob", "srun", inBusybox, "sh", "-c", identity), 0, "1002 1002"+unprivileged, "")
+	s.expect(s.as("alice", "srun", inBusybox, "ls", "/home/bob"), 1, "", "Permission denied")
+	// A user who runs the hook with forged input keeps the same UID.
+	s.expect(s.as("alice", "srun", "sh", "-c", `printf 'SLURM_JOB_UID=0\0SLURM_JOB_GID=0\0USER=root\0' >forged; slurm-dynamic hook forged "$0"`,
+		"# 'sh' '-c' '"+`echo $(id -u) $(id -G)`+"':"+busybox), 0, "1001 1001\n", "")
+
+	// Slurm authenticates with MUNGE, whose key the user cannot read.
+	s.expect(s.as("alice", "sh", "-c", "scontrol show config | grep ^AuthType | tr -d ' '"), 0, "AuthType=auth/munge\n", "")
+	s.expect(s.as("alice", "cat", "/etc/munge/munge.key"), 1, "", "Permission denied")
+	s.expect(s.as("alice", "sbatch", "--uid=bob", inBusybox, "--wrap=id"), 255, "", "--uid only permitted by root")
+
+	for request, want := range map[string]string{
+		"patch pod/slurm --subresource=dynamic": "yes", "patch pod/other --subresource=dynamic": "no",
+		"patch pod/slurm": "no", "create pod/slurm --subresource=exec": "no", "create pods": "no", "get secrets": "no",
+	} {
+		got, _ := s.command("kubectl", append([]string{"auth", "can-i", "--as=system:serviceaccount:" + s.namespace + ":slurm"}, strings.Fields(request)...)...).Output()
+		if strings.TrimSpace(string(got)) != want {
+			s.t.Errorf("can-i %s: got %q, want %q", request, got, want)
+		}
+	}
+}
+
+func (s *slurm) testCancel() {
+	job, wait := s.startSrun(inBusybox, "sh", "-c", untilCanceled)
+	// A running task must show up in each check, or else expectNothingLeft proves nothing.
+	if left := s.leftovers(); len(left) != 5 {
+		s.t.Errorf("got %q, want a container, a field manager, a runtime container, a process and a job", left)
+	}
+	s.expect(s.as("bob", "scancel", job), 210, "", "Access/permission denied")
+	s.mustRun(s.as("alice", "scancel", job))
+	if code, output := wait(); code != 99 || !strings.Contains(output, "terminating\n") {
+		s.t.Errorf("got exit code %d and %q, want the SIGTERM handler to run", code, output)
+	}
+
+	// This command ignores SIGTERM.
+	job, wait = s.startSrun(inBusybox, "-n2", "sh", "-c", "echo $SLURM_JOB_ID; exec "+slurmSleep)
+	s.mustRun(s.as("alice", "scancel", job))
+	if code, output := wait(); code != 137 {
+		s.t.Errorf("got exit code %d and %q, want 137", code, output)
+	}
+
+	// Cancel jobs as soon as their containers are in the spec, typically before the containers start.
+	for range 5 {
+		s.expectNothingLeft()
+		job = strings.TrimSpace(s.mustRun(s.as("alice", "sbatch", "--parsable", inBusybox, "--wrap="+untilCanceled)))
+		s.eventually("the task's container", func() bool { return len(s.get(s.pod).Spec.Containers) > 2 })
+		s.mustRun(s.as("alice", "scancel", job))
+	}
+}
+
+// testTimeLimit takes up to 90 seconds, because Slurm's shortest time limit is one minute.
+func (s *slurm) testTimeLimit() {
+	_, wait := s.startSrun(inBusybox, "--time=1", "sh", "-c", untilCanceled)
+	if code, output := wait(); code != 99 || !strings.Contains(output, "DUE TO TIME LIMIT") {
+		s.t.Errorf("got exit code %d and %q, want 99 and a time limit", code, output)
+	}
+}
+
+func (s *slurm) testBrokerRestart() {
+	_, wait := s.startSrun(inBusybox, "sh", "-c", untilCanceled)
+	// The exec session can be killed together with the container.
+	_ = s.command("kubectl", "exec", "--container=broker", "slurm", "--", "kill", "1").Run()
+	if code, output := wait(); code != 125 {
+		s.t.Errorf("got exit code %d and %q, want 125", code, output)
+	}
+	s.expectNothingLeft()
+	s.expect(s.as("alice", "srun", inBusybox, "echo", "again"), 0, "again\n", "")
+}
+
+// test200Steps runs two steps at a time. It cancels every tenth step, alternately with SIGTERM and
+// with SIGKILL, which gives the hook no chance to clean up.
+func (s *slurm) test200Steps() {
+	var workers sync.WaitGroup
+	for worker := range 2 {
+		workers.Go(func() {
+			for i := worker * 100; i < (worker+1)*100; i++ {
+				if i%10 != 9 {
+					s.expect(s.as("alice", "srun", inBusybox, "--mem=64M", "-c1", "sh", "-c", "echo $0; exit $0", strconv.Itoa(i)), i, fmt.Sprintln(i), "")
+					continue
+				}
+				job, wait := s.startSrun(inBusybox, "--mem=64M", "-c1", "sh", "-c", untilCanceled)
+				args, want := []string{"scancel", job}, 99
+				if i%20 == 9 {
+					args, want = []string{"scancel", "--signal=KILL", job + ".0"}, 137
+				}
+				s.expect(s.as("alice", args...), 0, "", "")
+				if code, output := wait(); code != want {
+					s.t.Errorf("step %d: got exit code %d and %q, want %d", i, code, output, want)
+				}
+			}
+		})
+	}
+	workers.Wait()
+}
+
+// testLatency logs the time from submitting a command to having its output and exit code. The
+// methods alternate, so that they run under the same load.
+func (s *slurm) testLatency() {
+	// Use one shell, so that the times do not include kubectl exec.
+	shell := s.as("alice", "sh")
+	stdin, err := shell.StdinPipe()
+	s.must(err)
+	pipe, err := shell.StdoutPipe()
+	s.must(err)
+	s.must(shell.Start())
+	defer func() { _ = stdin.Close(); _ = shell.Wait() }()
+	stdout := bufio.NewReader(pipe)
+	srun := func(flags string) string {
+		_, err := fmt.Fprintf(stdin, "echo $(srun %s --mem=64M -c1 echo hello </dev/null 2>&1; echo $?)\n", flags)
+		s.must(err)
+		line, err := stdout.ReadString('\n')
+		s.must(err)
+		return line
+	}
+	runPod := func() string {
+		pod := newPod("step")
+		pod.Spec.RestartPolicy, pod.Spec.AutomountServiceAccountToken = v1.RestartPolicyNever, new(false)
+		pod.Spec.Containers[0].Command = []string{"echo", "hello"}
+		pod.Spec.Containers[0].Resources = v1.ResourceRequirements{
+			Limits:   v1.ResourceList{v1.ResourceCPU: resource.MustParse("1"), v1.ResourceMemory: resource.MustParse("64Mi")},
+			Requests: v1.ResourceList{v1.ResourceCPU: {}, v1.ResourceMemory: {}},
+		}
+		pod, err := s.pods.Create(s.t.Context(), pod, metav1.CreateOptions{})
+		s.must(err)
+		pod, err = dynamiccontainers.Client{Pods: s.client.CoreV1()}.Wait(s.t.Context(), pod, "step", func(pod *v1.Pod, name string) (bool, error) {
+			status := dynamiccontainers.FindStatus(pod, name)
+			return status != nil && status.State.Terminated != nil, nil
+		})
+		s.must(err)
+		log, err := s.pods.GetLogs(pod.Name, &v1.PodLogOptions{}).DoRaw(s.t.Context())
+		s.must(err)
+		s.must(s.pods.Delete(s.t.Context(), pod.Name, metav1.DeleteOptions{}))
+		return fmt.Sprintln(strings.TrimSpace(string(log)), pod.Status.ContainerStatuses[0].State.Terminated.ExitCode)
+	}
+	methods := []struct {
+		name  string
+		run   func() string
+		times []time.Duration
+	}{
+		{name: "srun", run: func() string { return srun("") }},
+		{name: "srun --container", run: func() string { return srun(inBusybox) }},
+		{name: "new pod", run: runPod},
+	}
+	const rounds = 20
+	// The first round is a warm-up.
+	for round := range rounds + 1 {
+		for i := range methods {
+			start := time.Now()
+			if got := methods[i].run(); got != "hello 0\n" {
+				s.t.Fatalf("%s: got %q", methods[i].name, got)
+			}
+			if round > 0 {
+				methods[i].times = append(methods[i].times, time.Since(start).Round(time.Millisecond))
+			}
+		}
+		s.eventually("the pod's deletion", func() bool { return len(s.list("")) == 1 })
+	}
+	for _, method := range methods {
+		slices.Sort(method.times)
+		s.t.Logf("%-16s median %v, minimum %v, maximum %v (%d runs)", method.name, method.times[rounds/2], method.times[0], method.times[rounds-1], rounds)
+	}
+}
