@@ -162,10 +162,12 @@ func TestMCPTools(t *testing.T) {
 		t.Errorf("read %+v", got.toolOutput)
 	}
 	for script, want := range map[string]string{
-		"ls; echo err >&2; exit 7":                          `7 Error "a dir\n" "err\n"`,
-		"echo '$$ $(HOSTNAME)'; id -u":                      `0 Completed "$$ $(HOSTNAME)\n65532\n" ""`,
-		"test ! -e /var/run/secrets":                        `0 Completed "" ""`,
-		"exec dd if=/dev/zero of=/dev/null bs=200M count=1": `137 `,
+		"ls; echo err >&2; exit 7":                                   `7 Error "a dir\n" "err\n"`,
+		"echo '$$ $(HOSTNAME)'; id -u":                               `0 Completed "$$ $(HOSTNAME)\n65532\n" ""`,
+		"kill -9 $$; echo survived":                                  `137 Error "" ""`,
+		"sleep 600 & touch /tmp/a && ! touch /var/tmp/a 2>/dev/null": `0 Completed "" ""`,
+		"test ! -e /var/run/secrets":                                 `0 Completed "" ""`,
+		"exec dd if=/dev/zero of=/dev/null bs=200M count=1":          `137 `,
 	} {
 		r := a.call("run_command", shell(id, script))
 		if got := fmt.Sprintf("%d %s %q %q", r.ExitCode, r.Reason, r.Stdout.Text, r.Stderr.Text); !strings.HasPrefix(got, want) {
@@ -178,8 +180,11 @@ func TestMCPTools(t *testing.T) {
 	if r := a.call("run_command", shell(id, "head -c 5000000 /dev/zero")); len(r.Stdout.Text) != 64*1024 || !r.Stdout.Truncated || r.ExitCode != 0 {
 		t.Errorf("got %d bytes, want truncated output", len(r.Stdout.Text))
 	}
-	if r := a.call("run_command", with(shell(id, "echo partial; sleep 600"), "timeoutSeconds", 5)); r.Reason != "TimedOut" || r.ExitCode != noExitCode || r.Stdout.Text != "partial\n" {
+	if r := a.call("run_command", with(shell(id, "trap '' TERM; echo partial; sleep 601"), "timeoutSeconds", 5)); r.Reason != "TimedOut" || r.ExitCode != noExitCode || r.Stdout.Text != "partial\n" {
 		t.Errorf("got %+v, want a timeout", r)
+	}
+	if r := a.call("run_command", arguments{"workspace": id, "command": []string{"pidof", "sleep"}}); r.ExitCode != 1 {
+		t.Errorf("got %+v, want no process of an earlier command", r)
 	}
 
 	for _, tc := range []struct {
@@ -189,6 +194,9 @@ func TestMCPTools(t *testing.T) {
 		{"run_command", `"other" is not allowed`, with(shell(id, "true"), "image", "other")},
 		{"run_command", "/bin/sh", with(shell(id, "true"), "image", pause)},
 		{"run_command", "memory: ", with(shell(id, "true"), "memory", "lots")},
+		{"run_command", "memory: ", with(shell(id, "true"), "memory", "1e-99999999")},
+		{"write_file", "NUL", arguments{"workspace": id, "path": "a\x00b", "text": ""}},
+		{"write_file", "directory", arguments{"workspace": id, "path": "a dir", "text": ""}},
 		{"run_command", "pod limits", with(shell(id, "true"), "memory", "1Gi")},
 		{"run_command", "does not exist", shell(pod.Name, "true")},
 		{"read_file", "No such file", arguments{"workspace": id, "path": "missing"}},
@@ -265,7 +273,7 @@ func TestMCPServerIsKilled(t *testing.T) {
 		t.Errorf("another server read %q", r.Text)
 	}
 	if containers := containerNames(f.get(pod)); len(containers) != 2 {
-		t.Errorf("got containers %v, want the idle one and the abandoned command", containers)
+		t.Errorf("got containers %v, want the idle one and the command of the killed server", containers)
 	}
 	f.eventually("the expiry of the workspace", func() bool { return len(f.list("workspace=claimed")) == 0 })
 }

@@ -17,6 +17,7 @@ limitations under the License.
 package main
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/base64"
@@ -39,13 +40,14 @@ import (
 )
 
 const (
-	workspaceVolume = "workspace"
-	workspaceDir    = "/workspace"
+	workspaceDir = "/workspace"
 	// maxOutput limits each output stream in a result, in bytes.
 	maxOutput = 64 * 1024
 	// startTimeout limits the time until a command starts, including the image pull.
 	startTimeout   = 2 * time.Minute
 	removalTimeout = time.Minute
+	// statusDelay is how long the exit of a command can take to appear in the pod's status.
+	statusDelay = 10 * time.Second
 )
 
 var errTimedOut = errors.New("the command timed out")
@@ -55,8 +57,7 @@ type command struct {
 	args    []string
 	limits  v1.ResourceList
 	timeout time.Duration
-	// stdin is nil for a command without input.
-	stdin io.Reader
+	stdin   []byte
 }
 
 type result struct {
@@ -82,14 +83,21 @@ func (c command) container(name string) (*v1.Container, error) {
 		Name:          name,
 		Image:         c.image,
 		WorkingDir:    workspaceDir,
-		Stdin:         c.stdin != nil,
+		Stdin:         len(c.stdin) > 0,
 		RestartPolicy: new(v1.ContainerRestartPolicyNever),
-		VolumeMounts:  []v1.VolumeMount{{Name: workspaceVolume, MountPath: workspaceDir}},
+		VolumeMounts:  []v1.VolumeMount{{Name: "workspace", MountPath: workspaceDir}, {Name: "tmp", MountPath: "/tmp"}},
 		// Commands share the pod's requests, so that any number of them can run concurrently.
-		Resources:       v1.ResourceRequirements{Limits: c.limits, Requests: v1.ResourceList{v1.ResourceCPU: {}, v1.ResourceMemory: {}}},
-		SecurityContext: &v1.SecurityContext{AllowPrivilegeEscalation: new(false), Capabilities: &v1.Capabilities{Drop: []v1.Capability{"ALL"}}},
+		Resources: v1.ResourceRequirements{Limits: c.limits, Requests: v1.ResourceList{v1.ResourceCPU: {}, v1.ResourceMemory: {}}},
+		SecurityContext: &v1.SecurityContext{
+			AllowPrivilegeEscalation: new(false),
+			Capabilities:             &v1.Capabilities{Drop: []v1.Capability{"ALL"}},
+			ReadOnlyRootFilesystem:   new(true),
+		},
 	}
 	for _, arg := range c.args {
+		if strings.ContainsRune(arg, 0) {
+			return nil, fmt.Errorf("%q must not contain a NUL character", arg)
+		}
 		// The kubelet would expand $(NAME), and replace $$ with $.
 		container.Command = append(container.Command, strings.ReplaceAll(arg, "$", "$$"))
 	}
@@ -97,7 +105,7 @@ func (c command) container(name string) (*v1.Container, error) {
 }
 
 // runIn adds a container for the command to the workspace, and removes it before it returns.
-func (s *server) runIn(ctx context.Context, workspace string, c command) (result, error) {
+func (s *server) runIn(ctx context.Context, workspace string, c command) (r result, err error) {
 	pod, err := s.getWorkspace(ctx, workspace)
 	if err != nil {
 		return result{}, err
@@ -109,12 +117,12 @@ func (s *server) runIn(ctx context.Context, workspace string, c command) (result
 	name := dynamiccontainers.GenerateName(pod, "command-")
 	container, err := c.container(name)
 	if err != nil {
-		return result{}, fmt.Errorf("command: %w", err)
+		return result{}, err
 	}
 	// Do not cancel the request, because the removal could overtake it.
 	added, err := s.client.AddUntil(context.WithoutCancel(ctx), pod, time.Now().Add(startTimeout+c.timeout), *container)
 	if !dynamiccontainers.IsRejected(err) {
-		defer s.remove(ctx, cmp.Or(added, pod), name)
+		defer func() { s.remove(ctx, cmp.Or(added, pod), name, r.ExitCode == nil) }()
 	}
 	if err != nil {
 		return result{}, err
@@ -132,11 +140,18 @@ func (s *server) stream(ctx context.Context, pod *v1.Pod, name string, c command
 	var stdout, stderr limitedBuffer
 	url := s.clientset.CoreV1().RESTClient().Post().Namespace(pod.Namespace).Resource("pods").Name(pod.Name).SubResource("attach").
 		VersionedParams(&v1.PodAttachOptions{Container: name, Stdin: true, Stdout: true, Stderr: true}, scheme.ParameterCodec).URL()
-	ctx, cancel := context.WithTimeoutCause(ctx, c.timeout, errTimedOut)
-	defer cancel()
-	err := stdio.Stream(ctx, s.config, url, remotecommand.StreamOptions{Stdin: c.stdin, Stdout: &stdout, Stderr: &stderr})
+	waitCtx, cancelWait := context.WithCancelCause(ctx)
+	defer cancelWait(nil)
+	streamCtx, cancelStream := context.WithCancelCause(waitCtx)
+	defer cancelStream(nil)
+	// Stream begins to read stdin when the command starts.
+	stdin := io.MultiReader(onRead(func() {
+		time.AfterFunc(c.timeout, func() { cancelStream(errTimedOut) })
+		time.AfterFunc(c.timeout+statusDelay, func() { cancelWait(errTimedOut) })
+	}), bytes.NewReader(c.stdin))
+	err := stdio.Stream(streamCtx, s.config, url, remotecommand.StreamOptions{Stdin: stdin, Stdout: &stdout, Stderr: &stderr})
 	if err == nil {
-		pod, err = s.client.Wait(ctx, pod, name, dynamiccontainers.Exited)
+		pod, err = s.client.Wait(waitCtx, pod, name, dynamiccontainers.Exited)
 	}
 	r := result{Stdout: stdout.output(), Stderr: stderr.output()}
 	switch {
@@ -151,12 +166,24 @@ func (s *server) stream(ctx context.Context, pod *v1.Pod, name string, c command
 	return r, nil
 }
 
-// remove removes the container, even if the call was canceled.
-func (s *server) remove(ctx context.Context, pod *v1.Pod, name string) {
+// onRead is an empty reader that calls the function.
+type onRead func()
+
+func (f onRead) Read([]byte) (int, error) {
+	f()
+	return 0, io.EOF
+}
+
+// remove removes the container, even if the call was canceled. If the container may be running,
+// remove waits until it has terminated, so that it cannot affect the next command.
+func (s *server) remove(ctx context.Context, pod *v1.Pod, name string, mayBeRunning bool) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), removalTimeout)
 	defer cancel()
 	err := dynamiccontainers.Retry(ctx, func(ctx context.Context) error {
-		_, err := s.client.Remove(ctx, pod, name)
+		removed, err := s.client.Remove(ctx, pod, name)
+		if err == nil && mayBeRunning {
+			_, err = s.client.Wait(ctx, removed, name, dynamiccontainers.Removed)
+		}
 		return err
 	})
 	if err != nil && !apierrors.IsNotFound(err) {

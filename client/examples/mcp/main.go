@@ -40,7 +40,7 @@ import (
 
 func main() {
 	s := &server{cpu: resource.QuantityValue{Quantity: resource.MustParse("500m")}, memory: resource.QuantityValue{Quantity: resource.MustParse("128Mi")}}
-	flag.Func("image", "an image that agents may run; can be repeated; the first is the default, and must have cat and mkdir", func(image string) error {
+	flag.Func("image", "an image that agents may run; can be repeated; the first is the default, and needs BusyBox or coreutils", func(image string) error {
 		s.images = append(s.images, image)
 		return nil
 	})

@@ -17,7 +17,12 @@ spec:
       resources:
         requests: {cpu: 50m, memory: 64Mi}
         limits: {cpu: "1", memory: 512Mi}
-      volumes: [{name: workspace, emptyDir: {sizeLimit: 1Gi}}]
+      # As process 1, a command would ignore signals.
+      shareProcessNamespace: true
+      # The kubelet evicts a workspace that exceeds a size limit.
+      volumes:
+      - {name: workspace, emptyDir: {sizeLimit: 1Gi}}
+      - {name: tmp, emptyDir: {sizeLimit: 1Gi}}
       # Add an init container for each allowed image, so that the node has it before any claim.
       initContainers:
       - name: pull-busybox
@@ -26,6 +31,14 @@ spec:
         securityContext: &restricted {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}
       containers:
       - {name: idle, image: "registry.k8s.io/pause:3.10.2", securityContext: *restricted}
+---
+# Workspaces must not reach each other.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata: {name: workspaces}
+spec:
+  podSelector: {matchExpressions: [{key: workspace, operator: Exists}]}
+  policyTypes: [Ingress]
 ---
 apiVersion: v1
 kind: ServiceAccount

@@ -17,13 +17,13 @@ limitations under the License.
 package main
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/base64"
 	"errors"
 	"fmt"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -42,6 +42,9 @@ const (
 	defaultTimeout = time.Minute
 	maxTimeout     = time.Hour
 )
+
+// quantity excludes exponents, which can take very long to parse.
+var quantity = regexp.MustCompile(`^[0-9.]{1,12}[A-Za-z]{0,2}$`)
 
 // server implements the tools. All of its state is in the cluster, so another server can continue a
 // workspace.
@@ -84,10 +87,10 @@ type writeInput struct {
 func (s *server) newMCPServer(shutdown context.Context) *mcp.Server {
 	m := mcp.NewServer(&mcp.Implementation{Name: "dynamic-containers", Version: "v1"}, nil)
 	addTool(shutdown, m, s.createWorkspace, "create_workspace", fmt.Sprintf("Create a workspace with an empty directory /workspace. It expires after %v without use.", s.expireAfter))
-	addTool(shutdown, m, s.runCommand, "run_command", "Run a command in a new container. Only the files in /workspace persist. The allowed images are "+
+	addTool(shutdown, m, s.runCommand, "run_command", "Run a command in a new container. It can write to /workspace and /tmp, which persist. The allowed images are "+
 		strings.Join(s.images, ", ")+". The first is the default.")
 	addTool(shutdown, m, s.readFile, "read_file", "Read a file in a workspace.")
-	addTool(shutdown, m, s.writeFile, "write_file", "Create or replace a file in a workspace, and create its directories.")
+	addTool(shutdown, m, s.writeFile, "write_file", "Create or replace a file of up to 8 MB in a workspace, and create its directories.")
 	addTool(shutdown, m, s.releaseWorkspace, "release_workspace", "Delete a workspace and its files.")
 	return m
 }
@@ -118,8 +121,11 @@ func (s *server) runCommand(ctx context.Context, in runInput) (result, error) {
 		if value == "" {
 			continue
 		}
-		limit, err := resource.ParseQuantity(value)
-		if err != nil || limit.Sign() <= 0 {
+		var limit resource.Quantity
+		if quantity.MatchString(value) {
+			limit, _ = resource.ParseQuantity(value)
+		}
+		if limit.Sign() <= 0 {
 			return result{}, fmt.Errorf("%s: %q is not a positive quantity, such as 500m or 128Mi", name, value)
 		}
 		c.limits[name] = limit
@@ -140,7 +146,8 @@ func (s *server) writeFile(ctx context.Context, in writeInput) (struct{}, error)
 		}
 	}
 	// The end of stdin does not show whether the transfer was complete, so check the size.
-	script := fmt.Sprintf(`mkdir -p "$(dirname "./$0")" && cat >"./$0" && test "$(wc -c <"./$0")" -eq %d`, len(content))
+	script := fmt.Sprintf(`set -e; dir=$(dirname "./$0"); mkdir -p "$dir"; new=$(mktemp -p "$dir"); trap 'rm -f "$new"' EXIT
+		cat >"$new"; test "$(wc -c <"$new")" -eq %d; mv -T "$new" "./$0"`, len(content))
 	_, err := s.accessFile(ctx, in.fileInput, script, content)
 	return struct{}{}, err
 }
@@ -151,9 +158,7 @@ func (s *server) accessFile(ctx context.Context, in fileInput, script string, st
 		return output{}, fmt.Errorf("path: %q must be relative to %s, and inside it", in.Path, workspaceDir)
 	}
 	c := s.newCommand("sh", "-c", script, in.Path)
-	if len(stdin) > 0 {
-		c.stdin = bytes.NewReader(stdin)
-	}
+	c.stdin = stdin
 	r, err := s.runIn(ctx, in.Workspace, c)
 	if err == nil && (r.ExitCode == nil || *r.ExitCode != 0) {
 		err = fmt.Errorf("cannot access %s: %s", in.Path, cmp.Or(strings.TrimSpace(r.Stderr.Text), r.Reason))

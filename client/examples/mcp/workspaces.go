@@ -120,6 +120,9 @@ func (s *server) getWorkspace(ctx context.Context, id string) (*v1.Pod, error) {
 	if apierrors.IsNotFound(err) || err == nil && (string(pod.UID) != uid || pod.Labels[label] != claimed || pod.DeletionTimestamp != nil) {
 		return nil, notFound
 	}
+	if err == nil && pod.Status.Phase == v1.PodFailed {
+		return nil, fmt.Errorf("workspace: %q has failed; call create_workspace: %s", id, pod.Status.Message)
+	}
 	return pod, err
 }
 
