@@ -36,9 +36,9 @@ for file in "$@"; do
 done
 if (( $# == 0 )); then
   cd "${REPO_ROOT}"
-  # Skip generated patches, because they contain upstream's text.
+  # Skip generated patches and files, because they contain upstream's text.
   while IFS= read -r -d '' file; do
-    if [[ -f ${file} ]] && ! grep --quiet '^Generated-by:' "${file}"; then
+    if [[ -f ${file} ]] && ! grep --quiet -e '^Generated-by:' -e '^// Code generated ' "${file}"; then
       files+=("${file}")
     fi
   done < <(git ls-files -z --cached --others --exclude-standard -- \
