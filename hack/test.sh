@@ -80,6 +80,7 @@ not_run+=(
   "version skew tests: make test-skew"
   "compatibility with Kubernetes 1.38: make test-upstream"
   "admission with Gatekeeper and Kyverno: make test-policy-engines"
+  "Slurm and gVisor: make test-slurm test-gvisor"
   "upstream's conformance suite: make test-conformance"
   "linters (including go vet), generated files and vulnerability scan: make verify-all"
 )
