@@ -152,6 +152,11 @@ test-policy-engines: tree ## Test admission with Gatekeeper and Kyverno (ENGINES
 test-slurm: build ## Test the Slurm example and its task page on the local cluster (FLAGS=<flags>)
 	@hack/slurm.sh test $(FLAGS)
 
+.PHONY: test-gvisor
+test-gvisor: build ## Build gVisor and test it on the local cluster (STEPS='page bench e2e')
+	@hack/build.sh gvisor
+	@hack/test-gvisor.sh $(STEPS)
+
 .PHONY: test-conformance
 test-conformance: build ## Compare conformance results of patched and unpatched clusters (FOCUS=<regexp>)
 	@hack/test-conformance.sh $(if $(FOCUS),'$(FOCUS)')

@@ -29,6 +29,7 @@
 #               metrics-server and the CNI plugins (hack/tools/<name>/go.mod pins
 #               the versions), and crun with RUNTIME=crun
 #   images      pause, busybox and agnhost as docker-archives
+#   gvisor      runsc and its containerd shim, for hack/test-gvisor.sh (optional)
 #   kind        for hack/kind.sh (optional)
 #   kwok        for the controlplane scenario of hack/bench.sh (optional)
 #   gatekeeper, kyverno   for hack/test-policy-engines.sh (optional)
@@ -62,7 +63,7 @@ CONTAINERD=(containerd containerd-shim-runc-v2 ctr)
 CLUSTER_TOOLS=(etcd "${CONTAINERD[@]}" runc crictl cni)
 TOOLS=("${CLUSTER_TOOLS[@]}" gotestsum metrics-server)
 # Built only when requested by name.
-OPTIONAL=(crun kind kwok addons gatekeeper kyverno golangci-lint govulncheck promtool vale)
+OPTIONAL=(crun gvisor kind kwok addons gatekeeper kyverno golangci-lint govulncheck promtool vale)
 
 # Disabling inlining cuts compile time by a quarter. Use these flags for large binaries whose
 # performance does not matter. The standard library keeps the usual flags to stay cached.
@@ -130,6 +131,28 @@ build::tool() {
   build::go "$(basename "${output}")" build "${REPO_ROOT}/hack/tools/${module}" -o "${output}" "$@" "${package}"
 }
 
+# build::gvisor builds runsc, its containerd shim, and the helpers that runsc expects in the
+# directory gvisor-bin.
+build::gvisor() {
+  local repo=gvisor.dev/gvisor helpers=${GO_OUT}/gvisor-bin copy=${REPO_ROOT}/_output/gvisor ldflags source helper
+  deps::require gcc linux-libc-dev patch
+  ldflags="-s -w -X=${repo}/runsc/version.version=$(build::version gvisor "${repo}")"
+  build::tool gvisor "${repo}/runsc/cmd/sentry" "${helpers}/gvisor_sentry" -ldflags "${ldflags}"
+  source=$(go list -C "${REPO_ROOT}/hack/tools/gvisor" -m -f '{{.Dir}}' "${repo}")/runsc
+  for helper in prewarmer:gvisor-sentry-prewarmer fdparking:runsc-fd-parking procumounter:gvisor-proc-umounter; do
+    gcc -O2 -s -static -nostdlib -ffreestanding -fno-stack-protector -o "${helpers}/${helper#*:}" "${source}/${helper%:*}"/*.c
+  done
+  # The module cache is read-only, so patch the shim in a vendored copy.
+  rm -rf "${copy}"
+  cp -r "${REPO_ROOT}/hack/tools/gvisor" "${copy}"
+  go mod vendor -C "${copy}"
+  patch --quiet --strip=1 --directory="${copy}/vendor/${repo}" <"${copy}/shim.diff"
+  build::go containerd-shim-runsc-v1 build "${copy}" -o "${GO_OUT}/containerd-shim-runsc-v1" -ldflags "${ldflags}" "${repo}/shim"
+  rm -rf "${copy}"
+  # Build runsc last, because the local cluster enables gVisor if that binary exists.
+  build::tool gvisor "${repo}/runsc" "${GO_OUT}/runsc" -ldflags "${ldflags}"
+}
+
 build::tools() {
   local name repo
   for name in "$@"; do
@@ -149,6 +172,9 @@ build::tools() {
       crun)
         log::step "building crun"
         "${REPO_ROOT}/hack/tools/crun/build.sh" "${GO_OUT}/crun" ;;
+      gvisor)
+        # gVisor requires a newer Go version than Kubernetes.
+        GOTOOLCHAIN=go1.27.3 build::gvisor ;;
       crictl)
         repo=sigs.k8s.io/cri-tools
         build::tool cri-tools "${repo}/cmd/crictl" "${GO_OUT}/crictl" "${FAST_COMPILE_FLAGS[@]}" \

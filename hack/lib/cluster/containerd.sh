@@ -85,8 +85,35 @@ $(images::list | awk '{ printf "  %s = \"%s\"\n", $1 == "pause" ? "sandbox" : $1
   Root = "${CLUSTER_DIR}/containerd/${RUNTIME}"
   SystemdCgroup = $([[ ${CGROUP_DRIVER} == systemd ]] && echo true || echo false)
 END
+  ! containerd::has_gvisor || containerd::configure_gvisor
   [[ ! -e ${RUNTIME_MOUNTS} ]] || enter=(nsenter --mount="${RUNTIME_MOUNTS}")
   daemon::start containerd "${enter[@]}" "${GO_OUT}/containerd" --config="${RUN_DIR}/containerd.toml" ${CONTAINERD_FLAGS}
+}
+
+# containerd::has_gvisor succeeds if 'hack/build.sh gvisor' has built runsc.
+containerd::has_gvisor() {
+  [[ -x ${GO_OUT}/runsc ]]
+}
+
+# containerd::configure_gvisor adds the runtime handler of the RuntimeClass gvisor.
+containerd::configure_gvisor() {
+  cat >>"${RUN_DIR}/containerd.toml" <<END
+
+[plugins."io.containerd.cri.v1.runtime".containerd.runtimes.runsc]
+  runtime_type = "io.containerd.runsc.v1"
+  runtime_path = "${GO_OUT}/containerd-shim-runsc-v1"
+
+[plugins."io.containerd.cri.v1.runtime".containerd.runtimes.runsc.options]
+  TypeUrl = "io.containerd.runsc.v1.options"
+  ConfigPath = "${RUN_DIR}/runsc.toml"
+END
+  cat >"${RUN_DIR}/runsc.toml" <<END
+binary_name = "${GO_OUT}/runsc"
+root = "${CLUSTER_DIR}/containerd/runsc"
+
+[runsc_config]
+  systemd-cgroup = "$([[ ${CGROUP_DRIVER} == systemd ]] && echo true || echo false)"
+END
 }
 
 ready::containerd() {

@@ -87,7 +87,7 @@ host::prepare_after_reboot() {
   [[ $(<"${BEFORE_DIR}/boot_id") != "$(</proc/sys/kernel/random/boot_id)" ]] || return 0
   log::step "preparing the host after a reboot"
   # Discard the runtime state of containerd and runc, which most hosts store on a tmpfs.
-  rm -rf "${RUN_DIR}"/*.{pid,start} "${CLUSTER_DIR}/containerd"/{state,runc,crun}
+  rm -rf "${RUN_DIR}"/*.{pid,start} "${CLUSTER_DIR}/containerd"/{state,runc,crun,runsc}
   sysctls::save "${CLUSTER_DIR}"
   host::prepare
   cat /proc/sys/kernel/random/boot_id >"${BEFORE_DIR}/boot_id"

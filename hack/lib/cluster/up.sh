@@ -68,7 +68,8 @@ cluster::start() {
   done
 }
 
-# cluster::objects creates the same initial API objects as upstream's hack/local-up-cluster.sh.
+# cluster::objects creates the same initial API objects as upstream's hack/local-up-cluster.sh, and
+# a RuntimeClass if gVisor is built.
 cluster::objects() {
   {
     cat <<END
@@ -95,6 +96,16 @@ metadata:
   annotations:
     storageclass.kubernetes.io/is-default-class: "true"
 provisioner: kubernetes.io/host-path
+END
+    fi
+    if component_enabled containerd && containerd::has_gvisor; then
+      cat <<END
+---
+apiVersion: node.k8s.io/v1
+kind: RuntimeClass
+metadata:
+  name: gvisor
+handler: runsc
 END
     fi
   } | "${KUBECTL[@]}" apply -f - >>"${LOG_DIR}/objects.log" 2>&1 ||
