@@ -206,6 +206,8 @@ func (s *slurm) testSteps() {
 	srun := func(args ...string) *exec.Cmd { return s.as("alice", append([]string{"srun", inBusybox}, args...)...) }
 	s.expect(srun("sh", "-c", "echo out; echo err >&2; exit 42"), 42, "out\n", "err\n")
 	s.expect(srun("no-such-command"), 127, "", "not found")
+	s.mustRun(s.as("alice", "sh", "-c", `mkdir -p bin; printf '#!/bin/sh\necho own' >bin/hostname; chmod +x bin/hostname`))
+	s.expect(s.as("alice", "sh", "-c", "PATH=/home/alice/bin:$PATH srun "+inBusybox+" /home/alice/bin/hostname"), 0, "own\n", "")
 	// Only this image has the file.
 	s.expect(s.as("alice", "srun", "--container=registry.k8s.io/e2e-test-images/agnhost:2.66.1", "ls", "/agnhost"), 0, "/agnhost\n", "")
 	s.expect(s.as("alice", "srun", "--container="+missingImage, "true"), 125, "", "ErrImagePull")
@@ -255,6 +257,14 @@ func (s *slurm) testIsolation() {
 	// A user who runs the hook with forged input keeps the same UID.
 	s.expect(s.as("alice", "srun", "sh", "-c", `printf 'SLURM_JOB_UID=0\0SLURM_JOB_GID=0\0USER=root\0' >forged; slurm-dynamic hook forged "$0"`,
 		"# 'sh' '-c' '"+`echo $(id -u) $(id -G)`+"':"+busybox), 0, "1001 1001\n", "")
+
+	// One user's idle connections do not affect another user.
+	job, wait := s.startSrun("perl", "-MIO::Socket::UNIX", "-e",
+		`@c = map { IO::Socket::UNIX->new("/run/broker/socket") } 1..5200; $| = 1; print "$ENV{SLURM_JOB_ID}\n"; sleep 600`)
+	s.expect(s.as("bob", "srun", inBusybox, "true"), 0, "", "")
+	s.expect(s.as("alice", "srun", inBusybox, "true"), 125, "", "tasks per user")
+	s.mustRun(s.as("alice", "scancel", job))
+	wait()
 
 	// Slurm authenticates with MUNGE, whose key the user cannot read.
 	s.expect(s.as("alice", "sh", "-c", "scontrol show config | grep ^AuthType | tr -d ' '"), 0, "AuthType=auth/munge\n", "")

@@ -51,6 +51,8 @@ const (
 	containerPrefix = "task-"
 	// maxTaskSize exceeds the size of any task that fits in a pod.
 	maxTaskSize = 1 << 20
+	// maxTasksPerUser keeps one user from exhausting the broker's file descriptors.
+	maxTasksPerUser = 32
 )
 
 type broker struct {
@@ -95,14 +97,25 @@ func runBroker(namespace, name string) error {
 			}
 		}
 	}
+	slots := map[uint32]chan struct{}{}
 	for {
 		conn, err := listener.AcceptUnix()
 		if err != nil {
 			return err
 		}
+		user, err := peerCredentials(conn)
+		if err != nil || len(slots[user.Uid]) == maxTasksPerUser {
+			_ = conn.Close()
+			continue
+		}
+		if slots[user.Uid] == nil {
+			slots[user.Uid] = make(chan struct{}, maxTasksPerUser)
+		}
+		userSlots := slots[user.Uid]
+		userSlots <- struct{}{}
 		go func() {
-			defer conn.Close() //nolint:errcheck
-			r, err := b.serve(ctx, conn)
+			defer func() { _ = conn.Close(); <-userSlots }()
+			r, err := b.serve(ctx, conn, user)
 			if err != nil {
 				klog.ErrorS(err, "Failed to run task")
 				r = result{ExitCode: exitFailure, Message: err.Error()}
@@ -114,11 +127,7 @@ func runBroker(namespace, name string) error {
 }
 
 // serve runs the task of one hook.
-func (b *broker) serve(ctx context.Context, conn *net.UnixConn) (result, error) {
-	user, err := peerCredentials(conn)
-	if err != nil {
-		return result{}, err
-	}
+func (b *broker) serve(ctx context.Context, conn *net.UnixConn, user *syscall.Ucred) (result, error) {
 	pipes, err := sendPipes(conn)
 	defer closeAll(pipes)
 	if err != nil {

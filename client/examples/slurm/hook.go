@@ -51,7 +51,7 @@ func runHook(envFile, shellCommand string) (result, error) {
 	}
 	pipes, err := receivePipes(conn)
 	if err != nil {
-		return result{}, fmt.Errorf("failed to receive pipes from the broker: %w", err)
+		return result{}, fmt.Errorf("the broker, which allows %d tasks per user, sent no pipes: %w", maxTasksPerUser, err)
 	}
 	if err := gob.NewEncoder(conn).Encode(t); err != nil {
 		return result{}, fmt.Errorf("failed to send the task to the broker: %w", err)
@@ -121,8 +121,9 @@ func readTask(envFile, shellCommand string) (*task, error) {
 		}
 	}
 	// Slurm has looked up the command outside the image. Revert that, so the image's PATH applies.
+	// The container shares /home.
 	name := filepath.Base(t.Command[0])
-	if path, _ := exec.LookPath(name); path == t.Command[0] {
+	if path, _ := exec.LookPath(name); path == t.Command[0] && !strings.HasPrefix(path, "/home/") {
 		t.Command[0] = name
 	}
 

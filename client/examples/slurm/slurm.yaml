@@ -57,6 +57,8 @@ data:
     chmod 755 /home /var/spool/slurmd
     install -d -m 700 -o alice -g alice /home/alice
     install -d -m 700 -o bob -g bob /home/bob
+    # Job IDs restart with the container, and a job must not inherit another user's directory.
+    rm -rf /var/spool/slurmd/*
     mungekey --create
     munged
     # If either daemon exits, the container restarts.
