@@ -97,6 +97,7 @@ func (t *Tracker[T]) Run(ctx context.Context, key string, value T, run func(cont
 	op := &Operation[T]{Value: value, key: key, done: make(chan struct{})}
 	op.cleanupCtx, op.abort = context.WithCancelCause(context.WithoutCancel(ctx))
 	op.ctx, op.cancel = context.WithCancelCause(op.cleanupCtx)
+	op.revocation, op.signalRevocation = context.WithCancel(context.Background())
 	t.operations[key] = op
 	go func() {
 		defer utilruntime.HandleCrashWithContext(ctx)
@@ -200,7 +201,10 @@ type Operation[T any] struct {
 	cancel, abort   context.CancelCauseFunc
 	// commitment is zero until Commit or Revoke has been called.
 	commitment atomic.Int32
-	done       chan struct{}
+	// revocation is done after a successful Revoke.
+	revocation       context.Context
+	signalRevocation context.CancelFunc
+	done             chan struct{}
 	// endedAt is set before done is closed.
 	endedAt   time.Time
 	collected bool
@@ -225,7 +229,7 @@ func (op *Operation[T]) EndedAt() time.Time {
 // Cancel revokes the operation and cancels its context. The context's cause wraps ErrCanceled and
 // reason. The operation stays in progress until its end is collected.
 func (op *Operation[T]) Cancel(reason error) {
-	op.Revoke()
+	op.commitment.CompareAndSwap(0, revoked)
 	op.cancel(fmt.Errorf("%w: %w", ErrCanceled, reason))
 }
 
@@ -257,7 +261,17 @@ func (op *Operation[T]) Commit() bool {
 
 // Revoke makes Commit fail, but lets the preparation continue. It has no effect after Commit.
 func (op *Operation[T]) Revoke() {
-	op.commitment.CompareAndSwap(0, revoked)
+	if op.commitment.CompareAndSwap(0, revoked) {
+		op.signalRevocation()
+	}
+}
+
+// CancelOnRevoke makes an earlier or later Revoke cancel the operation. The operation calls it once
+// the rest of its preparation is useless without a commitment. It does nothing for a nil Operation.
+func (op *Operation[T]) CancelOnRevoke() {
+	if op != nil {
+		context.AfterFunc(op.revocation, func() { op.cancel(ErrCanceled) })
+	}
 }
 
 // IsRevoked returns true if the operation can no longer commit.
