@@ -180,6 +180,7 @@ func TestScenariosTakeAllSamplesAndDeleteTheirPods(t *testing.T) {
 		"6 pods at once: add": 12, "6 pods at once, until the last: add": 2,
 		"a sibling stops for 30 s: add":    2,
 		"a sibling stops for 30 s: remove": 2,
+		"without a volume: add":            2, "without a volume: remove": 2, "with a new Secret volume: add": 2,
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("samples (-want +got):\n%s", diff)
