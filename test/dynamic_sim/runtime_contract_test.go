@@ -148,7 +148,13 @@ var runtimeContract = map[string]func(*testSandbox){
 	},
 	"a container cannot be created in a stopped sandbox": func(s *testSandbox) {
 		s.NoError(s.runtime.StopPodSandbox(s.ctx, s.id))
-		_, err := s.tryCreate(containerSpec{}, 0)
+		// containerd can still create a container just after the stop. That container fails to start.
+		id, err := s.tryCreate(containerSpec{}, 0)
+		if err == nil {
+			s.Error(s.runtime.StartContainer(s.ctx, id))
+			time.Sleep(2 * time.Second)
+			_, err = s.tryCreate(containerSpec{}, 1)
+		}
 		s.Error(err)
 	},
 	"removing a sandbox removes its containers": func(s *testSandbox) {
