@@ -150,6 +150,41 @@ func TestCommit(t *testing.T) {
 	}
 }
 
+func TestCancelOnRevoke(t *testing.T) {
+	for name, tc := range map[string]struct {
+		// The operation calls CancelOnRevoke after 2 seconds, commits after 4 and ends after 6.
+		revokeAt, wantEnd time.Duration
+	}{
+		"before CancelOnRevoke": {revokeAt: time.Second, wantEnd: 2 * time.Second},
+		"after CancelOnRevoke":  {revokeAt: 3 * time.Second, wantEnd: 3 * time.Second},
+		"after Commit":          {revokeAt: 5 * time.Second, wantEnd: 6 * time.Second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				began := time.Now()
+				tracker := NewTracker[int](nil)
+				op := tracker.Run(t.Context(), "a", 0, func(ctx context.Context, op *Operation[int]) {
+					sleep := func() {
+						select {
+						case <-ctx.Done():
+						case <-time.After(2 * time.Second):
+						}
+					}
+					sleep()
+					op.CancelOnRevoke()
+					sleep()
+					op.Commit()
+					sleep()
+				})
+				time.Sleep(tc.revokeAt)
+				op.Revoke()
+				tracker.Wait(op)
+				assert.Equal(t, tc.wantEnd, op.EndedAt().Sub(began))
+			})
+		})
+	}
+}
+
 func TestNilTracker(t *testing.T) {
 	var tracker *Tracker[int]
 	tracker.Collect(time.Now())
