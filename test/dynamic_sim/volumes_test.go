@@ -160,15 +160,15 @@ func (k *checker) checkVolumes(p *podHistory) {
 				want.HostPhase = v1.VolumeHostPhaseUnmounting
 			}
 			if !slices.Contains(p.pod.Status.VolumeStatuses, want) {
-				k.expect(p, "Volumes/StatusLate", "the phase "+string(want.HostPhase)+" of "+v.Name, promptBound)
+				k.expectPromptly(p, "Volumes/StatusLate", "the phase "+string(want.HostPhase)+" of "+v.Name, 0)
 			}
 		case busy || !v.removed || podcontainers.FindVolume(p.allocated().Spec.Volumes, v.Name) != nil:
 		case slices.ContainsFunc(p.volumes[i+1:], func(later *volumeHistory) bool { return later.Name == v.Name }):
 			// The directory and the status belong to the later volume.
 		case exists(k.volumeDir(p, v)):
-			k.expect(p, "Volumes/UnmountLate", "the unmount of "+v.Name, promptBound)
+			k.expectPromptly(p, "Volumes/UnmountLate", "the unmount of "+v.Name, 0)
 		case podcontainers.HasVolumeStatus(p.pod, v.Name):
-			k.expect(p, "Volumes/StatusLate", "the removal of the status of "+v.Name, promptBound)
+			k.expectPromptly(p, "Volumes/StatusLate", "the removal of the status of "+v.Name, 0)
 		}
 	}
 }
