@@ -547,8 +547,14 @@ func (k *checker) containerKilled(c *container) {
 
 func (k *checker) containerExited(c *container) {
 	k.w.log(c.pod(), "runtime", "%s exited with %d", c.id, c.exitCode)
-	if p := k.pods[c.pod()]; p != nil {
-		p.mayBeTerminal = p.mayBeTerminal || p.isComplete()
+	p := k.pods[c.pod()]
+	if p == nil {
+		return
+	}
+	p.mayBeTerminal = p.mayBeTerminal || p.isComplete()
+	if a := k.attempts[c]; a != nil && a.stopBeganAt.IsZero() && (!a.sandbox.isReady() || a.failedLiveness) && k.mayWaitForStopSlot(p) {
+		// The stop may be waiting for a slot. If the kubelet crashes, the runtime never sees that stop.
+		a.stoppedAfterExit = true
 	}
 }
 
