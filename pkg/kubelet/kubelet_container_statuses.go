@@ -101,8 +101,8 @@ func (kl *Kubelet) updateDynamicPodPhase(logger klog.Logger, pod *v1.Pod, podSta
 }
 
 // dynamicPodPhase returns the phase of a dynamic pod. The pod stays Running while any regular
-// container is about to start or is terminating, unless init containers other than sidecars must run
-// again. The pod fails if a container can never start.
+// container is about to start or is terminating, unless init containers other than sidecars must
+// run again. The pod fails if a container can never start.
 func dynamicPodPhase(logger klog.Logger, pod *v1.Pod, podStatus *kubecontainer.PodStatus, oldPodStatus, s *v1.PodStatus, podIsTerminal bool) v1.PodPhase {
 	isBusy := len(podStatus.Operations.InProgress()) > 0 || len(podStatus.TerminatingStatuses()) > 0
 	hasPendingStarts := s.Phase == v1.PodPending || podStatus.PendingRestarts.Len() > 0
