@@ -26,7 +26,6 @@ import (
 	goruntime "runtime"
 	"strconv"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -149,7 +148,28 @@ func (b *benchmark) stopBaseline(ctx context.Context, scenario string, ids []str
 // runtimeCycles measures how many containers per second the container runtime alone can create,
 // start, stop and remove when it is saturated. The result is an upper bound for any kubelet on this
 // machine. The kubelet's PID must be known.
-func (b *benchmark) runtimeCycles(ctx context.Context) (rate float64, err error) {
+func (b *benchmark) runtimeCycles(ctx context.Context) (float64, error) {
+	// The paused kubelet does not read its container events. Each cycle causes four events, and
+	// containerd blocks after it has queued 100.
+	const rounds, cyclesPerRound = 10, 20
+	var total time.Duration
+	for range rounds {
+		// Let the kubelet read its events.
+		if err := sleep(ctx, 200*time.Millisecond); err != nil {
+			return 0, err
+		}
+		elapsed, err := b.timeCycles(ctx, cyclesPerRound)
+		if err != nil {
+			return 0, err
+		}
+		total += elapsed
+	}
+	return rounds * cyclesPerRound / total.Seconds(), nil
+}
+
+// timeCycles returns how long the container runtime needs to create, start, stop and remove count
+// containers in a new sandbox, while the kubelet is paused.
+func (b *benchmark) timeCycles(ctx context.Context, count int) (elapsed time.Duration, err error) {
 	defer b.pauseKubelet()()
 	sandbox, sandboxConfig, err := b.newSandbox(ctx)
 	if err != nil {
@@ -157,31 +177,26 @@ func (b *benchmark) runtimeCycles(ctx context.Context) (rate float64, err error)
 	}
 	defer func() { err = errors.Join(err, b.removeSandbox(context.WithoutCancel(ctx), sandbox)) }()
 
-	// The node becomes NotReady if the kubelet is paused for more than 40 seconds.
-	const duration = 15 * time.Second
-	var cycles atomic.Int64
-	group, ctx := errgroup.WithContext(ctx)
+	group, groupCtx := errgroup.WithContext(ctx)
+	group.SetLimit(2 * goruntime.NumCPU())
 	start := time.Now()
-	for worker := range 2 * goruntime.NumCPU() {
+	for i := range count {
 		group.Go(func() error {
-			for i := 0; time.Since(start) < duration; i++ {
-				id, _, err := b.createAndStart(ctx, time.Now(), fmt.Sprintf("c%d-%d", worker, i), sandbox, sandboxConfig)
-				if err != nil {
-					return err
-				}
-				if err := b.runtime.StopContainer(ctx, id, gracePeriodSeconds); err != nil {
-					return fmt.Errorf("stop baseline container: %w", err)
-				}
-				if err := b.runtime.RemoveContainer(ctx, id); err != nil {
-					return fmt.Errorf("remove baseline container: %w", err)
-				}
-				cycles.Add(1)
+			id, _, err := b.createAndStart(groupCtx, time.Now(), fmt.Sprintf("c%d", i), sandbox, sandboxConfig)
+			if err != nil {
+				return err
+			}
+			if err := b.runtime.StopContainer(groupCtx, id, gracePeriodSeconds); err != nil {
+				return fmt.Errorf("stop baseline container: %w", err)
+			}
+			if err := b.runtime.RemoveContainer(groupCtx, id); err != nil {
+				return fmt.Errorf("remove baseline container: %w", err)
 			}
 			return nil
 		})
 	}
 	err = group.Wait()
-	return float64(cycles.Load()) / time.Since(start).Seconds(), err
+	return time.Since(start), err
 }
 
 // newSandbox runs a sandbox directly through the CRI, bypassing the kubelet.

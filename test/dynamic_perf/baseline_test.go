@@ -24,6 +24,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -88,7 +89,7 @@ func (f *fakeRuntime) StartContainer(ctx context.Context, id string) error {
 		printed = fmt.Sprintf("%d.%06d", now.Unix(), now.Nanosecond()/1000+1)
 	}
 	container := f.Containers[id]
-	container.LogPath = filepath.Join(f.logDirectory, "main.log")
+	container.LogPath = filepath.Join(f.logDirectory, container.Metadata.Name+".log")
 	if f.interruptions > 0 {
 		f.interruptions--
 		f.Sandboxes[container.SandboxID].State = runtimeapi.PodSandboxState_SANDBOX_NOTREADY
@@ -172,5 +173,33 @@ func TestRemovalBaseline(t *testing.T) {
 	}
 	if got := b.report.find("batch", opStopBaseline); got == nil || len(got.samples) != 1 {
 		t.Errorf("got %+v, want one sample for all containers", got)
+	}
+}
+
+// blockingRuntime fails where containerd would block: when its event queue for the paused kubelet
+// is full. The kubelet is paused for the lifetime of each sandbox.
+type blockingRuntime struct {
+	*fakeRuntime
+	queuedEvents atomic.Int64
+}
+
+func (r *blockingRuntime) RunPodSandbox(ctx context.Context, config *runtimeapi.PodSandboxConfig, handler string) (string, error) {
+	r.queuedEvents.Store(4)
+	return r.fakeRuntime.RunPodSandbox(ctx, config, handler)
+}
+
+func (r *blockingRuntime) RemoveContainer(ctx context.Context, id string) error {
+	if r.queuedEvents.Add(4) > 100 {
+		return errors.New("the event queue is full")
+	}
+	return r.fakeRuntime.RemoveContainer(ctx, id)
+}
+
+func TestRuntimeCyclesFitEventQueue(t *testing.T) {
+	runtime := &fakeRuntime{}
+	b := newFakeRuntimeBenchmark(t, runtime)
+	b.runtime = &blockingRuntime{fakeRuntime: runtime}
+	if rate, err := b.runtimeCycles(t.Context()); err != nil || rate <= 0 {
+		t.Errorf("got rate %v and error %v, want a positive rate", rate, err)
 	}
 }
