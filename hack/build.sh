@@ -75,7 +75,7 @@ build::go() {
   local name=$1 go=(go "$2" -C "$3") line compiled=0 total='' shown=${SECONDS}
   shift 3
   log::step "building ${name}"
-  "${go[@]}" -v "$@" 2>&1 | while IFS= read -r line; do
+  GOGC=${COMPILER_GOGC} "${go[@]}" -v "$@" 2>&1 | while IFS= read -r line; do
     if [[ ${line} =~ ^[A-Za-z0-9._~/-]+$ ]]; then
       compiled=$((compiled + 1))
     elif [[ ${line} != "go: downloading "* ]]; then

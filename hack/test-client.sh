@@ -48,7 +48,7 @@ export CLIENT_KUBECONFIG GO_OUT
 mkdir -p "${TEST_OUT}"
 cd "${REPO_ROOT}/client"
 log::step "running the client tests"
-# Skip vet, which is slow with a cold cache. 'make verify-all' runs it. The e2e tests mostly wait,
-# so run more of them concurrently than there are cores.
-"${GO_OUT}/gotestsum" --format=pkgname --format-hide-empty-pkg --junitfile="${TEST_OUT}/client.xml" -- \
+# Skip vet, which is slow with a cold cache. 'make verify' runs it. The e2e tests mostly wait, so
+# run more of them concurrently than there are cores.
+GOGC=${COMPILER_GOGC} "${GO_OUT}/gotestsum" --format=pkgname --format-hide-empty-pkg --junitfile="${TEST_OUT}/client.xml" -- \
   -count=1 -vet=off -parallel=4 -timeout=30m "$@" ./...

@@ -14,8 +14,8 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# Runs all unit tests, including upstream's, in every package that the overlay changes. Also runs
-# upstream's check of the feature gate lists.
+# Runs all unit tests, including upstream's, in every package that the overlay changes. Without
+# arguments, also runs upstream's check of the feature gate lists.
 #
 # Usage: hack/test-unit.sh [package...]
 #
@@ -41,10 +41,11 @@ test::packages() {
 }
 
 packages=("$@")
-if (( ${#packages[@]} == 0 )); then
+if (( $# == 0 )); then
   mapfile -t packages < <(test::packages)
 fi
 gotest::run unit "${packages[@]}"
+(( $# == 0 )) && [[ ${COMPILE_ONLY:-} != true ]] || exit 0
 
 log::step "checking the feature gate lists"
 cd "${TREE}"

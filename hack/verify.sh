@@ -27,6 +27,7 @@ set -o errexit -o nounset -o pipefail
 # shellcheck source=hack/lib/common.sh
 source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 cd "${REPO_ROOT}"
+export GOGC=${COMPILER_GOGC}
 
 trap 'exit 130' INT
 failed=()
@@ -98,6 +99,7 @@ verify::quick() {
   check "patches, patch headers and compose/save round trip" go run ./hack/tree verify
   check "the composed tree is up to date" go run ./hack/tree compose
   check "Go tools: go vet, go test" verify::go
+  check "client: gofmt, go mod tidy, go vet" verify::client
   check "sysctl restoration with concurrent clusters" hack/lib/sysctls_test.sh
   check "local cluster resource ownership" hack/lib/foreign_test.sh
   check "shellcheck" verify::shellcheck
@@ -113,12 +115,15 @@ verify::platforms() {
   go run -C _output/tree ./test/typecheck --platform=windows/amd64,darwin/arm64 ./cmd/kubelet ./cmd/kubectl ./pkg/kubelet/kuberuntime ./test/e2e
 }
 
-# verify::client checks the client module, which takes minutes per platform with a cold cache.
-# Upstream's faster typecheck does not work here, because it ignores errors in a package whose
-# import path has no dot.
 verify::client() {
-  ! gofmt -l client | grep . && go -C client mod tidy -diff && go -C client vet ./... &&
-    GOOS=windows GOARCH=amd64 go -C client build ./... && GOOS=darwin GOARCH=arm64 go -C client build ./...
+  ! gofmt -l client | grep . && go -C client mod tidy -diff && go -C client vet ./...
+}
+
+# verify::client_platforms builds the client module for Windows and macOS, which takes minutes with
+# a cold cache. Upstream's faster typecheck does not work here, because it ignores errors in a
+# package whose import path has no dot.
+verify::client_platforms() {
+  GOOS=windows GOARCH=amd64 go -C client build ./... && GOOS=darwin GOARCH=arm64 go -C client build ./...
 }
 
 SLOW=(import-aliases import-boss testing-import test-code)
@@ -130,7 +135,7 @@ case "${1:-quick}" in
     verify::quick
     verify::upstream "${SLOW[@]}"
     check "golangci-lint" hack/verify-lint.sh
-    check "client: gofmt, go mod tidy, go vet, Windows and macOS" verify::client
+    check "client: Windows and macOS" verify::client_platforms
     check "generated files" hack/verify-codegen.sh
     check "alerts" hack/verify-alerts.sh
     check "vulnerabilities" hack/verify-vulnerabilities.sh ;;

@@ -28,6 +28,10 @@ if [[ -z ${GOGCFLAGS:-} ]]; then
   # Generating debug information takes a tenth of the compile time.
   GOFLAGS+=" -gcflags=all=-dwarf=false"
 fi
+# Collecting garbage less often cuts compile time by a fifth. GOGC is not exported here, because the
+# components of the local cluster would inherit it.
+# shellcheck disable=SC2034 # Used by the scripts that source this file.
+COMPILER_GOGC=${GOGC:-400}
 
 # log::step prints a message, prefixed with the seconds since the script started.
 log::step() {
@@ -109,8 +113,9 @@ deps::require() {
   log::step "installing Debian packages: ${missing[*]}"
   local out
   out=$(mktemp)
-  if ! { apt-get -o Acquire::Retries=5 update && DEBIAN_FRONTEND=noninteractive \
-      apt-get -o Acquire::Retries=5 -o DPkg::Lock::Timeout=120 install -y --no-install-recommends "${missing[@]}"; } >"${out}" 2>&1; then
+  # Take a lock, because hack/test.sh runs scripts concurrently, and apt-get fails if it already runs.
+  if ! { flock 8 && apt-get -o Acquire::Retries=5 update 8<&- && DEBIAN_FRONTEND=noninteractive \
+      apt-get -o Acquire::Retries=5 -o DPkg::Lock::Timeout=120 install -y --no-install-recommends "${missing[@]}" 8<&-; } 8</var/lib/apt >"${out}" 2>&1; then
     tail -n 20 "${out}" >&2
     rm -f "${out}"
     log::die "apt-get could not install ${missing[*]}"

@@ -18,7 +18,8 @@ TREE=$(realpath -m "${TREE:-${REPO_ROOT}/_output/tree}")
 GO_OUT=$(realpath -m "${GO_OUT:-${REPO_ROOT}/_output/bin}")
 TEST_OUT=$(realpath -m "${TEST_OUT:-${REPO_ROOT}/_output/test}")
 
-# gotest::run tests the given packages. $1 is the group name, which also names the JUnit report.
+# gotest::run tests the given packages. $1 is the group name, which also names the JUnit report. If
+# COMPILE_ONLY is true, it only compiles the tests into Go's build cache.
 gotest::run() {
   local group=$1
   shift
@@ -27,6 +28,11 @@ gotest::run() {
   fi
   if [[ ! -f ${TREE}/go.work ]]; then
     log::die "composed tree not found in ${TREE}; run: make tree"
+  fi
+  if [[ ${COMPILE_ONLY:-} == true ]]; then
+    log::step "compiling ${group} tests"
+    GOGC=${COMPILER_GOGC} go list -C "${TREE}" -test -export "$@" >/dev/null
+    return
   fi
   mkdir -p "${TEST_OUT}"
   # With -trimpath, upstream's test API server resolves its fixtures by import path under
@@ -37,7 +43,7 @@ gotest::run() {
   log::step "running ${group} tests for $# package(s)"
   cd "${TREE}" || exit
   # Skip vet, which is slow with a cold cache. 'make verify-lint' runs it.
-  "${GO_OUT}/gotestsum" --format pkgname --format-hide-empty-pkg --junitfile "${TEST_OUT}/${group}.xml" -- \
+  GOGC=${COMPILER_GOGC} "${GO_OUT}/gotestsum" --format pkgname --format-hide-empty-pkg --junitfile "${TEST_OUT}/${group}.xml" -- \
     -vet=off -timeout 1h "$@"
 }
 
