@@ -1,0 +1,94 @@
+#!/usr/bin/env bash
+
+# Copyright The Kubernetes Authors.
+#
+# Licensed under the Apache License, Version 2.0 (the "License");
+# you may not use this file except in compliance with the License.
+# You may obtain a copy of the License at
+#
+#     http://www.apache.org/licenses/LICENSE-2.0
+#
+# Unless required by applicable law or agreed to in writing, software
+# distributed under the License is distributed on an "AS IS" BASIS,
+# WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+# See the License for the specific language governing permissions and
+# limitations under the License.
+
+# Checks the Go packages that differ from the last commit, including unsaved edits in the composed
+# tree: runs gofmt, go vet and their unit tests. If the kubelet differs, also runs a few seeds of the
+# simulator. Needs neither root nor a cluster.
+#
+# Usage: hack/test-quick.sh
+
+set -o errexit -o nounset -o pipefail
+
+# shellcheck source=hack/lib/common.sh
+source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
+# shellcheck source=hack/lib/gotest.sh
+source "${REPO_ROOT}/hack/lib/gotest.sh"
+cd "${REPO_ROOT}"
+export GOGC=${COMPILER_GOGC}
+# Without these variables, the tests that need a cluster skip themselves.
+unset CLIENT_KUBECONFIG DOCS_KUBECONFIG LOCAL_UP_CLUSTER
+
+OVERLAY='^(api|cmd|pkg|plugin|staging|test)/'
+
+# quick::changes prints the files of the git repository $1 that differ from revision $2.
+quick::changes() {
+  git -C "$1" diff --name-only --no-renames "$2" -- && git -C "$1" ls-files --others --exclude-standard
+}
+
+# quick::packages reads paths of files in directory $1, and prints the Go packages that own them.
+quick::packages() {
+  local dir
+  sed -E 's|^|./|; s|/testdata/.*|/|; s|/[^/]*$||' | sort --unique | while IFS= read -r dir; do
+    if compgen -G "$1/${dir}/*.go" >/dev/null; then
+      echo "${dir}"
+    fi
+  done
+}
+
+# quick::check runs gofmt and go vet on the packages in directory $1 that the other arguments name.
+quick::check() {
+  local unformatted
+  cd "$1"
+  shift
+  log::step "running gofmt and go vet: $*"
+  unformatted=$(find "$@" -maxdepth 1 -name '*.go' -print0 | xargs -0 gofmt -l)
+  [[ -z ${unformatted} ]] || log::die "files are not formatted; in ${PWD}, run: gofmt -w ${unformatted//$'\n'/ }"
+  go vet "$@"
+  cd "${REPO_ROOT}"
+}
+
+unsaved=
+[[ ! -f ${TREE}/go.work ]] || unsaved=$(quick::changes "${TREE}" composed)
+changes=$(quick::changes . HEAD)
+saved=$(grep -E "${OVERLAY}" <<<"${changes}" || true)
+# Composing rejects a tree with unsaved edits, so such a tree is tested as it is.
+[[ -n ${unsaved} || -z ${saved} ]] || go run ./hack/tree compose
+mapfile -t in_tree < <(printf '%s\n' "${unsaved}" "${saved}" | quick::packages "${TREE}")
+mapfile -t in_place < <(grep -vE "${OVERLAY}" <<<"${changes}" | quick::packages .)
+if (( ${#in_tree[@]} + ${#in_place[@]} == 0 )); then
+  log::step "no Go package differs from the last commit, so nothing was tested"
+  exit
+fi
+
+# These packages, such as the client's, belong to several modules.
+for package in "${in_place[@]}"; do
+  quick::check "${package}" .
+  go test -C "${package}" -short -vet=off .
+done
+
+if (( ${#in_tree[@]} > 0 )); then
+  quick::check "${TREE}" "${in_tree[@]}"
+  mapfile -t unit < <(printf '%s\n' "${in_tree[@]}" | grep -vE '^\./test/(e2e|integration|dynamic_sim)')
+  if (( ${#unit[@]} > 0 )); then
+    hack/build.sh gotestsum
+    hack/test-unit.sh "${unit[@]}"
+  fi
+  if grep --quiet -E ' \./(pkg/kubelet|pkg/volume|test/dynamic_sim)' <<<" ${in_tree[*]}"; then
+    hack/build.sh dynamic_sim
+    hack/test-sim.sh -duration=10s
+  fi
+fi
+log::step "passed"
