@@ -88,8 +88,12 @@ release: tree ## Build release archives for KUBE_BUILD_PLATFORMS into _output/re
 
 ##@ Tests
 
+.PHONY: test-quick
+test-quick: ## Format-check, vet and unit-test what differs from the last commit; needs no root
+	@hack/test-quick.sh
+
 .PHONY: test
-test: verify build ## Run the checks and tests that CI runs, and print a summary
+test: tree ## Run the checks and tests that CI runs, and print a summary
 	@hack/test.sh
 
 .PHONY: test-unit

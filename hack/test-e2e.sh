@@ -26,8 +26,8 @@
 # Environment:
 #   LOCAL_UP_CLUSTER   the script that manages the cluster: hack/local-up-cluster.sh (default),
 #                      hack/kind.sh or hack/vm.sh. Specs also use it to stop node components.
-#
-# Writes a JUnit report to _output/test: e2e.xml, e2e-kind.xml or e2e-vm.xml.
+#   E2E_REPORT         the name of the JUnit report and the log in _output/test (default: e2e,
+#                      e2e-kind or e2e-vm)
 
 set -o errexit -o nounset -o pipefail
 
@@ -45,6 +45,7 @@ case "${SCRIPT}" in
   */vm.sh) CLUSTER=vm REPORT=e2e-vm PROCESSES=2 TIMEOUT=5h ;;
   *) CLUSTER=local REPORT=e2e ;;
 esac
+REPORT=${E2E_REPORT:-${REPORT}}
 FOCUS=${1:-'\[sig-node\] (Dynamic Containers|Pod InPlace Resize|Ephemeral Containers|Pod Allocated Endpoint)'}
 
 for binary in e2e.test ginkgo kubectl; do

@@ -14,102 +14,179 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# Runs the following test groups in order, even if one fails, and prints a summary:
-#   unit, integration   Go tests
-#   sim                 the kubelet simulator, with fixed seeds
+# Builds everything, runs the following groups, even if one fails, and prints a summary:
+#   model               model-based tests with a fixed seed, on the local cluster
 #   sim-runtime         the contract of the simulator's runtime, against containerd
 #   e2e                 e2e specs on the local cluster
 #   client              the client module's tests, on the local cluster
 #   docs                the commands in the documentation, on the local cluster
-#   model               model-based tests with a fixed seed, on the local cluster
-#   e2e-kind            e2e specs on a kind cluster, if Docker is available
+#   verify              the checks of 'make verify'
+#   e2e-disk            e2e specs for disk pressure, on the local cluster
+#   unit, integration   Go tests
+#   sim                 the kubelet simulator, with fixed seeds
+#   e2e-kind            e2e specs on a kind cluster
 #
-# 'make test', including its checks and build, must finish within 70 minutes on 2 cores with cold
-# caches. By default, each spec therefore runs on only one cluster.
+# The script must finish within 70 minutes on 2 cores with cold caches. By default, each spec
+# therefore runs on only one cluster. The groups on the local cluster mostly wait, so the checks and
+# the builds for later groups run in the background meanwhile.
 #
 # Environment:
-#   TEST_LONG   true runs this project's specs on both clusters, and all of upstream's specs for
-#               related features
+#   TEST_SKIP   space-separated groups to skip
+#   TEST_LONG   true runs this project's specs on both clusters, all of upstream's specs for related
+#               features, and upstream's slow unit tests
 #   TEST_VM     true also runs the specs on the VM cluster (e2e-vm), which takes an hour or more
 
 set -o errexit -o nounset -o pipefail
 
 # shellcheck source=hack/lib/common.sh
 source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
+# shellcheck source=hack/lib/kind.sh
+source "${REPO_ROOT}/hack/lib/kind.sh"
+cd "${REPO_ROOT}"
 
-TEST_OUT=${TEST_OUT:-${REPO_ROOT}/_output/test}
-mkdir -p "${TEST_OUT}"
-# Preserve subdirectories: conformance/ holds hours of results, and model/ and sim/ hold traces.
-rm -f "${TEST_OUT}"/*.{xml,log}
+TEST_OUT=$(realpath -m "${TEST_OUT:-_output/test}")
+export TEST_OUT
+CLUSTER=hack/local-up-cluster.sh
+ALL_GROUPS=(model sim-runtime e2e client docs verify e2e-disk unit integration sim e2e-kind)
+FEATURE_SPECS='\[sig-node\] Dynamic Containers'
+DISK_SPECS='Dynamic Containers under disk pressure'
+ROW='%-12s %-7s %7s %7s %8s %8s %7s'
 
-# Tests handle Ctrl-C themselves, so the loop would otherwise continue with the next group.
-trap 'exit 130' INT
-failed=()
-table=$(printf '%-12s %7s %7s %8s %8s %7s' group tests passed failed skipped seconds)
+read -ra skipped_groups <<<"${TEST_SKIP:-}"
+failed=() background='' own_cluster=''
+# shellcheck disable=SC2059 # ROW is a constant.
+table=$(printf "${ROW}" group result tests passed failed skipped seconds)
 passed_total=0 failed_total=0 skipped_total=0
 
-deps::require libxml2-utils
-groups=(unit integration sim sim-runtime e2e client docs model)
-not_run=()
-feature_specs='\[sig-node\] Dynamic Containers'
-feature_specs_on_local=${feature_specs}
-if docker version >/dev/null 2>&1; then
-  groups+=(e2e-kind)
-  feature_specs_on_local="${feature_specs}.*\[Disruptive\]|$(e2e::known_failures kind | cut --fields=1 | paste --serial --delimiters='|')"
-  [[ ${TEST_LONG:-} == true ]] || not_run+=("disruptive specs on kind, and the other specs on the local cluster: TEST_LONG=true")
-else
-  not_run+=("e2e-kind: Docker is not available")
-fi
-on_local=() on_kind=()
-if [[ ${TEST_LONG:-} != true ]]; then
-  # Skip the node failure specs explicitly. Outside the VM, they take a minute to skip themselves.
-  on_local=("${feature_specs_on_local}|(Pod InPlace Resize|Ephemeral Containers).*\[Conformance\]" '--skip=\[Slow\]|Dynamic Containers with node failures')
-  on_kind=("${feature_specs}" '--skip=\[Slow\]|\[Disruptive\]')
-  not_run+=("upstream's resize specs, except conformance specs: TEST_LONG=true")
-fi
-if [[ ${TEST_VM:-} == true ]]; then
-  groups+=(e2e-vm)
-else
-  not_run+=("e2e-vm (cgroup v2, systemd and node failure specs): TEST_VM=true")
-fi
-not_run+=(
-  "slow specs: make test-e2e FOCUS='Dynamic Containers.*Slow'"
-  "slow client tests: make test-client"
-  "more seeds of the simulator: make test-sim FLAGS=-duration=5m"
-  "model-based tests beyond the first sequence: make test-model"
-  "version skew tests: make test-skew"
-  "compatibility with Kubernetes 1.38: make test-upstream"
-  "admission with Gatekeeper and Kyverno: make test-policy-engines"
-  "Slurm and gVisor: make test-slurm test-gvisor"
-  "upstream's conformance suite: make test-conformance"
-  "linters (including go vet), generated files and vulnerability scan: make verify-all"
-)
-for group in "${groups[@]}"; do
-  started=${SECONDS} arguments=() run=() reports=("${TEST_OUT}/${group}.xml")
-  case "${group}" in
-    e2e) arguments=("${on_local[@]}") ;;
-    client) arguments=(-short) ;;
-    integration) reports+=("${TEST_OUT}/integration-controllers.xml") ;;
-    model)
-      # Runs the first sequence, which has every action once.
-      arguments=(-seed=1 -duration=1m)
-      # Run in an empty network namespace to simulate an offline host.
-      (( EUID != 0 )) || cluster::exists "${REPO_ROOT}/hack/local-up-cluster.sh" ||
-        run=(unshare --net sh -c 'ip link set lo up && exec "$@"' sh) ;;
-    e2e-kind) arguments=("${on_kind[@]}") ;;
-  esac
-  "${run[@]}" "${REPO_ROOT}/hack/test-${group}.sh" "${arguments[@]}" || failed+=("${group}")
+test::enabled() {
+  [[ " ${skipped_groups[*]} " != *" $1 "* ]]
+}
+
+# test::group runs a command as the group named $1, and adds the group's results to the summary.
+test::group() {
+  local group=$1 started=${SECONDS} result=ok reports=("${TEST_OUT}/$1.xml") all skip fail
+  shift
+  if ! test::enabled "${group}"; then
+    result=SKIPPED
+  elif ! "$@"; then
+    result=FAILED failed+=("${group}")
+  fi
+  [[ ${group} != integration ]] || reports+=("${TEST_OUT}/integration-controllers.xml")
   all=$(test::count "" "${reports[@]}")
   skip=$(test::count "[skipped]" "${reports[@]}")
   fail=$(test::count "[failure or error]" "${reports[@]}")
-  table+=$'\n'$(printf '%-12s %7d %7d %8d %8d %7d' "${group}" "${all}" $((all - fail - skip)) "${fail}" "${skip}" $((SECONDS - started)))
+  # shellcheck disable=SC2059 # ROW is a constant.
+  table+=$'\n'$(printf "${ROW}" "${group}" "${result}" "${all}" $((all - fail - skip)) "${fail}" "${skip}" $((SECONDS - started)))
   passed_total=$((passed_total + all - fail - skip)) failed_total=$((failed_total + fail)) skipped_total=$((skipped_total + skip))
-done
+}
 
-echo
-echo "${table}"
-echo "Not run (to save time, unless noted), and how to run them:"
-printf '  %s\n' "${not_run[@]}"
+# test::background does the work that needs CPU time but has no deadline. Its exit code is that of
+# the checks. If a build fails here, the group that needs the build repeats it and reports the error.
+test::background() {
+  renice -n 19 -p "${BASHPID}" >/dev/null
+  ! test::enabled docs || hack/build.sh promtool || true
+  ! test::enabled e2e-kind || hack/kind-image.sh || true
+  ! test::enabled unit || COMPILE_ONLY=true hack/test-unit.sh || true
+  ! test::enabled integration || COMPILE_ONLY=true hack/test-integration.sh || true
+  ! test::enabled verify || hack/verify.sh
+}
+
+# test::finish_background prints the output of test::background as it arrives, and returns its exit
+# code.
+test::finish_background() {
+  local pid=${background}
+  [[ -n ${pid} ]] || return 0
+  tail --lines=+1 --follow --pid="${pid}" "${TEST_OUT}/background.log"
+  background=
+  wait "${pid}"
+}
+
+# test::model runs the first sequence, which has every action once.
+test::model() {
+  local run=()
+  # Run in an empty network namespace to simulate an offline host.
+  (( EUID != 0 )) || cluster::exists "${CLUSTER}" || run=(unshare --net sh -c 'ip link set lo up && exec "$@"' sh)
+  "${run[@]}" hack/test-model.sh -seed=1 -duration=1m
+}
+
+# test::shared_cluster runs a command on the local cluster, and leaves the cluster running for the
+# next group.
+test::shared_cluster() {
+  cluster::exists "${CLUSTER}" || own_cluster=true
+  "${CLUSTER}" up && "$@"
+}
+
+test::delete_cluster() {
+  [[ -z ${own_cluster} ]] || { own_cluster='' && "${CLUSTER}" down; }
+}
+
+test::e2e() {
+  local specs=${FEATURE_SPECS} skip="--skip=\[Slow\]|${DISK_SPECS}"
+  if [[ ${TEST_LONG:-} == true ]]; then
+    hack/test-e2e.sh '' "${skip}"
+    return
+  fi
+  if test::enabled e2e-kind; then
+    specs+=".*\[Disruptive\]|$(e2e::known_failures kind | cut --fields=1 | paste --serial --delimiters='|')"
+  fi
+  # Skip the node failure specs explicitly. Outside the VM, they take a minute to skip themselves.
+  hack/test-e2e.sh "${specs}|(Pod InPlace Resize|Ephemeral Containers).*\[Conformance\]" "${skip}|Dynamic Containers with node failures"
+}
+
+test::e2e_kind() {
+  if [[ ${TEST_LONG:-} == true ]]; then
+    hack/test-e2e-kind.sh
+  else
+    hack/test-e2e-kind.sh "${FEATURE_SPECS}" '--skip=\[Slow\]|\[Disruptive\]'
+  fi
+}
+
+test::clean_up() {
+  [[ -z ${background} ]] || kill -- "-${background}" 2>/dev/null || true
+  test::delete_cluster
+}
+
+for group in "${skipped_groups[@]}"; do
+  [[ " ${ALL_GROUPS[*]} " == *" ${group} "* ]] || log::die "TEST_SKIP has the unknown group '${group}'; valid groups: ${ALL_GROUPS[*]}"
+done
+# Check before the build, which can take a quarter of an hour.
+if test::enabled e2e-kind && ! (kind::require_docker); then
+  log::die "the group e2e-kind cannot run; fix the error above, or skip the group with: make test TEST_SKIP=e2e-kind"
+fi
+deps::require libxml2-utils iproute2 jq
+mkdir -p "${TEST_OUT}"
+# Preserve subdirectories: conformance/ holds hours of results, and model/ and sim/ hold traces.
+rm -f "${TEST_OUT}"/*.{xml,log}
+# Tests handle Ctrl-C themselves, so the script would otherwise continue with the next group.
+trap 'exit 130' INT
+trap test::clean_up EXIT
+
+test::group build hack/build.sh
+(( ${#failed[@]} == 0 )) || log::die "the build failed"
+
+# Job control gives the background work its own process group, which test::clean_up can terminate.
+set -o monitor
+test::background </dev/null >"${TEST_OUT}/background.log" 2>&1 &
+background=$!
+set +o monitor
+test::group model test::model
+test::group sim-runtime test::shared_cluster hack/test-sim-runtime.sh
+test::group e2e test::shared_cluster test::e2e
+test::group client test::shared_cluster hack/test-client.sh -short
+test::group docs test::shared_cluster hack/test-docs.sh
+test::group verify test::finish_background
+# The specs for disk pressure depend on the host's free space, which builds change.
+test::finish_background
+test::group e2e-disk test::shared_cluster env E2E_REPORT=e2e-disk hack/test-e2e.sh "${DISK_SPECS}"
+test::delete_cluster || failed+=("${CLUSTER} down")
+test::group unit hack/test-unit.sh
+test::group integration hack/test-integration.sh
+test::group sim hack/test-sim.sh
+test::group e2e-kind test::e2e_kind
+[[ ${TEST_VM:-} != true ]] || test::group e2e-vm hack/test-e2e-vm.sh
+
+printf '\n%s\n' "${table}"
+echo "Total: $((SECONDS / 60)) minutes. For the suites that did not run, see docs/development/contributing.md#slow-suites."
 if (( ${#failed[@]} > 0 )); then
   log::die "failed: ${failed[*]}; the results are in ${TEST_OUT}"
 fi
