@@ -62,6 +62,8 @@ E2E=(ginkgo e2e.test dynamic_perf dynamic_model dynamic_sim)
 CONTAINERD=(containerd containerd-shim-runc-v2 ctr)
 CLUSTER_TOOLS=(etcd "${CONTAINERD[@]}" runc crictl cni)
 TOOLS=("${CLUSTER_TOOLS[@]}" gotestsum metrics-server)
+# Built after the tree, with build::tool_in_tree.
+TREE_TOOLS=(crictl metrics-server addons)
 # Built only when requested by name.
 OPTIONAL=(crun gvisor kind kwok addons gatekeeper kyverno golangci-lint govulncheck promtool vale)
 
@@ -131,6 +133,18 @@ build::tool() {
   build::go "$(basename "${output}")" build "${REPO_ROOT}/hack/tools/${module}" -o "${output}" "$@" "${package}"
 }
 
+# build::tool_in_tree is build::tool with the Kubernetes libraries of the composed tree in place of
+# the versions that the tool pins. Those libraries are already compiled, which saves minutes.
+build::tool_in_tree() {
+  local workspace=${REPO_ROOT}/_output/workspaces/$1/go.work
+  build::require_tree
+  mkdir -p "${workspace%/*}"
+  rm -f "${workspace}"
+  go list -C "${TREE}" -m -f '{{.Dir}}' |
+    GOWORK=${workspace} xargs --delimiter='\n' go work init "${REPO_ROOT}/hack/tools/$1"
+  GOWORK=${workspace} build::tool "$@"
+}
+
 # build::gvisor builds runsc, its containerd shim, and the helpers that runsc expects in the
 # directory gvisor-bin.
 build::gvisor() {
@@ -177,12 +191,12 @@ build::tools() {
         GOTOOLCHAIN=go1.27.3 build::gvisor ;;
       crictl)
         repo=sigs.k8s.io/cri-tools
-        build::tool cri-tools "${repo}/cmd/crictl" "${GO_OUT}/crictl" "${FAST_COMPILE_FLAGS[@]}" \
+        build::tool_in_tree cri-tools "${repo}/cmd/crictl" "${GO_OUT}/crictl" \
           -ldflags "-s -w -X=${repo}/pkg/version.Version=$(build::version cri-tools "${repo}")" ;;
       gotestsum)
         build::tool gotestsum gotest.tools/gotestsum "${GO_OUT}/gotestsum" ;;
       metrics-server)
-        build::tool metrics-server sigs.k8s.io/metrics-server/cmd/metrics-server "${GO_OUT}/metrics-server" "${FAST_COMPILE_FLAGS[@]}" -ldflags "-s -w" ;;
+        build::tool_in_tree metrics-server sigs.k8s.io/metrics-server/cmd/metrics-server "${GO_OUT}/metrics-server" -ldflags "-s -w" ;;
       cni)
         mkdir -p "${GO_OUT}/cni"
         repo=github.com/containernetworking/plugins
@@ -210,7 +224,7 @@ build::tools() {
         build::tool kyverno github.com/kyverno/kyverno/cmd/kyverno "${GO_OUT}/kyverno" "${FAST_COMPILE_FLAGS[@]}" -ldflags "-s -w" ;;
       addons)
         mkdir -p "${GO_OUT}/addons"
-        build::tool addons github.com/rancher/local-path-provisioner "${GO_OUT}/addons/" "${FAST_COMPILE_FLAGS[@]}" -ldflags "-s -w" ./coredns ./kindnetd ;;
+        build::tool_in_tree addons github.com/rancher/local-path-provisioner "${GO_OUT}/addons/" -ldflags "-s -w" ./coredns ./kindnetd ;;
     esac
   done
 }
@@ -260,7 +274,7 @@ build::require_tree() {
 }
 
 build::main() {
-  local target kubernetes=() e2e=() tools=() images=
+  local target kubernetes=() e2e=() tools=() early=() late=() images=
   if (( $# == 0 )); then
     set -- tools kubernetes e2e images
   fi
@@ -290,9 +304,13 @@ build::main() {
   command -v go >/dev/null || log::die "go not found in PATH; install it from https://go.dev/dl/"
   mkdir -p "${GO_OUT}" "${IMAGES_OUT}"
 
+  for target in "${tools[@]}"; do
+    if [[ " ${TREE_TOOLS[*]} " == *" ${target} "* ]]; then late+=("${target}"); else early+=("${target}"); fi
+  done
   # Build the tools and the tree concurrently, so that one build uses the CPU while the other
   # downloads or links. Use a pipeline because background jobs do not receive Ctrl-C.
-  { build::tools "${tools[@]}" >&3 | build::tree "${kubernetes[@]}" "${e2e[@]}"; } 3>&1
+  { build::tools "${early[@]}" >&3 | build::tree "${kubernetes[@]}" "${e2e[@]}"; } 3>&1
+  build::tools "${late[@]}"
 
   if [[ -n ${images} ]]; then
     build::require_tree
