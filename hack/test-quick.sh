@@ -15,8 +15,8 @@
 # limitations under the License.
 
 # Checks the Go packages that differ from the last commit, including unsaved edits in the composed
-# tree: runs gofmt, go vet and their unit tests. If the kubelet differs, also runs a few seeds of the
-# simulator. Needs neither root nor a cluster.
+# tree: runs gofmt, go vet and their unit tests. If the kubelet differs, also runs a few seeds of
+# the simulator. Needs neither root nor a cluster.
 #
 # Usage: hack/test-quick.sh
 

@@ -44,8 +44,11 @@ packages=("$@")
 if (( $# == 0 )); then
   mapfile -t packages < <(test::packages)
 fi
-gotest::run unit "${packages[@]}"
-(( $# == 0 )) && [[ ${COMPILE_ONLY:-} != true ]] || exit 0
+# Some of upstream's tests sleep for minutes, so run one more package than there are CPUs.
+gotest::run unit "-p=$(($(nproc) + 1))" "${packages[@]}"
+if (( $# > 0 )) || [[ ${COMPILE_ONLY:-} == true ]]; then
+  exit
+fi
 
 log::step "checking the feature gate lists"
 cd "${TREE}"

@@ -23,17 +23,18 @@
 #   verify              the checks of 'make verify'
 #   e2e-disk            e2e specs for disk pressure, on the local cluster
 #   unit, integration   Go tests
-#   sim                 the kubelet simulator, with fixed seeds
 #   e2e-kind            e2e specs on a kind cluster
+#   sim                 the kubelet simulator, with fixed seeds
 #
 # The script must finish within 70 minutes on 2 cores with cold caches. By default, each spec
-# therefore runs on only one cluster. The groups on the local cluster mostly wait, so the checks and
-# the builds for later groups run in the background meanwhile.
+# therefore runs on only one cluster. The groups on a cluster mostly wait, so the checks, the
+# simulator and the builds for later groups run in the background meanwhile. For verify and sim, the
+# summary shows only the seconds that the script had to wait for them.
 #
 # Environment:
 #   TEST_SKIP   space-separated groups to skip
-#   TEST_LONG   true runs this project's specs on both clusters, all of upstream's specs for related
-#               features, and upstream's slow unit tests
+#   TEST_LONG   true runs this project's specs on both clusters, and all of upstream's specs for
+#               related features
 #   TEST_VM     true also runs the specs on the VM cluster (e2e-vm), which takes an hour or more
 
 set -o errexit -o nounset -o pipefail
@@ -47,13 +48,13 @@ cd "${REPO_ROOT}"
 TEST_OUT=$(realpath -m "${TEST_OUT:-_output/test}")
 export TEST_OUT
 CLUSTER=hack/local-up-cluster.sh
-ALL_GROUPS=(model sim-runtime e2e client docs verify e2e-disk unit integration sim e2e-kind)
+ALL_GROUPS=(model sim-runtime e2e client docs verify e2e-disk unit integration e2e-kind sim)
 FEATURE_SPECS='\[sig-node\] Dynamic Containers'
 DISK_SPECS='Dynamic Containers under disk pressure'
 ROW='%-12s %-7s %7s %7s %8s %8s %7s'
 
 read -ra skipped_groups <<<"${TEST_SKIP:-}"
-failed=() background='' own_cluster=''
+failed=() background='' background_log='' own_cluster=''
 # shellcheck disable=SC2059 # ROW is a constant.
 table=$(printf "${ROW}" group result tests passed failed skipped seconds)
 passed_total=0 failed_total=0 skipped_total=0
@@ -80,10 +81,21 @@ test::group() {
   passed_total=$((passed_total + all - fail - skip)) failed_total=$((failed_total + fail)) skipped_total=$((skipped_total + skip))
 }
 
-# test::background does the work that needs CPU time but has no deadline. Its exit code is that of
-# the checks. If a build fails here, the group that needs the build repeats it and reports the error.
-test::background() {
-  renice -n 19 -p "${BASHPID}" >/dev/null
+# test::start_background runs a command that needs CPU time but has no deadline, at the lowest
+# priority. $1 names its log.
+test::start_background() {
+  background_log=${TEST_OUT}/$1.log
+  : >"${background_log}"
+  # Job control gives the command its own process group, which test::clean_up can terminate.
+  set -o monitor
+  { renice -n 19 -p "${BASHPID}" >/dev/null && "${@:2}"; } </dev/null >>"${background_log}" 2>&1 &
+  background=$!
+  set +o monitor
+}
+
+# test::prepare_and_verify builds for the later groups, and then runs the checks. If a build fails
+# here, the group that needs it repeats the build, and fails.
+test::prepare_and_verify() {
   ! test::enabled docs || hack/build.sh promtool || true
   ! test::enabled e2e-kind || hack/kind-image.sh || true
   ! test::enabled unit || COMPILE_ONLY=true hack/test-unit.sh || true
@@ -91,12 +103,12 @@ test::background() {
   ! test::enabled verify || hack/verify.sh
 }
 
-# test::finish_background prints the output of test::background as it arrives, and returns its exit
-# code.
+# test::finish_background prints the output of the background command as it arrives, and returns
+# its exit code.
 test::finish_background() {
   local pid=${background}
   [[ -n ${pid} ]] || return 0
-  tail --lines=+1 --follow --pid="${pid}" "${TEST_OUT}/background.log"
+  tail --lines=+1 --follow --pid="${pid}" "${background_log}"
   background=
   wait "${pid}"
 }
@@ -164,11 +176,7 @@ trap test::clean_up EXIT
 test::group build hack/build.sh
 (( ${#failed[@]} == 0 )) || log::die "the build failed"
 
-# Job control gives the background work its own process group, which test::clean_up can terminate.
-set -o monitor
-test::background </dev/null >"${TEST_OUT}/background.log" 2>&1 &
-background=$!
-set +o monitor
+test::start_background verify test::prepare_and_verify
 test::group model test::model
 test::group sim-runtime test::shared_cluster hack/test-sim-runtime.sh
 test::group e2e test::shared_cluster test::e2e
@@ -181,8 +189,9 @@ test::group e2e-disk test::shared_cluster env E2E_REPORT=e2e-disk hack/test-e2e.
 test::delete_cluster || failed+=("${CLUSTER} down")
 test::group unit hack/test-unit.sh
 test::group integration hack/test-integration.sh
-test::group sim hack/test-sim.sh
+! test::enabled sim || test::start_background sim hack/test-sim.sh
 test::group e2e-kind test::e2e_kind
+test::group sim test::finish_background
 [[ ${TEST_VM:-} != true ]] || test::group e2e-vm hack/test-e2e-vm.sh
 
 printf '\n%s\n' "${table}"

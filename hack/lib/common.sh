@@ -113,7 +113,7 @@ deps::require() {
   log::step "installing Debian packages: ${missing[*]}"
   local out
   out=$(mktemp)
-  # Take a lock, because hack/test.sh runs scripts concurrently, and apt-get fails if it already runs.
+  # Take a lock, because hack/test.sh runs scripts concurrently, and a second apt-get would fail.
   if ! { flock 8 && apt-get -o Acquire::Retries=5 update 8<&- && DEBIAN_FRONTEND=noninteractive \
       apt-get -o Acquire::Retries=5 -o DPkg::Lock::Timeout=120 install -y --no-install-recommends "${missing[@]}" 8<&-; } 8</var/lib/apt >"${out}" 2>&1; then
     tail -n 20 "${out}" >&2

@@ -40,7 +40,7 @@ gotest::run() {
   mkdir -p "${TEST_OUT}/src/k8s.io"
   ln -sfn "${TREE}" "${TEST_OUT}/src/k8s.io/kubernetes"
   export TEST_SRCDIR=${TEST_OUT} TEST_WORKSPACE=src
-  log::step "running ${group} tests for $# package(s)"
+  log::step "running ${group} tests"
   cd "${TREE}" || exit
   # Skip vet, which is slow with a cold cache. 'make verify-lint' runs it.
   GOGC=${COMPILER_GOGC} "${GO_OUT}/gotestsum" --format pkgname --format-hide-empty-pkg --junitfile "${TEST_OUT}/${group}.xml" -- \
