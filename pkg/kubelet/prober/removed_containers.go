@@ -31,9 +31,6 @@ import (
 // container exits. A new container with the same name gets new workers. The caller must hold
 // m.workerLock.
 func (m *manager) stopRemovedContainers(pod *v1.Pod) {
-	if !kubecontainer.AllocatesPodSpec(pod) {
-		return
-	}
 	for key, worker := range m.workers {
 		if key.podUID != pod.UID {
 			continue
@@ -52,21 +49,14 @@ func (m *manager) stopRemovedContainers(pod *v1.Pod) {
 	}
 }
 
-// startMissingWorkers starts the probe workers that AddPod skipped, because AddPod skips the rest
-// of a container's probes at its first existing worker. Workers can be missing if a container runs
-// again after its workers exited, or if it reuses the name of a terminating container. The caller
-// must hold m.workerLock.
+// startMissingWorkers starts a worker for each probe that needs one. Only some of a container's
+// workers can be missing if it runs again after they exited, or if it reuses the name of a
+// terminating container. The caller must hold m.workerLock.
 func (m *manager) startMissingWorkers(ctx context.Context, pod *v1.Pod) {
-	if !kubecontainer.AllocatesPodSpec(pod) {
-		return
-	}
 	for _, c := range append(pod.Spec.Containers, getRestartableInitContainers(pod)...) {
-		if m.isCompleted(pod, &c) {
-			continue
-		}
 		for probeType, probe := range map[probeType]*v1.Probe{startup: c.StartupProbe, readiness: c.ReadinessProbe, liveness: c.LivenessProbe} {
 			key := probeKey{pod.UID, c.Name, probeType}
-			if m.workers[key] == nil && probe != nil {
+			if m.workers[key] == nil && probe != nil && m.needsWorker(pod, &c, probe) {
 				m.workers[key] = newWorker(m, probeType, pod, c)
 				go m.workers[key].run(ctx)
 			}
@@ -74,23 +64,34 @@ func (m *manager) startMissingWorkers(ctx context.Context, pod *v1.Pod) {
 	}
 }
 
-// isCompleted returns true if the container has exited and will not restart. Such a container needs
-// no worker. A worker would report a failure and exit, and the failure would trigger a pod sync
-// that starts the worker again, in an endless loop.
-func (m *manager) isCompleted(pod *v1.Pod, container *v1.Container) bool {
-	if !kubecontainer.AllocatesPodSpec(pod) {
-		return false
-	}
-	for _, probe := range []*v1.Probe{container.StartupProbe, container.ReadinessProbe, container.LivenessProbe} {
-		// Shortly after the kubelet starts, a worker delays its first probe. After a node reboot, the
-		// container may be running again by then.
-		if probe != nil && time.Since(m.start) < time.Duration(probe.PeriodSeconds)*time.Second {
-			return false
-		}
+// needsWorker returns false if the container has exited and will not restart. A worker would report
+// a failure and exit, and the failure would trigger a pod sync that starts the worker again, in an
+// endless loop.
+func (m *manager) needsWorker(pod *v1.Pod, container *v1.Container, probe *v1.Probe) bool {
+	// Shortly after the kubelet starts, a worker delays its first probe. After a node reboot, the
+	// container may be running again by then.
+	if time.Since(m.start) < time.Duration(probe.PeriodSeconds)*time.Second {
+		return true
 	}
 	podStatus, _ := m.statusManager.GetPodStatus(pod.UID)
 	status, ok := podutil.GetContainerStatus(podStatus.ContainerStatuses, container.Name)
-	return ok && status.State.Terminated != nil && !podutil.ContainerShouldRestart(*container, pod.Spec, status.State.Terminated.ExitCode)
+	return !ok || status.State.Terminated == nil || podutil.ContainerShouldRestart(*container, pod.Spec, status.State.Terminated.ExitCode)
+}
+
+// delayFirstProbe sleeps. If the worker is stopped in the meantime, it removes the worker and
+// returns false. The worker of a removed container would otherwise remain for up to its period.
+func (w *worker) delayFirstProbe(delay time.Duration) bool {
+	var stopCh <-chan struct{}
+	if kubecontainer.AllocatesPodSpec(w.pod) {
+		stopCh = w.stopCh
+	}
+	select {
+	case <-time.After(delay):
+		return true
+	case <-stopCh:
+		w.probeManager.removeExitedWorker(w)
+		return false
+	}
 }
 
 // isRunning returns true if the pod status reports the regular container as running.

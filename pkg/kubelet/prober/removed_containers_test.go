@@ -17,7 +17,9 @@ limitations under the License.
 package prober
 
 import (
+	"math"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	v1 "k8s.io/api/core/v1"
@@ -117,6 +119,30 @@ func TestCompletedContainerIsNotProbed(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestProbeWithLongPeriod(t *testing.T) {
+	featurestesting.SetDynamicContainersDuringTest(t, true)
+	tCtx := ktesting.Init(t)
+	pod := getTestPod()
+	pod.Spec.RestartPolicy = v1.RestartPolicyNever
+	pod.Spec.Containers = []v1.Container{{Name: "w", ReadinessProbe: testProbe("true"), LivenessProbe: testProbe("true")}}
+	pod.Spec.Containers[0].LivenessProbe.PeriodSeconds = math.MaxInt32
+
+	synctest.Test(t, func(t *testing.T) {
+		m := newTestManager()
+		m.statusManager.SetPodStatus(tCtx.Logger(), pod, statusOf(v1.ContainerState{Terminated: &v1.ContainerStateTerminated{}}))
+		time.Sleep(time.Hour)
+		m.AddPod(tCtx, pod)
+		synctest.Wait()
+		if len(m.readinessManager.Updates()) > 0 {
+			t.Error("the readiness probe of a completed container has triggered another sync")
+		}
+		// The test deadlocks if the worker of the removed container keeps sleeping.
+		removed := pod.DeepCopy()
+		removed.Spec.Containers = nil
+		m.AddPod(tCtx, removed)
+	})
 }
 
 func TestReusedNameGetsNewProbeWorkers(t *testing.T) {
