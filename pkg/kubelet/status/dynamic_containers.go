@@ -45,6 +45,14 @@ func wasRemoved(podSpec *v1.PodSpec, terminated *v1.ContainerStatus, newStatuses
 	return ok && status.RestartCount == 0 && status.ContainerID != terminated.ContainerID
 }
 
+// AllContainersCouldRestart returns true if the spec has a RestartAllContainers rule, or if the
+// previous status shows that such a rule has fired. The restart must complete even if the container
+// with the rule has been removed since.
+func AllContainersCouldRestart(podSpec *v1.PodSpec, previous *v1.PodStatus) bool {
+	_, restarting := podutil.GetPodCondition(previous, v1.AllContainersRestarting)
+	return podutil.AllContainersCouldRestart(podSpec) || restarting != nil && restarting.Status == v1.ConditionTrue
+}
+
 // isRemoved returns true if the feature gate is enabled and the container is not in the pod spec. A
 // removed container is never ready, although its readiness probe runs until it exits.
 func isRemoved(pod *v1.Pod, containerName string) bool {
