@@ -49,11 +49,14 @@ func (kl *Kubelet) newPodCache(logger klog.Logger) kubecontainer.Cache {
 }
 
 // watchExitsOfDynamicPods makes an exit in a dynamic pod trigger a relist, as the EventedPLEG
-// feature does for all pods.
+// feature does for all pods. Without that feature, the stream opens with the first dynamic pod.
 func (kl *Kubelet) watchExitsOfDynamicPods() {
 	if features.AnyDynamicPodGateEnabled(utilfeature.DefaultFeatureGate) {
 		allPods := kl.eventedPlegWatcher != nil
 		kl.eventedPlegWatcher = pleg.NewSelectiveEventedPLEG(kl.runtimeService, kl.pleg, func(uid types.UID) bool { return allPods || kl.IsDynamicPod(uid) })
+		if allPods {
+			kl.eventedPlegWatcher.Subscribe()
+		}
 	}
 }
 
@@ -62,6 +65,7 @@ func (kl *Kubelet) prepareDynamicPodSync(ctx context.Context, pod *v1.Pod, podSt
 	if !podStatus.Dynamic {
 		return
 	}
+	kl.eventedPlegWatcher.Subscribe()
 	reported, ok := kl.statusManager.GetPodStatus(pod.UID)
 	if !ok {
 		reported = pod.Status

@@ -18,7 +18,10 @@ package pleg
 
 import (
 	"context"
+	"errors"
+	"io"
 	"math"
+	"sync"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -35,9 +38,21 @@ import (
 const maxReconnectDelay = 30 * time.Second
 
 // NewSelectiveEventedPLEG returns an EventedPLEG that requests relists only for the selected pods,
-// and that keeps running across restarts of the runtime.
+// and that keeps running across restarts of the runtime. It opens no stream until Subscribe.
 func NewSelectiveEventedPLEG(runtimeService internalapi.RuntimeService, relister podRelister, isSelected func(types.UID) bool) *EventedPLEG {
-	return NewEventedPLEG(reconnectingRuntime{runtimeService}, selectiveRelister{relister, isSelected}, 1)
+	subscribed := make(chan struct{})
+	runtime := reconnectingRuntime{runtimeService, subscribed, sync.OnceFunc(func() { close(subscribed) })}
+	return NewEventedPLEG(runtime, selectiveRelister{relister, isSelected}, 1)
+}
+
+// Subscribe lets a PLEG from NewSelectiveEventedPLEG open its stream. It does nothing if e is nil.
+func (e *EventedPLEG) Subscribe() {
+	if e == nil {
+		return
+	}
+	if runtime, ok := e.runtimeService.(reconnectingRuntime); ok {
+		runtime.subscribe()
+	}
 }
 
 type selectiveRelister struct {
@@ -53,16 +68,24 @@ func (r selectiveRelister) RequestRelist(logger klog.Logger, podUID types.UID) {
 
 type reconnectingRuntime struct {
 	internalapi.RuntimeService
+	subscribed <-chan struct{}
+	subscribe  func()
 }
 
 // GetContainerEvents reopens the stream with backoff. It returns only if the context is done or the
-// runtime does not implement the call.
+// runtime sends no events.
 func (r reconnectingRuntime) GetContainerEvents(ctx context.Context, events chan *runtimeapi.ContainerEventResponse, connected func(runtimeapi.RuntimeService_GetContainerEventsClient)) error {
+	select {
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-r.subscribed:
+	}
 	initial := wait.Backoff{Duration: 250 * time.Millisecond, Factor: 2, Steps: math.MaxInt, Cap: maxReconnectDelay}
 	for backoff := initial; ; {
 		began := time.Now()
 		err := r.RuntimeService.GetContainerEvents(ctx, events, connected)
-		if status.Code(err) == codes.Unimplemented {
+		// Unless its events are enabled, CRI-O ends the stream at once.
+		if status.Code(err) == codes.Unimplemented || errors.Is(err, io.EOF) && time.Since(began) < time.Second {
 			return err
 		}
 		if time.Since(began) > maxReconnectDelay {

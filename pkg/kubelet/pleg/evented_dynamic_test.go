@@ -18,6 +18,7 @@ package pleg
 
 import (
 	"context"
+	"io"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -35,14 +36,14 @@ import (
 // restartingRuntime fails a number of calls. It then reports an exit in two pods.
 type restartingRuntime struct {
 	internalapi.RuntimeService
-	code            codes.Code
+	err             error
 	failures, calls int
 	relisted        []types.UID
 }
 
 func (r *restartingRuntime) GetContainerEvents(ctx context.Context, events chan *runtimeapi.ContainerEventResponse, _ func(runtimeapi.RuntimeService_GetContainerEventsClient)) error {
 	if r.calls++; r.calls <= r.failures {
-		return status.Error(r.code, "failure")
+		return r.err
 	}
 	for _, uid := range []string{"other", "selected"} {
 		events <- &runtimeapi.ContainerEventResponse{
@@ -64,14 +65,20 @@ func TestSelectiveEventedPLEG(t *testing.T) {
 		wantCalls    int
 		wantRelisted []types.UID
 	}{
-		"no failure":         {restartingRuntime{}, 1, []types.UID{"selected"}},
-		"runtime restarts":   {restartingRuntime{code: codes.Unavailable, failures: 20}, 21, []types.UID{"selected"}},
-		"runtime stays down": {restartingRuntime{code: codes.Unavailable, failures: 1000}, 26, nil},
-		"no event stream":    {restartingRuntime{code: codes.Unimplemented, failures: 1000}, 1, nil},
+		"no failure":          {restartingRuntime{}, 1, []types.UID{"selected"}},
+		"runtime restarts":    {restartingRuntime{err: status.Error(codes.Unavailable, ""), failures: 20}, 21, []types.UID{"selected"}},
+		"runtime stays down":  {restartingRuntime{err: status.Error(codes.Unavailable, ""), failures: 1000}, 26, nil},
+		"no event stream":     {restartingRuntime{err: status.Error(codes.Unimplemented, ""), failures: 1000}, 1, nil},
+		"stream ends at once": {restartingRuntime{err: io.EOF, failures: 1000}, 1, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				NewSelectiveEventedPLEG(&tc.runtime, &tc.runtime, func(uid types.UID) bool { return uid == "selected" }).Start(t.Context())
+				pleg := NewSelectiveEventedPLEG(&tc.runtime, &tc.runtime, func(uid types.UID) bool { return uid == "selected" })
+				pleg.Start(t.Context())
+				synctest.Wait()
+				assert.Zero(t, tc.runtime.calls, "calls before Subscribe")
+				pleg.Subscribe()
+				pleg.Subscribe()
 				time.Sleep(10 * time.Minute)
 				synctest.Wait()
 				assert.Equal(t, tc.wantCalls, tc.runtime.calls)
