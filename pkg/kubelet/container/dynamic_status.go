@@ -76,7 +76,7 @@ type ContainerOperation struct {
 	// the previous attempt, if there is one.
 	ContainerID ContainerID
 
-	// Container is the spec of the container to start.
+	// Container is the spec of the container to start or stop. It is nil for a removed container.
 	Container *v1.Container
 	// Generation identifies an allocated container among those with the same name.
 	Generation int64

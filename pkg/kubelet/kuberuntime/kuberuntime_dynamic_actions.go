@@ -96,12 +96,17 @@ func scheduleOperations(pod *v1.Pod, podStatus *kubecontainer.PodStatus, restart
 	inProgress := podStatus.Operations.InProgress()
 	switch {
 	case changes.KillPod:
-		// Which containers must start depends on how they exit, so leave the starts to the next sync.
+		// Which regular containers must start depends on how they exit, so leave them to the next sync.
+		// The first init container must start now, because the sync deletes its restart count.
 		*changes = podActions{
-			KillPod:       true,
-			CreateSandbox: changes.CreateSandbox && len(inProgress) == 0,
-			SandboxID:     changes.SandboxID,
-			Attempt:       changes.Attempt,
+			KillPod:               true,
+			CreateSandbox:         changes.CreateSandbox,
+			InitContainersToStart: changes.InitContainersToStart,
+			SandboxID:             changes.SandboxID,
+			Attempt:               changes.Attempt,
+		}
+		if len(inProgress) > 0 {
+			changes.CreateSandbox, changes.InitContainersToStart = false, nil
 		}
 		return nil
 	case restartAllContainers:
@@ -126,13 +131,13 @@ func scheduleOperations(pod *v1.Pod, podStatus *kubecontainer.PodStatus, restart
 
 // markRestarts marks the containers that are killed in order to be started again.
 func markRestarts(pod *v1.Pod, changes *podActions) {
-	for _, i := range changes.ContainersToStart {
-		for id, info := range changes.ContainersToKill {
-			if info.name == pod.Spec.Containers[i].Name && info.reason != reasonRemoved {
-				info.restart = true
-				changes.ContainersToKill[id] = info
-			}
+	for id, info := range changes.ContainersToKill {
+		starts := func(containers []v1.Container, indexes []int) bool {
+			return slices.ContainsFunc(indexes, func(i int) bool { return containers[i].Name == info.name })
 		}
+		info.restart = info.reason != reasonRemoved &&
+			(starts(pod.Spec.Containers, changes.ContainersToStart) || starts(pod.Spec.InitContainers, changes.InitContainersToStart))
+		changes.ContainersToKill[id] = info
 	}
 }
 
@@ -249,10 +254,14 @@ func (s *scheduler) isDue(next *kubecontainer.ContainerOperation) bool {
 		return true
 	}
 	failure := *last.Value.Result
-	if failure.Error == nil {
-		if next.Action == kubecontainer.StartContainer {
+	if next.Action == kubecontainer.StartContainer {
+		// If the start has left an exited container, only the restart backoff applies, as in other pods.
+		status := s.podStatus.FindContainerStatusByName(next.Name)
+		if failure.Error == nil || status != nil && status.ID != last.Value.ContainerID && status.State == kubecontainer.ContainerStateExited {
 			return true
 		}
+	}
+	if failure.Error == nil {
 		failure.Fail(fmt.Errorf("%sError", next.Action), "the container runtime reported success, but the container is unchanged")
 	}
 	retryAt, ok := kubecontainer.MinBackoffExpiration(failure.Error)

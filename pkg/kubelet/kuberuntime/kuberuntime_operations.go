@@ -72,6 +72,7 @@ var _ kubecontainer.DynamicRuntime = &kubeGenericRuntimeManager{}
 func (m *kubeGenericRuntimeManager) PreparePodSync(ctx context.Context, pod *v1.Pod, podStatus *kubecontainer.PodStatus, reported *v1.PodStatus) {
 	logger := klog.FromContext(ctx)
 	cancelStaleStarts(pod, podStatus)
+	m.shortenStopsOfRemovedContainers(logger, pod, podStatus)
 	podStatus.PendingRestarts = m.pendingRestarts(logger, pod, podStatus, reported)
 	m.updateHeldResources(logger, pod, podStatus)
 	m.updateActuatedVolumes(logger, pod)
@@ -144,9 +145,9 @@ func (m *kubeGenericRuntimeManager) CancelStarts(ctx context.Context, podStatus 
 func (m *kubeGenericRuntimeManager) prepareSandboxStop(ctx context.Context, pod *v1.Pod, podStatus *kubecontainer.PodStatus) kubecontainer.Pod {
 	runningPod := m.CancelStarts(ctx, podStatus)
 	for _, running := range runningPod.Containers {
-		c := podcontainers.Find(pod.Spec.Containers, running.Name)
+		c := kubecontainer.GetContainerSpec(pod, running.Name)
 		if c != nil && ptr.Deref(c.RestartPolicy, v1.ContainerRestartPolicy(pod.Spec.RestartPolicy)) != v1.ContainerRestartPolicyNever {
-			m.checkpointRestart(klog.FromContext(ctx), pod, running.Name, running.ID)
+			m.checkpointRestart(klog.FromContext(ctx), pod, podStatus, running.Name, running.ID)
 		}
 	}
 	return runningPod
@@ -208,12 +209,12 @@ func newStartOperation(pod *v1.Pod, podStatus *kubecontainer.PodStatus, spec *st
 func (m *kubeGenericRuntimeManager) runStop(ctx context.Context, pod *v1.Pod, podStatus *kubecontainer.PodStatus, id kubecontainer.ContainerID, info containerToKillInfo, syncResult *kubecontainer.PodSyncResult) error {
 	stop := newStopOperation(info.name, id)
 	if info.reason != reasonRemoved {
-		stop.Generation = podStatus.AddedContainers[info.name]
+		stop.Container, stop.Generation = info.container, podStatus.AddedContainers[info.name]
 	}
 	return runOperation(ctx, podStatus, stop, syncResult, func(ctx context.Context, _ *kubecontainer.Operation) error {
 		logger := klog.FromContext(ctx)
 		if info.restart {
-			m.checkpointRestart(logger, pod, info.name, id)
+			m.checkpointRestart(logger, pod, podStatus, info.name, id)
 		}
 		err := m.killContainer(ctx, pod, id, info.name, info.message, info.reason, nil, nil)
 		if err != nil {

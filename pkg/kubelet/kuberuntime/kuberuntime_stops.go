@@ -24,6 +24,7 @@ import (
 	"math"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -37,6 +38,7 @@ import (
 	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
 	"k8s.io/kubernetes/pkg/kubelet/kubeletconfig"
+	"k8s.io/utils/ptr"
 )
 
 // signalDelay is how long a call usually needs to reach a container.
@@ -56,6 +58,21 @@ type stopCheckpoint struct {
 	PreStopDone bool `json:"preStopDone,omitempty"`
 	// Restart is true if the container must start again, regardless of its restart policy.
 	Restart bool `json:"restart,omitempty"`
+	// PreviousExit is when the attempt before this runtime container exited, or zero if there is none.
+	// It is set from the decision to restart until the first start. See backoffStart.
+	PreviousExit *time.Time `json:"previousExit,omitempty"`
+}
+
+// limitDeadline ends the grace period in the given number of seconds and returns true, unless the
+// grace period already ends earlier.
+func (c *stopCheckpoint) limitDeadline(seconds int64) bool {
+	// A longer grace period would overflow.
+	deadline := time.Now().Add(time.Duration(min(seconds, math.MaxInt32)) * time.Second)
+	if !c.Deadline.IsZero() && !deadline.Before(c.Deadline) {
+		return false
+	}
+	c.Deadline = deadline
+	return true
 }
 
 func (m *kubeGenericRuntimeManager) stopCheckpointPath(pod *v1.Pod, name string) string {
@@ -134,8 +151,53 @@ func (m *kubeGenericRuntimeManager) stopProgress(logger klog.Logger, pod *v1.Pod
 }
 
 // checkpointRestart checkpoints that the container is being stopped in order to restart.
-func (m *kubeGenericRuntimeManager) checkpointRestart(logger klog.Logger, pod *v1.Pod, name string, id kubecontainer.ContainerID) {
-	m.updateStopCheckpoint(logger, pod, name, id, func(c *stopCheckpoint) { c.Restart = true })
+func (m *kubeGenericRuntimeManager) checkpointRestart(logger klog.Logger, pod *v1.Pod, podStatus *kubecontainer.PodStatus, name string, id kubecontainer.ContainerID) {
+	var previousExit time.Time
+	for _, s := range slices.Backward(podStatus.ContainerStatuses) {
+		if s.Name == name && s.State == kubecontainer.ContainerStateExited {
+			previousExit = s.FinishedAt
+		}
+	}
+	m.updateStopCheckpoint(logger, pod, name, id, func(c *stopCheckpoint) { c.Restart, c.PreviousExit = true, &previousExit })
+}
+
+// backoffStart returns the time from which the container's restart backoff counts, or false if no
+// backoff applies. exited is the container's last attempt that has exited.
+//
+// Other pods stop and start a container in one sync, so their first start after a stop counts from
+// the attempt before the stopped one. A dynamic pod must not restart the container any later.
+func (m *kubeGenericRuntimeManager) backoffStart(logger klog.Logger, pod *v1.Pod, podStatus *kubecontainer.PodStatus, exited *kubecontainer.Status) (time.Time, bool) {
+	var previousExit *time.Time
+	if podStatus.Dynamic {
+		m.updateStopCheckpoint(logger, pod, exited.Name, exited.ID, func(c *stopCheckpoint) { previousExit, c.PreviousExit = c.PreviousExit, nil })
+	}
+	if previousExit == nil {
+		return exited.FinishedAt, true
+	}
+	return *previousExit, !previousExit.IsZero()
+}
+
+// shortenStopsOfRemovedContainers applies the pod's grace period to the stops that began before
+// their container was removed, and that may have the longer grace period of a probe. Such a stop is
+// canceled when the pod's grace period ends. The next sync then stops the container again.
+func (m *kubeGenericRuntimeManager) shortenStopsOfRemovedContainers(logger klog.Logger, pod *v1.Pod, podStatus *kubecontainer.PodStatus) {
+	for _, s := range podStatus.TerminatingStatuses() {
+		op := podStatus.Operations.Get(s.Name)
+		if !op.InProgress() || op.Value.Action != kubecontainer.KillContainer || !hasProbeGracePeriod(op.Value.Container) {
+			continue
+		}
+		m.updateStopCheckpoint(logger, pod, s.Name, s.ID, func(c *stopCheckpoint) {
+			if c.limitDeadline(ptr.Deref(pod.Spec.TerminationGracePeriodSeconds, 0)) {
+				time.AfterFunc(time.Until(c.Deadline), func() { op.Cancel(errContainerRemoved) })
+			}
+		})
+	}
+}
+
+func hasProbeGracePeriod(c *v1.Container) bool {
+	return c != nil && slices.ContainsFunc([]*v1.Probe{c.LivenessProbe, c.StartupProbe}, func(probe *v1.Probe) bool {
+		return probe != nil && probe.TerminationGracePeriodSeconds != nil
+	})
 }
 
 // pendingRestarts returns the regular containers whose last attempt was stopped for a restart.
@@ -177,11 +239,7 @@ func (m *kubeGenericRuntimeManager) withinGracePeriod(logger klog.Logger, pod *v
 	var previous time.Time
 	m.updateStopCheckpoint(logger, pod, name, id, func(c *stopCheckpoint) {
 		previous = c.Deadline
-		// A longer grace period would overflow.
-		deadline := began.Add(time.Duration(min(gracePeriod, math.MaxInt32)) * time.Second)
-		if c.Deadline.IsZero() || deadline.Before(c.Deadline) {
-			c.Deadline = deadline
-		}
+		c.limitDeadline(gracePeriod)
 	})
 	err := call()
 	if grpcstatus.Code(err) == codes.Unavailable && time.Since(began) < signalDelay {
