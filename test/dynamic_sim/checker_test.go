@@ -34,8 +34,8 @@ import (
 )
 
 // checker records what crosses the API and the CRI, and reports violations. This file maintains the
-// history. The rules are in safety_test.go, progress_test.go, volumes_test.go and
-// differential_test.go.
+// history. The rules are in safety_test.go, progress_test.go, volumes_test.go, differential_test.go
+// and neighbors_test.go.
 type checker struct {
 	w    *world
 	pods map[string]*podHistory
@@ -54,6 +54,12 @@ type checker struct {
 	obligations map[obligationKey]*obligation
 	// effects are the mutating calls since the last step of a differential trace.
 	effects []effect
+	// observed has the observations since the last compared step of a neighbor trace. causeAt is when
+	// that step took effect.
+	observed map[string][]observation
+	causeAt  time.Time
+	// subscriptions counts the kubelet's calls to GetContainerEvents.
+	subscriptions int
 }
 
 type podHistory struct {
@@ -73,6 +79,11 @@ type podHistory struct {
 	deletedAt     time.Time
 	sandboxLostAt time.Time
 	lastCallAt    time.Time
+	// changedAt is the time of the last write to the pod, exit or mutating call.
+	changedAt time.Time
+	idleSyncs []time.Time
+	// restartAllUntil is the end of the period in which a RestartAllContainers rule may take effect.
+	restartAllUntil time.Time
 	// sandboxes counts the attempts to create a sandbox.
 	sandboxes int
 	// deferred has the specIDs in each generation that was reported as Deferred.
@@ -138,6 +149,9 @@ type attempt struct {
 	// terminalStatusSeen is true once the API server has shown the container as terminated.
 	terminalStatusSeen bool
 	deletedExternally  bool
+	// reset is true if the attempt was deleted in a way that makes the container start again: by
+	// RestartAllContainers, or by CRI-O after a failed start.
+	reset bool
 	// deletedInEviction is true if the kubelet deleted the container during memory pressure.
 	deletedInEviction bool
 	// beforeResize holds the previous limits until a resize call has reported success.
@@ -243,14 +257,24 @@ func (p *podHistory) needsStart(s *specHistory) bool {
 		return false
 	}
 	if s.kind == podutil.EphemeralContainers {
-		return last == nil
+		return last == nil || last.reset
 	}
-	return last == nil || !last.hasExited() || p.restarts(s, last.exitCode)
+	return last == nil || last.reset || !last.hasExited() || p.restarts(s, last.exitCode)
 }
 
 func (p *podHistory) restarts(s *specHistory, exitCode int32) bool {
 	policy := p.restartPolicy(s)
-	return policy == v1.RestartPolicyAlways || policy == v1.RestartPolicyOnFailure && exitCode != 0
+	return policy == v1.RestartPolicyAlways || policy == v1.RestartPolicyOnFailure && exitCode != 0 || s.restartsAll(exitCode)
+}
+
+func (s *specHistory) restartsAll(exitCode int32) bool {
+	return len(s.RestartPolicyRules) > 0 && exitCode == exitCodeRestartAll
+}
+
+// mayRestartAll returns true if the kubelet may kill and delete all containers of the pod. If the
+// container with the rule is removed right after its exit, the rule may or may not fire.
+func (p *podHistory) mayRestartAll() bool {
+	return time.Now().Before(p.restartAllUntil)
 }
 
 // isComplete returns true if no allocated regular container is running or needs to.
@@ -343,7 +367,7 @@ func (k *checker) podChanged(name string, pod *v1.Pod) {
 		return
 	}
 	old := p.pod
-	p.pod = pod
+	p.pod, p.changedAt = pod, time.Now()
 	// An evicted pod succeeds if its containers exit with 0.
 	p.evicted = p.evicted || pod.Status.Reason == "Evicted" || podutil.IsPodTerminal(pod) && k.mayBeEvicted(p)
 	defer k.checkRemovedAreCharged(p)
@@ -420,12 +444,17 @@ func (k *checker) callBegan(c *call) {
 	if p == nil {
 		return
 	}
+	p.changedAt = time.Now()
+	k.observeNeighbor(c)
 	k.checkConcurrency(c)
 	if c.method == "RunPodSandbox" {
 		p.sandboxes++
 	}
 	if a := k.attempts[c.container]; a != nil && c.method == "RemoveContainer" {
 		a.deletedInEviction = k.mayBeEvicted(p)
+		if p.mayRestartAll() {
+			k.containerReset(c.container)
+		}
 	}
 	if a := k.attempts[c.container]; a != nil && (c.method == preStop || c.method == "StopContainer") {
 		if !a.isRunning() {
@@ -525,6 +554,12 @@ func (k *checker) containerStarted(c *container) {
 	}
 }
 
+func (k *checker) containerReset(c *container) {
+	if a := k.attempts[c]; a != nil {
+		a.reset = true
+	}
+}
+
 func (k *checker) containerResized(c *container, old limits) {
 	if a := k.attempts[c]; a != nil && c.isRunning() {
 		k.checkWithinAllocation(k.pods[c.pod()], a, old, time.Now())
@@ -551,7 +586,10 @@ func (k *checker) containerExited(c *container) {
 	if p == nil {
 		return
 	}
-	p.mayBeTerminal = p.mayBeTerminal || p.isComplete()
+	p.mayBeTerminal, p.changedAt = p.mayBeTerminal || p.isComplete(), time.Now()
+	if a := k.attempts[c]; a != nil && !a.spec.removed && a.spec.restartsAll(c.exitCode) {
+		p.restartAllUntil = time.Now().Add(recoveryBound)
+	}
 	if a := k.attempts[c]; a != nil && a.stopBeganAt.IsZero() && (!a.sandbox.isReady() || a.failedLiveness) && k.mayWaitForStopSlot(p) {
 		// The stop may be waiting for a slot. If the kubelet crashes, the runtime never sees that stop.
 		a.stoppedAfterExit = true
@@ -561,7 +599,7 @@ func (k *checker) containerExited(c *container) {
 func (k *checker) probeFailed(c *container, probe string) {
 	if a := k.attempts[c]; a != nil && probe == liveness && !a.failedLiveness {
 		k.w.log(c.pod(), "cri", "%s probe of %s failed", probe, c.id)
-		a.failedLiveness = true
+		a.failedLiveness, k.causeAt = true, time.Now()
 		p := k.pods[c.pod()]
 		p.mayBeTerminal = p.mayBeTerminal || p.isComplete()
 	}
@@ -592,7 +630,7 @@ func (k *checker) kubeletCrashed() {
 
 func (k *checker) kubeletStarted() {
 	k.w.log("", "kubelet", "started")
-	k.kubeletStartedAt = time.Now()
+	k.kubeletStartedAt, k.subscriptions = time.Now(), 0
 }
 
 func latest(times ...time.Time) time.Time {

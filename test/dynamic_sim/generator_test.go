@@ -31,7 +31,9 @@ import (
 const (
 	stepsPerTrace             = 100
 	stepsPerDifferentialTrace = 6
-	// Seeds that are multiples of differentialEvery have a differential trace.
+	// stepsPerNeighborTrace counts the steps after the creation that are compared.
+	stepsPerNeighborTrace = 5
+	// One in differentialEvery seeds has a differential trace, and one has a neighbor trace.
 	differentialEvery = 5
 )
 
@@ -95,7 +97,11 @@ var operations = []operation{
 // generate returns the trace of a seed.
 func generate(seed uint64) trace {
 	g := &generator{Rand: rand.New(rand.NewPCG(seed, 0)), features: map[string]bool{}}
-	g.trace = trace{Seed: seed, Differential: seed%differentialEvery == 0}
+	g.trace = trace{Seed: seed, Differential: seed%differentialEvery == 0, Neighbors: seed%differentialEvery == 1, CRIO: seed%4 == 3}
+	if g.trace.Neighbors {
+		g.neighborTrace()
+		return g.trace
+	}
 	pods, steps := 1+g.IntN(3), stepsPerTrace
 	if g.trace.Differential {
 		pods, steps = 1, stepsPerDifferentialTrace
@@ -130,6 +136,11 @@ func generate(seed uint64) trace {
 		g.append(s)
 		if !g.trace.Differential && len(s.Containers) > 0 && s.Op != "debug" && g.sometimes("shortLived", 2) {
 			g.removeWhileStarting(p, s.Containers)
+		} else if len(s.Containers) > 0 && s.Containers[0].RestartAll && g.IntN(2) == 0 {
+			// The removal races with the rule.
+			g.now += g.between(time.Second, 5*time.Second)
+			g.append(step{Op: "exit", Pod: p.name, Names: []string{s.Containers[0].Name}, ExitCode: exitCodeRestartAll})
+			g.removeWhileStarting(p, s.Containers)
 		}
 		g.now += g.pause()
 	}
@@ -141,6 +152,64 @@ func generate(seed uint64) trace {
 		}
 	}
 	return g.trace
+}
+
+// neighborTrace appends the steps of a trace for G7. It avoids the exceptions of that guarantee:
+// added containers have no resources and no RestartAllContainers rule, and are too few for G6.
+func (g *generator) neighborTrace() {
+	p := &generatedPod{name: g.name("p")}
+	create := step{Op: "create", Pod: p.name, Grace: oneOf[int64](g, 3, 30)}
+	// These durations and the longest backoff must fit into neighborPeriod.
+	brief := func(feature string) time.Duration {
+		if g.sometimes(feature, 2) {
+			return g.between(time.Millisecond, 2*time.Second)
+		}
+		return 0
+	}
+	var originals []string
+	for i := range 1 + g.IntN(3) {
+		c := containerSpec{Name: g.name("c"), CPU: 125, Memory: 100, Probes: []string{liveness, readiness}}
+		c.PostStart, c.PreStop, c.StopAfter, c.RestartOnResize = brief(postStart), brief(preStop), brief("slowStops"), g.sometimes("restartOnResize", 2)
+		if i > 0 && g.sometimes("sidecars", 2) {
+			c.Restart = v1.ContainerRestartPolicyAlways
+			create.Init = append(create.Init, c)
+		} else {
+			create.Containers = append(create.Containers, c)
+		}
+		originals = append(originals, c.Name)
+	}
+	g.append(create)
+	for range stepsPerNeighborTrace {
+		for range 1 + g.IntN(2) {
+			s := step{Op: "add", Pod: p.name, For: g.between(time.Millisecond, 3*time.Second)}
+			if len(p.containers) > 0 && g.IntN(2) == 0 {
+				s.Op, s.Names, p.containers = "remove", p.containers, nil
+			} else {
+				c := g.container(p)
+				if g.uses("killSandbox") {
+					// The kubelet stops all containers before it replaces their sandbox.
+					c.PreStop, c.StopAfter = 0, 0
+				}
+				s.Containers, p.containers = []containerSpec{c}, append(p.containers, c.Name)
+			}
+			g.append(s)
+		}
+		s := step{Op: oneOf(g, "failProbe", "failProbe", "failProbe", "exit", "exit", "setImage", "resize", "stopSandbox"), Pod: p.name}
+		switch name := oneOf(g, originals[0], oneOf(g, originals...)); s.Op {
+		case "failProbe":
+			s.Names, s.Call = []string{name}, liveness
+		case "exit":
+			s.Names = []string{name}
+		case "setImage":
+			s.Updates = []containerSpec{{Name: name, Image: g.name("v")}}
+		case "resize":
+			s.Updates = []containerSpec{{Name: name, Memory: g.memory()}}
+		}
+		if g.sometimes("killSandbox", 4) {
+			s = step{Op: "killSandbox", Pod: p.name}
+		}
+		g.append(s)
+	}
 }
 
 func (g *generator) append(s step) {
@@ -258,6 +327,15 @@ func (g *generator) container(p *generatedPod) containerSpec {
 		if g.sometimes("exitAfter", 3) {
 			c.ExitAfter, c.ExitCode = g.duration(), oneOf[int32](g, 0, 0, 1)
 		}
+		c.Periods = map[string]time.Duration{}
+		for _, probe := range c.Probes {
+			if g.sometimes("probePeriods", 2) {
+				c.Periods[probe] = oneOf(g, time.Second, time.Minute, 365*24*time.Hour)
+			}
+		}
+		if g.sometimes("probeGrace", 2) {
+			c.ProbeGrace = oneOf[int64](g, 1, 90, 3600)
+		}
 	}
 	return c
 }
@@ -265,7 +343,7 @@ func (g *generator) container(p *generatedPod) containerSpec {
 // create appends the steps that create a pod.
 func (g *generator) create() *generatedPod {
 	p := &generatedPod{name: g.name("p"), hasResources: g.IntN(4) > 0}
-	s := step{Op: "create", Pod: p.name, Grace: oneOf[int64](g, 3, 15, 30, 60)}
+	s := step{Op: "create", Pod: p.name, Grace: oneOf[int64](g, 1, 3, 15, 30, 60)}
 	if g.uses("podRestartPolicy") {
 		s.Restart = oneOf(g, v1.RestartPolicyAlways, v1.RestartPolicyOnFailure, v1.RestartPolicyNever, v1.RestartPolicyNever)
 		p.restart = s.Restart
@@ -273,8 +351,10 @@ func (g *generator) create() *generatedPod {
 	if p.hasResources && g.sometimes("podResources", 2) {
 		s.CPU, s.Memory = 1250, 2000
 	}
-	if g.sometimes("initContainers", 3) {
-		s.Init = append(s.Init, containerSpec{Name: g.name("init"), ExitAfter: g.between(time.Millisecond, time.Second)})
+	var initTime time.Duration
+	if g.sometimes("initContainers", 3) || g.sometimes("restartAll", 2) {
+		initTime = oneOf(g, g.between(time.Millisecond, time.Second), 2*promptBound)
+		s.Init = append(s.Init, containerSpec{Name: g.name("init"), ExitAfter: initTime})
 	}
 	// A pod has only one first update, so make sure that it often coincides with a restart.
 	restart := ""
@@ -297,7 +377,8 @@ func (g *generator) create() *generatedPod {
 	}
 	if g.sometimes("sidecars", 3) {
 		c := original()
-		c.Restart = v1.ContainerRestartPolicyAlways
+		// The pod's initialization would wait for a slow probe.
+		c.Restart, c.Periods = v1.ContainerRestartPolicyAlways, nil
 		s.Init, p.sidecars = append(s.Init, c), []string{c.Name}
 	}
 	for range 1 + g.IntN(3) {
@@ -309,7 +390,7 @@ func (g *generator) create() *generatedPod {
 	}
 	g.pods = append(g.pods, p)
 	g.append(s)
-	g.now += g.between(3*time.Second, 7*time.Second)
+	g.now += initTime + g.between(3*time.Second, 7*time.Second)
 	if restart != "" {
 		g.append(g.step(restart, p))
 		g.now += g.between(0, 2*probePeriod)
@@ -351,6 +432,10 @@ func (g *generator) add(p *generatedPod) []containerSpec {
 	if g.sometimes("dynamicVolumes", 2) {
 		template.Volume = g.volume(p)
 	}
+	if g.sometimes("failingStarts", 10) {
+		template.ExitCode = oneOf[int32](g, exitCodeCannotStart, exitCodeMissingCommand)
+	}
+	template.RestartAll = g.sometimes("restartAll", 10)
 	count := oneOf(g, 1, 1, 1, 1, 2, 3)
 	if g.sometimes("bursts", 20) {
 		count, template.CPU, template.Memory, template.RestartOnResize = oneOf(g, 6, 20), 0, 0, false

@@ -27,9 +27,6 @@ import (
 	"path/filepath"
 	"reflect"
 	"strings"
-	"time"
-
-	"go.opentelemetry.io/otel/trace/noop"
 
 	v1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -57,12 +54,8 @@ import (
 	"k8s.io/mount-utils"
 )
 
-const (
-	// nodeName is an IP address, so that the kubelet does not look it up in DNS.
-	nodeName = "192.0.2.1"
-	// maxRestartBackoff is the kubelet's limit for CrashLoopBackOff.
-	maxRestartBackoff = 10 * time.Second
-)
+// nodeName is an IP address, so that the kubelet does not look it up in DNS.
+const nodeName = "192.0.2.1"
 
 // kubeletProcess is a kubelet from its start to its crash.
 type kubeletProcess struct {
@@ -81,7 +74,7 @@ func newKubeletConfig(t trace) *kubeletconfig.KubeletConfiguration {
 
 	// G2 does not apply to serialized or rate-limited pulls.
 	c.SerializeImagePulls, c.MaxParallelImagePulls, c.RegistryPullQPS = false, nil, 0
-	c.CrashLoopBackOff.MaxContainerRestartPeriod = &metav1.Duration{Duration: maxRestartBackoff}
+	c.CrashLoopBackOff.MaxContainerRestartPeriod = &metav1.Duration{Duration: t.maxRestartBackoff()}
 	c.ConfigMapAndSecretChangeDetectionStrategy = kubeletconfig.GetChangeDetectionStrategy
 	c.EvictionHard, c.EnforceNodeAllocatable, c.EvictionPressureTransitionPeriod.Duration = nil, nil, 0
 	if t.has("memoryPressure") {
@@ -121,7 +114,7 @@ func (w *world) startKubelet() {
 		PodConfig:                 config.NewPodConfig(recorder, startupTracker),
 		Recorder:                  recorder,
 		Subpather:                 &subpath.FakeSubpath{},
-		TracerProvider:            noop.NewTracerProvider(),
+		TracerProvider:            syncTracing{w: w, connection: ctx},
 		VolumePlugins:             append(configmap.ProbeVolumePlugins(), emptydir.ProbeVolumePlugins()...),
 		RemoteRuntimeService:      runtime,
 		RemoteImageService:        runtime,

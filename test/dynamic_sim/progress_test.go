@@ -47,6 +47,8 @@ const (
 	// allocationRetryPeriod is the longest time until the kubelet retries a deferred update.
 	allocationRetryPeriod = 3 * time.Minute
 	maxImageBackoff       = 5 * time.Minute
+
+	runningButDeleted = "G5/RunningButDeleted"
 )
 
 type obligationKey struct {
@@ -96,6 +98,10 @@ func (k *checker) track(p *podHistory, rule, subject string, bound time.Duration
 	if k.callIn(p, func(c *call) bool { return c.method == "UpdateContainerResources" }) != nil {
 		// A sync resizes its containers one at a time, as in Kubernetes 1.37.
 		o.since = o.since.Add(checkPeriod)
+	}
+	if p.mayRestartAll() && rule != runningButDeleted {
+		// As in Kubernetes 1.37, one sync kills one container after the other.
+		o.since = time.Now()
 	}
 	if time.Since(latest(o.since, k.kubeletStartedAt)) > bound && !k.isRecovering() {
 		return o
@@ -246,6 +252,10 @@ func (k *checker) checkProgress(p *podHistory) {
 	for _, s := range specs {
 		if s.removed {
 			k.expectRemoval(p, s)
+		} else if last := s.last(); last != nil && last.reset && !k.mayBeTerminating(p) && k.callIn(p, func(*call) bool { return true }) == nil {
+			if status := p.status(last); status != nil && status.State.Running != nil {
+				k.expect(p, runningButDeleted, "a status that does not show the deleted container "+last.id+" as running", promptBound)
+			}
 		}
 	}
 	k.expectRetentionLimit(p)
@@ -418,7 +428,7 @@ func (k *checker) expectContainer(p *podHistory, s *specHistory) {
 
 	current, desired := a.assumedLimits(), p.expectedLimits(a)
 	resizeMayWait := func() bool { return k.usesTooMuchMemory(p) || k.mayWaitForResources(p, s, current) }
-	unhealthy := s.LivenessProbe != nil && a.failingProbes.Has(liveness)
+	unhealthy := a.failedLiveness || s.LivenessProbe != nil && a.failingProbes.Has(liveness) && !isSlow(s.LivenessProbe) && !isSlow(s.StartupProbe)
 	switch {
 	case a.isStale(s.Container) || unhealthy:
 		if !k.mayWaitForOrder(p, s) && !k.mayWaitForStopSlot(p) && (s.Image != a.image() || unhealthy || !resizeMayWait()) {
@@ -448,7 +458,7 @@ func (k *checker) expectContainer(p *podHistory, s *specHistory) {
 		expect(p, "G2/StatusLate", "the image in the status of "+a.id, 0)
 	case s.kind != podutil.EphemeralContainers && current == desired && current == limitsOf(a.resources) && !reportsResources(status, s):
 		expect(p, "G2/StatusLate", "the resources in the status of "+a.id, 0)
-	case status.Ready != ready && s.kind != podutil.EphemeralContainers:
+	case status.Ready != ready && s.kind != podutil.EphemeralContainers && !isSlow(s.ReadinessProbe) && !isSlow(s.StartupProbe):
 		expect(p, "G2/StatusLate", fmt.Sprintf("ready=%t in the status of %s", ready, a.id), 2*probePeriod)
 	}
 }
@@ -506,11 +516,12 @@ func (k *checker) mayDelayStart(p *podHistory, s *specHistory) bool {
 			return true
 		}
 	}
-	if last := s.last(); last != nil && (len(s.attempts) > 1 || last.postStartFailed || last.startedAt.IsZero()) &&
-		time.Since(last.finishedAt) < maxRestartBackoff+syncBackoff {
+	// The rules of G7 compare the length of a backoff with that in a plain pod.
+	backoff := k.w.trace.maxRestartBackoff() + syncBackoff
+	if last := s.last(); last != nil && (len(s.attempts) > 1 || last.reset) && time.Since(last.finishedAt) < backoff {
 		return true
 	}
-	if s.last() != nil && time.Since(s.createFailedAt) < maxRestartBackoff+syncBackoff {
+	if time.Since(s.createFailedAt) < backoff {
 		return true
 	}
 	return len(s.VolumeMounts) > 0 && strings.HasPrefix(s.VolumeMounts[0].Name, missingVolume) ||

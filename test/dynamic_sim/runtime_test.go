@@ -22,6 +22,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	goruntime "runtime"
@@ -200,6 +201,14 @@ func notFound(id string) error {
 // GetContainerEvents reports exits until the runtime or the kubelet crashes. With an odd seed, the
 // runtime has no event stream, so that the kubelet depends on the periodic relist.
 func (r *runtimeClient) GetContainerEvents(ctx context.Context, events chan *runtimeapi.ContainerEventResponse, _ func(runtimeapi.RuntimeService_GetContainerEventsClient)) error {
+	r.w.mu.Lock()
+	if r.connection.Err() == nil {
+		r.w.checker.checkSubscription()
+	}
+	r.w.mu.Unlock()
+	if r.w.trace.CRIO {
+		return io.EOF
+	}
 	if r.w.trace.Seed%2 == 1 {
 		return status.Error(codes.Unimplemented, "no event stream")
 	}
@@ -375,6 +384,9 @@ func (r *runtimeClient) CreateContainer(ctx context.Context, sandboxID string, c
 		}); other != nil {
 			return fmt.Errorf("failed to reserve container name: name is reserved for %q", other.id)
 		}
+		if r.w.trace.CRIO && script.exitCode == exitCodeMissingCommand {
+			return errors.New("executable file not found in $PATH")
+		}
 		id = runtime.newID(pod, config.Metadata.Name)
 		c := &container{
 			id: id, sandbox: s, config: config, script: script, resources: resources, createdAt: time.Now(),
@@ -407,10 +419,17 @@ func (r *runtimeClient) StartContainer(ctx context.Context, id string) error {
 		if err == nil && !c.sandbox.isReady() {
 			err = fmt.Errorf("sandbox container %q is not running", c.sandbox.id)
 		}
+		if err == nil && (c.script.exitCode == exitCodeCannotStart || c.script.exitCode == exitCodeMissingCommand) {
+			err = errors.New("unable to start container process")
+		}
 		if err == nil {
 			err = errors.Join(os.MkdirAll(filepath.Dir(c.logPath()), 0o755), os.WriteFile(c.logPath(), nil, 0o644))
 		}
 		if err != nil {
+			if r.w.trace.CRIO {
+				r.w.checker.containerReset(c)
+				r.w.runtime.containers = slices.DeleteFunc(r.w.runtime.containers, func(other *container) bool { return other == c })
+			}
 			r.w.exit(c, exitCodeStartError)
 			return err
 		}

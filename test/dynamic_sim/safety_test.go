@@ -105,6 +105,17 @@ func (k *checker) checkCallRate(c *call) {
 	}
 }
 
+// checkSubscription checks a call to GetContainerEvents. The kubelet logs an error whenever the
+// stream ends.
+func (k *checker) checkSubscription() {
+	if !k.w.usedSubresource {
+		k.report("", "G1/SubscribedToEvents", "the kubelet subscribed to container events, but no pod is dynamic")
+	}
+	if k.subscriptions++; k.subscriptions > 1 && k.w.trace.CRIO {
+		k.report("", "Runtime/SubscribedAgain", "the kubelet subscribed to container events again, although the runtime sends none")
+	}
+}
+
 func (k *checker) checkStart(p *podHistory, a *attempt) {
 	if other := find(k.w.runtime.containers, func(c *container) bool {
 		return c != a.container && c.isRunning() && c.pod() == p.name && c.name() == a.name()
@@ -134,7 +145,7 @@ func (k *checker) checkStart(p *podHistory, a *attempt) {
 		policy == v1.RestartPolicyOnFailure && previous.exitCode == 0 && previous.stopBeganAt.IsZero() && !previous.stoppedAfterExit
 	// The kubelet may allocate an update after a force deletion, when pods/allocated no longer shows
 	// it.
-	if completed && !p.gone && !previous.deletedInEviction && !p.wasStale(previous) && a.spec.kind == podutil.Containers {
+	if completed && !p.gone && !previous.deletedInEviction && !previous.reset && !p.wasStale(previous) && a.spec.kind == podutil.Containers {
 		k.report(p.name, "Lifecycle/RanTwice", "%s started after %s, although its restart policy is %s", a.id, previous.id, policy)
 	}
 }
@@ -237,7 +248,7 @@ func (k *checker) checkRemovedAreCharged(p *podHistory) {
 
 // checkReasonToStop checks that the kubelet stops a container only for a reason.
 func (k *checker) checkReasonToStop(p *podHistory, a *attempt) {
-	if !a.spec.removed && !p.wasStale(a) && !a.failedLiveness && !a.postStartFailed && a.sandbox.isReady() && !k.mayBeTerminating(p) {
+	if !a.spec.removed && !p.wasStale(a) && !a.failedLiveness && !a.postStartFailed && a.sandbox.isReady() && !k.mayBeTerminating(p) && !p.mayRestartAll() {
 		k.report(p.name, "Lifecycle/StoppedWithoutReason", "the kubelet stops %s, which is allocated, up to date and healthy", a.id)
 	}
 }
@@ -247,7 +258,7 @@ func (k *checker) checkReasonToStop(p *podHistory, a *attempt) {
 func (k *checker) mustStopGracefully(p *podHistory, a *attempt) bool {
 	// If a call fails while the kubelet stops a whole pod, it stops the sandbox regardless.
 	stopsSandbox := k.isRecovering() && (k.mayBeTerminating(p) || !a.sandbox.isReady())
-	return p.isDynamic() && !p.gone && !k.mayBeEvicted(p) && !stopsSandbox
+	return p.isDynamic() && !p.gone && !k.mayBeEvicted(p) && !stopsSandbox && !p.mayRestartAll()
 }
 
 func (k *checker) checkPreStopOnce(p *podHistory, a *attempt) {
@@ -288,6 +299,9 @@ func (k *checker) checkSignal(p *podHistory, a *attempt) {
 // killDeadline returns the earliest end of the attempt's grace period.
 func (p *podHistory) killDeadline(a *attempt) time.Time {
 	deadline := a.stopBeganAt.Add(p.gracePeriod())
+	if probe := a.spec.LivenessProbe; a.failedLiveness && probe.TerminationGracePeriodSeconds != nil {
+		deadline = a.stopBeganAt.Add(min(p.gracePeriod(), time.Duration(*probe.TerminationGracePeriodSeconds)*time.Second))
+	}
 	if deletion := p.pod.DeletionTimestamp; deletion != nil && deletion.Time.Before(deadline) {
 		return deletion.Time
 	}
@@ -358,7 +372,7 @@ func (k *checker) checkStatus(p *podHistory, old *v1.Pod) {
 		k.checkSucceeded(p)
 	case phase == v1.PodFailed:
 		k.checkFailed(p)
-	case len(p.pod.Spec.InitContainers) > 0 && (p.sandboxes > 1 || !p.sandboxLostAt.IsZero()):
+	case len(p.pod.Spec.InitContainers) > 0 && (p.sandboxes > 1 || !p.sandboxLostAt.IsZero() || !p.restartAllUntil.IsZero()):
 		// As in Kubernetes 1.37, the pod is Pending until its init containers have run again.
 	case phase == v1.PodPending && p.isDynamic():
 		k.report(p.name, "G5/PendingAgain", "the pod went from %s back to Pending", old.Status.Phase)
@@ -414,7 +428,7 @@ func (k *checker) mustRetain(p *podHistory, a *attempt) bool {
 			others++
 		}
 	}
-	return others < maxRetained && !a.deletedExternally && p.deletedAt.IsZero() && !k.mayBeEvicted(p) && !hasContainer(p.pod, a.name())
+	return others < maxRetained && !a.deletedExternally && !a.reset && p.deletedAt.IsZero() && !k.mayBeEvicted(p) && !hasContainer(p.pod, a.name())
 }
 
 func hasContainer(pod *v1.Pod, name string) bool {

@@ -170,6 +170,7 @@ func (w *world) updatePod(name, subresource string, change func(*v1.Pod)) error 
 		return errNoChange
 	}
 	w.previous[name] = old
+	w.usedSubresource = w.usedSubresource || subresource == "dynamic"
 	return nil
 }
 

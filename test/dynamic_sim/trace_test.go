@@ -45,6 +45,13 @@ type trace struct {
 	// Differential runs the steps with the feature gate enabled and disabled, and compares the
 	// results. Each step then waits for the previous one to take effect, and At is ignored.
 	Differential bool `yaml:"differential,omitempty"`
+	// Neighbors runs the steps with and without the additions and removals, and compares the original
+	// containers. At is ignored, and For is the pause after an addition or a removal.
+	Neighbors bool `yaml:"neighbors,omitempty"`
+	// CRIO makes the runtime differ from containerd as CRI-O does. The runtime ends the event stream
+	// at once, reports a missing command from CreateContainer, and deletes a container whose start
+	// failed.
+	CRIO bool `yaml:"crio,omitempty"`
 	// GateDisabled disables both feature gates, so that the API server rejects additions and
 	// removals.
 	GateDisabled bool   `yaml:"gateDisabled,omitempty"`
@@ -102,8 +109,12 @@ type containerSpec struct {
 	Memory          int64 `yaml:"memory,omitempty"`
 	RestartOnResize bool  `yaml:"restartOnResize,omitempty"`
 
+	// RestartAll adds a RestartAllContainers rule for exitCodeRestartAll.
+	RestartAll bool `yaml:"restartAll,omitempty"`
+
 	ExitAfter time.Duration `yaml:"exitAfter,omitempty"`
-	ExitCode  int32         `yaml:"exitCode,omitempty"`
+	// ExitCode can also be exitCodeCannotStart or exitCodeMissingCommand.
+	ExitCode int32 `yaml:"exitCode,omitempty"`
 	// StopAfter is how long the container keeps running after SIGTERM.
 	StopAfter time.Duration `yaml:"stopAfter,omitempty"`
 
@@ -113,6 +124,10 @@ type containerSpec struct {
 	PreStop        time.Duration `yaml:"preStop,omitempty"`
 	// Probes lists "startup", "liveness" and "readiness" probes. They succeed until a failProbe step.
 	Probes []string `yaml:"probes,omitempty"`
+	// Periods has the periods of the probes that do not use probePeriod.
+	Periods map[string]time.Duration `yaml:"periods,omitempty"`
+	// ProbeGrace is the grace period of the liveness probe, in seconds.
+	ProbeGrace int64 `yaml:"probeGrace,omitempty"`
 }
 
 func (s step) String() string {
@@ -140,6 +155,15 @@ func (t trace) clone() trace {
 	var clone trace
 	must(yaml.Unmarshal([]byte(mustMarshal(t)), &clone))
 	return clone
+}
+
+// maxRestartBackoff returns the kubelet's limit for CrashLoopBackOff. Most traces use a low limit,
+// so that their time limits are short.
+func (t trace) maxRestartBackoff() time.Duration {
+	if t.Neighbors {
+		return 5 * time.Minute
+	}
+	return 10 * time.Second
 }
 
 func (t trace) has(op string) bool {

@@ -29,6 +29,7 @@ import (
 	"os/exec"
 	"os/signal"
 	"runtime"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -73,9 +74,13 @@ type worker struct {
 	runs     int
 }
 
-// run simulates the trace. It runs a differential trace twice and compares the results.
+// run simulates the trace. It runs a differential or neighbor trace twice and compares the results.
 func (w *worker) run(t trace, o options) result {
 	enabled := w.runOnce(t, o)
+	if t.Neighbors {
+		baseline := w.runOnce(t, options{Baseline: true})
+		enabled.Violations = slices.Concat(enabled.Violations, baseline.Violations, compareNeighbors(t, enabled.Neighbors, baseline.Neighbors))
+	}
 	if !t.Differential || t.GateDisabled || len(enabled.Effects) != len(t.Steps) {
 		return enabled
 	}

@@ -56,6 +56,14 @@ const (
 	mebibyte        = 1 << 20
 )
 
+// These exit codes have a meaning in a containerSpec.
+const (
+	exitCodeRestartAll = 42
+	// With these exit codes, the runtime fails to run the container.
+	exitCodeCannotStart    = 126
+	exitCodeMissingCommand = 127
+)
+
 // script is the parsed command of a container, hook or probe.
 type script struct {
 	// name is the hook or probe. For a container, it is the specID.
@@ -104,6 +112,13 @@ func (s containerSpec) build(generation int64) v1.Container {
 	if s.Restart != "" {
 		c.RestartPolicy = &s.Restart
 	}
+	if s.RestartAll {
+		c.RestartPolicy = new(cmp.Or(s.Restart, v1.ContainerRestartPolicyNever))
+		c.RestartPolicyRules = []v1.ContainerRestartRule{{
+			Action:    v1.ContainerRestartRuleActionRestartAllContainers,
+			ExitCodes: &v1.ContainerRestartRuleOnExitCodes{Operator: v1.ContainerRestartRuleOnExitCodesOpIn, Values: []int32{exitCodeRestartAll}},
+		}}
+	}
 	if s.RestartOnResize {
 		c.ResizePolicy = []v1.ContainerResizePolicy{{ResourceName: v1.ResourceMemory, RestartPolicy: v1.RestartContainer}}
 	}
@@ -117,11 +132,19 @@ func (s containerSpec) build(generation int64) v1.Container {
 	for _, name := range s.Probes {
 		*probes[name] = &v1.Probe{
 			ProbeHandler:     v1.ProbeHandler{Exec: &v1.ExecAction{Command: script{name: name}.command(probeScript)}},
-			PeriodSeconds:    int32(probePeriod.Seconds()),
+			PeriodSeconds:    int32(cmp.Or(s.Periods[name], probePeriod).Seconds()),
 			FailureThreshold: 1,
 		}
 	}
+	if c.LivenessProbe != nil && s.ProbeGrace > 0 {
+		c.LivenessProbe.TerminationGracePeriodSeconds = &s.ProbeGrace
+	}
 	return c
+}
+
+// isSlow returns true if the probe's period is too long for a deadline on its result.
+func isSlow(probe *v1.Probe) bool {
+	return probe != nil && time.Duration(probe.PeriodSeconds)*time.Second > probePeriod
 }
 
 func hook(name string, duration time.Duration, fails bool) *v1.LifecycleHandler {

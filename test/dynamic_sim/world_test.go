@@ -60,7 +60,9 @@ type world struct {
 	memoryPressureUntil time.Time
 	// previous holds each pod as it was before its last update.
 	previous map[string]*v1.Pod
-	checker  *checker
+	// usedSubresource is true once the API server has accepted an update of pods/dynamic.
+	usedSubresource bool
+	checker         *checker
 
 	// resultMu guards result.Timeline, to which the kubelet can log at any time.
 	resultMu sync.Mutex
@@ -75,6 +77,8 @@ type options struct {
 	KubeletVerbosity int
 	// StopAt ends the simulation as soon as this rule is violated.
 	StopAt string
+	// Baseline omits the additions and removals of a neighbor trace.
+	Baseline bool
 }
 
 // result is the outcome of a simulation.
@@ -86,6 +90,8 @@ type result struct {
 	Timeline   []event
 	// Effects has the calls and the resulting statuses of each step, if the trace is differential.
 	Effects [][]string
+	// Neighbors has the observations after each compared step of a neighbor trace, by container.
+	Neighbors []map[string][]observation
 }
 
 type violation struct {
@@ -172,6 +178,10 @@ func (w *world) run() result {
 		}
 		// The offset keeps steps from coinciding with the kubelet's timers.
 		w.advance(max(s.At-time.Since(w.began), 0) + time.Microsecond)
+		if w.trace.Neighbors {
+			w.runNeighborStep(s)
+			continue
+		}
 		w.apply(s)
 		if w.trace.Differential {
 			w.waitFor(w.checker.quietSince(time.Now()))

@@ -1,0 +1,191 @@
+//go:build linux
+
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package dynamicsim
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	oteltrace "go.opentelemetry.io/otel/trace"
+	"go.opentelemetry.io/otel/trace/noop"
+
+	v1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
+)
+
+// G7 compares two runs of a trace, with and without its additions and removals. Each other step has
+// a period of its own, in which the pod's original containers must get the same calls and reach the
+// same statuses in both runs.
+
+const (
+	// neighborPeriod covers the longest backoff that stepsPerNeighborTrace restarts can cause. All
+	// periods together are shorter than the 10 minutes after which the kubelet resets a backoff.
+	neighborPeriod = 130 * time.Second
+	// A call may take backoffJitter times as long as without additions, plus relistDelay.
+	backoffJitter = 1.5
+	relistDelay   = 4 * time.Second
+)
+
+// observation is a call for an original container, or a field of its status.
+type observation struct {
+	Detail string
+	// After is the time from the step, or from the probe that the step caused to fail, to a call.
+	After time.Duration
+}
+
+// isAdditionOrRemoval returns true for the steps that the baseline of a neighbor trace omits.
+func (s step) isAdditionOrRemoval() bool {
+	return s.Op == "add" || s.Op == "remove" || s.Op == "swap"
+}
+
+// runNeighborStep applies a step of a neighbor trace.
+func (w *world) runNeighborStep(s step) {
+	if s.isAdditionOrRemoval() {
+		if !w.options.Baseline {
+			w.apply(s)
+		}
+		w.advance(s.For)
+		return
+	}
+	k := w.checker
+	k.causeAt, k.observed = time.Now(), map[string][]observation{}
+	w.apply(s)
+	w.advance(neighborPeriod)
+	for _, p := range k.pods {
+		for _, status := range containerStatuses(p.pod) {
+			if findSpec(p.pod, newSpecID(status.Name, 0)) == nil {
+				continue
+			}
+			// The last state depends on which exited containers were deleted.
+			status.LastTerminationState = v1.ContainerState{}
+			fields, err := runtime.DefaultUnstructuredConverter.ToUnstructured(&status)
+			must(err)
+			for _, line := range flatten("status", fields) {
+				k.observed[status.Name] = append(k.observed[status.Name], observation{Detail: line})
+			}
+		}
+	}
+	w.result.Neighbors = append(w.result.Neighbors, k.observed)
+	k.observed = nil
+}
+
+// observeNeighbor records a call, if it starts, stops or resizes an original container.
+func (k *checker) observeNeighbor(c *call) {
+	id := c.subject
+	if c.container != nil {
+		id = c.container.script.name
+	}
+	name, isOriginal := strings.CutSuffix(id, newSpecID("", 0))
+	if k.observed != nil && isOriginal && c.method != "RemoveContainer" {
+		k.observed[name] = append(k.observed[name], observation{fmt.Sprintf("%s %s %s", c.method, c.subject, c.argument), time.Since(k.causeAt)})
+	}
+}
+
+// compareNeighbors returns the first difference between the runs of a neighbor trace.
+func compareNeighbors(t trace, disturbed, baseline []map[string][]observation) []violation {
+	steps := slices.DeleteFunc(slices.Clone(t.Steps), step.isAdditionOrRemoval)
+	for i := range min(len(disturbed), len(baseline)) {
+		for _, name := range slices.Sorted(maps.Keys(baseline[i])) {
+			got, want := append(disturbed[i][name], observation{Detail: "nothing"}), append(baseline[i][name], observation{Detail: "nothing"})
+			for j := range min(len(got), len(want)) {
+				rule := "G7/NeighborDiffers"
+				if got[j].Detail == want[j].Detail {
+					if rule = "G7/NeighborLate"; got[j].After <= time.Duration(backoffJitter*float64(want[j].After))+relistDelay {
+						continue
+					}
+				}
+				message := fmt.Sprintf("after step %v, %s has [%s] after %v with additions and removals, and [%s] after %v without", steps[i], name,
+					got[j].Detail, got[j].After.Round(time.Millisecond), want[j].Detail, want[j].After.Round(time.Millisecond))
+				return []violation{{Rule: rule, Pod: steps[i].Pod, Message: message}}
+			}
+		}
+	}
+	return nil
+}
+
+// podSynced checks that a pod in which nothing changes syncs only periodically. It returns true if
+// the syncs are in a loop.
+func (k *checker) podSynced(name string) bool {
+	p := k.pods[name]
+	k.checkCallRate(&call{method: "SyncPod", pod: name, subject: name})
+	if !k.isIdle(p) {
+		p.changedAt = time.Now()
+	}
+	idleSince := latest(p.changedAt, p.lastCallAt, k.kubeletStartedAt).Add(syncBackoff)
+	p.idleSyncs = slices.DeleteFunc(append(p.idleSyncs, time.Now()), idleSince.After)
+	if idleFor := time.Since(idleSince); len(p.idleSyncs) > 2+int(idleFor/time.Minute)+2*countSlowProbes(p.pod) {
+		k.report(name, "G7/IdleSyncs", "the pod has synced %d times in %v, although nothing has changed", len(p.idleSyncs), idleFor.Round(time.Second))
+	}
+	_, isLooping := k.w.result.violation(hotLoop)
+	return isLooping
+}
+
+// isIdle returns true if the kubelet has nothing to retry for the pod.
+func (k *checker) isIdle(p *podHistory) bool {
+	_, resizing := podutil.GetPodCondition(&p.pod.Status, v1.PodResizeInProgress)
+	return !p.gone && resizing == nil && !k.isRecovering() &&
+		!slices.ContainsFunc(containerStatuses(p.pod), func(s v1.ContainerStatus) bool { return s.State.Waiting != nil })
+}
+
+// countSlowProbes counts the probes whose first results, which cause a sync, can come late.
+func countSlowProbes(pod *v1.Pod) (count int) {
+	for c := range podutil.ContainerIter(&pod.Spec, podutil.Containers) {
+		for _, probe := range []*v1.Probe{c.StartupProbe, c.LivenessProbe, c.ReadinessProbe} {
+			if isSlow(probe) {
+				count++
+			}
+		}
+	}
+	return count
+}
+
+// syncTracing reports the syncs of one kubelet to the checker.
+type syncTracing struct {
+	noop.TracerProvider
+	w          *world
+	connection context.Context
+}
+
+type syncTracer struct {
+	noop.Tracer
+	tracing syncTracing
+}
+
+func (t syncTracing) Tracer(string, ...oteltrace.TracerOption) oteltrace.Tracer {
+	return syncTracer{tracing: t}
+}
+
+func (t syncTracer) Start(ctx context.Context, name string, options ...oteltrace.SpanStartOption) (context.Context, oteltrace.Span) {
+	if w := t.tracing.w; name == "syncPod" {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		// The first attribute is the pod's UID, which is also its name.
+		config := oteltrace.NewSpanStartConfig(options...)
+		if t.tracing.connection.Err() != nil || w.checker.podSynced(config.Attributes()[0].Value.AsString()) {
+			// A loop of syncs without calls would stop virtual time.
+			w.advance(time.Second)
+		}
+	}
+	return t.Tracer.Start(ctx, name, options...)
+}
