@@ -28,6 +28,7 @@ import (
 	rbacv1 "k8s.io/api/rbac/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	clientset "k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
 	featurestesting "k8s.io/kubernetes/pkg/features/testing"
@@ -136,6 +137,30 @@ func TestDynamicVolumes(t *testing.T) {
 		update(`{"status":{"observedGeneration":3,"volumeStatuses":null}}`, "status")
 		expectAccess(false)
 		update(addVolume(`"emptyDir":{}`), "dynamic")
+	})
+
+	t.Run("server-side apply removes its last volume", func(t *testing.T) {
+		for name, automount := range map[string]bool{"with a token volume": true, "without other volumes": false} {
+			pod := createRunningPodWith(t, client, namespace, dynamicNode, func(pod *v1.Pod) { pod.Spec.AutomountServiceAccountToken = &automount })
+			apply := func(spec string) *v1.Pod {
+				t.Helper()
+				config := fmt.Sprintf(`{"apiVersion":"v1","kind":"Pod","metadata":{"name":%q},"spec":{%s}}`, pod.Name, spec)
+				got, err := tenant.CoreV1().Pods(namespace).Patch(t.Context(), pod.Name, types.ApplyYAMLPatchType, []byte(config), metav1.PatchOptions{FieldManager: "task"}, "dynamic")
+				if err != nil {
+					t.Fatalf("%s: failed to apply %s: %v", name, spec, err)
+				}
+				return got
+			}
+			for _, removal := range []string{`"containers":[]`, `"volumes":[]`, ""} {
+				const addition = `"volumes":[{"name":"v","emptyDir":{}}]`
+				if first, second := apply(addition), apply(addition); first.ResourceVersion != second.ResourceVersion || len(first.ManagedFields) != len(pod.ManagedFields)+1 {
+					t.Errorf("%s: want one write and one more field manager, got %v and then %v", name, first.ObjectMeta, second.ObjectMeta)
+				}
+				if diff := cmp.Diff(pod.Spec, apply(removal).Spec); diff != "" {
+					t.Errorf("%s: unexpected spec after applying {%s} (-want +got):\n%s", name, removal, diff)
+				}
+			}
+		}
 	})
 
 	t.Run("Pod Security", func(t *testing.T) {

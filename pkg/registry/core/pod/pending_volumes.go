@@ -18,8 +18,11 @@ package pod
 
 import (
 	"cmp"
+	"context"
 	"slices"
 
+	"k8s.io/apiserver/pkg/authentication/user"
+	genericapirequest "k8s.io/apiserver/pkg/endpoints/request"
 	utilfeature "k8s.io/apiserver/pkg/util/feature"
 	api "k8s.io/kubernetes/pkg/apis/core"
 	"k8s.io/kubernetes/pkg/apis/core/pods"
@@ -56,6 +59,26 @@ func preservePendingVolumes(newPod, oldPod *api.Pod) {
 		if old.HostPhase == api.VolumeHostPhasePending {
 			ensureVolumeStatus(newPod, old.Name)
 		}
+	}
+}
+
+// preserveOmittedVolumeStatuses keeps status.volumeStatuses if a client drops the field because its
+// types lack it. Any client can clear the field with an empty list.
+//
+// The kubelet clears the field with a patch that sets it to null, which has the same result as a
+// patch that replaces the status. A kubelet may lack the credentials of a node, so such a patch is
+// also accepted from other users, unless it drops a volume that must still be mounted.
+func preserveOmittedVolumeStatuses(ctx context.Context, newPod, oldPod *api.Pod) {
+	requester, hasUser := genericapirequest.UserFrom(ctx)
+	info, hasInfo := genericapirequest.RequestInfoFrom(ctx)
+	if newPod.Status.VolumeStatuses != nil || !hasUser || !hasInfo {
+		return
+	}
+	dropsMountedVolume := newPod.Status.Phase == api.PodRunning && slices.ContainsFunc(oldPod.Spec.Volumes, func(v api.Volume) bool {
+		return slices.Contains(oldPod.Status.VolumeStatuses, api.PodVolumeStatus{Name: v.Name, HostPhase: api.VolumeHostPhaseHostMounted})
+	})
+	if info.Verb != "patch" || dropsMountedVolume && !slices.Contains(requester.GetGroups(), user.NodesGroup) {
+		newPod.Status.VolumeStatuses = oldPod.Status.VolumeStatuses
 	}
 }
 
