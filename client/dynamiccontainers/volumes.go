@@ -53,6 +53,7 @@ func (c Client) WithVolumes(volumes ...v1.Volume) Client {
 
 // ownTokenVolume gives the pod's service account token volume a field manager. Admission adds that
 // volume without one, and server-side apply deletes the whole list along with its last owned item.
+// This project's API server prevents that on its own, but the client also supports others.
 func (c Client) ownTokenVolume(ctx context.Context, pod *v1.Pod) error {
 	c.FieldManager = "dynamic-containers-token-volume"
 	i := slices.IndexFunc(pod.Spec.Volumes, func(v v1.Volume) bool { return strings.HasPrefix(v.Name, "kube-api-access-") })

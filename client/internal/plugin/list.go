@@ -49,8 +49,8 @@ var (
 		not terminated yet, and Removed after it has terminated. The kubelet retains the statuses and logs of up to ten removed
 		containers. You cannot reuse their names.
 
-		AGE is the time since the container started or exited. A second table shows the volumes in status.volumeStatuses. With
-		--output, the command prints the pod instead of the tables.`))
+		AGE is the time since the container started or exited. A second table shows the volumes in status.volumeStatuses, and
+		those that no container mounts. With --output, the command prints the pod instead of the tables.`))
 
 	listExample = templates.Examples(i18n.T(`
 		# List the containers of the pod web

@@ -109,6 +109,7 @@ func (o *RemoveOptions) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	o.warnAboutRetainedSecrets(o.Names)
 	if o.Wait {
 		for _, name := range o.Names {
 			if pod, err = o.wait(ctx, pod, name, dynamiccontainers.Removed); err != nil {

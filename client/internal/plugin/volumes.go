@@ -17,6 +17,7 @@ limitations under the License.
 package plugin
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -35,6 +36,9 @@ import (
 )
 
 const volumeFormats = "secret:NAME:PATH, configmap:NAME:PATH, image:IMAGE:PATH, emptydir[:SIZE]:PATH or memory[:SIZE]:PATH"
+
+// none is an empty cell in a table.
+const none = "<none>"
 
 // mountVolumes mounts a new volume into the container for each value of --volume. The next update
 // adds these volumes.
@@ -98,8 +102,8 @@ func withVolumes(names []string) string {
 	return " with " + strings.Join(names, ", ")
 }
 
-// printVolumes prints a table of the volumes that have a status, except for the service account
-// token. It prints nothing if there are none.
+// printVolumes prints a table of the volumes that have a status, and of the removable volumes that
+// no container mounts. It omits the service account token, and prints nothing if no volume is left.
 func printVolumes(pod *corev1.Pod, statuses []dynamiccontainers.VolumeStatus, out io.Writer) error {
 	table := &metav1.Table{ColumnDefinitions: []metav1.TableColumnDefinition{
 		{Name: "Volume", Type: "string"},
@@ -107,9 +111,14 @@ func printVolumes(pod *corev1.Pod, statuses []dynamiccontainers.VolumeStatus, ou
 		{Name: "Source", Type: "string"},
 		{Name: "Mounts", Type: "string"},
 	}}
-	containers := slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers)
-	for _, c := range pod.Spec.EphemeralContainers {
-		containers = append(containers, corev1.Container(c.EphemeralContainerCommon))
+	containers := slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers, ephemeralContainers(pod))
+	// The kubelet reports a volume only after a container has mounted it.
+	statuses = slices.Clone(statuses)
+	for _, volume := range pod.Spec.Volumes {
+		hasStatus := slices.ContainsFunc(statuses, func(s dynamiccontainers.VolumeStatus) bool { return s.Name == volume.Name })
+		if !hasStatus && describeSource(&volume.VolumeSource) != "" && len(mountsOf(containers, volume.Name)) == 0 {
+			statuses = append(statuses, dynamiccontainers.VolumeStatus{Name: volume.Name, HostPhase: none})
+		}
 	}
 	for _, status := range statuses {
 		if strings.HasPrefix(status.Name, "kube-api-access-") {
@@ -119,15 +128,8 @@ func printVolumes(pod *corev1.Pod, statuses []dynamiccontainers.VolumeStatus, ou
 		if i := slices.IndexFunc(pod.Spec.Volumes, func(v corev1.Volume) bool { return v.Name == status.Name }); i >= 0 {
 			source = describeSource(&pod.Spec.Volumes[i].VolumeSource)
 		}
-		var mounts []string
-		for _, c := range containers {
-			for _, mount := range c.VolumeMounts {
-				if mount.Name == status.Name {
-					mounts = append(mounts, c.Name+":"+mount.MountPath)
-				}
-			}
-		}
-		table.Rows = append(table.Rows, metav1.TableRow{Cells: []any{status.Name, status.HostPhase, source, strings.Join(mounts, ",")}})
+		mounts := cmp.Or(strings.Join(mountsOf(containers, status.Name), ","), none)
+		table.Rows = append(table.Rows, metav1.TableRow{Cells: []any{status.Name, status.HostPhase, source, mounts}})
 	}
 	if len(table.Rows) == 0 {
 		return nil
@@ -138,7 +140,43 @@ func printVolumes(pod *corev1.Pod, statuses []dynamiccontainers.VolumeStatus, ou
 	return printers.NewTablePrinter(printers.PrintOptions{}).PrintObj(table, out)
 }
 
-// describeSource returns the source in the format of --volume.
+func ephemeralContainers(pod *corev1.Pod) (containers []corev1.Container) {
+	for _, c := range pod.Spec.EphemeralContainers {
+		containers = append(containers, corev1.Container(c.EphemeralContainerCommon))
+	}
+	return containers
+}
+
+// mountsOf returns each mount of the named volume as CONTAINER:PATH.
+func mountsOf(containers []corev1.Container, volume string) (mounts []string) {
+	for _, c := range containers {
+		for _, mount := range c.VolumeMounts {
+			if mount.Name == volume {
+				mounts = append(mounts, c.Name+":"+mount.MountPath)
+			}
+		}
+	}
+	return mounts
+}
+
+// warnAboutRetainedSecrets warns about each volume with a Secret that only ephemeral containers
+// mount after the named containers are removed. Such a volume can never be removed.
+func (o *updateOptions) warnAboutRetainedSecrets(removed []string) {
+	containers := slices.Concat(o.Pod.Spec.InitContainers, o.Pod.Spec.Containers)
+	remaining := slices.DeleteFunc(slices.Clone(containers), func(c corev1.Container) bool { return slices.Contains(removed, c.Name) })
+	for _, volume := range o.Pod.Spec.Volumes {
+		hasSecret := volume.Secret != nil ||
+			volume.Projected != nil && slices.ContainsFunc(volume.Projected.Sources, func(s corev1.VolumeProjection) bool { return s.Secret != nil })
+		mounts := mountsOf(ephemeralContainers(o.Pod), volume.Name)
+		if hasSecret && len(mounts) > 0 && len(mountsOf(containers, volume.Name)) > 0 && len(mountsOf(remaining, volume.Name)) == 0 {
+			o.warn("volume %s (%s) stays mounted, because an ephemeral container uses it (%s); later containers can read the Secret until you delete pod %s",
+				volume.Name, describeSource(&volume.VolumeSource), strings.Join(mounts, ", "), o.Pod.Name)
+		}
+	}
+}
+
+// describeSource returns the source in the format of --volume, or "" if a volume of that type
+// cannot be added or removed.
 func describeSource(source *corev1.VolumeSource) string {
 	switch {
 	case source.Secret != nil:
@@ -147,8 +185,10 @@ func describeSource(source *corev1.VolumeSource) string {
 		return "configmap:" + source.ConfigMap.Name
 	case source.Image != nil:
 		return "image:" + source.Image.Reference
-	case source.EmptyDir == nil:
+	case source.Projected != nil:
 		return "projected"
+	case source.EmptyDir == nil:
+		return ""
 	case source.EmptyDir.Medium == corev1.StorageMediumMemory:
 		return "memory"
 	default:

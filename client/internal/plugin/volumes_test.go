@@ -21,7 +21,12 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
+
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/cli-runtime/pkg/genericiooptions"
+
+	"dynamic-containers/client/dynamiccontainers"
 )
 
 func TestMountVolumes(t *testing.T) {
@@ -51,5 +56,62 @@ func TestMountVolumes(t *testing.T) {
 		if mount := container.VolumeMounts[0]; err != nil || string(source) != want || mount.Name != o.newVolumes[0].Name || mount.MountPath != "/mnt" {
 			t.Errorf("%s: got source %s and mount %v, want %s at /mnt", value, source, mount, want)
 		}
+	}
+}
+
+// podWithVolumes returns a pod in which "w" and an ephemeral container mount the Secret "login".
+func podWithVolumes() *corev1.Pod {
+	pod := newPod("main", "w")
+	pod.Spec.Volumes = []corev1.Volume{
+		{Name: "login", VolumeSource: corev1.VolumeSource{Secret: &corev1.SecretVolumeSource{SecretName: "creds"}}},
+		{Name: "unused", VolumeSource: corev1.VolumeSource{ConfigMap: &corev1.ConfigMapVolumeSource{LocalObjectReference: corev1.LocalObjectReference{Name: "settings"}}}},
+		{Name: "left", VolumeSource: corev1.VolumeSource{EmptyDir: &corev1.EmptyDirVolumeSource{}}},
+		{Name: "host", VolumeSource: corev1.VolumeSource{HostPath: &corev1.HostPathVolumeSource{}}},
+	}
+	mounts := []corev1.VolumeMount{{Name: "login", MountPath: "/login"}}
+	pod.Spec.Containers[1].VolumeMounts = mounts
+	pod.Spec.EphemeralContainers = []corev1.EphemeralContainer{{EphemeralContainerCommon: corev1.EphemeralContainerCommon{Name: "debug", VolumeMounts: mounts}}}
+	return pod
+}
+
+func TestPrintVolumes(t *testing.T) {
+	var out strings.Builder
+	statuses := []dynamiccontainers.VolumeStatus{{Name: "left", HostPhase: "HostMounted"}, {Name: "login", HostPhase: "HostMounted"}}
+	if err := printVolumes(podWithVolumes(), statuses, &out); err != nil {
+		t.Fatal(err)
+	}
+	want := `
+VOLUME   PHASE         SOURCE               MOUNTS
+left     HostMounted   emptydir             <none>
+login    HostMounted   secret:creds         w:/login,debug:/login
+unused   <none>        configmap:settings   <none>
+`
+	if diff := cmp.Diff(want, out.String()); diff != "" {
+		t.Errorf("unexpected table (-want +got):\n%s", diff)
+	}
+}
+
+func TestRemoveWarnsAboutRetainedSecret(t *testing.T) {
+	for name, tc := range map[string]struct {
+		change      func(*corev1.PodSpec)
+		wantWarning bool
+	}{
+		"only the ephemeral container is left": {func(*corev1.PodSpec) {}, true},
+		"no ephemeral container":               {func(s *corev1.PodSpec) { s.EphemeralContainers = nil }, false},
+		"a regular container is left":          {func(s *corev1.PodSpec) { s.Containers[0].VolumeMounts = s.Containers[1].VolumeMounts }, false},
+		"the removed container had no mount":   {func(s *corev1.PodSpec) { s.Containers[1].VolumeMounts = nil }, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			pod := podWithVolumes()
+			tc.change(&pod.Spec)
+			streams, _, _, errOut := genericiooptions.NewTestIOStreams()
+			o := &RemoveOptions{updateOptions: newFakeNode(t, pod).options(streams), Names: []string{"w"}}
+			if err := o.Run(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			if got := strings.HasPrefix(errOut.String(), "warning: volume login (secret:creds) stays mounted"); got != tc.wantWarning {
+				t.Errorf("got output %q, want a warning: %t", errOut, tc.wantWarning)
+			}
+		})
 	}
 }
