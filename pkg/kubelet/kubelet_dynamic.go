@@ -66,13 +66,19 @@ func (kl *Kubelet) prepareDynamicPodSync(ctx context.Context, pod *v1.Pod, podSt
 		return
 	}
 	kl.eventedPlegWatcher.Subscribe()
-	reported, ok := kl.statusManager.GetPodStatus(pod.UID)
-	if !ok {
-		reported = pod.Status
-	}
-	kl.collectOperationResults(pod, podStatus, &reported)
-	kl.dynamicRuntime.PreparePodSync(ctx, pod, podStatus, &reported)
+	reported := kl.lastStatus(pod)
+	kl.collectOperationResults(pod, podStatus, reported)
+	kl.dynamicRuntime.PreparePodSync(ctx, pod, podStatus, reported)
+	kl.chargeUnreleasedMemory(pod, podStatus)
 	kl.removeOrphanedContainerDirs(klog.FromContext(ctx), pod, podStatus)
+}
+
+// lastStatus returns the pod's last generated status, or its API status after a kubelet restart.
+func (kl *Kubelet) lastStatus(pod *v1.Pod) *v1.PodStatus {
+	if status, ok := kl.statusManager.GetPodStatus(pod.UID); ok {
+		return &status
+	}
+	return &pod.Status
 }
 
 // collectOperationResults makes the results of completed starts available for the pod's status. It

@@ -18,13 +18,18 @@ package kubelet
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"slices"
 
 	v1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
 	quota "k8s.io/apiserver/pkg/quota/v1"
 	"k8s.io/component-helpers/podcontainers"
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
+	"k8s.io/kubernetes/pkg/kubelet/events"
 	"k8s.io/kubernetes/pkg/kubelet/lifecycle"
+	"k8s.io/utils/ptr"
 )
 
 // getPodsWithHeldContainers returns the active pods for the resource managers. See
@@ -83,10 +88,40 @@ func (h heldResourcesAdmitHandler) Admit(ctx context.Context, attrs *lifecycle.P
 	charged.OtherPods = slices.Clone(attrs.OtherPods)
 	for i, pod := range charged.OtherPods {
 		if h.kl.IsDynamicPod(pod.UID) {
-			charged.OtherPods[i] = withHeldRequests(pod, h.kl.dynamicRuntime.GetHeldResources(pod))
+			held := withHeldRequests(pod, h.kl.dynamicRuntime.GetHeldResources(pod))
+			// The scheduler keeps new pods from using unreleased memory, but it does not see updates.
+			if excess := h.kl.excessReportedMemory(pod, kubecontainer.PodRequests(held)[v1.ResourceMemory]); excess > 0 && attrs.Operation == lifecycle.ResizeOperation {
+				held.Spec.Overhead = quota.Add(held.Spec.Overhead, v1.ResourceList{v1.ResourceMemory: *resource.NewQuantity(excess, resource.BinarySI)})
+			}
+			charged.OtherPods[i] = held
 		}
 	}
 	return h.PodAdmitHandler.Admit(ctx, &charged)
+}
+
+// excessReportedMemory returns by how much the pod's last status exceeds the given memory request.
+func (kl *Kubelet) excessReportedMemory(pod *v1.Pod, request resource.Quantity) int64 {
+	reported := ptr.Deref(kl.lastStatus(pod).Resources, v1.ResourceRequirements{})
+	return reported.Requests.Memory().Value() - request.Value()
+}
+
+// chargeUnreleasedMemory keeps charging a dynamic pod for the memory that its removed containers
+// have left, up to the request in its last status (G8).
+func (kl *Kubelet) chargeUnreleasedMemory(pod *v1.Pod, podStatus *kubecontainer.PodStatus) {
+	if !podStatus.Dynamic {
+		return
+	}
+	request := kubecontainer.PodRequests(withHeldRequests(pod, kl.dynamicRuntime.GetHeldResources(pod)))[v1.ResourceMemory]
+	if excess := kl.excessReportedMemory(pod, request); excess > 0 {
+		podStatus.UnreleasedMemory = min(excess, kl.dynamicRuntime.GetUnreleasedMemory(pod, podStatus, request.Value()))
+	}
+	// The memory can stay for the life of the pod, so leave the retries to the periodic sync.
+	if podStatus.UnreleasedMemory > 0 && errors.Is(podStatus.PodCgroupError, kubecontainer.ErrMemoryInUse) {
+		podStatus.PodCgroupError = nil
+	}
+	if podStatus.UnreleasedMemory > 0 && kl.resizeInProgressReason(pod.UID) != v1.PodReasonError {
+		kl.statusManager.SetPodResizeInProgressCondition(pod.UID, events.MemoryNotReleased, fmt.Sprintf("%dMi of memory stays charged to the pod; delete the files that removed containers have left in /dev/shm or a memory-backed volume", podStatus.UnreleasedMemory>>20), pod.Generation)
+	}
 }
 
 // reportHeldMemory sets the memory request in a dynamic pod's status to what admission charges, so
@@ -95,7 +130,8 @@ func (kl *Kubelet) reportHeldMemory(pod *v1.Pod, podStatus *kubecontainer.PodSta
 	if !podStatus.Dynamic || resources == nil {
 		return
 	}
-	if memory, ok := kubecontainer.PodRequests(withHeldRequests(pod, kl.dynamicRuntime.GetHeldResources(pod)))[v1.ResourceMemory]; ok {
+	unreleased := v1.ResourceList{v1.ResourceMemory: *resource.NewQuantity(podStatus.UnreleasedMemory, resource.BinarySI)}
+	if memory := quota.Add(kubecontainer.PodRequests(withHeldRequests(pod, kl.dynamicRuntime.GetHeldResources(pod))), unreleased)[v1.ResourceMemory]; !memory.IsZero() {
 		resources.Requests[v1.ResourceMemory] = memory
 	}
 }

@@ -32,6 +32,7 @@ import (
 	"k8s.io/kubernetes/pkg/kubelet/cm/cpumanager"
 	"k8s.io/kubernetes/pkg/kubelet/cm/topologymanager"
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
+	"k8s.io/kubernetes/pkg/kubelet/events"
 	"k8s.io/kubernetes/pkg/kubelet/lifecycle"
 	"k8s.io/kubernetes/test/utils/ktesting"
 	"k8s.io/utils/cpuset"
@@ -74,6 +75,56 @@ func TestWithHeldRequests(t *testing.T) {
 		charged := withHeldRequests(pod, v1.PodSpec{Containers: []v1.Container{{Name: "old", Resources: cpuRequest(held)}}})
 		got := kubecontainer.PodRequests(charged)
 		assert.Equal(t, want, got.Cpu().String(), "CPU of a pod that holds %s", held)
+	}
+}
+
+// memoryRecorder is an admission handler that stores the memory request of the first other pod.
+type memoryRecorder struct{ request string }
+
+func (r *memoryRecorder) Admit(_ context.Context, attrs *lifecycle.PodAdmitAttributes) lifecycle.PodAdmitResult {
+	requests := kubecontainer.PodRequests(attrs.OtherPods[0])
+	r.request = requests.Memory().String()
+	return lifecycle.PodAdmitResult{Admit: true}
+}
+
+func TestUnreleasedMemoryStaysCharged(t *testing.T) {
+	memory := func(value string) v1.ResourceList {
+		return v1.ResourceList{v1.ResourceMemory: resource.MustParse(value)}
+	}
+	for name, tc := range map[string]struct {
+		request          v1.ResourceList
+		unreleased       int64
+		want, wantReason string
+	}{
+		"ordinary removal":               {memory("16Mi"), 0, "16Mi", ""},
+		"files in a tmpfs":               {memory("16Mi"), 60 << 20, "76Mi", events.MemoryNotReleased},
+		"more than the previous request": {memory("16Mi"), 100 << 20, "80Mi", events.MemoryNotReleased},
+		"no remaining request":           {nil, 60 << 20, "60Mi", events.MemoryNotReleased},
+	} {
+		t.Run(name, func(t *testing.T) {
+			tCtx, testKubelet := newDynamicKubelet(t, true)
+			kl := testKubelet.kubelet
+			kl.dynamicRuntime = &fakeDynamicRuntime{unreleasedMemory: tc.unreleased}
+			pod := podOfContainers("main")
+			pod.Spec.Containers[0].Resources.Requests = tc.request
+			// After a kubelet restart, only the API status has the previous request.
+			pod.Status.Resources = &v1.ResourceRequirements{Requests: memory("80Mi")}
+			allocateAll(tCtx, kl, podOfContainers("main", "removed"), pod)
+
+			for range 2 {
+				podStatus := asDynamic(pod, statusOfMain(), nil)
+				podStatus.PodCgroupError = kubecontainer.ErrMemoryInUse
+				kl.prepareDynamicPodSync(tCtx, pod, podStatus)
+				status := kl.generateAPIPodStatus(tCtx, pod, podStatus, false)
+				kl.statusManager.SetPodStatus(tCtx.Logger(), pod, status)
+				assert.Equal(t, tc.want, status.Resources.Requests.Memory().String(), "request in the status")
+				assert.Equal(t, tc.wantReason, kl.resizeInProgressReason(pod.UID))
+				assert.Equal(t, tc.unreleased == 0, podStatus.PodCgroupError != nil, "the sync fails")
+			}
+			recorder := &memoryRecorder{}
+			heldResourcesAdmitHandler{recorder, kl}.Admit(tCtx, &lifecycle.PodAdmitAttributes{OtherPods: []*v1.Pod{pod}, Operation: lifecycle.ResizeOperation})
+			assert.Equal(t, tc.want, recorder.request, "request in the admission of another pod's update")
+		})
 	}
 }
 

@@ -27,12 +27,15 @@ import (
 // to be killed.
 var ErrPodStopping = errors.New("all containers of the pod are being stopped")
 
+// ErrMemoryInUse means that the pod uses more memory than its new limit.
+var ErrMemoryInUse = errors.New("cannot decrease memory limits")
+
 // DynamicRuntime is implemented by runtimes that can add containers to and remove containers from
 // running pods.
 type DynamicRuntime interface {
 	// PreparePodSync applies a dynamic pod's allocation to everything that the pod's status depends
-	// on. It cancels stale starts, updates the held resources and the pod cgroup, and sets
-	// PendingRestarts and ResourceWaits in podStatus. reported is the pod's last API status.
+	// on. It cancels stale starts, updates the held resources and the pod cgroup, and stores its
+	// results in podStatus. reported is the pod's last API status.
 	PreparePodSync(ctx context.Context, pod *v1.Pod, podStatus *PodStatus, reported *v1.PodStatus)
 	// CancelStarts cancels the pod's starts, and blocks until none of them can start a container
 	// anymore. It returns the running containers and the sandboxes, for the caller to kill.
@@ -42,4 +45,7 @@ type DynamicRuntime interface {
 	// it completes, or until it is removed and has stopped. Each container has only Name and Resources
 	// set.
 	GetHeldResources(pod *v1.Pod) v1.PodSpec
+	// GetUnreleasedMemory returns the bytes of shared memory, such as files in a tmpfs, that exited
+	// containers have left in the pod cgroup. It returns zero if request covers the pod's usage.
+	GetUnreleasedMemory(pod *v1.Pod, podStatus *PodStatus, request int64) int64
 }

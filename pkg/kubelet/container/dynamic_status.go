@@ -53,11 +53,16 @@ type DynamicStatus struct {
 	Operations *Operations
 
 	// PendingRestarts holds the containers that the kubelet has stopped in order to restart them. They
-	// restart regardless of their restart policy. DynamicRuntime.PreparePodSync sets this field.
+	// restart regardless of their restart policy. prepareDynamicPodSync sets this field and the rest.
 	PendingRestarts sets.Set[string]
 	// ResourceWaits maps each container whose first start must wait for resources to an explanation.
-	// DynamicRuntime.PreparePodSync sets this field.
 	ResourceWaits map[string]string
+	// FittedPod is the allocated pod without the upward resizes that must wait. It is never logged.
+	FittedPod *v1.Pod `json:"-"`
+	// PodCgroupError is the error from updating the pod cgroup. Runtime.SyncPod reports it.
+	PodCgroupError error
+	// UnreleasedMemory is the bytes that the pod is charged for on top of its containers' requests.
+	UnreleasedMemory int64
 }
 
 type (

@@ -30,6 +30,9 @@ import (
 // that update.
 const ContainersChanged = "ContainersChanged"
 
+// MemoryNotReleased is the PodResizeInProgress reason for memory left by removed containers.
+const MemoryNotReleased = "MemoryNotReleased"
+
 // CorrelatorOptions returns the options for the kubelet's event correlator. With DynamicContainers
 // enabled, warnings are rate-limited per container instead of per pod, so that a crash-looping
 // container cannot suppress warnings about other containers or about the pod.

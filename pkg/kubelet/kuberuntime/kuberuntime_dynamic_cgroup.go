@@ -24,6 +24,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -37,7 +38,6 @@ import (
 	"k8s.io/kubernetes/pkg/kubelet/cm"
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
 	runtimeutil "k8s.io/kubernetes/pkg/kubelet/kuberuntime/util"
-	"k8s.io/kubernetes/pkg/kubelet/util/format"
 	"k8s.io/utils/ptr"
 )
 
@@ -46,26 +46,13 @@ const noLimit int64 = -1
 
 // syncPodCgroup sets each value in the cgroup of a dynamic pod to the larger of the allocated and
 // the held resources. The cgroup therefore grows before its containers do, and shrinks after them.
-// syncPodCgroup returns nil unless it fails.
-func (m *kubeGenericRuntimeManager) syncPodCgroup(ctx context.Context, pod *v1.Pod, podStatus *kubecontainer.PodStatus) *kubecontainer.SyncResult {
-	if !podStatus.Dynamic || v1qos.GetPodQOS(pod) == v1.PodQOSBestEffort {
-		return nil
-	}
-	if err := m.writePodCgroup(ctx, pod, podStatus); err != nil {
-		result := kubecontainer.NewSyncResult(kubecontainer.ResizePodInPlace, format.Pod(pod))
-		result.Fail(kubecontainer.ErrResizePodInPlace, err.Error())
-		return result
-	}
-	return nil
-}
-
-func (m *kubeGenericRuntimeManager) writePodCgroup(ctx context.Context, pod *v1.Pod, podStatus *kubecontainer.PodStatus) error {
+func (m *kubeGenericRuntimeManager) syncPodCgroup(ctx context.Context, pod *v1.Pod, podStatus *kubecontainer.PodStatus) error {
 	logger := klog.FromContext(ctx)
 	pcm := m.containerManager.NewPodContainerManager()
 	desired := maxPodCgroup(m.podCgroupFor(logger, pod), m.podCgroupFor(logger, m.podWithHeldResources(pod)))
 	// Reading a cgroup loses precision, so compare with the last write.
 	written, _ := m.podCgroups.Load(pod.UID)
-	if reflect.DeepEqual(written, desired) || !pcm.Exists(pod) {
+	if v1qos.GetPodQOS(pod) == v1.PodQOSBestEffort || reflect.DeepEqual(written, desired) || !pcm.Exists(pod) {
 		return nil
 	}
 	memoryErr := m.validatePodMemoryLimit(pcm, pod, *desired.Memory)
@@ -199,32 +186,61 @@ func (m *kubeGenericRuntimeManager) validatePodMemoryLimit(pcm cm.PodContainerMa
 		usage -= min(usage, reclaimableMemory(cgroup))
 	}
 	if usage >= uint64(limit) {
-		return fmt.Errorf("cannot decrease memory limits: attempting to set pod memory limit (%d) below current usage (%d)", limit, usage)
+		return fmt.Errorf("%w: attempting to set pod memory limit (%d) below current usage (%d)", kubecontainer.ErrMemoryInUse, limit, usage)
 	}
 	return nil
+}
+
+// GetUnreleasedMemory implements kubecontainer.DynamicRuntime.
+func (m *kubeGenericRuntimeManager) GetUnreleasedMemory(pod *v1.Pod, podStatus *kubecontainer.PodStatus, request int64) int64 {
+	pcm := m.containerManager.NewPodContainerManager()
+	_, cgroup := pcm.GetPodContainerName(pod)
+	if usage, err := pcm.GetPodCgroupMemoryUsage(pod); err == nil && int64(usage)-int64(reclaimableMemory(cgroup)) < request {
+		return 0
+	}
+	// The cgroup of a container can outlast its exit.
+	isRemoved := func(path string) bool {
+		return slices.ContainsFunc(podStatus.RemovedContainerStatuses, func(s *kubecontainer.Status) bool {
+			return !podStatus.MayBeRunning(s) && strings.Contains(path, s.ID.ID)
+		})
+	}
+	total, live := memoryStat(cgroup, nil)["shmem"], memoryStat(filepath.Join(cgroup, "*"), isRemoved)["shmem"]
+	// The kernel updates its counters in batches, so count only whole mebibytes.
+	return int64(total-min(total, live)) >> 20 << 20
+}
+
+// reclaimableMemory returns the bytes of clean page cache in the cgroup. The page cache of a
+// removed container stays charged to the pod until the kernel needs the memory.
+func reclaimableMemory(cgroup string) uint64 {
+	stat := memoryStat(cgroup, nil)
+	cached, dirty := stat["active_file"]+stat["inactive_file"], stat["file_dirty"]+stat["file_writeback"]+stat["dirty"]+stat["writeback"]
+	return cached - min(cached, dirty)
 }
 
 // memoryCgroupRoots are the roots of the memory hierarchy with cgroup v2 and v1.
 var memoryCgroupRoots = []string{"/sys/fs/cgroup", "/sys/fs/cgroup/memory"}
 
-// reclaimableMemory returns the bytes of clean page cache in the cgroup. The page cache of a
-// removed container stays charged to the pod until the kernel needs the memory.
-func reclaimableMemory(cgroup string) uint64 {
+// memoryStat returns the sum of memory.stat over the cgroups that match the pattern, including
+// their descendants. skip can be nil.
+func memoryStat(pattern string, skip func(path string) bool) map[string]uint64 {
+	sum := map[string]uint64{}
 	for _, root := range memoryCgroupRoots {
-		data, err := os.ReadFile(filepath.Join(root, cgroup, "memory.stat"))
-		if err != nil {
-			continue
+		paths, _ := filepath.Glob(filepath.Join(root, pattern, "memory.stat"))
+		for _, path := range paths {
+			data, err := os.ReadFile(path)
+			if err != nil || skip != nil && skip(path) {
+				continue
+			}
+			// With cgroup v1, only the values with this prefix include descendants.
+			isV1 := strings.Contains(string(data), "total_")
+			for line := range strings.Lines(string(data)) {
+				name, value, _ := strings.Cut(strings.TrimSpace(line), " ")
+				if name, isTotal := strings.CutPrefix(name, "total_"); isTotal == isV1 {
+					n, _ := strconv.ParseUint(value, 10, 64)
+					sum[name] += n
+				}
+			}
 		}
-		stat := map[string]uint64{}
-		for line := range strings.Lines(string(data)) {
-			name, value, _ := strings.Cut(strings.TrimSpace(line), " ")
-			stat[name], _ = strconv.ParseUint(value, 10, 64)
-		}
-		cached, dirty := stat["active_file"]+stat["inactive_file"], stat["file_dirty"]+stat["file_writeback"]
-		if _, isV1 := stat["total_active_file"]; isV1 {
-			cached, dirty = stat["total_active_file"]+stat["total_inactive_file"], stat["total_dirty"]+stat["total_writeback"]
-		}
-		return cached - min(cached, dirty)
 	}
-	return 0
+	return sum
 }

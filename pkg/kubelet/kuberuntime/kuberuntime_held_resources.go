@@ -115,12 +115,8 @@ func isCompleted(logger klog.Logger, pod *v1.Pod, podStatus *kubecontainer.PodSt
 }
 
 // fitToAllocation decides which containers can get their allocated resources now. It sets
-// podStatus.ResourceWaits, and returns the pod without the upward resizes that must wait. It does
-// nothing unless the pod is dynamic.
+// podStatus.ResourceWaits, and returns the pod without the upward resizes that must wait.
 func (m *kubeGenericRuntimeManager) fitToAllocation(pod *v1.Pod, podStatus *kubecontainer.PodStatus) *v1.Pod {
-	if !podStatus.Dynamic {
-		return pod
-	}
 	held := m.GetHeldResources(pod).Containers
 	var total, allocation resourceValues
 	for i := range held {
@@ -222,7 +218,7 @@ func describeWait(pod *v1.Pod, podStatus *kubecontainer.PodStatus, held []v1.Con
 
 // isDynamicResizeInProgress returns true if a container of a dynamic pod holds other resources than
 // it is allocated. It also returns true if the pod cgroup differs from the allocation, unless that
-// is because of terminating containers.
+// is because of terminating containers, or if the pod has unreleased memory.
 func (m *kubeGenericRuntimeManager) isDynamicResizeInProgress(pod *v1.Pod, podStatus *kubecontainer.PodStatus) bool {
 	if podStatus == nil || !podStatus.Dynamic {
 		return false
@@ -232,7 +228,7 @@ func (m *kubeGenericRuntimeManager) isDynamicResizeInProgress(pod *v1.Pod, podSt
 			return true
 		}
 	}
-	return !m.isPodCgroupCurrent(klog.TODO(), pod, podStatus)
+	return podStatus.UnreleasedMemory > 0 || !m.isPodCgroupCurrent(klog.TODO(), pod, podStatus)
 }
 
 // effectiveResources returns the resources that setActuatedContainerResources stores for c. A

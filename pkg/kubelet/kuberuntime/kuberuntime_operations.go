@@ -76,9 +76,8 @@ func (m *kubeGenericRuntimeManager) PreparePodSync(ctx context.Context, pod *v1.
 	podStatus.PendingRestarts = m.pendingRestarts(logger, pod, podStatus, reported)
 	m.updateHeldResources(logger, pod, podStatus)
 	m.updateActuatedVolumes(logger, pod)
-	// SyncPod retries and reports the error.
-	_ = m.syncPodCgroup(ctx, pod, podStatus)
-	m.fitToAllocation(pod, podStatus)
+	podStatus.PodCgroupError = m.syncPodCgroup(ctx, pod, podStatus)
+	podStatus.FittedPod = m.fitToAllocation(pod, podStatus)
 }
 
 // cancelStaleStarts cancels the starts that no longer match the allocation.

@@ -18,16 +18,22 @@ package install
 
 import (
 	v1 "k8s.io/api/core/v1"
+	apiequality "k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/component-helpers/podcontainers"
+	"k8s.io/kubernetes/pkg/quota/v1/evaluator/core"
 )
 
 // hasContainersChanged returns true if regular containers were added or removed, or if a removed
-// container has terminated and so no longer counts against the quota.
+// container has terminated or released its memory, and so no longer counts against the quota.
 //
 // The function does not check the feature gate, which may not be set on kube-controller-manager.
-// Neither change can occur in a cluster that has the feature disabled.
+// None of these changes can occur in a cluster that has the feature disabled.
 func hasContainersChanged(oldPod, newPod *v1.Pod) bool {
 	if podcontainers.Diff(newPod.Spec.Containers, oldPod.Spec.Containers).Any() {
+		return true
+	}
+	if wasHeld, isHeld := core.HoldsUnallocatedMemory(oldPod), core.HoldsUnallocatedMemory(newPod); wasHeld != isHeld ||
+		isHeld && !apiequality.Semantic.DeepEqual(oldPod.Status.Resources, newPod.Status.Resources) {
 		return true
 	}
 	for _, old := range podcontainers.Statuses(oldPod, podcontainers.Removing, podcontainers.Removed) {

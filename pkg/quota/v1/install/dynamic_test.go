@@ -20,6 +20,7 @@ import (
 	"testing"
 
 	v1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
 )
 
 func TestUpdateFilterOfDynamicContainers(t *testing.T) {
@@ -36,10 +37,19 @@ func TestUpdateFilterOfDynamicContainers(t *testing.T) {
 		}
 		return p
 	}
+	holding := func(memory string) *v1.Pod {
+		p := pod(nil, "a")
+		p.Status.AllocatedResources = v1.ResourceList{v1.ResourceMemory: resource.MustParse("16Mi")}
+		p.Status.Resources = &v1.ResourceRequirements{Requests: v1.ResourceList{v1.ResourceMemory: resource.MustParse(memory)}}
+		return p
+	}
 	tests := map[string]struct {
 		old, new *v1.Pod
 		want     bool
 	}{
+		"memory is released":                           {old: holding("76Mi"), new: holding("16Mi"), want: true},
+		"some memory is released":                      {old: holding("76Mi"), new: holding("46Mi"), want: true},
+		"memory stays unreleased":                      {old: holding("76Mi"), new: holding("76Mi")},
 		"container added":                              {old: pod(nil, "a"), new: pod(nil, "a", "b"), want: true},
 		"container removed":                            {old: pod(nil, "a", "b"), new: pod(nil, "a"), want: true},
 		"container replaced":                           {old: pod(nil, "a", "b"), new: pod(nil, "a", "c"), want: true},

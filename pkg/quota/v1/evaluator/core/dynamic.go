@@ -114,3 +114,30 @@ func withoutStaleResizeCondition(pod *corev1.Pod) *corev1.Pod {
 	result.Status.Conditions = slices.DeleteFunc(slices.Clone(pod.Status.Conditions), isStale)
 	return &result
 }
+
+// HoldsUnallocatedMemory returns true if the kubelet reports a larger memory request for the pod
+// than it has allocated. That happens only after containers were added or removed, for example if a
+// removed container has left files in a tmpfs.
+func HoldsUnallocatedMemory(pod *corev1.Pod) bool {
+	return pod.Status.Resources != nil && pod.Status.AllocatedResources != nil &&
+		pod.Status.Resources.Requests.Memory().Cmp(*pod.Status.AllocatedResources.Memory()) > 0
+}
+
+// unlimitedMemory is a lower bound for the limit that cgroup v1 reports if there is none.
+const unlimitedMemory = 1 << 62
+
+// chargeHeldMemory raises the memory in requests and limits to what the pod still holds. Otherwise,
+// quota considers only the statuses of containers.
+func chargeHeldMemory(pod *corev1.Pod, requests, limits corev1.ResourceList) {
+	if !HoldsUnallocatedMemory(pod) {
+		return
+	}
+	request, limit := pod.Status.Resources.Requests.Memory(), pod.Status.Resources.Limits.Memory()
+	if request.Cmp(*requests.Memory()) > 0 {
+		requests[corev1.ResourceMemory] = *request
+	}
+	// The pod cgroup keeps its previous limit while the pod's usage exceeds the new one.
+	if !limits.Memory().IsZero() && limit.Cmp(*limits.Memory()) > 0 && limit.CmpInt64(unlimitedMemory) < 0 {
+		limits[corev1.ResourceMemory] = *limit
+	}
+}

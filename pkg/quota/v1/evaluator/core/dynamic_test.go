@@ -211,3 +211,26 @@ func TestExceededQuotaOnReplacement(t *testing.T) {
 		})
 	}
 }
+
+func TestPodUsageWithUnreleasedMemory(t *testing.T) {
+	memory := func(value string) corev1.ResourceList {
+		return corev1.ResourceList{corev1.ResourceMemory: resource.MustParse(value)}
+	}
+	for name, tc := range map[string]struct{ allocated, request, limit, wantRequest, wantLimit string }{
+		"released":                {"16Mi", "16Mi", "32Mi", "16Mi", "32Mi"},
+		"unreleased":              {"16Mi", "76Mi", "96Mi", "76Mi", "96Mi"},
+		"no limit with cgroup v1": {"16Mi", "76Mi", "9223372036854771712", "76Mi", "32Mi"},
+		"pod without removals":    {"76Mi", "76Mi", "96Mi", "16Mi", "32Mi"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			usage, err := PodUsageFunc(&corev1.Pod{
+				Spec:   corev1.PodSpec{Containers: []corev1.Container{{Resources: corev1.ResourceRequirements{Requests: memory("16Mi"), Limits: memory("32Mi")}}}},
+				Status: corev1.PodStatus{AllocatedResources: memory(tc.allocated), Resources: &corev1.ResourceRequirements{Requests: memory(tc.request), Limits: memory(tc.limit)}},
+			}, clock.RealClock{})
+			request, limit := usage[corev1.ResourceRequestsMemory], usage[corev1.ResourceLimitsMemory]
+			if err != nil || request.String() != tc.wantRequest || limit.String() != tc.wantLimit {
+				t.Errorf("got request %s, limit %s and error %v, want %s and %s", &request, &limit, err, tc.wantRequest, tc.wantLimit)
+			}
+		})
+	}
+}
