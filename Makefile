@@ -132,7 +132,7 @@ test-docs: build ## Run the commands in the documentation on the local cluster
 	@hack/test-docs.sh
 
 .PHONY: test-model
-test-model: build ## Run model-based tests with failure injection on the local cluster (FLAGS=<flags>)
+test-model: build ## Fuzz container and volume specs on the local cluster (FLAGS=<flags>)
 	@hack/test-model.sh $(FLAGS)
 
 .PHONY: test-e2e-vm

@@ -14,18 +14,20 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# Runs the model-based tests in test/dynamic_model. They apply random sequences of updates and
-# component restarts to the local cluster and check the behavior that needs real components. If the
-# cluster is not running, the script starts it and stops it afterward.
+# Runs the spec fuzzer in test/dynamic_model. It adds random containers and volumes to pods on the
+# local cluster, removes them, and checks that the rest of each pod is unharmed. If the cluster is
+# not running, the script starts it and stops it afterward.
 #
 # Usage: hack/test-model.sh [flag...]
 #
-#   -duration=3m   how long to keep starting new sequences
-#   -seed=1        seed of the first sequence; incremented for each later sequence
-#   -replay=FILE   run only the steps in FILE
+#   -duration=3m   how long to keep creating pods
+#   -seed=1        seed of the first pod; incremented for each later pod
+#   -replay=FILE   run only the batch in FILE
+#   -timeout=2m    how long a check can fail before that is a violation
+#   -shrink=5m     how long to shrink a batch that causes a violation
 #
-# The run stops at the first sequence that violates the model. _output/test/model then contains a
-# file for -replay, the test log (model.log) and the component logs.
+# The run stops at the first violation. _output/test/model then contains a file for -replay, the
+# test log (model.log) and the component logs.
 #
 # Writes a JUnit report to _output/test/model.xml.
 
@@ -52,17 +54,23 @@ for flag in "$@"; do
   esac
   flags+=("${flag}")
 done
-cluster::exists "${LOCAL_UP_CLUSTER}" || trap '"${LOCAL_UP_CLUSTER}" down' EXIT
+if ! cluster::exists "${LOCAL_UP_CLUSTER}"; then
+  trap '"${LOCAL_UP_CLUSTER}" down' EXIT
+  # Without the other feature gates, the API server drops some of the generated fields.
+  gates=$(printf '%s=true,' DynamicContainers DynamicNodeLocalEphemeralVolumes AtomicWriteVolumeUserFields \
+    ContainerStopSignals EmptyDirVolumeMode GRPCContainerProbeTLS H2CContainerProbe VolumeBindMountOptions)
+  export FEATURE_GATES=${FEATURE_GATES:-${gates%,}}
+fi
 # If the cluster is already running, this restarts components that were rebuilt.
 "${LOCAL_UP_CLUSTER}" up
 MODEL_OUT=${TEST_OUT}/model
 mkdir -p "${MODEL_OUT}"
 cd "${MODEL_OUT}"
-log::step "running random sequences of updates and injected failures"
+log::step "adding and removing random containers and volumes"
 if ! "${GO_OUT}/gotestsum" --format=standard-verbose --junitfile="${TEST_OUT}/model.xml" --raw-command -- \
   go tool test2json -t -p test/dynamic_model "${GO_OUT}/dynamic_model.test" -test.v=test2json -test.timeout=0 "${flags[@]}" >model.log 2>&1; then
   "${LOCAL_UP_CLUSTER}" status -o json | jq --raw-output '.components[].log // empty' | xargs --no-run-if-empty --delimiter='\n' cp --target-directory=. || true
   grep -E '_test\.go:[0-9]+: ' model.log | awk '!seen[$0]++' | cut -c 1-1000 >&2 || tail -n 20 model.log >&2
-  log::die "a sequence violated the model; see its steps and the component logs in ${MODEL_OUT}"
+  log::die "the fuzzer failed; see its batch and the component logs in ${MODEL_OUT}"
 fi
-grep -h ' sequences, ' model.log || true
+grep -h ' containers accepted, ' model.log || true

@@ -15,7 +15,7 @@
 # limitations under the License.
 
 # Builds everything, runs the following groups, even if one fails, and prints a summary:
-#   model               model-based tests with a fixed seed, on the local cluster
+#   model               the spec fuzzer with a fixed seed, on the local cluster
 #   sim-runtime         the contract of the simulator's runtime, against containerd
 #   e2e                 e2e specs on the local cluster
 #   client              the client module's tests, on the local cluster
@@ -113,7 +113,7 @@ test::finish_background() {
   wait "${pid}"
 }
 
-# test::model runs the first sequence, which has every action once.
+# test::model runs the fuzzer. Its first pod also restarts each component once.
 test::model() {
   local run=()
   # Run in an empty network namespace to simulate an offline host.

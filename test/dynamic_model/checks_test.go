@@ -20,7 +20,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -28,206 +27,162 @@ import (
 	"time"
 
 	v1 "k8s.io/api/core/v1"
-	discoveryv1 "k8s.io/api/discovery/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
 	runtimeapi "k8s.io/cri-api/pkg/apis/runtime/v1"
 	kubelettypes "k8s.io/kubelet/pkg/types"
-	"k8s.io/utils/ptr"
+	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
 )
 
-// waitForConvergence waits until all components agree with the model. It then checks that no
-// container was restarted, and that the removed containers terminated correctly.
-func (p *pod) waitForConvergence() error {
-	start := time.Now()
-	var running map[string]string
-	err := eventually(func() (err error) {
-		if running, err = p.runningContainers(); err != nil {
-			return err
-		}
-		return p.checkConverged(running)
-	})
-	if err != nil {
-		return fmt.Errorf("the pod did not converge: %w", err)
-	}
-	p.log("converged after %.1f s", time.Since(start).Seconds())
-	for _, c := range p.containers {
-		if c.id != "" && c.id != running[c.name] {
-			return fmt.Errorf("container %s was restarted: its ID changed from %s to %s", c.name, c.id, running[c.name])
-		}
-		c.id = running[c.name]
-	}
-	for _, c := range p.removed {
-		if err := p.checkTermination(c); err != nil {
-			return err
-		}
-	}
-	p.removed, p.interrupted = nil, false
-	return nil
+// violation is a check that has failed until the timeout.
+type violation struct {
+	error
+	check string
 }
 
-// runningContainers returns the IDs of the pod's running runtime containers, by name.
-func (p *pod) runningContainers() (map[string]string, error) {
-	containers, err := p.runtime.ListContainers(context.Background(), &runtimeapi.ContainerFilter{
-		State:         &runtimeapi.ContainerStateValue{State: runtimeapi.ContainerState_CONTAINER_RUNNING},
-		LabelSelector: map[string]string{kubelettypes.KubernetesPodUIDLabel: string(p.uid)},
-	})
-	if err != nil {
-		return nil, err
+func (p *pod) check(name string, f func() error) error {
+	if p.onlyCheck != "" && name != p.onlyCheck {
+		// The next step may depend on the effects of this one.
+		_ = eventually(2*time.Second, f)
+		return nil
 	}
-	running := map[string]string{}
-	for _, c := range containers {
-		if other, found := running[c.Metadata.Name]; found {
-			return nil, fmt.Errorf("two running containers have the name %s: %s and %s", c.Metadata.Name, other, c.Id)
-		}
-		running[c.Metadata.Name] = "containerd://" + c.Id
+	err := eventually(p.timeout, f)
+	if err == nil {
+		return nil
 	}
-	return running, nil
+	current, _ := p.get()
+	p.log("%s: %v; status: %s", name, err, p.marshal(current.Status))
+	return &violation{fmt.Errorf("%s: %w", name, err), name}
 }
 
-// checkConverged returns an error unless the runtime, the containers, the status, pods/allocated
-// and the Service all match the model.
-func (p *pod) checkConverged(running map[string]string) error {
-	want := slices.Sorted(slices.Values(names(p.containers)))
-	if got := slices.Sorted(maps.Keys(running)); !slices.Equal(got, want) {
-		return fmt.Errorf("the runtime runs containers %v, want %v", got, want)
-	}
-	for _, c := range p.containers {
-		if err := p.checkEvent(c, "start"); err != nil {
-			return err
-		}
-	}
-	current, err := p.client.CoreV1().Pods(p.namespace).Get(context.Background(), p.name, metav1.GetOptions{})
+// checkStatus checks that the status is current, that the witness is undisturbed, and that the
+// named container runs unless it does not fit the node.
+func (p *pod) checkStatus(name string) error {
+	current, err := p.get()
 	if err != nil {
 		return err
 	}
-	return errors.Join(checkStatus(current, running), p.checkAllocated(), p.checkEndpoints(current.Status.PodIP))
-}
-
-// checkStatus returns an error unless the status is current, and reports every container that is
-// not running as terminated.
-func checkStatus(current *v1.Pod, running map[string]string) error {
-	if current.Status.ObservedGeneration != current.Generation {
+	witness, _ := podutil.GetContainerStatus(current.Status.ContainerStatuses, "witness")
+	named, _ := podutil.GetContainerStatus(current.Status.ContainerStatuses, name)
+	_, pending := podutil.GetPodCondition(&current.Status, v1.PodResizePending)
+	switch {
+	case current.Status.ObservedGeneration != current.Generation:
 		return fmt.Errorf("observedGeneration is %d, want %d", current.Status.ObservedGeneration, current.Generation)
-	}
-	reported := map[string]string{}
-	for _, s := range current.Status.ContainerStatuses {
-		if s.State.Running != nil {
-			reported[s.Name] = s.ContainerID
-		} else if s.State.Waiting != nil {
-			return fmt.Errorf("container %s is waiting: %s", s.Name, s.State.Waiting.Reason)
-		}
-	}
-	if !maps.Equal(reported, running) {
-		return fmt.Errorf("the status reports running containers %v, but the runtime runs %v", reported, running)
+	case witness.ContainerID != p.Status.ContainerStatuses[0].ContainerID || !witness.Ready:
+		return fmt.Errorf("the witness was disturbed: %s", p.marshal(witness))
+	case named.State.Running == nil && pending == nil:
+		return fmt.Errorf("container %s is not running: %s", name, p.marshal(named.State))
 	}
 	return nil
 }
 
-// checkAllocated returns an error unless pods/allocated has the desired containers.
-func (p *pod) checkAllocated() error {
-	allocated, err := p.client.CoreV1().Pods(p.namespace).GetAllocated(context.Background(), p.name, metav1.GetOptions{})
-	if err != nil {
-		return err
+// readFiles prints the start of each file that the witness can see, and each empty directory. Other
+// containers can write to the scratch volume.
+const readFiles = `cd /v; for f in scratch/witness $(find -L config secret projected downward token -name '..*' -prune -o -print); do
+	if [ ! -d $f ]; then v=; read -n 8 v <$f; echo $f=$v; elif [ "$(echo $f/*)" = "$f/*" ]; then echo $f/; fi; done`
+
+// checkFiles checks what the witness reads.
+func (p *pod) checkFiles(hasBatch bool) error {
+	id := strings.TrimPrefix(p.Status.ContainerStatuses[0].ContainerID, "containerd://")
+	stdout, _, err := p.runtime.ExecSync(context.Background(), id, []string{"sh", "-c", readFiles}, time.Minute)
+	files := []string{"config/key", "secret/key", "projected/key", "projected/dir/key", "downward/key", "token/key"}
+	got, want := strings.Fields(string(stdout)), sets.New("scratch/witness=written", "token/token=eyJhbGci")
+	if hasBatch {
+		files = append(files, "config/late", "secret/late", "projected/late")
+		// The runtime needs a directory for each nested mount. See "Mounts in read-only volumes" in
+		// docs/concepts/container-lifecycle.md.
+		got = slices.DeleteFunc(got, func(line string) bool { return strings.HasSuffix(line, "/") })
 	}
-	var got []string
-	for _, c := range allocated.Spec.Containers {
-		got = append(got, c.Name)
+	for _, file := range files {
+		want.Insert(fmt.Sprint(file, "=", p.version))
 	}
-	if want := names(p.containers); !slices.Equal(got, want) {
-		return fmt.Errorf("pods/allocated has containers %v, want %v", got, want)
-	}
-	return nil
+	return errors.Join(err, diff(sets.New(got...), want))
 }
 
-// checkEndpoints returns an error unless the only endpoint of the pod's Service is ready and
-// targets the first container that has a port.
-func (p *pod) checkEndpoints(podIP string) error {
-	list, err := p.client.DiscoveryV1().EndpointSlices(p.namespace).List(context.Background(), metav1.ListOptions{LabelSelector: discoveryv1.LabelServiceName + "=" + p.name})
-	if err != nil {
-		return err
-	}
-	const format = "%s:%d, ready: %v"
-	var got, want []string
-	for _, slice := range list.Items {
-		for _, endpoint := range slice.Endpoints {
-			for _, port := range slice.Ports {
-				got = append(got, fmt.Sprintf(format, endpoint.Addresses[0], ptr.Deref(port.Port, 0), ptr.Deref(endpoint.Conditions.Ready, true)))
+// nodeState returns the pod's mounts, directories, cgroups and cgroup limits.
+func (p *pod) nodeState() sets.Set[string] {
+	state, uid := sets.New[string](), string(p.UID)
+	dir := filepath.Join(p.KubeletDir, "pods", uid)
+	patterns := []string{dir, dir + "/volumes/*/*", dir + "/plugins/*/*", dir + "/volume-subpaths/*/*", dir + "/containers/*",
+		p.KubeletDir + "/allocated_pods_state_by_pod/" + uid, p.PodLogsDir + "/*_" + uid + "/*"}
+	for _, root := range []string{"/sys/fs/cgroup", "/sys/fs/cgroup/*"} {
+		cgroup := root + p.CgroupRoot + "/kubepods/*/pod" + uid
+		patterns = append(patterns, cgroup, cgroup+"/*/cgroup.procs")
+		for _, name := range []string{"cpu.shares", "cpu.cfs_quota_us", "memory.limit_in_bytes", "cpu.weight", "cpu.max", "memory.max"} {
+			files, _ := filepath.Glob(cgroup + "/" + name)
+			for _, file := range files {
+				value, _ := os.ReadFile(file)
+				state.Insert(file + "=" + strings.TrimSpace(string(value)))
 			}
 		}
 	}
-	if c := p.served(); c != nil {
-		want = append(want, fmt.Sprintf(format, podIP, c.port, true))
+	for _, pattern := range patterns {
+		paths, _ := filepath.Glob(pattern)
+		state.Insert(paths...)
 	}
-	if !slices.Equal(got, want) {
-		return fmt.Errorf("the Service has endpoints %q, want %q", got, want)
+	mounts, err := os.ReadFile("/proc/self/mounts")
+	must(err)
+	for line := range strings.Lines(string(mounts)) {
+		if path := strings.Fields(line)[1]; strings.Contains(path, uid) || strings.Contains(path, p.sandbox) {
+			state.Insert("mount " + path)
+		}
 	}
-	return nil
+	return state
 }
 
-// journal returns the events of the container's latest attempt.
-func (p *pod) journal(c *container) ([]string, error) {
-	data, err := os.ReadFile(filepath.Join(p.KubeletDir, "pods", string(p.uid), "volumes/kubernetes.io~empty-dir", journalVolume, c.name))
-	text := string(data)
-	return strings.Fields(text[max(strings.LastIndex(text, "start"), 0):]), err
+func (p *pod) runtimeContainers() ([]*runtimeapi.Container, error) {
+	return p.runtime.ListContainers(context.Background(), &runtimeapi.ContainerFilter{LabelSelector: map[string]string{kubelettypes.KubernetesPodUIDLabel: string(p.UID)}})
 }
 
-// checkEvent returns an error unless the container's journal has the event.
-func (p *pod) checkEvent(c *container, event string) error {
-	events, err := p.journal(c)
-	if err == nil && !slices.Contains(events, event) {
-		return fmt.Errorf("container %s observed %v, but not %s", c.name, events, event)
+// checkReleased checks that the pod uses what it used before its first update, apart from the
+// exceptions of G8.
+func (p *pod) checkReleased() error {
+	current, getErr := p.get()
+	containers, err := p.runtimeContainers()
+	if err := errors.Join(getErr, err); err != nil {
+		return err
 	}
-	return err
+	got, retained := p.nodeState(), sets.New[string]()
+	for _, s := range current.Status.ContainerStatuses {
+		if s.State.Terminated != nil && len(retained) < 10 {
+			retained.Insert(s.Name)
+			got.Delete(filepath.Join(p.KubeletDir, "pods", string(p.UID), "containers", s.Name),
+				filepath.Join(p.PodLogsDir, p.namespace+"_"+p.Name+"_"+string(p.UID), s.Name))
+		} else if s.Name != "witness" {
+			got.Insert("status of container " + s.Name)
+		}
+	}
+	for _, s := range current.Status.VolumeStatuses {
+		if !slices.ContainsFunc(p.Spec.Volumes, func(v v1.Volume) bool { return v.Name == s.Name }) {
+			got.Insert("status of volume " + s.Name)
+		}
+	}
+	for _, c := range containers {
+		if name := c.Metadata.Name; name != "witness" && (!retained.Has(name) || c.State != runtimeapi.ContainerState_CONTAINER_EXITED) {
+			got.Insert("runtime container " + name)
+		}
+	}
+	// containerd keeps one mount for each image that was a volume. Only one image exists.
+	list := sets.List(got)
+	if i := slices.IndexFunc(list, func(s string) bool { return strings.Contains(s, "/image-volumes/") }); i >= 0 {
+		got.Delete(list[i])
+	}
+	return diff(got, p.baseline)
 }
 
-// checkTermination returns an error unless a removed container ran its preStop hook once, then
-// received SIGTERM, and had time to exit.
-func (p *pod) checkTermination(c *container) error {
-	if c.id == "" {
-		// A container that is removed while it starts can be killed without its preStop hook. See "Known
-		// issues" in docs/operations/troubleshooting.md.
+// checkDeleted checks that nothing is left of the pod. Garbage collection deletes exited runtime
+// containers and their logs later.
+func (p *pod) checkDeleted() error {
+	left := slices.DeleteFunc(sets.List(p.nodeState()), func(s string) bool { return strings.HasPrefix(s, p.PodLogsDir) })
+	if _, err := p.get(); !apierrors.IsNotFound(err) {
+		left = append(left, "the pod object")
+	}
+	return diff(sets.New(left...), nil)
+}
+
+func diff(got, want sets.Set[string]) error {
+	if got.Equal(want) {
 		return nil
 	}
-	events, err := p.journal(c)
-	if err != nil {
-		return err
-	}
-	if p.interrupted {
-		// A restart can make the hook or the signal fail or repeat. However, the kubelet checkpoints the
-		// hook's completion before it sends SIGTERM.
-		if i := slices.Index(events, "term"); i >= 0 && slices.Contains(events[:i], "hook") && slices.Contains(events[i:], "hook") {
-			return fmt.Errorf("the preStop hook of container %s ran again after SIGTERM: %v", c.name, events)
-		}
-	} else if !slices.Equal(events, c.behavior.events) {
-		return fmt.Errorf("removed container %s observed %v, want %v", c.name, events, c.behavior.events)
-	}
-	return nil
-}
-
-// checkDeleted returns an error if the pod still exists, or has running containers, kubelet files
-// or cgroups. Exited runtime containers may remain, because garbage collection removes them later.
-func (p *pod) checkDeleted() error {
-	if _, err := p.client.CoreV1().Pods(p.namespace).Get(context.Background(), p.name, metav1.GetOptions{}); !apierrors.IsNotFound(err) {
-		return fmt.Errorf("the deleted pod still exists (%v)", err)
-	}
-	running, err := p.runningContainers()
-	if err != nil {
-		return err
-	}
-	if len(running) > 0 {
-		return fmt.Errorf("the deleted pod still has running containers %v", running)
-	}
-	uid := string(p.uid)
-	for _, pattern := range []string{
-		filepath.Join(p.KubeletDir, "pods", uid),
-		filepath.Join(p.KubeletDir, "allocated_pods_state_by_pod", uid),
-		"/sys/fs/cgroup" + p.CgroupRoot + "/kubepods/*/pod" + uid,
-		"/sys/fs/cgroup/*" + p.CgroupRoot + "/kubepods/*/pod" + uid,
-	} {
-		if leaked, _ := filepath.Glob(pattern); len(leaked) > 0 {
-			return fmt.Errorf("the deleted pod left behind %v", leaked)
-		}
-	}
-	return nil
+	return fmt.Errorf("unexpected %q, missing %q", sets.List(got.Difference(want)), sets.List(want.Difference(got)))
 }

@@ -35,13 +35,13 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/kubernetes"
+	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
 	internalapi "k8s.io/cri-api/pkg/apis"
 	cri "k8s.io/cri-client/pkg"
 )
 
-// cluster is a running cluster on this machine. LOCAL_UP_CLUSTER names the script that started it,
-// either hack/local-up-cluster.sh or hack/kind.sh.
+// cluster is a running cluster on this machine. LOCAL_UP_CLUSTER names the script that started it.
 type cluster struct {
 	script    string
 	client    kubernetes.Interface
@@ -49,10 +49,13 @@ type cluster struct {
 	namespace string
 	// killed is the component that the test must start again, if any.
 	killed atomic.Pointer[string]
+	// These count the generated containers that were added, and those that a status showed as running.
+	accepted, running atomic.Int64
 
 	Kubeconfig      string `json:"kubeconfig"`
 	RuntimeEndpoint string `json:"runtimeEndpoint"`
 	KubeletDir      string `json:"kubeletDir"`
+	PodLogsDir      string `json:"podLogsDir"`
 	CgroupRoot      string `json:"cgroupRoot"`
 }
 
@@ -66,7 +69,7 @@ func newCluster(t *testing.T) *cluster {
 	require.NoError(t, json.Unmarshal(status, c))
 	config, err := clientcmd.BuildConfigFromFlags("", c.Kubeconfig)
 	require.NoError(t, err)
-	config.QPS = -1
+	config.QPS, config.WarningHandler = -1, rest.NoWarnings{}
 	c.client, err = kubernetes.NewForConfig(config)
 	require.NoError(t, err)
 	c.runtime, err = cri.NewRemoteRuntimeServiceBuilder().WithEndpoint(c.RuntimeEndpoint).WithConnectionTimeout(time.Minute).WithTracerProvider(nil).Build(t.Context())
@@ -108,7 +111,7 @@ func (c *cluster) startKilled() error {
 		return err
 	}
 	c.killed.Store(nil)
-	return eventually(func() error {
+	return eventually(3*time.Minute, func() error {
 		if _, err := c.runtime.Version(context.Background(), ""); err != nil {
 			return err
 		}
@@ -125,21 +128,11 @@ func (c *cluster) runScript(command, component string) error {
 	return nil
 }
 
-// pollTimeout bounds every wait for the cluster to converge. Passing tests never wait this long, so
-// the value is generous even for a busy machine.
-const pollTimeout = 3 * time.Minute
-
-// eventually polls f until it returns nil. After pollTimeout, it returns the last error.
-func eventually(f func() error) error {
-	start := time.Now()
-	for {
-		err := f()
-		if err == nil {
-			return nil
+// eventually polls f until it returns nil. After the timeout, it returns the last error.
+func eventually(timeout time.Duration, f func() error) error {
+	for start := time.Now(); ; time.Sleep(250 * time.Millisecond) {
+		if err := f(); err == nil || time.Since(start) > timeout {
+			return err
 		}
-		if time.Since(start) > pollTimeout {
-			return fmt.Errorf("after %v: %w", pollTimeout, err)
-		}
-		time.Sleep(200 * time.Millisecond)
 	}
 }

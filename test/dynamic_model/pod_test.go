@@ -19,198 +19,236 @@ package dynamicmodel
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 
 	v1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
-	"k8s.io/apimachinery/pkg/util/intstr"
 	utilrand "k8s.io/apimachinery/pkg/util/rand"
-	imageutils "k8s.io/kubernetes/test/utils/image"
-	"k8s.io/utils/ptr"
+	"k8s.io/apimachinery/pkg/util/sets"
+	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
+	"sigs.k8s.io/yaml"
 )
 
-const (
-	// journalVolume holds one file per container, to which the container and its preStop hook append
-	// the events start, hook, term and exit.
-	journalVolume = "journal"
-	// hookVolume is mounted only by added containers, so the kubelet mounts it in a running pod.
-	hookVolume = "hook"
-	// portName is the name by which the pod's Service refers to the port of a container.
-	portName = "http"
-	// gracePeriod is the pod's termination grace period, in seconds.
-	gracePeriod = 10
-)
+// podTemplate is a pod whose only container, the witness, mounts every kind of volume that the
+// kubelet refreshes. Each pod has its own ConfigMap and Secret, which the specs call "data".
+const podTemplate = `
+metadata: {labels: {version: "0"}}
+spec:
+  os: {name: linux}
+  terminationGracePeriodSeconds: 1
+  restartPolicy: %s
+  securityContext: %s
+  shareProcessNamespace: %v
+  containers:
+  - name: witness
+    image: %s
+    command: [sh, -c, "trap exit TERM; echo -n written >>/v/scratch/$0; sleep 86400 & wait", witness]
+    resources: %s
+    volumeMounts: [{name: config, mountPath: /v/config}, {name: secret, mountPath: /v/secret},
+      {name: projected, mountPath: /v/projected}, {name: downward, mountPath: /v/downward},
+      {name: token, mountPath: /v/token}, {name: scratch, mountPath: /v/scratch}]
+  volumes:
+  - {name: config, configMap: {name: data}}
+  - {name: secret, secret: {secretName: data}}
+  - {name: projected, projected: {sources: [{secret: {name: data}}, {configMap: {name: data, items: [{key: key, path: dir/key}]}}]}}
+  - {name: downward, downwardAPI: {items: [{path: key, fieldRef: {fieldPath: "metadata.labels['version']"}}]}}
+  - {name: token, projected: {defaultMode: 0o400, sources: [{serviceAccountToken: {path: token}},
+      {configMap: {name: data, items: [{key: key, path: key, mode: 0o444}]}}]}}
+  - {name: scratch, emptyDir: {}}`
 
-// behavior defines how a container terminates.
-type behavior struct {
-	name    string
-	hasHook bool
-	// onTerm is the shell command that the container runs after it receives SIGTERM.
-	onTerm string
-	// events is the expected journal of a removed container.
-	events []string
+// newPod returns one variant of podTemplate. The lengths of the lists have no common divisor, so
+// consecutive variants reach every combination.
+func newPod(variant uint64) *v1.Pod {
+	pick := func(values ...string) string { return values[variant%uint64(len(values))] }
+	limited := "{requests: {cpu: 10m, memory: 64Mi}, limits: {cpu: 1, memory: 256Mi}}"
+	pod := &v1.Pod{}
+	must(yaml.UnmarshalStrict(fmt.Appendf(nil, podTemplate,
+		pick("Always", "Always", "Never", "Always", "OnFailure", "Always", "Never"),
+		pick("{}", "{runAsUser: 1000}", "{runAsUser: 1000, fsGroup: 3000}"),
+		variant%11 == 10,
+		busybox,
+		pick("{}", limited, "{requests: {cpu: 10m}}", limited, limited),
+	), pod))
+	return pod
 }
 
-var (
-	quick      = behavior{name: "quick", onTerm: "exit 0", events: []string{"start", "term"}}
-	graceful   = behavior{name: "graceful", hasHook: true, onTerm: "sleep 2; echo exit >>/journal/$0; exit 0", events: []string{"start", "hook", "term", "exit"}}
-	ignoreTerm = behavior{name: "ignore-term", hasHook: true, onTerm: "true", events: []string{"start", "hook", "term"}}
-)
-
-// container is the model of a container.
-type container struct {
-	name     string
-	behavior behavior
-	// port is unique within the pod. 0 means no port.
-	port int32
-	// id is the ID of the runtime container. It is empty until the pod has converged with this
-	// container.
-	id string
-}
-
-func (c *container) spec() v1.Container {
-	script := fmt.Sprintf("trap 'echo term >>/journal/$0; %s' TERM; echo start >>/journal/$0; while :; do sleep 3600 & wait; done", c.behavior.onTerm)
-	spec := v1.Container{
-		Name:         c.name,
-		Image:        imageutils.GetE2EImage(imageutils.BusyBox),
-		Command:      []string{"sh", "-c", script, c.name},
-		VolumeMounts: []v1.VolumeMount{{Name: journalVolume, MountPath: "/journal"}},
-		Resources:    v1.ResourceRequirements{Requests: v1.ResourceList{v1.ResourceCPU: resource.MustParse("5m")}},
-	}
-	if c.port != 0 {
-		spec.Ports = []v1.ContainerPort{{Name: portName, ContainerPort: c.port}}
-	}
-	if c.behavior.hasHook {
-		spec.VolumeMounts = append(spec.VolumeMounts, v1.VolumeMount{Name: hookVolume, MountPath: "/hook"})
-		spec.Lifecycle = &v1.Lifecycle{PreStop: &v1.LifecycleHandler{
-			Exec: &v1.ExecAction{Command: []string{"sh", "-c", "echo hook >>/journal/$0", c.name}},
-		}}
-	}
-	return spec
-}
-
-// pod is the model of a pod.
+// pod is a pod under test.
 type pod struct {
 	*cluster
-	name string
-	uid  types.UID
-	// containers holds the desired containers, in the order of the spec. The first container is never
-	// removed.
-	containers []*container
-	// removed holds the containers that were removed since the pod last converged.
-	removed []*container
-	// interrupted is true if the kubelet or the runtime was killed since the pod last converged.
-	interrupted bool
-	// serial is the number in the name of the most recently created container.
-	serial int32
+	// Pod is the pod before its first update, with the witness running.
+	*v1.Pod
+	timeout   time.Duration
+	onlyCheck string
+	// version is the current value of every key and label that the witness reads.
+	version int
+	// baseline is the result of nodeState before the first update.
+	baseline sets.Set[string]
+	sandbox  string
 }
 
-// newPod creates a pod, and a Service that targets the named port of containers that are added
-// later.
-func newPod(c *cluster) (*pod, error) {
-	p := &pod{cluster: c, name: "p-" + utilrand.String(5)}
-	p.containers = []*container{p.newContainer(quick, false)}
-	emptyDir := v1.VolumeSource{EmptyDir: &v1.EmptyDirVolumeSource{}}
-	meta := metav1.ObjectMeta{Name: p.name, Labels: map[string]string{"pod": p.name}}
-	created, err := c.client.CoreV1().Pods(c.namespace).Create(context.Background(), &v1.Pod{
-		ObjectMeta: meta,
-		Spec: v1.PodSpec{
-			Containers:                    []v1.Container{p.containers[0].spec()},
-			TerminationGracePeriodSeconds: ptr.To[int64](gracePeriod),
-			Volumes:                       []v1.Volume{{Name: journalVolume, VolumeSource: emptyDir}, {Name: hookVolume, VolumeSource: emptyDir}},
-		},
-	}, metav1.CreateOptions{})
+// createPod creates a pod and waits until its witness runs.
+func (c *cluster) createPod(variant uint64, checkTimeout time.Duration) (*pod, error) {
+	p := &pod{cluster: c, Pod: newPod(variant), timeout: 3 * time.Minute}
+	p.Name = fmt.Sprintf("seed-%d-%s", variant, utilrand.String(5))
+	must(json.Unmarshal(p.marshal(p.Pod), p.Pod))
+	if err := errors.Join(p.writeData(false), eventually(p.timeout, func() error {
+		_, err := c.client.CoreV1().Pods(c.namespace).Create(context.Background(), p.Pod, metav1.CreateOptions{})
+		return err
+	})); err != nil {
+		return nil, err
+	}
+	err := eventually(p.timeout, func() error {
+		current, err := p.get()
+		if err != nil || current.Status.Phase != v1.PodRunning {
+			return errors.Join(errors.New("the pod is not running"), err)
+		}
+		p.Pod = current
+		return p.checkFiles(false)
+	})
 	if err != nil {
 		return nil, err
 	}
-	p.uid = created.UID
-	_, err = c.client.CoreV1().Services(c.namespace).Create(context.Background(), &v1.Service{
-		ObjectMeta: meta,
-		Spec:       v1.ServiceSpec{Selector: meta.Labels, Ports: []v1.ServicePort{{Port: 80, TargetPort: intstr.FromString(portName)}}},
-	}, metav1.CreateOptions{})
-	return p, err
-}
-
-func (p *pod) newContainer(b behavior, hasPort bool) *container {
-	p.serial++
-	c := &container{name: fmt.Sprintf("c%d-%s", p.serial, b.name), behavior: b}
-	if hasPort {
-		c.port = 8000 + p.serial
-	}
-	return c
-}
-
-// update adds and removes containers in one request to pods/dynamic.
-func (p *pod) update(added, removed []*container) error {
-	p.log("add %v, remove %v", names(added), names(removed))
-	var entries []any
-	for _, c := range added {
-		entries = append(entries, c.spec())
-	}
-	for _, c := range removed {
-		entries = append(entries, map[string]string{"name": c.name, "$patch": "delete"})
-	}
-	p.removed = append(p.removed, removed...)
-	p.containers = slices.DeleteFunc(slices.Concat(p.containers, added), func(c *container) bool { return slices.Contains(removed, c) })
-	var order []map[string]string
-	for _, c := range p.containers {
-		order = append(order, map[string]string{"name": c.name})
-	}
-	patch, err := json.Marshal(map[string]any{"spec": map[string]any{"containers": entries, "$setElementOrder/containers": order}})
+	containers, err := p.runtimeContainers()
 	if err != nil {
+		return nil, err
+	}
+	p.timeout, p.sandbox = checkTimeout, containers[0].PodSandboxId
+	p.baseline = p.nodeState()
+	return p, nil
+}
+
+// run adds and removes a batch, and returns the violations.
+func (p *pod) run(b batch) error {
+	// An ordinary container must start, whatever else the update adds.
+	ordinary := *p.Spec.Containers[0].DeepCopy()
+	ordinary.Name, ordinary.RestartPolicy = fmt.Sprint("ordinary-", p.version), new(v1.ContainerRestartPolicyAlways)
+	ordinary.Command = []string{"sh", "-c", "trap exit TERM; sleep 3600 & wait"}
+	ordinary.VolumeMounts = append(ordinary.VolumeMounts, v1.VolumeMount{Name: ordinary.Name, MountPath: "/image"})
+	b.Volumes = append(slices.Clip(b.Volumes), v1.Volume{Name: ordinary.Name, VolumeSource: v1.VolumeSource{Image: &v1.ImageVolumeSource{Reference: busybox}}})
+	generated := b.Containers
+	b.Containers = append(slices.Clip(generated), ordinary)
+	if err := p.add(b); err != nil {
 		return err
 	}
-	_, err = p.client.CoreV1().Pods(p.namespace).Patch(context.Background(), p.name, types.StrategicMergePatchType, patch, metav1.PatchOptions{}, "dynamic")
+	p.accepted.Add(int64(len(generated)))
+	// Continue after a violation, so that a frequent bug does not hide a rare one.
+	err := p.check("G7 start", func() error { return p.checkStatus(ordinary.Name) })
+	p.waitForStarts(generated)
+
+	if b.Restart != "" {
+		p.log("restarting %s", b.Restart)
+		err = errors.Join(err, p.kill(b.Restart))
+		if b.RemoveWhileDown {
+			err = errors.Join(err, p.remove(b))
+		}
+		err = errors.Join(err, p.startKilled())
+	}
+	err = errors.Join(err, p.refresh("G7 files", true))
+	if b.DeletePod {
+		p.cleanup()
+		return errors.Join(err, p.check("G8 deletion", p.checkDeleted))
+	}
+	return errors.Join(err, p.remove(b),
+		p.check("G7 status", func() error { return p.checkStatus("witness") }),
+		p.check("G8 removal", p.checkReleased),
+		p.refresh("G7 files after the removal", false))
+}
+
+// waitForStarts waits until no container is being created, or until none has progressed for a
+// while. Many containers never start.
+func (p *pod) waitForStarts(containers []v1.Container) {
+	running, created := sets.New[string](), sets.New[string]()
+	for progress := time.Now(); len(created) < len(containers) && time.Since(progress) < 3*time.Second; time.Sleep(250 * time.Millisecond) {
+		current, _ := p.get()
+		for _, c := range containers {
+			s, ok := podutil.GetContainerStatus(current.Status.ContainerStatuses, c.Name)
+			if s.State.Running != nil {
+				running.Insert(c.Name)
+			}
+			if ok && !created.Has(c.Name) && (s.State.Waiting == nil || s.State.Waiting.Reason != "ContainerCreating") {
+				created.Insert(c.Name)
+				progress = time.Now()
+			}
+		}
+	}
+	p.running.Add(int64(len(running)))
+	p.log("%d of %d containers are running", len(running), len(containers))
+}
+
+// refresh changes the content of the witness's volumes, and checks what the witness reads. The key
+// "late" exists only from after the containers of a batch have started until their removal.
+func (p *pod) refresh(check string, hasBatch bool) error {
+	p.version++
+	if err := p.writeData(hasBatch); err != nil {
+		return err
+	}
+	return p.check(check, func() error {
+		// The kubelet refreshes volumes in a sync, and any change to the pod causes one.
+		labels := map[string]string{"version": strconv.Itoa(p.version), "sync": utilrand.String(5)}
+		return errors.Join(p.checkFiles(hasBatch), p.patch(map[string]any{"metadata": map[string]any{"labels": labels}}))
+	})
+}
+
+// writeData creates or updates the pod's ConfigMap and Secret.
+func (p *pod) writeData(hasLateKey bool) error {
+	meta, data := metav1.ObjectMeta{Name: p.Name}, map[string]string{"key": strconv.Itoa(p.version)}
+	if hasLateKey {
+		data["late"] = data["key"]
+	}
+	var errs []error
+	for resource, object := range map[string]any{"configmaps": &v1.ConfigMap{ObjectMeta: meta, Data: data}, "secrets": &v1.Secret{ObjectMeta: meta, StringData: data}} {
+		request := p.client.CoreV1().RESTClient().Post()
+		if p.version > 0 {
+			request = p.client.CoreV1().RESTClient().Put().Name(p.Name)
+		}
+		errs = append(errs, request.Namespace(p.namespace).Resource(resource).Body(object).Do(context.Background()).Error())
+	}
+	return errors.Join(errs...)
+}
+
+func (p *pod) add(b batch, dryRun ...string) error {
+	return p.patch(map[string]any{"spec": v1.PodSpec{Containers: append([]v1.Container{}, b.Containers...), Volumes: b.Volumes}}, dryRun...)
+}
+
+func (p *pod) remove(b batch) error {
+	containers, volumes := []any{}, []any{}
+	for _, c := range b.Containers {
+		containers = append(containers, map[string]string{"name": c.Name, "$patch": "delete"})
+	}
+	for _, volume := range b.Volumes {
+		volumes = append(volumes, map[string]string{"name": volume.Name, "$patch": "delete"})
+	}
+	return p.patch(map[string]any{"spec": map[string]any{"containers": containers, "volumes": volumes}})
+}
+
+func (p *pod) patch(patch any, dryRun ...string) error {
+	_, err := p.client.CoreV1().Pods(p.namespace).Patch(context.Background(), p.Name, types.StrategicMergePatchType, p.marshal(patch), metav1.PatchOptions{DryRun: dryRun}, "dynamic")
 	return err
 }
 
-// addAndWait adds the containers and waits until the pod has converged.
-func (p *pod) addAndWait(added ...*container) error {
-	if err := p.update(added, nil); err != nil {
-		return err
-	}
-	return p.waitForConvergence()
+// marshal returns JSON in which the name "data" refers to the pod's ConfigMap and Secret.
+func (p *pod) marshal(object any) []byte {
+	data, err := json.Marshal(object)
+	must(err)
+	return []byte(strings.ReplaceAll(string(data), `"data"`, strconv.Quote(p.Name)))
 }
 
-// removeAndWait removes the containers and waits until the pod has converged.
-func (p *pod) removeAndWait(removed ...*container) error {
-	if err := p.update(nil, removed); err != nil {
-		return err
-	}
-	return p.waitForConvergence()
+func (p *pod) get() (*v1.Pod, error) {
+	return p.client.CoreV1().Pods(p.namespace).Get(context.Background(), p.Name, metav1.GetOptions{})
 }
 
-// served returns the container that backs the pod's Service, or nil.
-func (p *pod) served() *container {
-	for _, c := range p.containers {
-		if c.port != 0 {
-			return c
-		}
-	}
-	return nil
+// cleanup deletes the pod. checkDeleted reports a failure.
+func (p *pod) cleanup() {
+	_ = p.client.CoreV1().Pods(p.namespace).Delete(context.Background(), p.Name, metav1.DeleteOptions{})
 }
 
-func names(containers []*container) []string {
-	var all []string
-	for _, c := range containers {
-		all = append(all, c.name)
-	}
-	return all
-}
-
-// log prints a message immediately and with a timestamp, so that it can be correlated with the
-// component logs.
+// log prints a message with a timestamp, so that it can be correlated with the component logs.
 func (p *pod) log(format string, args ...any) {
-	fmt.Printf("%s %s: %s\n", time.Now().Format("15:04:05.000"), p.name, fmt.Sprintf(format, args...))
-}
-
-// logViolation logs the error with the pod's status.
-func (p *pod) logViolation(err error) {
-	current, _ := p.client.CoreV1().Pods(p.namespace).Get(context.Background(), p.name, metav1.GetOptions{})
-	status, _ := json.MarshalIndent(current.Status, "", "  ")
-	p.log("VIOLATION: %v\n%s", err, status)
+	fmt.Printf("%s %s: %s\n", time.Now().Format("15:04:05.000"), p.Name, fmt.Sprintf(format, args...))
 }
