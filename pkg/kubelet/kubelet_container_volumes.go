@@ -22,6 +22,8 @@ import (
 	"slices"
 
 	v1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/klog/v2"
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
 	volumeutil "k8s.io/kubernetes/pkg/volume/util"
 )
@@ -56,17 +58,47 @@ func (kl *Kubelet) prepareContainerVolumes(ctx context.Context, pod *v1.Pod, con
 	// Every sync requests an asynchronous remount. If a ConfigMap has changed, that remount deletes
 	// the file that a subPath has just been bound to, and the container fails to start.
 	hasSubPath := slices.ContainsFunc(container.VolumeMounts, func(m v1.VolumeMount) bool { return m.SubPath != "" || m.SubPathExpr != "" })
-	if mounts.Len() == 0 || !hasSubPath && !kl.IsDynamicPod(pod.UID) {
-		return nil
-	}
-	kl.volumeManager.RefreshVolumes(ctx, pod, mounts)
-	// A refresh that fails does not create the mount points inside a read-only volume.
-	for name, volume := range kl.volumeManager.GetMountedVolumesForPod(volumeutil.GetUniquePodName(pod)) {
-		if mounter := volume.Mounter; mounts.Has(name) && mounter != nil && mounter.GetAttributes().ReadOnly && mounter.GetAttributes().Managed {
-			if err := volumeutil.MakeNestedMountpoints(name, mounter.GetPath(), single); err != nil {
-				return err
-			}
-		}
+	if mounts.Len() > 0 && (hasSubPath || kl.IsDynamicPod(pod.UID)) {
+		kl.volumeManager.RefreshVolumes(ctx, pod, mounts)
 	}
 	return nil
+}
+
+// prepareAddedMounts prevents the mounts of an added container from changing the files that other
+// containers read in ConfigMap, Secret, projected and downward API volumes.
+func (kl *Kubelet) prepareAddedMounts(pod *v1.Pod, container *v1.Container, volumes kubecontainer.VolumeMap) error {
+	if !volumeutil.IsAddedContainer(kl.volumePluginMgr.Host, pod, container.Name) {
+		return nil
+	}
+	dirs := map[string]string{}
+	for name, volume := range volumes {
+		dirs[name] = volumeutil.AtomicWriterDir(volume.Mounter)
+		volume.RequireSubPaths = dirs[name] != ""
+		volumes[name] = volume
+	}
+	return volumeutil.MakeAddedMountpoints(container, dirs)
+}
+
+// removeUnusedMountpoints reverts prepareAddedMounts for the removed containers that have stopped.
+func (kl *Kubelet) removeUnusedMountpoints(logger klog.Logger, pod *v1.Pod, inUse func(name string) bool) {
+	for name, volume := range kl.volumeManager.GetMountedVolumesForPod(volumeutil.GetUniquePodName(pod)) {
+		if dir := volumeutil.AtomicWriterDir(volume.Mounter); dir != "" && !inUse(name) {
+			volumeutil.RemoveUnusedMountpoints(logger, pod, name, dir)
+		}
+	}
+}
+
+// IsDynamicPod implements volumeutil.DynamicPodHost.
+func (kvh *kubeletVolumeHost) IsDynamicPod(podUID types.UID) bool {
+	return kvh.kubelet.IsDynamicPod(podUID)
+}
+
+// OriginalContainers implements volumeutil.DynamicPodHost.
+func (kvh *kubeletVolumeHost) OriginalContainers(podUID types.UID) []v1.Container {
+	pod, ok := kvh.kubelet.podManager.GetPodByUID(podUID)
+	if !ok {
+		return nil
+	}
+	pod, added, _ := kvh.kubelet.allocationManager.GetDynamicAllocation(pod)
+	return slices.DeleteFunc(slices.Clone(pod.Spec.Containers), func(c v1.Container) bool { return added[c.Name] != 0 })
 }

@@ -31,6 +31,7 @@ import (
 	"k8s.io/kubernetes/pkg/kubelet/volumemanager"
 	"k8s.io/kubernetes/pkg/volume"
 	volumeutil "k8s.io/kubernetes/pkg/volume/util"
+	"k8s.io/kubernetes/pkg/volume/util/hostutil"
 	volumetypes "k8s.io/kubernetes/pkg/volume/util/types"
 )
 
@@ -107,15 +108,70 @@ func TestVolumesAreRefreshedBeforeStart(t *testing.T) {
 	}
 }
 
-func TestNestedMountPointsDoNotDependOnTheRefresh(t *testing.T) {
+func TestMountsInReadOnlyVolumes(t *testing.T) {
+	subPath := []v1.VolumeMount{{Name: "data", MountPath: "/app", SubPath: "late"}}
+	for name, tc := range map[string]struct {
+		plain, original, removed bool
+		mounts                   []v1.VolumeMount
+		wantErr                  string
+	}{
+		"missing subPath of an added container":     {mounts: subPath, wantErr: `subPath "late" of volumeMount "data"`},
+		"missing subPath of a removed container":    {removed: true, mounts: subPath, wantErr: `subPath "late" of volumeMount "data"`},
+		"missing subPath of an original container":  {original: true, mounts: subPath},
+		"missing subPath in a pod without addition": {plain: true, mounts: subPath},
+		"reserved mount point of an added container": {
+			mounts:  []v1.VolumeMount{{Name: "data", MountPath: "/app"}, {Name: "data", MountPath: "/app/..data/x"}},
+			wantErr: "volumeMounts[1].mountPath",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			tCtx, testKubelet := newDynamicKubelet(t, true)
+			kl, mounter := testKubelet.kubelet, &stubVolume{path: t.TempDir(), attributes: volume.Attributes{ReadOnly: true, Managed: true}}
+			kl.volumeManager = &brokenVolumes{VolumeManager: kl.volumeManager, mounter: mounter}
+			kl.hostutil = hostutil.NewHostUtil()
+			first, pod := podOfContainers("main"), podOfContainers("main", "w")
+			pod.Generation, pod.Spec.Containers[1].VolumeMounts = 2, tc.mounts
+			if tc.plain || tc.original {
+				first = pod.DeepCopy()
+			}
+			if tc.original {
+				first.Spec.Containers[0].Name = "old"
+			}
+			allocateAll(tCtx, kl, first, pod)
+			if tc.removed {
+				allocateAll(tCtx, kl, first)
+			}
+
+			_, _, err := kl.GenerateRunContainerOptions(tCtx, pod, &pod.Spec.Containers[1], "", nil, nil)
+
+			if tc.wantErr == "" {
+				require.NoError(t, err)
+			} else {
+				require.ErrorContains(t, err, tc.wantErr)
+			}
+		})
+	}
+}
+
+func TestMountPointLastsUntilItsContainerHasStopped(t *testing.T) {
 	tCtx, testKubelet := newDynamicKubelet(t, true)
 	kl, mounter := testKubelet.kubelet, &stubVolume{path: t.TempDir(), attributes: volume.Attributes{ReadOnly: true, Managed: true}}
 	kl.volumeManager = &brokenVolumes{VolumeManager: kl.volumeManager, mounter: mounter}
-	pod := podOfContainers("main")
-	pod.Spec.Containers[0].VolumeMounts = []v1.VolumeMount{{Name: "data", MountPath: "/app"}, {Name: "cache", MountPath: "/app/cache"}}
-	allocateAll(tCtx, kl, podOfContainers("old"), pod)
+	without, with := podOfContainers("main"), podOfContainers("main", "w")
+	with.Generation = 2
+	with.Spec.Containers[1].VolumeMounts = []v1.VolumeMount{{Name: "data", MountPath: "/app"}, {Name: "data", MountPath: "/app/cache"}}
+	allocateAll(tCtx, kl, without, with)
+	sync := func(pod *v1.Pod, state kubecontainer.State) {
+		kl.prepareDynamicPodSync(tCtx, pod, asDynamic(pod, &kubecontainer.PodStatus{ContainerStatuses: []*kubecontainer.Status{{Name: "w", State: state}}}, nil))
+	}
+	mountPoint := filepath.Join(mounter.path, "cache")
 
-	require.NoError(t, kl.prepareContainerVolumes(tCtx, pod, &pod.Spec.Containers[0]))
-
-	assert.DirExists(t, filepath.Join(mounter.path, "cache"))
+	_, _, err := kl.GenerateRunContainerOptions(tCtx, with, &with.Spec.Containers[1], "", nil, nil)
+	require.NoError(t, err)
+	sync(with, kubecontainer.ContainerStateExited)
+	assert.DirExists(t, mountPoint, "the container is in the pod")
+	sync(without, kubecontainer.ContainerStateRunning)
+	assert.DirExists(t, mountPoint, "the container is terminating")
+	sync(without, kubecontainer.ContainerStateExited)
+	assert.NoDirExists(t, mountPoint, "the container has stopped")
 }

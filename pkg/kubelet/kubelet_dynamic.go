@@ -71,6 +71,7 @@ func (kl *Kubelet) prepareDynamicPodSync(ctx context.Context, pod *v1.Pod, podSt
 	kl.dynamicRuntime.PreparePodSync(ctx, pod, podStatus, reported)
 	kl.chargeUnreleasedMemory(pod, podStatus)
 	kl.removeOrphanedContainerDirs(klog.FromContext(ctx), pod, podStatus)
+	kl.removeUnusedMountpoints(klog.FromContext(ctx), pod, podStatus.VolumesOfRemovedContainers())
 }
 
 // lastStatus returns the pod's last generated status, or its API status after a kubelet restart.

@@ -22,6 +22,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 
 	v1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
@@ -44,8 +45,8 @@ func (kl *Kubelet) GetRemovedContainers(podUID types.UID) (_ *v1.Pod, retained, 
 	return pod, podStatus.RetainedStatuses(pod), podStatus.UnretainedStatuses(pod)
 }
 
-// removeOrphanedContainerDirs cleans up after the removed containers that the runtime no longer
-// has. This includes containers that failed before the runtime created them.
+// removeOrphanedContainerDirs cleans up after the removed containers that are not running. This
+// includes containers that failed before the runtime created them.
 func (kl *Kubelet) removeOrphanedContainerDirs(logger klog.Logger, pod *v1.Pod, podStatus *kubecontainer.PodStatus) {
 	names := sets.New[string]()
 	for _, pattern := range []string{kl.getPodContainerDir(pod.UID, "*"), filepath.Join(kl.getPodVolumeSubpathsDir(pod.UID), "*", "*")} {
@@ -56,17 +57,19 @@ func (kl *Kubelet) removeOrphanedContainerDirs(logger klog.Logger, pod *v1.Pod, 
 		}
 	}
 	for name := range names {
-		if kubecontainer.GetContainerSpec(pod, name) != nil || podStatus.HasRemovedContainer(name) || podStatus.HasOperation(name) {
+		if kubecontainer.GetContainerSpec(pod, name) != nil || podStatus.HasOperation(name) ||
+			slices.ContainsFunc(podStatus.TerminatingStatuses(), func(s *kubecontainer.Status) bool { return s.Name == name }) {
 			continue
 		}
-		if err := kl.removeContainerDirs(pod, name); err != nil {
+		if err := kl.removeContainerDirs(pod, name, podStatus.HasRemovedContainer(name)); err != nil {
 			logger.Error(err, "Failed to remove the directories of a removed container", "pod", klog.KObj(pod), "containerName", name)
 		}
 	}
 }
 
-// removeContainerDirs unmounts the container's volume subpaths and deletes its directories.
-func (kl *Kubelet) removeContainerDirs(pod *v1.Pod, name string) error {
+// removeContainerDirs unmounts the container's volume subpaths. Unless keepLogs is true, it also
+// deletes the container's logs and termination messages.
+func (kl *Kubelet) removeContainerDirs(pod *v1.Pod, name string, keepLogs bool) error {
 	// The layout matches subpath.CleanSubPaths:
 	// <pod>/volume-subpaths/<volume>/<container>/<mount index>
 	subPaths, err := filepath.Glob(filepath.Join(kl.getPodVolumeSubpathsDir(pod.UID), "*", name, "*"))
@@ -82,8 +85,11 @@ func (kl *Kubelet) removeContainerDirs(pod *v1.Pod, name string) error {
 		// This succeeds only after the container's last subpath is gone.
 		_ = os.Remove(filepath.Dir(subPath))
 	}
-	logsDir := kuberuntime.BuildContainerLogsDirectory(kl.podLogsDirectory, pod.Namespace, pod.Name, pod.UID, name)
-	return errors.Join(append(errs, os.RemoveAll(logsDir), os.RemoveAll(kl.getPodContainerDir(pod.UID, name)))...)
+	if !keepLogs {
+		logsDir := kuberuntime.BuildContainerLogsDirectory(kl.podLogsDirectory, pod.Namespace, pod.Name, pod.UID, name)
+		errs = append(errs, os.RemoveAll(logsDir), os.RemoveAll(kl.getPodContainerDir(pod.UID, name)))
+	}
+	return errors.Join(errs...)
 }
 
 // removedContainerTTY returns true if the removed container has a TTY.

@@ -44,7 +44,7 @@ func TestRemoveOrphanedContainerDirs(t *testing.T) {
 	subPaths := kl.getPodVolumeSubpathsDir(pod.UID)
 	var dirs []string
 	var mounts []mount.MountPoint
-	for _, name := range []string{"main", "deleted", "retained", "never-created", "without-mounts"} {
+	for _, name := range []string{"main", "deleted", "retained", "never-created", "without-mounts", "terminating"} {
 		dir := kl.getPodContainerDir(pod.UID, name)
 		if name == "without-mounts" {
 			dir = filepath.Join(subPaths, "volume", name)
@@ -64,6 +64,7 @@ func TestRemoveOrphanedContainerDirs(t *testing.T) {
 
 	kl.removeOrphanedContainerDirs(tCtx.Logger(), pod, asDynamic(pod, &kubecontainer.PodStatus{ContainerStatuses: []*kubecontainer.Status{
 		{Name: "retained", State: kubecontainer.ContainerStateExited},
+		{Name: "terminating", State: kubecontainer.ContainerStateRunning},
 	}}, nil))
 
 	var left []string
@@ -72,7 +73,7 @@ func TestRemoveOrphanedContainerDirs(t *testing.T) {
 			left = append(left, dir)
 		}
 	}
-	if diff := cmp.Diff([]string{dirs[0], dirs[1], dirs[4], dirs[5]}, left); diff != "" {
+	if diff := cmp.Diff([]string{dirs[0], dirs[1], dirs[4], dirs[10], dirs[11]}, left); diff != "" {
 		t.Errorf("directories (-want +got):\n%s", diff)
 	}
 	assert.NoDirExists(t, filepath.Join(subPaths, "volume", "deleted"))

@@ -17,9 +17,12 @@ limitations under the License.
 package kuberuntime
 
 import (
+	"context"
 	"errors"
+	"slices"
 
 	v1 "k8s.io/api/core/v1"
+	runtimeapi "k8s.io/cri-api/pkg/apis/runtime/v1"
 	"k8s.io/klog/v2"
 	"k8s.io/kubernetes/pkg/kubelet/allocation"
 )
@@ -48,4 +51,15 @@ func (m *kubeGenericRuntimeManager) updateActuatedVolumes(logger klog.Logger, po
 	if err != nil {
 		logger.Error(err, "Failed to checkpoint the size limits of volumes", "pod", klog.KObj(pod))
 	}
+}
+
+// createContainer creates one container with image volumes at a time in a sandbox. If two calls
+// mount the same image concurrently, containerd can never mount it in that sandbox again.
+func (m *kubeGenericRuntimeManager) createContainer(ctx context.Context, sandboxID string, config *runtimeapi.ContainerConfig, sandboxConfig *runtimeapi.PodSandboxConfig) (string, error) {
+	if slices.ContainsFunc(config.Mounts, func(mount *runtimeapi.Mount) bool { return mount.Image != nil }) {
+		// Acquire fails only if its context is canceled.
+		release, _ := m.startSlots.Acquire(context.WithoutCancel(ctx), sandboxID, 1)
+		defer release()
+	}
+	return m.runtimeService.CreateContainer(ctx, sandboxID, config, sandboxConfig)
 }

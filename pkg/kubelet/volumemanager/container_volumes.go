@@ -89,7 +89,7 @@ func (vm *volumeManager) RefreshVolumes(ctx context.Context, pod *v1.Pod, names 
 			continue
 		}
 		// The populator may not have seen this version of the pod yet. Its containers determine the
-		// owner of the files and the nested mount points.
+		// owner of the files.
 		volume.Pod = pod
 		started := false
 		err := wait.PollUntilContextCancel(ctx, refreshPollInterval, true, func(context.Context) (bool, error) {

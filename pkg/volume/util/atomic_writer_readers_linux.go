@@ -19,6 +19,7 @@ limitations under the License.
 package util
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -70,6 +71,26 @@ func (w *AtomicWriter) ensureReadable(payload map[string]FileProjection) error {
 		}
 	}
 	return nil
+}
+
+// KeepOwners extends the setPerms argument of Write, so that the owner of a file can also read its
+// next version. A token has an owner only while all containers of the pod run as the same user. If
+// a container with another user is added, the token gets the volume's default mode instead, which
+// may allow only root to read it.
+func (w *AtomicWriter) KeepOwners(payload map[string]FileProjection, setPerms func(subPath string) error) func(string) error {
+	return func(subPath string) error {
+		for name, file := range payload {
+			previous, err := os.Lstat(filepath.Join(w.targetDir, dataDirName, name))
+			if err != nil || file.FsUser != nil || file.Mode&0004 != 0 || owner(previous) == int64(os.Getuid()) {
+				continue
+			}
+			path := filepath.Join(w.targetDir, subPath, name)
+			if err := errors.Join(w.lchown(path, int(owner(previous)), -1), os.Chmod(path, os.FileMode(file.Mode)|0400)); err != nil {
+				return err
+			}
+		}
+		return setPerms(subPath)
+	}
 }
 
 func owner(info os.FileInfo) int64 {

@@ -20,3 +20,8 @@ package util
 
 // ensureReadable is a no-op because dynamic containers are supported only on Linux.
 func (w *AtomicWriter) ensureReadable(map[string]FileProjection) error { return nil }
+
+// KeepOwners returns setPerms because dynamic containers are supported only on Linux.
+func (w *AtomicWriter) KeepOwners(_ map[string]FileProjection, setPerms func(subPath string) error) func(string) error {
+	return setPerms
+}
