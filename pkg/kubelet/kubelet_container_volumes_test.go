@@ -128,7 +128,7 @@ func TestMountsInReadOnlyVolumes(t *testing.T) {
 			tCtx, testKubelet := newDynamicKubelet(t, true)
 			kl, mounter := testKubelet.kubelet, &stubVolume{path: t.TempDir(), attributes: volume.Attributes{ReadOnly: true, Managed: true}}
 			kl.volumeManager = &brokenVolumes{VolumeManager: kl.volumeManager, mounter: mounter}
-			kl.hostutil = hostutil.NewHostUtil()
+			kl.hostutil, kl.dnsConfigurer = hostutil.NewHostUtil(), createDNSConfigurer()
 			first, pod := podOfContainers("main"), podOfContainers("main", "w")
 			pod.Generation, pod.Spec.Containers[1].VolumeMounts = 2, tc.mounts
 			if tc.plain || tc.original {

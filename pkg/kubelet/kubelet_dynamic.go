@@ -49,7 +49,7 @@ func (kl *Kubelet) newPodCache(logger klog.Logger) kubecontainer.Cache {
 }
 
 // watchExitsOfDynamicPods makes an exit in a dynamic pod trigger a relist, as the EventedPLEG
-// feature does for all pods. Without that feature, the stream opens with the first dynamic pod.
+// feature does for all pods. If EventedPLEG is disabled, the first dynamic pod opens the stream.
 func (kl *Kubelet) watchExitsOfDynamicPods() {
 	if features.AnyDynamicPodGateEnabled(utilfeature.DefaultFeatureGate) {
 		allPods := kl.eventedPlegWatcher != nil
