@@ -31,6 +31,7 @@ import (
 
 	v1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/component-helpers/podcontainers"
 	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
 )
 
@@ -144,7 +145,11 @@ func (k *checker) podSynced(name string) bool {
 // isIdle returns true if the kubelet has nothing to retry for the pod.
 func (k *checker) isIdle(p *podHistory) bool {
 	_, resizing := podutil.GetPodCondition(&p.pod.Status, v1.PodResizeInProgress)
-	return !p.gone && resizing == nil && !k.isRecovering() &&
+	// A sidecar that has exited with code 0 stays terminated in the status while its restart fails.
+	restarting := p.pod.Status.Phase == v1.PodRunning && slices.ContainsFunc(p.pod.Status.InitContainerStatuses, func(s v1.ContainerStatus) bool {
+		return s.State.Terminated != nil && podutil.IsRestartableInitContainer(podcontainers.Find(p.pod.Spec.InitContainers, s.Name))
+	})
+	return !p.gone && resizing == nil && !restarting && !k.isRecovering() &&
 		!slices.ContainsFunc(containerStatuses(p.pod), func(s v1.ContainerStatus) bool { return s.State.Waiting != nil })
 }
 
