@@ -66,7 +66,7 @@ var rules = []rule{
 	{"ContainerPort.HostIP", 15, `127.0.0.1`, `invalid`},
 	{"ResourceRequirements.Requests", 30, `{cpu: 1m}, {cpu: 1m, memory: 16Mi}`, `{cpu: 0}, {cpu: 1n, memory: 1m}, {cpu: 1900m}`},
 	{"ResourceRequirements.Limits", 30, `{memory: 32Mi}, {cpu: 50m, memory: 32Mi}`,
-		`{cpu: 0, memory: 0}, {cpu: 1m, memory: 1}, {cpu: 1G, memory: 32Mi}, {cpu: 50m, memory: 7Ei}, {cpu: 9E, memory: 9E}`},
+		`{cpu: 0, memory: 0}, {cpu: 1m, memory: 1}, {cpu: 4M, memory: 32Mi}, {cpu: 50m, memory: 400Pi}, {cpu: 50m, memory: 7Ei}, {cpu: 9E, memory: 9E}`},
 	{"ContainerResizePolicy.ResourceName", 100, `cpu, memory`, ``},
 	{"ContainerResizePolicy.RestartPolicy", 100, `NotRequired, RestartContainer`, ``},
 

@@ -59,6 +59,7 @@ func TestDynamicLimits(t *testing.T) {
 		"annotations count":            {addPadded(200), annotate, "allows at most 393216"},
 		"removal from a large pod":     {addPadded(800), removeB, ""},
 		"removal with padding":         {addPadded(800), both(removeB, annotate), "allows at most 393216"},
+		"sum of limits":                {withCPURequests("1", "1"), withAddedContainer(func(w *v1.Container) { w.Resources.Limits = cpuRequests("1G").Requests }), "the cpu limits would add up to 1G, but pods/dynamic allows at most 10M"},
 		"long quantity":                {withCPURequests("1", "1"), withAddedContainer(func(w *v1.Container) { w.Resources.Limits = cpuRequests(strings.Repeat("1", 3000)).Requests }), "must be less than 2^63"},
 		"long image":                   {add("c", 0), func(pod *v1.Pod) { pod.Spec.Containers[0].Image = strings.Repeat("x", 1025) }, "spec.containers[0].image: Too long"},
 	} {

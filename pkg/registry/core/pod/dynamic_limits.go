@@ -24,6 +24,7 @@ import (
 
 	v1 "k8s.io/api/core/v1"
 	apiequality "k8s.io/apimachinery/pkg/api/equality"
+	"k8s.io/apimachinery/pkg/api/resource"
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 	"k8s.io/component-helpers/podcontainers"
@@ -47,6 +48,11 @@ const (
 	// Every valid reference is shorter.
 	maxDynamicImageLength = 1024
 )
+
+// maxTotalResources limits the sum of the containers' requests, and the sum of their limits. The
+// kernel rejects a much larger CPU quota for the pod cgroup, and a much larger amount of memory
+// overflows in the kubelet and the scheduler. Either would affect all containers of the pod.
+var maxTotalResources = api.ResourceList{api.ResourceCPU: resource.MustParse("10M"), api.ResourceMemory: resource.MustParse("1Ei")}
 
 // validateDynamicLimits validates that an update does not grow a pod beyond the limits. A pod that
 // already exceeds them can shrink.
@@ -75,6 +81,9 @@ func validateDynamicLimits(newPod, oldPod *api.Pod) field.ErrorList {
 	}
 	if resources := newPod.Spec.Resources; resources != nil && !apiequality.Semantic.DeepEqual(resources, oldPod.Spec.Resources) {
 		allErrs = append(allErrs, validateQuantitySizes(resources, specPath.Child("resources"))...)
+	}
+	if len(allErrs) == 0 {
+		allErrs = validateTotalResources(newPod, oldPod, specPath.Child("containers"))
 	}
 	size, err := sizeWithoutStatus(newPod)
 	if err == nil && size > maxDynamicPodSize {
@@ -136,6 +145,26 @@ func validateQuantitySizes(resources *api.ResourceRequirements, path *field.Path
 	}
 	validate(resources.Limits, path.Child("limits"))
 	validate(resources.Requests, path.Child("requests"))
+	return allErrs
+}
+
+func validateTotalResources(newPod, oldPod *api.Pod, path *field.Path) (allErrs field.ErrorList) {
+	totals := func(pod *api.Pod, name api.ResourceName) (sums [2]resource.Quantity) {
+		for _, c := range slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers) {
+			sums[0].Add(c.Resources.Requests[name])
+			sums[1].Add(c.Resources.Limits[name])
+		}
+		return sums
+	}
+	for _, name := range slices.Sorted(maps.Keys(maxTotalResources)) {
+		maximum, sums, oldSums := maxTotalResources[name], totals(newPod, name), totals(oldPod, name)
+		for i, kind := range []string{"requests", "limits"} {
+			if sums[i].Cmp(maximum) > 0 && sums[i].Cmp(oldSums[i]) > 0 {
+				allErrs = append(allErrs, field.Forbidden(path, fmt.Sprintf(
+					"the %s %s would add up to %s, but pods/dynamic allows at most %s; reduce or omit the %[2]s", name, kind, &sums[i], &maximum)))
+			}
+		}
+	}
 	return allErrs
 }
 
