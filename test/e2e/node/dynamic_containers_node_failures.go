@@ -197,12 +197,10 @@ var _ = SIGDescribe("Dynamic Containers with node failures", framework.WithFeatu
 		greedy.Command[2] = fmt.Sprintf("dd if=/dev/zero of=/memory/file bs=1M count=%d; %s", usageBytes>>20, greedy.Command[2])
 		patchDynamic(ctx, f, pod.Name, patchToAdd(greedy))
 		framework.ExpectNoError(e2epod.WaitForPodTerminatedInNamespace(ctx, f.ClientSet, pod.Name, "Evicted", f.Namespace.Name))
-		evicted, err := podClient.Get(ctx, pod.Name, metav1.GetOptions{})
-		framework.ExpectNoError(err)
-		for _, name := range []string{"main", "removed", "greedy"} {
-			s, _ := podutil.GetContainerStatus(evicted.Status.ContainerStatuses, name)
-			gomega.Expect(s.State.Terminated).NotTo(gomega.BeNil(), "state of %s: %s", name, describeStatus(evicted))
-		}
+		// The kubelet deletes the containers of any evicted pod as soon as they exit. The pod can
+		// therefore be Failed before its container statuses are final, and "removed" loses its status.
+		waitForContainer(ctx, f, pod.Name, "main", isTerminated)
+		waitForContainer(ctx, f, pod.Name, "greedy", isTerminated)
 
 		ginkgo.By("adding a container to a BestEffort pod, which the kubelet defers while the node reports memory pressure")
 		patchDynamic(ctx, f, otherPod.Name, patchToAdd(sleepingContainer("later")))
