@@ -33,6 +33,7 @@ import (
 	volumeutil "k8s.io/kubernetes/pkg/volume/util"
 	"k8s.io/kubernetes/pkg/volume/util/hostutil"
 	volumetypes "k8s.io/kubernetes/pkg/volume/util/types"
+	"k8s.io/kubernetes/test/utils/ktesting"
 )
 
 // brokenVolumes is a volume manager that mounts all volumes except the one named "broken".
@@ -108,6 +109,15 @@ func TestVolumesAreRefreshedBeforeStart(t *testing.T) {
 	}
 }
 
+// newKubeletWithReadOnlyVolume also returns the directory of the volume, which is named "data".
+func newKubeletWithReadOnlyVolume(t *testing.T) (ktesting.TContext, *Kubelet, string) {
+	tCtx, testKubelet := newDynamicKubelet(t, true)
+	kl, mounter := testKubelet.kubelet, &stubVolume{path: t.TempDir(), attributes: volume.Attributes{ReadOnly: true, Managed: true}}
+	kl.volumeManager = &brokenVolumes{VolumeManager: kl.volumeManager, mounter: mounter}
+	kl.hostutil, kl.dnsConfigurer = hostutil.NewHostUtil(), createDNSConfigurer()
+	return tCtx, kl, mounter.path
+}
+
 func TestMountsInReadOnlyVolumes(t *testing.T) {
 	subPath := []v1.VolumeMount{{Name: "data", MountPath: "/app", SubPath: "late"}}
 	for name, tc := range map[string]struct {
@@ -125,12 +135,9 @@ func TestMountsInReadOnlyVolumes(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			tCtx, testKubelet := newDynamicKubelet(t, true)
-			kl, mounter := testKubelet.kubelet, &stubVolume{path: t.TempDir(), attributes: volume.Attributes{ReadOnly: true, Managed: true}}
-			kl.volumeManager = &brokenVolumes{VolumeManager: kl.volumeManager, mounter: mounter}
-			kl.hostutil, kl.dnsConfigurer = hostutil.NewHostUtil(), createDNSConfigurer()
+			tCtx, kl, _ := newKubeletWithReadOnlyVolume(t)
 			first, pod := podOfContainers("main"), podOfContainers("main", "w")
-			pod.Generation, pod.Spec.Containers[1].VolumeMounts = 2, tc.mounts
+			pod.Generation, pod.Spec.Containers[1].VolumeMounts, pod.Spec.EnableServiceLinks = 2, tc.mounts, new(false)
 			if tc.plain || tc.original {
 				first = pod.DeepCopy()
 			}
@@ -154,17 +161,15 @@ func TestMountsInReadOnlyVolumes(t *testing.T) {
 }
 
 func TestMountPointLastsUntilItsContainerHasStopped(t *testing.T) {
-	tCtx, testKubelet := newDynamicKubelet(t, true)
-	kl, mounter := testKubelet.kubelet, &stubVolume{path: t.TempDir(), attributes: volume.Attributes{ReadOnly: true, Managed: true}}
-	kl.volumeManager = &brokenVolumes{VolumeManager: kl.volumeManager, mounter: mounter}
+	tCtx, kl, dir := newKubeletWithReadOnlyVolume(t)
 	without, with := podOfContainers("main"), podOfContainers("main", "w")
-	with.Generation = 2
+	with.Generation, with.Spec.EnableServiceLinks = 2, new(false)
 	with.Spec.Containers[1].VolumeMounts = []v1.VolumeMount{{Name: "data", MountPath: "/app"}, {Name: "data", MountPath: "/app/cache"}}
 	allocateAll(tCtx, kl, without, with)
 	sync := func(pod *v1.Pod, state kubecontainer.State) {
 		kl.prepareDynamicPodSync(tCtx, pod, asDynamic(pod, &kubecontainer.PodStatus{ContainerStatuses: []*kubecontainer.Status{{Name: "w", State: state}}}, nil))
 	}
-	mountPoint := filepath.Join(mounter.path, "cache")
+	mountPoint := filepath.Join(dir, "cache")
 
 	_, _, err := kl.GenerateRunContainerOptions(tCtx, with, &with.Spec.Containers[1], "", nil, nil)
 	require.NoError(t, err)
