@@ -60,12 +60,31 @@ quick::check() {
   cd "${REPO_ROOT}"
 }
 
+# quick::is_composed returns true if the tree was composed from the current overlay file or patch $1.
+quick::is_composed() {
+  local hash
+  [[ -f $1 ]] || return 0
+  case $1 in
+    *.patch) hash=$(sed -nE '/^index /{s/.*\.\.([0-9a-f]+).*/\1/p; q}' "$1") ;;
+    *) hash=$(git hash-object "$1") ;;
+  esac
+  [[ $(git -C "${TREE}" rev-parse --quiet --verify "composed:${1%.patch}") == "${hash}"* ]]
+}
+
 unsaved=
 [[ ! -f ${TREE}/go.work ]] || unsaved=$(quick::changes "${TREE}" composed)
 changes=$(quick::changes . HEAD)
 saved=$(grep -E "${OVERLAY}" <<<"${changes}" || true)
 # Composing rejects a tree with unsaved edits, so such a tree is tested as it is.
-[[ -n ${unsaved} || -z ${saved} ]] || go run ./hack/tree compose
+if [[ -n ${unsaved} ]]; then
+  for file in ${saved}; do
+    quick::is_composed "${file}" || log::die "${file} is not in the composed tree, which has unsaved edits; run: make save tree"
+  done
+elif [[ -n ${saved} ]]; then
+  go run ./hack/tree compose
+fi
+# Unlike the check of each package, this also covers go.mod and the importers of a deleted package.
+! grep --quiet '^client/' <<<"${changes}" || go vet -C client ./...
 mapfile -t in_tree < <(printf '%s\n' "${unsaved}" "${saved}" | quick::packages "${TREE}")
 mapfile -t in_place < <(grep -vE "${OVERLAY}" <<<"${changes}" | quick::packages .)
 if (( ${#in_tree[@]} + ${#in_place[@]} == 0 )); then
@@ -89,6 +108,9 @@ if (( ${#in_tree[@]} > 0 )); then
   if grep --quiet -E ' \./(pkg/kubelet|pkg/volume|test/dynamic_sim)' <<<" ${in_tree[*]}"; then
     hack/build.sh dynamic_sim
     hack/test-sim.sh -duration=10s
+  fi
+  if [[ " ${in_tree[*]} " == *" ./test/dynamic_sim "* ]]; then
+    (cd "${TREE}/test/dynamic_sim" && "${GO_OUT}/dynamic_sim.test" -test.skip='^TestSimulation$')
   fi
 fi
 log::step "passed"

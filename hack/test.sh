@@ -103,12 +103,21 @@ test::prepare_and_verify() {
   ! test::enabled verify || hack/verify.sh
 }
 
+# test::is_background_running asks the shell, because another process may have reused the ID.
+test::is_background_running() {
+  [[ -n ${background} ]] && grep --quiet --line-regexp "${background}" <<<"$(jobs -pr)"
+}
+
 # test::finish_background prints the output of the background command as it arrives, and returns
 # its exit code.
 test::finish_background() {
   local pid=${background}
   [[ -n ${pid} ]] || return 0
-  tail --lines=+1 --follow --pid="${pid}" "${background_log}"
+  if test::is_background_running; then
+    tail --lines=+1 --follow --pid="${pid}" "${background_log}"
+  else
+    cat "${background_log}"
+  fi
   background=
   wait "${pid}"
 }
@@ -154,7 +163,7 @@ test::e2e_kind() {
 }
 
 test::clean_up() {
-  [[ -z ${background} ]] || kill -- "-${background}" 2>/dev/null || true
+  ! test::is_background_running || kill -- "-${background}" 2>/dev/null || true
   test::delete_cluster
 }
 

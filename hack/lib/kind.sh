@@ -53,12 +53,20 @@ kind::start_docker() {
     return
   fi
   mkdir -p "${KIND_DIR}"
-  # Close descriptor 9 so that the daemon does not inherit the lock of hack/kind.sh.
-  setsid dockerd </dev/null >"${log}" 2>&1 9>&- &
+  (
+    # Close the other descriptors, so that the daemon does not inherit the locks of the caller.
+    for fd in /proc/self/fd/*; do
+      fd=${fd##*/}
+      (( fd <= 2 )) || exec {fd}>&-
+    done
+    exec setsid dockerd
+  ) </dev/null >"${log}" 2>&1 &
   pid=$! deadline=$((SECONDS + 120))
   disown "${pid}"
   until docker version >/dev/null 2>&1; do
-    kill -0 "${pid}" 2>/dev/null || log::die "failed to start Docker, see ${log}: $(tail -n 1 "${log}")"
+    # The daemon exits if another one is starting, such as one that the installation started.
+    kill -0 "${pid}" 2>/dev/null || pid=$(pgrep --exact --oldest dockerd) ||
+      log::die "failed to start Docker, see ${log}: $(tail -n 1 "${log}")"
     (( SECONDS < deadline )) || log::die "timed out waiting for Docker (process ${pid}) to start; see ${log}"
     sleep 0.5
   done
