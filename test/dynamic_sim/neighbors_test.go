@@ -145,11 +145,14 @@ func (k *checker) podSynced(name string) bool {
 // isIdle returns true if the kubelet has nothing to retry for the pod.
 func (k *checker) isIdle(p *podHistory) bool {
 	_, resizing := podutil.GetPodCondition(&p.pod.Status, v1.PodResizeInProgress)
+	// Each retry of a deferred resize causes a sync, and an update of any pod causes a retry.
+	_, pending := podutil.GetPodCondition(&p.pod.Status, v1.PodResizePending)
+	deferred := pending != nil && pending.Reason == v1.PodReasonDeferred
 	// A sidecar that has exited with code 0 stays terminated in the status while its restart fails.
 	restarting := p.pod.Status.Phase == v1.PodRunning && slices.ContainsFunc(p.pod.Status.InitContainerStatuses, func(s v1.ContainerStatus) bool {
 		return s.State.Terminated != nil && podutil.IsRestartableInitContainer(podcontainers.Find(p.pod.Spec.InitContainers, s.Name))
 	})
-	return !p.gone && resizing == nil && !restarting && !k.isRecovering() &&
+	return !p.gone && resizing == nil && !deferred && !restarting && !k.isRecovering() &&
 		!slices.ContainsFunc(containerStatuses(p.pod), func(s v1.ContainerStatus) bool { return s.State.Waiting != nil })
 }
 
