@@ -60,7 +60,7 @@ quick::check() {
   cd "${REPO_ROOT}"
 }
 
-# quick::is_composed returns true if the tree was composed from the current overlay file or patch $1.
+# quick::is_composed returns true if the tree has the current overlay file or patch $1.
 quick::is_composed() {
   local hash
   [[ -f $1 ]] || return 0
