@@ -302,9 +302,19 @@ func (m *kubeGenericRuntimeManager) commitStart(ctx context.Context, pod *v1.Pod
 			config.Annotations[containerTTYAnnotation] = "true"
 		}
 	}
-	if release, err = m.startSlots.Acquire(ctx, string(pod.UID), maxConcurrentStarts); err != nil {
+	// A start can hang in the runtime, so added containers leave one slot for the original ones.
+	releaseAdded := func() {}
+	if op.Value.Generation != 0 {
+		if releaseAdded, err = m.startSlots.Acquire(ctx, string(pod.UID)+"/added", maxConcurrentStarts-1); err != nil {
+			return nil, nil, err
+		}
+	}
+	releaseAny, err := m.startSlots.Acquire(ctx, string(pod.UID), maxConcurrentStarts)
+	if err != nil {
+		releaseAdded()
 		return nil, nil, err
 	}
+	release = func() { releaseAny(); releaseAdded() }
 	if !op.Commit() {
 		release()
 		return nil, nil, context.Cause(ctx)

@@ -19,6 +19,7 @@ package kuberuntime
 import (
 	"context"
 	"errors"
+	"fmt"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -30,6 +31,7 @@ import (
 	featurestesting "k8s.io/kubernetes/pkg/features/testing"
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
 	"k8s.io/kubernetes/pkg/kubelet/lifecycle"
+	"k8s.io/kubernetes/pkg/kubelet/operations"
 	"k8s.io/kubernetes/test/utils/ktesting"
 )
 
@@ -113,4 +115,29 @@ func TestSandboxStopCheckpointsRestarts(t *testing.T) {
 		s.State = kubecontainer.ContainerStateExited
 	}
 	assert.Equal(t, []string{"a"}, m.pendingRestarts(tCtx.Logger(), pod, status, &pod.Status).UnsortedList())
+}
+
+func TestHangingStartsOfAddedContainersDoNotDelayOriginalContainers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m, pod := &kubeGenericRuntimeManager{}, makeTestPod("pod", "ns", "uid", nil)
+		ops, committed, hang := operations.NewTracker[*kubecontainer.ContainerOperation](func() {}), make(chan string, 100), make(chan struct{})
+		defer close(hang)
+		start := func(name string, generation int64) {
+			ops.Run(t.Context(), name, &kubecontainer.ContainerOperation{Generation: generation}, func(ctx context.Context, op *kubecontainer.Operation) {
+				if _, release, err := m.commitStart(ctx, pod, &startSpec{container: &v1.Container{Name: name}, operation: op}, nil); err == nil {
+					committed <- name
+					<-hang
+					release()
+				}
+			})
+			synctest.Wait()
+		}
+		for i := range 2 * maxConcurrentStarts {
+			start(fmt.Sprint("added-", i), 1)
+		}
+		added := len(committed)
+		start("original", 0)
+		assert.Len(t, committed, added+1, "the original container should start")
+		assert.Len(t, committed, maxConcurrentStarts)
+	})
 }
