@@ -80,6 +80,11 @@ func (w *world) runNeighborStep(s step) {
 			}
 			// The last state depends on which exited containers were deleted.
 			status.LastTerminationState = v1.ContainerState{}
+			// After a sandbox replacement, upstream's restart count of a sidecar depends on whether a status
+			// has shown its exit. The calls have the attempt number.
+			if podcontainers.Find(p.pod.Spec.InitContainers, status.Name) != nil {
+				status.RestartCount = 0
+			}
 			fields, err := runtime.DefaultUnstructuredConverter.ToUnstructured(&status)
 			must(err)
 			for _, line := range flatten("status", fields) {
