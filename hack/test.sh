@@ -54,13 +54,23 @@ DISK_SPECS='Dynamic Containers under disk pressure'
 ROW='%-12s %-7s %7s %7s %8s %8s %7s'
 
 read -ra skipped_groups <<<"${TEST_SKIP:-}"
-failed=() background='' background_log='' own_cluster=''
+failed=() failures='' background='' background_log='' own_cluster=''
 # shellcheck disable=SC2059 # ROW is a constant.
 table=$(printf "${ROW}" group result tests passed failed skipped seconds)
 passed_total=0 failed_total=0 skipped_total=0
 
 test::enabled() {
   [[ " ${skipped_groups[*]} " != *" $1 "* ]]
+}
+
+# test::first_failure prints the start of the first failure message in the given JUnit reports.
+test::first_failure() {
+  local message
+  message=$(xmllint --huge --xpath 'string(//failure)' "$@" 2>/dev/null) || true
+  # The output of a Go test includes its log.
+  message=$(sed -n '/VIOLATION\|Error Trace:\|\[FAILED\]/,$p' <<<"${message}" | grep . || echo "${message}")
+  message=$(tr --squeeze-repeats '[:space:]' ' ' <<<"${message}")
+  echo "${message:0:700}"
 }
 
 # test::group runs a command as the group named $1, and adds the group's results to the summary.
@@ -73,6 +83,7 @@ test::group() {
     result=FAILED failed+=("${group}")
   fi
   [[ ${group} != integration ]] || reports+=("${TEST_OUT}/integration-controllers.xml")
+  [[ ${result} != FAILED ]] || failures+=$'\n'"${group}: $(test::first_failure "${reports[@]}")"
   all=$(test::count "" "${reports[@]}")
   skip=$(test::count "[skipped]" "${reports[@]}")
   fail=$(test::count "[failure or error]" "${reports[@]}")
@@ -206,6 +217,7 @@ test::group sim test::finish_background
 printf '\n%s\n' "${table}"
 echo "Total: $((SECONDS / 60)) minutes. For the suites that did not run, see docs/development/contributing.md#slow-suites."
 if (( ${#failed[@]} > 0 )); then
-  log::die "failed: ${failed[*]}; the results are in ${TEST_OUT}"
+  # CI may keep only the end of the output.
+  log::die "failed: ${failed[*]}; the results are in ${TEST_OUT}${failures}"
 fi
 echo "${passed_total} passed, ${failed_total} failed, ${skipped_total} skipped"
