@@ -89,6 +89,6 @@ func (r *fakeDynamicRuntime) GetHeldResources(*v1.Pod) v1.PodSpec {
 	return v1.PodSpec{Containers: slices.Clone(r.held)}
 }
 
-func (r *fakeDynamicRuntime) GetUnreleasedMemory(*v1.Pod, *kubecontainer.PodStatus, int64) int64 {
+func (r *fakeDynamicRuntime) GetUnreleasedMemory(*v1.Pod, *kubecontainer.PodStatus) int64 {
 	return r.unreleasedMemory
 }

@@ -18,7 +18,6 @@ package kubelet
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -106,21 +105,19 @@ func (kl *Kubelet) excessReportedMemory(pod *v1.Pod, request resource.Quantity) 
 }
 
 // chargeUnreleasedMemory keeps charging a dynamic pod for the memory that its removed containers
-// have left, up to the request in its last status (G8).
+// have left, up to the request in its last status (G8). A pod-level request already includes it.
 func (kl *Kubelet) chargeUnreleasedMemory(pod *v1.Pod, podStatus *kubecontainer.PodStatus) {
-	if !podStatus.Dynamic {
+	if !podStatus.Dynamic || pod.Spec.Resources != nil && !pod.Spec.Resources.Requests.Memory().IsZero() {
 		return
 	}
 	request := kubecontainer.PodRequests(withHeldRequests(pod, kl.dynamicRuntime.GetHeldResources(pod)))[v1.ResourceMemory]
-	if excess := kl.excessReportedMemory(pod, request); excess > 0 {
-		podStatus.UnreleasedMemory = min(excess, kl.dynamicRuntime.GetUnreleasedMemory(pod, podStatus, request.Value()))
-	}
-	// The memory can stay for the life of the pod, so leave the retries to the periodic sync.
-	if podStatus.UnreleasedMemory > 0 && errors.Is(podStatus.PodCgroupError, kubecontainer.ErrMemoryInUse) {
-		podStatus.PodCgroupError = nil
-	}
-	if podStatus.UnreleasedMemory > 0 && kl.resizeInProgressReason(pod.UID) != v1.PodReasonError {
-		kl.statusManager.SetPodResizeInProgressCondition(pod.UID, events.MemoryNotReleased, fmt.Sprintf("%dMi of memory stays charged to the pod; delete the files that removed containers have left in /dev/shm or a memory-backed volume", podStatus.UnreleasedMemory>>20), pod.Generation)
+	// If only the limit includes the memory, the pod cgroup differs from the allocation.
+	if excess := kl.excessReportedMemory(pod, request); excess > 0 || kl.containerRuntime.IsPodResizeInProgress(pod, podStatus) {
+		unreleased := kl.dynamicRuntime.GetUnreleasedMemory(pod, podStatus)
+		podStatus.UnreleasedMemory = min(max(excess, 0), unreleased)
+		if unreleased > 0 && kl.resizeInProgressReason(pod.UID) != v1.PodReasonError {
+			kl.statusManager.SetPodResizeInProgressCondition(pod.UID, events.MemoryNotReleased, fmt.Sprintf("%dMi of memory was not released; delete the files that removed containers have left in /dev/shm or a memory-backed volume", unreleased>>20), pod.Generation)
+		}
 	}
 }
 

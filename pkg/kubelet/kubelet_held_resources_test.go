@@ -99,12 +99,14 @@ func TestUnreleasedMemoryStaysCharged(t *testing.T) {
 		"ordinary removal":               {memory("16Mi"), 0, "16Mi", ""},
 		"files in a tmpfs":               {memory("16Mi"), 60 << 20, "76Mi", events.MemoryNotReleased},
 		"more than the previous request": {memory("16Mi"), 100 << 20, "80Mi", events.MemoryNotReleased},
+		"only the limit is charged":      {memory("80Mi"), 60 << 20, "80Mi", events.MemoryNotReleased},
 		"no remaining request":           {nil, 60 << 20, "60Mi", events.MemoryNotReleased},
 	} {
 		t.Run(name, func(t *testing.T) {
 			tCtx, testKubelet := newDynamicKubelet(t, true)
 			kl := testKubelet.kubelet
 			kl.dynamicRuntime = &fakeDynamicRuntime{unreleasedMemory: tc.unreleased}
+			testKubelet.fakeRuntime.PodResizeInProgress = tc.unreleased > 0
 			pod := podOfContainers("main")
 			pod.Spec.Containers[0].Resources.Requests = tc.request
 			// After a kubelet restart, only the API status has the previous request.
@@ -113,13 +115,11 @@ func TestUnreleasedMemoryStaysCharged(t *testing.T) {
 
 			for range 2 {
 				podStatus := asDynamic(pod, statusOfMain(), nil)
-				podStatus.PodCgroupError = kubecontainer.ErrMemoryInUse
 				kl.prepareDynamicPodSync(tCtx, pod, podStatus)
 				status := kl.generateAPIPodStatus(tCtx, pod, podStatus, false)
 				kl.statusManager.SetPodStatus(tCtx.Logger(), pod, status)
 				assert.Equal(t, tc.want, status.Resources.Requests.Memory().String(), "request in the status")
 				assert.Equal(t, tc.wantReason, kl.resizeInProgressReason(pod.UID))
-				assert.Equal(t, tc.unreleased == 0, podStatus.PodCgroupError != nil, "the sync fails")
 			}
 			recorder := &memoryRecorder{}
 			heldResourcesAdmitHandler{recorder, kl}.Admit(tCtx, &lifecycle.PodAdmitAttributes{OtherPods: []*v1.Pod{pod}, Operation: lifecycle.ResizeOperation})

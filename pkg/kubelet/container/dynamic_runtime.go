@@ -27,9 +27,6 @@ import (
 // to be killed.
 var ErrPodStopping = errors.New("all containers of the pod are being stopped")
 
-// ErrMemoryInUse means that the pod uses more memory than its new limit.
-var ErrMemoryInUse = errors.New("cannot decrease memory limits")
-
 // DynamicRuntime is implemented by runtimes that can add containers to and remove containers from
 // running pods.
 type DynamicRuntime interface {
@@ -46,6 +43,6 @@ type DynamicRuntime interface {
 	// set.
 	GetHeldResources(pod *v1.Pod) v1.PodSpec
 	// GetUnreleasedMemory returns the bytes of shared memory, such as files in a tmpfs, that exited
-	// containers have left in the pod cgroup. It returns zero if request covers the pod's usage.
-	GetUnreleasedMemory(pod *v1.Pod, podStatus *PodStatus, request int64) int64
+	// containers have left in the pod cgroup.
+	GetUnreleasedMemory(pod *v1.Pod, podStatus *PodStatus) int64
 }

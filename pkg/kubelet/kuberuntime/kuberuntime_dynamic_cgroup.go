@@ -55,13 +55,16 @@ func (m *kubeGenericRuntimeManager) syncPodCgroup(ctx context.Context, pod *v1.P
 	if v1qos.GetPodQOS(pod) == v1.PodQOSBestEffort || reflect.DeepEqual(written, desired) || !pcm.Exists(pod) {
 		return nil
 	}
-	memoryErr := m.validatePodMemoryLimit(pcm, pod, *desired.Memory)
+	limit, memoryErr := m.nextPodMemoryLimit(pcm, pod, podStatus, *desired.Memory)
+	if limit != *desired.Memory {
+		desired.Memory = &limit
+		delete(desired.Unified, "memory.high")
+	}
 	if memoryErr != nil {
 		desired.Memory = nil
-		delete(desired.Unified, "memory.high")
-		if reflect.DeepEqual(written, desired) {
-			return memoryErr
-		}
+	}
+	if reflect.DeepEqual(written, desired) {
+		return memoryErr
 	}
 
 	// If the write fails, the state of the cgroup is unknown.
@@ -163,41 +166,42 @@ func maxPodCgroup(config, other *cm.ResourceConfig) *cm.ResourceConfig {
 	return config
 }
 
-// validatePodMemoryLimit returns an error if lowering the pod's memory limit would cause an OOM
-// kill. A removed container can leave files in a memory-backed volume.
-func (m *kubeGenericRuntimeManager) validatePodMemoryLimit(pcm cm.PodContainerManager, pod *v1.Pod, limit int64) error {
+// nextPodMemoryLimit returns the memory limit to set in order to approach limit. A decrease leaves
+// space for unreleased memory, which the other containers would otherwise lose from their own
+// limits. nextPodMemoryLimit returns an error if the decrease would cause an OOM kill.
+func (m *kubeGenericRuntimeManager) nextPodMemoryLimit(pcm cm.PodContainerManager, pod *v1.Pod, podStatus *kubecontainer.PodStatus, limit int64) (int64, error) {
 	if limit == noLimit {
-		return nil
+		return limit, nil
 	}
 	current, err := podCgroupConfig(pcm, pod, v1.ResourceMemory)
 	if err != nil {
-		return fmt.Errorf("unable to get pod cgroup memory config: %w", err)
+		return 0, fmt.Errorf("unable to get pod cgroup memory config: %w", err)
 	}
-	if *current.Memory != noLimit && *current.Memory <= limit {
-		return nil
+	required := limit
+	if pod.Spec.Resources == nil || pod.Spec.Resources.Limits.Memory().IsZero() {
+		required += m.GetUnreleasedMemory(pod, podStatus)
+	}
+	if *current.Memory != noLimit && *current.Memory <= required {
+		return max(limit, *current.Memory), nil
 	}
 	usage, err := pcm.GetPodCgroupMemoryUsage(pod)
 	if err != nil {
-		return fmt.Errorf("unable to read pod memory usage: %w", err)
+		return 0, fmt.Errorf("unable to read pod memory usage: %w", err)
 	}
 	// The kernel does not reclaim memory below the memory.min of a container.
 	if !m.isMemoryQoSEnforced() || m.memoryReservationPolicy != kubeletconfiginternal.TieredReservationMemoryReservationPolicy || v1qos.GetPodQOS(pod) != v1.PodQOSGuaranteed {
 		_, cgroup := pcm.GetPodContainerName(pod)
 		usage -= min(usage, reclaimableMemory(cgroup))
 	}
-	if usage >= uint64(limit) {
-		return fmt.Errorf("%w: attempting to set pod memory limit (%d) below current usage (%d)", kubecontainer.ErrMemoryInUse, limit, usage)
+	if usage >= uint64(required) {
+		return 0, fmt.Errorf("cannot decrease memory limits: attempting to set pod memory limit (%d) below current usage (%d)", required, usage)
 	}
-	return nil
+	return required, nil
 }
 
 // GetUnreleasedMemory implements kubecontainer.DynamicRuntime.
-func (m *kubeGenericRuntimeManager) GetUnreleasedMemory(pod *v1.Pod, podStatus *kubecontainer.PodStatus, request int64) int64 {
-	pcm := m.containerManager.NewPodContainerManager()
-	_, cgroup := pcm.GetPodContainerName(pod)
-	if usage, err := pcm.GetPodCgroupMemoryUsage(pod); err == nil && int64(usage)-int64(reclaimableMemory(cgroup)) < request {
-		return 0
-	}
+func (m *kubeGenericRuntimeManager) GetUnreleasedMemory(pod *v1.Pod, podStatus *kubecontainer.PodStatus) int64 {
+	_, cgroup := m.containerManager.NewPodContainerManager().GetPodContainerName(pod)
 	// The cgroup of a container can outlast its exit.
 	isRemoved := func(path string) bool {
 		return slices.ContainsFunc(podStatus.RemovedContainerStatuses, func(s *kubecontainer.Status) bool {

@@ -25,6 +25,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	v1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
 	"k8s.io/kubernetes/pkg/kubelet/cm"
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
 )
@@ -37,72 +38,84 @@ func TestMaxPodCgroup(t *testing.T) {
 	assert.Equal(t, config(4, noLimit, noLimit, "max"), maxPodCgroup(config(4, noLimit, 100, "max"), config(2, 10, noLimit, "100")))
 }
 
-// fakeMemoryCgroup is a pod cgroup that uses 100 bytes.
+const mebibyte = 1 << 20
+
+// fakeMemoryCgroup is a pod cgroup that uses 100Mi.
 type fakeMemoryCgroup struct{ knownPodCgroup }
 
-func (*fakeMemoryCgroup) GetPodCgroupMemoryUsage(*v1.Pod) (uint64, error) { return 100, nil }
-func (*fakeMemoryCgroup) GetPodContainerName(*v1.Pod) (cm.CgroupName, string) {
-	return nil, "nonexistent"
-}
+func (*fakeMemoryCgroup) GetPodCgroupMemoryUsage(*v1.Pod) (uint64, error)     { return 100 * mebibyte, nil }
+func (*fakeMemoryCgroup) GetPodContainerName(*v1.Pod) (cm.CgroupName, string) { return nil, "pod" }
 
-func TestValidatePodMemoryLimit(t *testing.T) {
-	for name, tc := range map[string]struct {
-		current, limit int64
-		wantErr        bool
-	}{
-		"limit removed":           {200, noLimit, false},
-		"increase":                {50, 100, false},
-		"decrease above usage":    {200, 101, false},
-		"decrease to usage":       {200, 100, true},
-		"first limit below usage": {noLimit, 50, true},
-	} {
-		pcm := &fakeMemoryCgroup{knownPodCgroup{config: &cm.ResourceConfig{Memory: &tc.current}}}
-		err := (&kubeGenericRuntimeManager{}).validatePodMemoryLimit(pcm, &v1.Pod{}, tc.limit)
-		assert.Equal(t, tc.wantErr, err != nil, "%s: %v", name, err)
+type fakeMemoryManager struct{ cm.ContainerManager }
+
+func (fakeMemoryManager) NewPodContainerManager() cm.PodContainerManager { return &fakeMemoryCgroup{} }
+
+// setSharedMemory creates memory.stat files with the given mebibytes of shared memory.
+func setSharedMemory(t *testing.T, format string, cgroups map[string]int64) {
+	original := memoryCgroupRoots
+	t.Cleanup(func() { memoryCgroupRoots = original })
+	memoryCgroupRoots = []string{t.TempDir()}
+	for cgroup, shmem := range cgroups {
+		dir := filepath.Join(memoryCgroupRoots[0], cgroup)
+		require.NoError(t, os.MkdirAll(dir, 0700))
+		require.NoError(t, os.WriteFile(filepath.Join(dir, "memory.stat"), fmt.Appendf(nil, format, shmem*mebibyte), 0600))
 	}
 }
 
-// busyPodCgroup is a pod cgroup that uses 100Mi.
-type busyPodCgroup struct{ cm.PodContainerManager }
-
-func (busyPodCgroup) GetPodCgroupMemoryUsage(*v1.Pod) (uint64, error)     { return 100 << 20, nil }
-func (busyPodCgroup) GetPodContainerName(*v1.Pod) (cm.CgroupName, string) { return nil, "pod" }
-
-type busyContainerManager struct{ cm.ContainerManager }
-
-func (busyContainerManager) NewPodContainerManager() cm.PodContainerManager { return busyPodCgroup{} }
+func TestNextPodMemoryLimit(t *testing.T) {
+	// The values are in mebibytes. If want is zero, the limit cannot change.
+	for name, tc := range map[string]struct {
+		current, limit, unreleased, want int64
+		isPodLevel                       bool
+	}{
+		"limit removed":                      {current: 200, limit: noLimit, want: noLimit},
+		"increase":                           {current: 50, limit: 100, want: 100},
+		"decrease above usage":               {current: 200, limit: 101, want: 101},
+		"decrease to usage":                  {current: 200, limit: 100},
+		"first limit below usage":            {current: noLimit, limit: 50},
+		"unreleased memory":                  {current: 300, limit: 120, unreleased: 50, want: 170},
+		"unreleased memory above the limit":  {current: 150, limit: 120, unreleased: 50, want: 150},
+		"increase with unreleased memory":    {current: 100, limit: 120, unreleased: 50, want: 120},
+		"first limit with unreleased memory": {current: noLimit, limit: 60, unreleased: 50, want: 110},
+		"pod-level limit":                    {current: 300, limit: 120, unreleased: 50, isPodLevel: true, want: 120},
+	} {
+		t.Run(name, func(t *testing.T) {
+			bytes := func(mebibytes int64) int64 { return max(mebibytes*mebibyte, noLimit) }
+			setSharedMemory(t, "shmem %d\n", map[string]int64{"pod": tc.unreleased})
+			pod := &v1.Pod{}
+			if tc.isPodLevel {
+				pod.Spec.Resources = &v1.ResourceRequirements{Limits: v1.ResourceList{v1.ResourceMemory: *resource.NewQuantity(bytes(tc.limit), resource.BinarySI)}}
+			}
+			m := &kubeGenericRuntimeManager{containerManager: fakeMemoryManager{}}
+			pcm := &fakeMemoryCgroup{knownPodCgroup{config: &cm.ResourceConfig{Memory: new(bytes(tc.current))}}}
+			limit, err := m.nextPodMemoryLimit(pcm, pod, &kubecontainer.PodStatus{}, bytes(tc.limit))
+			assert.Equal(t, bytes(tc.want), limit)
+			assert.Equal(t, tc.want == 0, err != nil, "error: %v", err)
+		})
+	}
+}
 
 func TestGetUnreleasedMemory(t *testing.T) {
-	const mebibyte = 1 << 20
-	formats := map[string]string{"v1": "shmem 0\ninactive_file 0\ntotal_shmem %d\ntotal_inactive_file %d\n", "v2": "shmem %d\ninactive_file %d\n"}
+	formats := map[string]string{"v1": "shmem 0\ntotal_shmem %d\n", "v2": "shmem %d\n"}
 	podStatus := &kubecontainer.PodStatus{}
 	podStatus.RemovedContainerStatuses = []*kubecontainer.Status{
 		{ID: kubecontainer.ContainerID{ID: "id-exited"}, State: kubecontainer.ContainerStateExited},
 		{ID: kubecontainer.ContainerID{ID: "id-terminating"}, State: kubecontainer.ContainerStateRunning},
 	}
 	for name, tc := range map[string]struct {
-		shmem                map[string]int64
-		cache, request, want int64
+		shmem map[string]int64
+		want  int64
 	}{
-		"no shared memory":             {shmem: map[string]int64{"pod": 0}},
-		"files of an exited container": {shmem: map[string]int64{"pod": 60, "pod/id-main": 0}, request: 16, want: 60},
-		"files of running containers":  {shmem: map[string]int64{"pod": 60, "pod/id-main": 40, "pod/id-terminating": 20}, request: 16},
-		"cgroup outlasts the exit":     {shmem: map[string]int64{"pod": 70, "pod/id-main": 10, "pod/cri-id-exited.scope": 60}, request: 16, want: 60},
-		"request covers the usage":     {shmem: map[string]int64{"pod": 60}, request: 128},
-		"page cache is not in usage":   {shmem: map[string]int64{"pod": 60}, cache: 39, request: 64},
+		"no shared memory":             {map[string]int64{"pod": 0}, 0},
+		"files of an exited container": {map[string]int64{"pod": 60, "pod/id-main": 0}, 60},
+		"files of running containers":  {map[string]int64{"pod": 60, "pod/id-main": 40, "pod/id-terminating": 20}, 0},
+		"cgroup outlasts the exit":     {map[string]int64{"pod": 70, "pod/id-main": 10, "pod/cri-id-exited.scope": 60}, 60},
 	} {
 		for version, format := range formats {
 			t.Run(name+" with cgroup "+version, func(t *testing.T) {
-				original := memoryCgroupRoots
-				t.Cleanup(func() { memoryCgroupRoots = original })
-				memoryCgroupRoots = []string{t.TempDir()}
-				for cgroup, shmem := range tc.shmem {
-					dir := filepath.Join(memoryCgroupRoots[0], cgroup)
-					require.NoError(t, os.MkdirAll(dir, 0700))
-					require.NoError(t, os.WriteFile(filepath.Join(dir, "memory.stat"), fmt.Appendf(nil, format, shmem*mebibyte, tc.cache*mebibyte), 0600))
-				}
-				m := &kubeGenericRuntimeManager{containerManager: busyContainerManager{}}
-				assert.Equal(t, tc.want*mebibyte, m.GetUnreleasedMemory(&v1.Pod{}, podStatus, tc.request*mebibyte))
+				setSharedMemory(t, format, tc.shmem)
+				m := &kubeGenericRuntimeManager{containerManager: fakeMemoryManager{}}
+				assert.Equal(t, tc.want*mebibyte, m.GetUnreleasedMemory(&v1.Pod{}, podStatus))
 			})
 		}
 	}

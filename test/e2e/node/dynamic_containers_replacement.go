@@ -132,6 +132,23 @@ var _ = SIGDescribe("Dynamic Containers replacement", framework.WithFeatureGate(
 		expectUntouched(pod, removed, "main")
 	})
 
+	ginkgo.It("should let a container use its whole memory limit after a removed container leaves a file in /dev/shm", func(ctx context.Context) {
+		pod := dynamicPod()
+		pod.Spec.Containers = []v1.Container{containerWithMemory("main", "64Mi", "64Mi")}
+		pod = e2epod.NewPodClient(f).CreateSync(ctx, pod)
+		patchDynamic(ctx, f, pod.Name, patchToAdd(containerWithMemory("writer", "100Mi", "100Mi")))
+		waitForContainer(ctx, f, pod.Name, "writer", isRunning)
+		// While main is idle, the file fits within the limit of main.
+		e2epod.ExecCommandInContainer(f, pod.Name, "writer", "dd", "if=/dev/zero", "of=/dev/shm/file", "bs=1M", "count=50")
+		patchDynamic(ctx, f, pod.Name, patchToRemove("writer"))
+		removed := waitForContainer(ctx, f, pod.Name, "writer", func(s *v1.ContainerStatus) bool { return isTerminated(s) && s.Resources == nil })
+
+		e2epod.ExecCommandInContainer(f, pod.Name, "main", "dd", "if=/dev/zero", "of=/dev/null", "bs=40M", "count=3")
+		for kind, list := range map[string]v1.ResourceList{"request": removed.Status.Resources.Requests, "limit": removed.Status.Resources.Limits} {
+			gomega.Expect(list.Memory().Value()).To(gomega.BeNumerically("~", (64+50)<<20, 2<<20), "memory %s of the pod", kind)
+		}
+	})
+
 	ginkgo.It("should not delay a replacement within pod-level resources", func(ctx context.Context) {
 		pod := createPod(ctx, &v1.ResourceRequirements{Requests: v1.ResourceList{v1.ResourceCPU: resource.MustParse("30m")}})
 		replaceOld(ctx, pod, containerWithCPU("new", 20))
