@@ -53,7 +53,7 @@ quick::check() {
   local unformatted
   cd "$1"
   shift
-  log::step "running gofmt and go vet: $*"
+  log::step "running gofmt and go vet in ${PWD#"${REPO_ROOT}/"}: $*"
   unformatted=$(find "$@" -maxdepth 1 -name '*.go' -print0 | xargs -0 gofmt -l)
   [[ -z ${unformatted} ]] || log::die "files are not formatted; in ${PWD}, run: gofmt -w ${unformatted//$'\n'/ }"
   go vet "$@"
@@ -84,7 +84,10 @@ elif [[ -n ${saved} ]]; then
   go run ./hack/tree compose
 fi
 # Unlike the check of each package, this also covers go.mod and the importers of a deleted package.
-! grep --quiet '^client/' <<<"${changes}" || go vet -C client ./...
+if grep --quiet '^client/' <<<"${changes}"; then
+  log::step "running go vet: client"
+  go vet -C client ./...
+fi
 mapfile -t in_tree < <(printf '%s\n' "${unsaved}" "${saved}" | quick::packages "${TREE}")
 mapfile -t in_place < <(grep -vE "${OVERLAY}" <<<"${changes}" | quick::packages .)
 if (( ${#in_tree[@]} + ${#in_place[@]} == 0 )); then
