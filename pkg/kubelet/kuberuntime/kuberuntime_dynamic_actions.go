@@ -158,7 +158,7 @@ func (s *scheduler) scheduleStops(changes *podActions) {
 			delete(changes.ContainersToKill, id)
 			continue
 		}
-		if s.stopping.Has(info.name) || !s.isDue(newStopOperation(info.name, id)) {
+		if s.stopping.Has(info.name) || !s.isDue(newOperation(kubecontainer.KillContainer, info.name, id)) {
 			delete(changes.ContainersToKill, id)
 		}
 		s.stopping.Insert(info.name)

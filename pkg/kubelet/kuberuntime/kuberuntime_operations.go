@@ -180,10 +180,6 @@ func newOperation(action kubecontainer.SyncAction, name string, id kubecontainer
 	return &kubecontainer.ContainerOperation{Action: action, Name: name, ContainerID: id, Result: kubecontainer.NewSyncResult(action, name)}
 }
 
-func newStopOperation(name string, id kubecontainer.ContainerID) *kubecontainer.ContainerOperation {
-	return newOperation(kubecontainer.KillContainer, name, id)
-}
-
 func newDeleteOperation(name string, ids []kubecontainer.ContainerID) *kubecontainer.ContainerOperation {
 	return newOperation(kubecontainer.RemoveContainer, name, ids[0])
 }
@@ -206,7 +202,7 @@ func newStartOperation(pod *v1.Pod, podStatus *kubecontainer.PodStatus, spec *st
 
 // runStop stops a container through runOperation.
 func (m *kubeGenericRuntimeManager) runStop(ctx context.Context, pod *v1.Pod, podStatus *kubecontainer.PodStatus, id kubecontainer.ContainerID, info containerToKillInfo, syncResult *kubecontainer.PodSyncResult) error {
-	stop := newStopOperation(info.name, id)
+	stop := newOperation(kubecontainer.KillContainer, info.name, id)
 	if info.reason != reasonRemoved {
 		stop.Container, stop.Generation = info.container, podStatus.AddedContainers[info.name]
 	}

@@ -24,7 +24,6 @@ import (
 	"fmt"
 	"iter"
 	"maps"
-	"sync/atomic"
 	"time"
 
 	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
@@ -97,7 +96,7 @@ func (t *Tracker[T]) Run(ctx context.Context, key string, value T, run func(cont
 	op := &Operation[T]{Value: value, key: key, done: make(chan struct{})}
 	op.cleanupCtx, op.abort = context.WithCancelCause(context.WithoutCancel(ctx))
 	op.ctx, op.cancel = context.WithCancelCause(op.cleanupCtx)
-	op.revocation, op.signalRevocation = context.WithCancel(context.Background())
+	op.decision, op.decide = context.WithCancelCause(context.Background())
 	t.operations[key] = op
 	go func() {
 		defer utilruntime.HandleCrashWithContext(ctx)
@@ -198,22 +197,14 @@ type Operation[T any] struct {
 	key string
 	// cleanupCtx is the parent of ctx.
 	ctx, cleanupCtx context.Context
-	cancel, abort   context.CancelCauseFunc
-	// commitment is zero until Commit or Revoke has been called.
-	commitment atomic.Int32
-	// revocation is done after a successful Revoke.
-	revocation       context.Context
-	signalRevocation context.CancelFunc
-	done             chan struct{}
+	// decision is done after the first Commit or Revoke. Only Revoke sets its cause to ErrCanceled.
+	decision              context.Context
+	cancel, abort, decide context.CancelCauseFunc
+	done                  chan struct{}
 	// endedAt is set before done is closed.
 	endedAt   time.Time
 	collected bool
 }
-
-const (
-	committed = iota + 1
-	revoked
-)
 
 // InProgress returns true if the operation is running, or if the owner has not observed its effects
 // yet. It returns false for a nil Operation.
@@ -229,8 +220,8 @@ func (op *Operation[T]) EndedAt() time.Time {
 // Cancel revokes the operation and cancels its context. The context's cause wraps ErrCanceled and
 // reason. The operation stays in progress until its end is collected.
 func (op *Operation[T]) Cancel(reason error) {
-	op.commitment.CompareAndSwap(0, revoked)
 	op.cancel(fmt.Errorf("%w: %w", ErrCanceled, reason))
+	op.Revoke()
 }
 
 // CleanupContext returns the context for work that must be done even after Cancel.
@@ -252,31 +243,30 @@ func (op *Operation[T]) IsCanceled() bool {
 // Commit marks the end of the operation's preparation. The operation calls it before its first
 // lasting effect. If the operation was revoked, Commit cancels it and returns false.
 func (op *Operation[T]) Commit() bool {
-	if op.commitment.CompareAndSwap(0, committed) {
-		return true
+	if op.decide(nil); op.IsRevoked() {
+		op.cancel(ErrCanceled)
+		return false
 	}
-	op.cancel(ErrCanceled)
-	return false
+	return true
 }
 
 // Revoke makes Commit fail, but lets the preparation continue. It has no effect after Commit.
 func (op *Operation[T]) Revoke() {
-	if op.commitment.CompareAndSwap(0, revoked) {
-		op.signalRevocation()
-	}
+	op.decide(ErrCanceled)
 }
 
 // CancelOnRevoke makes an earlier or later Revoke cancel the operation. The operation calls it once
 // the rest of its preparation is useless without a commitment. It does nothing for a nil Operation.
 func (op *Operation[T]) CancelOnRevoke() {
 	if op != nil {
-		context.AfterFunc(op.revocation, func() { op.cancel(ErrCanceled) })
+		// Once the decision is made, Commit only cancels a revoked operation.
+		context.AfterFunc(op.decision, func() { op.Commit() })
 	}
 }
 
 // IsRevoked returns true if the operation can no longer commit.
 func (op *Operation[T]) IsRevoked() bool {
-	return op.commitment.Load() == revoked
+	return IsCanceled(op.decision)
 }
 
 func (op *Operation[T]) hasEnded() bool {
