@@ -82,7 +82,7 @@ func (w *world) runNeighborStep(s step) {
 			status.LastTerminationState = v1.ContainerState{}
 			// After a sandbox replacement, upstream's restart count of a sidecar depends on whether a status
 			// has shown its exit. The calls have the attempt number.
-			if podcontainers.Find(p.pod.Spec.InitContainers, status.Name) != nil {
+			if p.sandboxes > 1 && podcontainers.Find(p.pod.Spec.InitContainers, status.Name) != nil {
 				status.RestartCount = 0
 			}
 			fields, err := runtime.DefaultUnstructuredConverter.ToUnstructured(&status)
