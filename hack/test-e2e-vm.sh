@@ -21,4 +21,15 @@ set -o errexit -o nounset -o pipefail
 # shellcheck source=hack/lib/common.sh
 source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 
-LOCAL_UP_CLUSTER=${REPO_ROOT}/hack/vm.sh "${REPO_ROOT}/hack/test-e2e.sh" "$@"
+export LOCAL_UP_CLUSTER=${REPO_ROOT}/hack/vm.sh
+if (( $# > 0 )); then
+  exec "${REPO_ROOT}/hack/test-e2e.sh" "$@"
+fi
+cluster::exists "${LOCAL_UP_CLUSTER}" || trap '"${LOCAL_UP_CLUSTER}" down' EXIT
+"${LOCAL_UP_CLUSTER}" up
+status=0
+"${REPO_ROOT}/hack/test-e2e.sh" '\[sig-node\] (Dynamic Containers|Ephemeral Containers|Pod Allocated Endpoint)' '--skip=\[Slow\]' || status=$?
+# Upstream's resize specs limit their containers to about 30m of CPU. Without KVM, each spec is then
+# throttled for ten minutes, while the node is mostly idle.
+E2E_REPORT=e2e-vm-resize "${REPO_ROOT}/hack/test-e2e.sh" '\[sig-node\] Pod InPlace Resize' '--skip=\[Slow\]' --procs=12 || status=$?
+exit "${status}"

@@ -108,17 +108,22 @@ vm::accel() {
 
 # vm::boot starts the VM.
 vm::boot() {
-  local accel
+  local accel cpu=max kernel_args='root=/dev/vda rw console=ttyS0 panic=-1 psi=1'
   accel=$(vm::accel)
   if (exec 3<>"/dev/tcp/127.0.0.1/${VM_SSH_PORT}") 2>/dev/null; then
     log::die "port ${VM_SSH_PORT} is already in use; set VM_SSH_PORT to a free port"
   fi
   log::step "booting the VM with ${accel}"
-  [[ ${accel} == kvm ]] || log::warn "KVM is not available; the VM will run about ten times slower"
+  if [[ ${accel} != kvm ]]; then
+    log::warn "KVM is not available; the VM will run about ten times slower"
+    # Avoid what is slow to emulate: AVX, five-level paging, the HPET as a clock, and the mitigations
+    # for CPU bugs. With fixed addresses, QEMU can also reuse the code that it has translated.
+    cpu=Nehalem kernel_args+=' tsc=reliable mitigations=off norandmaps'
+  fi
   # QEMU persists the qcow2 metadata for new data only on a flush. Killing QEMU therefore loses
   # unflushed writes, like a power loss on a disk with a write cache.
-  qemu-system-x86_64 -accel "${accel}" -cpu max -smp "$(nproc)" -m "${VM_MEMORY}" -kernel "${VM_DIR}/vmlinuz" -initrd "${VM_DIR}/initrd" \
-    -append 'root=/dev/vda rw console=ttyS0 panic=-1 psi=1' \
+  qemu-system-x86_64 -accel "${accel}" -cpu "${cpu}" -smp "$(nproc)" -m "${VM_MEMORY}" -kernel "${VM_DIR}/vmlinuz" -initrd "${VM_DIR}/initrd" \
+    -append "${kernel_args}" \
     -drive "file=${VM_DISK_LAYER},if=virtio,format=qcow2,cache=writeback" \
     -drive "file=${VM_DIR}/swap.img,if=virtio,format=raw,cache=unsafe" \
     -virtfs "local,path=${REPO_ROOT},mount_tag=repository,security_model=none,readonly=on,multidevs=remap" \
