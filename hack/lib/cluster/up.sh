@@ -51,7 +51,8 @@ cluster::check_ports() {
 }
 
 # cluster::start starts the given components, unless they are already running, and waits for them to
-# become ready. etcd and the API server must be ready before the next component starts.
+# become ready. etcd, the API server and containerd must be ready before the next component starts.
+# The kubelet exits if it cannot connect to containerd.
 cluster::start() {
   local name started=()
   for name in "$@"; do
@@ -59,7 +60,7 @@ cluster::start() {
     log::step "starting ${name}"
     "start::${name}"
     started+=("${name}")
-    if [[ ${name} == etcd || ${name} == kube-apiserver ]]; then
+    if [[ ${name} == etcd || ${name} == kube-apiserver || ${name} == containerd ]]; then
       daemon::wait "${name}" "${START_TIMEOUT}" "${name}" "ready::${name}"
     fi
   done
