@@ -194,7 +194,9 @@ var _ = SIGDescribe("Dynamic Containers with node failures", framework.WithFeatu
 		kubelet.restart(ctx, fmt.Sprintf("EVICTION_HARD=memory.available<%d", *summary.Node.Memory.AvailableBytes-usageBytes/2))
 		greedy := sleepingContainer("greedy")
 		greedy.VolumeMounts = []v1.VolumeMount{{Name: "memory", MountPath: "/memory"}}
-		greedy.Command[2] = fmt.Sprintf("dd if=/dev/zero of=/memory/file bs=1M count=%d; %s", usageBytes>>20, greedy.Command[2])
+		// The kubelet reads the node's usage on demand, but ranks pods by statistics that can be 15
+		// seconds old. Use some memory early, so that this pod ranks first when the threshold is crossed.
+		greedy.Command[2] = fmt.Sprintf("dd if=/dev/zero of=/memory/early bs=1M count=50; sleep 30; dd if=/dev/zero of=/memory/file bs=1M count=%d; %s", usageBytes>>20, greedy.Command[2])
 		patchDynamic(ctx, f, pod.Name, patchToAdd(greedy))
 		framework.ExpectNoError(e2epod.WaitForPodTerminatedInNamespace(ctx, f.ClientSet, pod.Name, "Evicted", f.Namespace.Name))
 		// The kubelet deletes the containers of any evicted pod as soon as they exit. The pod can
