@@ -116,8 +116,8 @@ vm::boot() {
   log::step "booting the VM with ${accel}"
   if [[ ${accel} != kvm ]]; then
     log::warn "KVM is not available; the VM will run about ten times slower"
-    # Avoid what is slow to emulate: AVX, five-level paging, the HPET as a clock, and the mitigations
-    # for CPU bugs. With fixed addresses, QEMU can also reuse the code that it has translated.
+    # Avoid what is slow to emulate: AVX, five-level paging, the HPET as a clock, and the
+    # mitigations for CPU bugs. With fixed addresses, QEMU can also reuse its translated code.
     cpu=Nehalem kernel_args+=' tsc=reliable mitigations=off norandmaps'
   fi
   # QEMU persists the qcow2 metadata for new data only on a flush. Killing QEMU therefore loses
