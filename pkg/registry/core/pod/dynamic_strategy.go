@@ -26,6 +26,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 	utilfeature "k8s.io/apiserver/pkg/util/feature"
+	"k8s.io/component-helpers/podcontainers"
 	podutil "k8s.io/kubernetes/pkg/api/pod"
 	api "k8s.io/kubernetes/pkg/apis/core"
 	"k8s.io/kubernetes/pkg/apis/core/pods"
@@ -50,7 +51,7 @@ func (podDynamicStrategy) PrepareForUpdate(ctx context.Context, obj, old runtime
 	newPod.Status = oldPod.Status
 	reportPendingRemovals(newPod, oldPod)
 	reportVolumesOfRemovedContainers(newPod, oldPod)
-	dropAppArmorAnnotationsOfRemovedContainers(newPod, oldPod)
+	dropAnnotationsOfRemovedContainers(newPod, oldPod)
 
 	if utilfeature.DefaultFeatureGate.Enabled(features.PodLevelResourcesFixDefaulting) {
 		if newPod.Spec.Resources == nil && oldPod.Spec.Resources != nil {
@@ -70,14 +71,16 @@ func (podDynamicStrategy) PrepareForUpdate(ctx context.Context, obj, old runtime
 	updatePodGeneration(newPod, oldPod)
 }
 
-// dropAppArmorAnnotationsOfRemovedContainers drops the legacy AppArmor annotations of removed
-// containers. Validation rejects an annotation for a container that does not exist. An annotation
-// that the update adds or changes is left in place for validation to reject.
-func dropAppArmorAnnotationsOfRemovedContainers(newPod, oldPod *api.Pod) {
+// dropAnnotationsOfRemovedContainers drops the legacy AppArmor annotations and the readiness
+// exemptions of removed containers. Validation rejects the former for a container that does not
+// exist, and the latter would apply to the next container with that name. An annotation that the
+// update adds or changes is left in place.
+func dropAnnotationsOfRemovedContainers(newPod, oldPod *api.Pod) {
 	for _, removed := range corevalidation.DiffContainers(&newPod.Spec, &oldPod.Spec).Removed {
-		key := api.DeprecatedAppArmorAnnotationKeyPrefix + removed.Name
-		if old, found := oldPod.Annotations[key]; found && newPod.Annotations[key] == old {
-			delete(newPod.Annotations, key)
+		for _, key := range []string{api.DeprecatedAppArmorAnnotationKeyPrefix + removed.Name, podcontainers.ReadinessExemptAnnotationPrefix + removed.Name} {
+			if old, found := oldPod.Annotations[key]; found && newPod.Annotations[key] == old {
+				delete(newPod.Annotations, key)
+			}
 		}
 	}
 }
@@ -130,14 +133,18 @@ func (podDynamicStrategy) ValidateUpdate(ctx context.Context, obj, old runtime.O
 	opts.ResourceIsPod = true
 	addedOpts := podutil.GetValidationOptionsFromPodSpecAndMeta(&newPod.Spec, nil, &newPod.ObjectMeta, nil)
 	addedOpts.ResourceIsPod = true
-	return corevalidation.ValidatePodDynamicUpdate(newPod, oldPod, opts, addedOpts)
+	return append(corevalidation.ValidatePodDynamicUpdate(newPod, oldPod, opts, addedOpts), validateReadinessExemptions(newPod, oldPod)...)
 }
 
 // WarningsOnUpdate returns the warnings that the added containers and volumes would cause in a
-// new pod.
+// new pod, and a warning for each readiness exemption that has no effect.
 func (podDynamicStrategy) WarningsOnUpdate(ctx context.Context, obj, old runtime.Object) []string {
 	newPod := obj.(*api.Pod)
 	oldPod := old.(*api.Pod)
+	return append(warningsForAdditions(ctx, newPod, oldPod), warningsForReadinessExemptions(newPod, oldPod)...)
+}
+
+func warningsForAdditions(ctx context.Context, newPod, oldPod *api.Pod) []string {
 	var prefixes []string
 	for _, i := range corevalidation.DiffContainers(&newPod.Spec, &oldPod.Spec).Added {
 		prefixes = append(prefixes, field.NewPath("spec", "containers").Index(i).String())

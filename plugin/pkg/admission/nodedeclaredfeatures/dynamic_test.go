@@ -21,6 +21,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apiserver/pkg/warning"
 	"k8s.io/client-go/informers"
 	"k8s.io/client-go/kubernetes/fake"
 	"k8s.io/kubernetes/pkg/apis/core"
@@ -68,6 +69,45 @@ func TestDynamicAdmission(t *testing.T) {
 			}
 			err = plugin.Validate(t.Context(), podadmissiontesting.DynamicUpdate(pod(2, tc.new), pod(1, tc.old), nil), nil)
 			podadmissiontesting.ExpectError(t, err, tc.wantErr)
+		})
+	}
+}
+
+type warningCounter int
+
+func (c *warningCounter) AddWarning(_, _ string) { *c++ }
+
+func TestWarningAboutReadinessExemptions(t *testing.T) {
+	for name, tc := range map[string]struct {
+		declared []string
+		exempt   string
+		want     warningCounter
+	}{
+		"the node supports exemptions":      {declared: []string{"DynamicContainersReadinessExemption"}, exempt: "added"},
+		"the node ignores exemptions":       {exempt: "added", want: 1},
+		"the added container is not exempt": {exempt: "main"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			plugin, err := NewPlugin()
+			if err != nil {
+				t.Fatal(err)
+			}
+			plugin.nodeDeclaredFeatureGateEnabled = true
+			node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "node"}, Status: corev1.NodeStatus{DeclaredFeatures: append([]string{"DynamicContainers"}, tc.declared...)}}
+			factory := informers.NewSharedInformerFactory(fake.NewClientset(node), 0)
+			plugin.SetExternalKubeInformerFactory(factory)
+			factory.Start(t.Context().Done())
+			factory.WaitForCacheSync(t.Context().Done())
+			old := &core.Pod{Spec: core.PodSpec{NodeName: node.Name, Containers: []core.Container{{Name: "main"}}}}
+			pod := old.DeepCopy()
+			pod.Generation, pod.Annotations = 2, map[string]string{"readiness-exempt.dynamic-containers/" + tc.exempt: "true"}
+			pod.Spec.Containers = append(pod.Spec.Containers, core.Container{Name: "added"})
+
+			var got warningCounter
+			err = plugin.Validate(warning.WithWarningRecorder(t.Context(), &got), podadmissiontesting.DynamicUpdate(pod, old, nil), nil)
+			if err != nil || got != tc.want {
+				t.Errorf("got error %v and %d warnings, want no error and %d warnings", err, got, tc.want)
+			}
 		})
 	}
 }

@@ -1,0 +1,61 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package pod
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/util/validation/field"
+	"k8s.io/component-helpers/podcontainers"
+	api "k8s.io/kubernetes/pkg/apis/core"
+	corevalidation "k8s.io/kubernetes/pkg/apis/core/validation"
+)
+
+// changedReadinessExemptions returns the sorted keys of the exemptions that the update sets.
+func changedReadinessExemptions(newPod, oldPod *api.Pod) (keys []string) {
+	for key, value := range newPod.Annotations {
+		if old, found := oldPod.Annotations[key]; strings.HasPrefix(key, podcontainers.ReadinessExemptAnnotationPrefix) && (!found || value != old) {
+			keys = append(keys, key)
+		}
+	}
+	slices.Sort(keys)
+	return keys
+}
+
+// validateReadinessExemptions rejects the values that the kubelet would silently ignore.
+func validateReadinessExemptions(newPod, oldPod *api.Pod) (errs field.ErrorList) {
+	for _, key := range changedReadinessExemptions(newPod, oldPod) {
+		if value := newPod.Annotations[key]; value != "true" {
+			errs = append(errs, field.NotSupported(field.NewPath("metadata", "annotations").Key(key), value, []string{"true"}))
+		}
+	}
+	return errs
+}
+
+// warningsForReadinessExemptions warns about exemptions for containers that the update does not add.
+func warningsForReadinessExemptions(newPod, oldPod *api.Pod) (warnings []string) {
+	for _, key := range changedReadinessExemptions(newPod, oldPod) {
+		name := strings.TrimPrefix(key, podcontainers.ReadinessExemptAnnotationPrefix)
+		if !slices.ContainsFunc(corevalidation.DiffContainers(&newPod.Spec, &oldPod.Spec).Added, func(i int) bool { return newPod.Spec.Containers[i].Name == name }) {
+			warnings = append(warnings, fmt.Sprintf("%s: this update does not add container %q, and the kubelet never exempts a container that it has already allocated",
+				field.NewPath("metadata", "annotations").Key(key), name))
+		}
+	}
+	return warnings
+}
