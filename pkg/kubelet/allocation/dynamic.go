@@ -19,6 +19,7 @@ package allocation
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -80,6 +81,7 @@ func (m *manager) checkpointAllocation(logger klog.Logger, pod *v1.Pod) error {
 	if info.AllocatedSpec = allocatedSpec(pod); info.AllocatedSpec != nil {
 		current, _ := m.allocated.GetPodResourceInfo(pod.UID)
 		info.ContainerGenerations = kubecontainer.NextContainerGenerations(current.AllocatedSpec, current.ContainerGenerations, pod)
+		info.ReadinessExempt = nextReadinessExemptions(current, pod)
 		// The status identifies a removal if the checkpoint was lost.
 		info.Dynamic = current.Dynamic || len(podcontainers.Statuses(pod, podcontainers.Removing)) > 0 ||
 			current.AllocatedSpec != nil && addsOrRemoves(&v1.Pod{Spec: *current.AllocatedSpec}, pod)
@@ -94,16 +96,23 @@ func (m *manager) checkpointAllocation(logger klog.Logger, pod *v1.Pod) error {
 	return err
 }
 
-// updateContainersFromAllocation replaces the pod's regular containers, init container images
-// and volumes with the allocated values. It copies the pod before the first change, unless
-// alreadyUpdated indicates that the pod is already a copy. The boolean result is true if the
-// returned pod is an updated copy.
+// updateContainersFromAllocation replaces the pod's regular containers, init container images,
+// volumes and readiness exemptions with the allocated values. It copies the pod before the first
+// change, unless alreadyUpdated indicates that the pod is already a copy. The boolean result is
+// true if the returned pod is an updated copy.
 func updateContainersFromAllocation(pod *v1.Pod, allocated state.PodResourceInfo, alreadyUpdated bool) (*v1.Pod, bool) {
 	updated := alreadyUpdated
 	copyOnce := func() {
 		if !updated {
 			pod = pod.DeepCopy()
 			updated = true
+		}
+	}
+
+	if kubecontainer.AllocatesPodSpec(pod) {
+		if annotations := withReadinessExemptions(pod.Annotations, allocated.ReadinessExempt); !maps.Equal(annotations, pod.Annotations) {
+			copyOnce()
+			pod.Annotations = annotations
 		}
 	}
 

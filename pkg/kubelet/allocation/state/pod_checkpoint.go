@@ -41,6 +41,8 @@ type podAllocation struct {
 	Spec *v1.PodSpec `json:"spec,omitempty"`
 	// ContainerGenerations distinguishes containers that reuse a name.
 	ContainerGenerations map[string]int64 `json:"containerGenerations,omitempty"`
+	// ReadinessExempt holds the names of the containers that do not affect pod readiness.
+	ReadinessExempt []string `json:"readinessExempt,omitempty"`
 	// Dynamic is true once an addition or a removal has been allocated.
 	Dynamic bool `json:"dynamic,omitempty"`
 }
@@ -57,7 +59,8 @@ type podCheckpoint struct {
 
 func newPodCheckpoint(podUID types.UID, info PodResourceInfo) (*podCheckpoint, error) {
 	allocation, err := json.Marshal(podAllocation{
-		PodUID: podUID, Resources: info, Spec: info.AllocatedSpec, ContainerGenerations: info.ContainerGenerations, Dynamic: info.Dynamic,
+		PodUID: podUID, Resources: info, Spec: info.AllocatedSpec, ContainerGenerations: info.ContainerGenerations,
+		ReadinessExempt: info.ReadinessExempt, Dynamic: info.Dynamic,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("failed to serialize pod allocation: %w", err)
@@ -101,7 +104,7 @@ func (cp *podCheckpoint) info(podUID types.UID) (PodResourceInfo, error) {
 		return PodResourceInfo{}, fmt.Errorf("checkpointed pod spec has no containers")
 	}
 	info := allocation.Resources
-	info.AllocatedSpec, info.ContainerGenerations = allocation.Spec, allocation.ContainerGenerations
+	info.AllocatedSpec, info.ContainerGenerations, info.ReadinessExempt = allocation.Spec, allocation.ContainerGenerations, allocation.ReadinessExempt
 	// Earlier releases did not store Dynamic.
 	info.Dynamic = allocation.Dynamic || len(allocation.ContainerGenerations) > 0
 	return info, nil
