@@ -22,6 +22,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -34,8 +35,8 @@ import (
 )
 
 // checker records what crosses the API and the CRI, and reports violations. This file maintains the
-// history. The rules are in safety_test.go, progress_test.go, volumes_test.go, differential_test.go
-// and neighbors_test.go.
+// history. The rules are in safety_test.go, progress_test.go, volumes_test.go, readiness_test.go,
+// differential_test.go and neighbors_test.go.
 type checker struct {
 	w    *world
 	pods map[string]*podHistory
@@ -69,7 +70,9 @@ type podHistory struct {
 	gone    bool
 	evicted bool
 	// desired has each generation of the pod, starting with the one that is allocated.
-	desired     []*v1.Pod
+	desired []*v1.Pod
+	// versions has the pod after each change to its spec or annotations.
+	versions    []*v1.Pod
 	allocations []allocation
 	specs       map[string]*specHistory
 	volumes     []*volumeHistory
@@ -116,7 +119,9 @@ type specHistory struct {
 	*v1.Container
 	kind podutil.ContainerType
 	// added is true for a regular container that the pod was not created with.
-	added     bool
+	added bool
+	// exempt is true if the last allocation exempts the container from pod readiness.
+	exempt    bool
 	removed   bool
 	removedAt time.Time
 	attempts  []*attempt
@@ -144,6 +149,9 @@ type attempt struct {
 	// preStopInterrupted is true if the kubelet cannot know the result of the last preStop call.
 	preStopInterrupted bool
 	failedLiveness     bool
+	// knownUnready is true if the kubelet crashed after it had reported the container as unready, and
+	// the readiness probe still fails.
+	knownUnready bool
 	// stoppedAfterExit is true if the kubelet tried to stop the container before it saw the exit.
 	stoppedAfterExit bool
 	// terminalStatusSeen is true once the API server has shown the container as terminated.
@@ -314,6 +322,7 @@ func (k *checker) observeAllocations() {
 		p := k.pods[name]
 		if old := p.allocated(); pod != nil && pod != old {
 			k.observeAllocation(p, old, pod)
+			k.checkExemptions(p, old)
 		}
 	}
 }
@@ -355,7 +364,7 @@ func (k *checker) podChanged(name string, pod *v1.Pod) {
 	p := k.pods[name]
 	if p == nil {
 		p = &podHistory{name: name, specs: map[string]*specHistory{}, pullFailures: map[string]period{}, lastPulls: map[string]period{}, deferred: sets.New[string]()}
-		p.pod, p.desired = pod, []*v1.Pod{pod}
+		p.pod, p.desired, p.versions = pod, []*v1.Pod{pod}, []*v1.Pod{pod}
 		k.pods[name] = p
 	}
 	if pod == nil || pod.DeletionTimestamp != nil {
@@ -371,6 +380,9 @@ func (k *checker) podChanged(name string, pod *v1.Pod) {
 	// An evicted pod succeeds if its containers exit with 0.
 	p.evicted = p.evicted || pod.Status.Reason == "Evicted" || podutil.IsPodTerminal(pod) && k.mayBeEvicted(p)
 	defer k.checkRemovedAreCharged(p)
+	if pod.Generation != old.Generation || !maps.Equal(pod.Annotations, old.Annotations) {
+		p.versions = append(p.versions, pod)
+	}
 	if pod.Generation != old.Generation {
 		p.desired = append(p.desired, pod)
 		p.observeVolumes(old)
@@ -385,6 +397,7 @@ func (k *checker) podChanged(name string, pod *v1.Pod) {
 		}
 	}
 	k.checkStatus(p, old)
+	k.checkReadiness(p)
 }
 
 // describeStatus summarizes the parts of a pod's status that the rules check.
@@ -625,6 +638,9 @@ func (k *checker) kubeletCrashed() {
 		a.startInterrupted = true
 		// The kubelet checkpoints a stop only if the container was removed.
 		a.preStopInterrupted = a.preStopInterrupted || !a.spec.removed
+		if status := k.pods[a.pod()].status(a); status != nil && a.spec.ReadinessProbe != nil {
+			a.knownUnready = !status.Ready && a.failingProbes.Has(readiness)
+		}
 	}
 }
 

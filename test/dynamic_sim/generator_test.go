@@ -151,6 +151,9 @@ func generate(seed uint64) trace {
 			g.append(step{Op: "exit", Pod: p.name, Names: slices.Concat(p.containers, p.removed)})
 		}
 	}
+	if !g.trace.Differential && g.uses("exemptions") {
+		g.addExemptions()
+	}
 	return g.trace
 }
 

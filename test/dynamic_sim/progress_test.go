@@ -533,7 +533,7 @@ func (k *checker) mayDelayStart(p *podHistory, s *specHistory) bool {
 func (k *checker) expectPodState(p *podHistory, specs []*specHistory) {
 	_, inProgress := podutil.GetPodCondition(&p.pod.Status, v1.PodResizeInProgress)
 	claimsResized := p.pod.Status.ObservedGeneration == p.pod.Generation && inProgress == nil && p.resizePending() == nil
-	ready, stable := true, true
+	ready, anyCounts, stable := true, false, true
 	for _, s := range specs {
 		a := s.running()
 		if s.removed || s.kind == podutil.EphemeralContainers || s.kind == podutil.InitContainers && !s.isSidecar() {
@@ -541,7 +541,8 @@ func (k *checker) expectPodState(p *podHistory, specs []*specHistory) {
 			continue
 		}
 		status, _ := podutil.GetContainerStatus(containerStatuses(p.pod), s.Name)
-		ready = ready && status.Ready
+		ready, anyCounts = ready && (status.Ready || s.exempt), anyCounts || !s.exempt
+		k.expectExemptionDropped(p, s)
 		// A late probe result can mark an exited container as ready until the next sync.
 		if status.Ready && status.State.Running == nil {
 			k.expect(p, "G5/ReadyButNotRunning", "ready=false in the status of "+s.Name+", which is not running,", recoveryBound)
@@ -559,7 +560,7 @@ func (k *checker) expectPodState(p *podHistory, specs []*specHistory) {
 			k.report(p.name, "G5/ContainerCgroupMismatch", "the status is current and has no resize condition, but %s has %v instead of %v", a.id, current, desired)
 		}
 	}
-	if podutil.IsPodReady(p.pod) != ready {
+	if ready = ready && anyCounts; podutil.IsPodReady(p.pod) != ready {
 		k.expectPromptly(p, "G2/StatusLate", fmt.Sprintf("the pod condition Ready=%t", ready), 0)
 	}
 	if p.pod.Status.ObservedGeneration != p.pod.Generation {

@@ -36,7 +36,8 @@ var userOperations = map[string]func(*world, step) error{
 	// create creates Pod from Restart, Grace, CPU, Memory, Init and Containers.
 	"create": (*world).createPod,
 	// add, remove and swap remove Names, add Containers and apply Updates, through pods/dynamic.
-	// They also add and remove the containers' dynamic volumes, subject to KeepVolumes.
+	// They also add and remove the containers' dynamic volumes, subject to KeepVolumes, and apply
+	// Exempt and Unexempt.
 	"add":    updateThrough("dynamic"),
 	"remove": updateThrough("dynamic"),
 	"swap":   updateThrough("dynamic"),
@@ -44,6 +45,14 @@ var userOperations = map[string]func(*world, step) error{
 	"resize": updateThrough("resize"),
 	// setImage applies Updates.
 	"setImage": updateThrough(""),
+	// annotate applies Exempt and Unexempt.
+	"annotate": func(w *world, s step) error {
+		_, err := w.api.update(s.Pod, "", func(pod *v1.Pod) error {
+			updateExemptions(pod, s)
+			return nil
+		})
+		return err
+	},
 	// revert undoes the last change to the pod's regular containers.
 	"revert": (*world).revert,
 	// debug adds Containers as ephemeral containers.
@@ -197,6 +206,7 @@ func updateThrough(subresource string) func(*world, step) error {
 			}
 			if subresource == "dynamic" {
 				updateVolumes(pod, s.KeepVolumes)
+				updateExemptions(pod, s)
 			}
 		})
 	}

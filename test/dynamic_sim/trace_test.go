@@ -82,6 +82,9 @@ type step struct {
 	Updates []containerSpec `yaml:"updates,omitempty"`
 	// KeepVolumes leaves the dynamic volumes in the spec that no container mounts.
 	KeepVolumes bool `yaml:"keepVolumes,omitempty"`
+	// Exempt and Unexempt are the containers whose readiness exemption is set and deleted.
+	Exempt   []string `yaml:"exempt,omitempty"`
+	Unexempt []string `yaml:"unexempt,omitempty"`
 
 	ExitCode int32 `yaml:"exitCode,omitempty"`
 	// Status is a part of a status line in the timeline, such as "c1=Ready".
