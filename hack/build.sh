@@ -18,7 +18,7 @@
 #
 # Usage: hack/build.sh [target...]
 #
-# A target is a group or the name of a binary. The default is: tools kubernetes e2e images.
+# A target is a group or the name of a binary. The default is: tools kubernetes e2e images haproxy.
 #
 # Groups:
 #   cluster     the binaries that hack/local-up-cluster.sh runs, and the images
@@ -29,6 +29,7 @@
 #               metrics-server and the CNI plugins (hack/tools/<name>/go.mod pins
 #               the versions), and crun with RUNTIME=crun
 #   images      pause, busybox and agnhost as docker-archives
+#   haproxy     the images from hack/haproxy-images.sh
 #   gvisor      runsc and its containerd shim, for hack/test-gvisor.sh (optional)
 #   kind        for hack/kind.sh (optional)
 #   kwok        for the controlplane scenario of hack/bench.sh (optional)
@@ -274,9 +275,9 @@ build::require_tree() {
 }
 
 build::main() {
-  local target kubernetes=() e2e=() tools=() early=() late=() images=
+  local target kubernetes=() e2e=() tools=() early=() late=() images='' haproxy=''
   if (( $# == 0 )); then
-    set -- tools kubernetes e2e images
+    set -- tools kubernetes e2e images haproxy
   fi
   for target in "$@"; do
     case "${target}" in
@@ -285,6 +286,7 @@ build::main() {
       e2e) e2e+=("${E2E[@]}") ;;
       tools) tools+=("${TOOLS[@]}") ;;
       images) images=yes ;;
+      haproxy) haproxy=yes ;;
       *)
         if [[ " ${KUBERNETES[*]} kubectl-convert " == *" ${target} "* ]]; then
           kubernetes+=("${target}")
@@ -293,7 +295,7 @@ build::main() {
         elif [[ " ${TOOLS[*]} ${OPTIONAL[*]} " == *" ${target} "* ]]; then
           tools+=("${target}")
         else
-          log::die "unknown target '${target}'; groups: cluster kubernetes e2e tools images; binaries: ${KUBERNETES[*]} ${E2E[*]} ${TOOLS[*]} ${OPTIONAL[*]}"
+          log::die "unknown target '${target}'; groups: cluster kubernetes e2e tools images haproxy; binaries: ${KUBERNETES[*]} ${E2E[*]} ${TOOLS[*]} ${OPTIONAL[*]}"
         fi ;;
     esac
   done
@@ -321,6 +323,7 @@ build::main() {
     go build -C "${REPO_ROOT}/build/images" -o "${IMAGES_OUT}/assemble" .
     "${IMAGES_OUT}/assemble" -tree "${TREE}" -agnhost "${IMAGES_OUT}/agnhost" -out "${IMAGES_OUT}"
   fi
+  [[ -z ${haproxy} ]] || IMAGES_OUT=${IMAGES_OUT} "${REPO_ROOT}/hack/haproxy-images.sh"
   log::step "built into ${GO_OUT}"
 }
 

@@ -23,9 +23,10 @@ set -o errexit -o nounset -o pipefail
 
 # shellcheck source=hack/lib/common.sh
 source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
+# shellcheck source=hack/lib/image.sh
+source "${REPO_ROOT}/hack/lib/image.sh"
 
 out=${REPO_ROOT}/_output/slurm
-deps::require debian-archive-keyring jq mmdebstrap
 mkdir -p "${out}"
 work=$(mktemp -d)
 trap 'rm -rf "${work}"' EXIT
@@ -34,9 +35,7 @@ umask 022
 if [[ ! -f ${out}/debian.tar ]]; then
   # Debian 13 is the first release whose Slurm accepts an image name instead of a bundle directory.
   log::step "downloading Slurm from Debian 13"
-  mmdebstrap --quiet --variant=extract --include=base-files,busybox-static,dash,munge,slurm-client,slurmctld,slurmd \
-    trixie "${work}/debian.tar" http://deb.debian.org/debian
-  mv "${work}/debian.tar" "${out}/debian.tar"
+  image::debian "${out}/debian.tar" trixie base-files,busybox-static,dash,munge,slurm-client,slurmctld,slurmd
 fi
 
 # The second layer has the hook, and the files that the packages' install scripts would create.
@@ -68,12 +67,4 @@ tar=(tar --sort=name --mtime=@0 --numeric-owner -C "${root}")
 
 cd "${work}"
 ln -s "${out}/debian.tar" .
-sha256sum debian.tar hook.tar | jq --raw-input --null-input --arg arch "$(go env GOARCH)" '{
-  os: "linux",
-  architecture: $arch,
-  config: {Env: ["PATH=/usr/local/bin:/usr/sbin:/usr/bin"]},
-  rootfs: {type: "layers", diff_ids: [inputs | "sha256:" + .[:64]]}
-}' >config.json
-echo '[{"Config":"config.json","RepoTags":["localhost/slurm:24.11"],"Layers":["debian.tar","hook.tar"]}]' >manifest.json
-tar --dereference -cf "${out}/image.tar" manifest.json config.json debian.tar hook.tar
-log::step "wrote ${out}/image.tar"
+image::write "${out}/image.tar" localhost/slurm:24.11 '{"Env": ["PATH=/usr/local/bin:/usr/sbin:/usr/bin"]}' debian.tar hook.tar

@@ -1,0 +1,35 @@
+# Copyright The Kubernetes Authors.
+#
+# Licensed under the Apache License, Version 2.0 (the "License");
+# you may not use this file except in compliance with the License.
+# You may obtain a copy of the License at
+#
+#     http://www.apache.org/licenses/LICENSE-2.0
+#
+# Unless required by applicable law or agreed to in writing, software
+# distributed under the License is distributed on an "AS IS" BASIS,
+# WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+# See the License for the specific language governing permissions and
+# limitations under the License.
+
+# Builds images from Debian's packages, without a registry or a container engine.
+
+# image::debian writes a layer to the file $1. It has the comma-separated packages $3 of the Debian
+# release $2, and their dependencies. The packages' install scripts do not run.
+image::debian() {
+  deps::require debian-archive-keyring mmdebstrap
+  mmdebstrap --quiet --variant=extract --format=tar --include="$3" "$2" "$1.next" http://deb.debian.org/debian
+  mv "$1.next" "$1"
+}
+
+# image::write writes the docker-archive $1. $2 is the image's name, and $3 is its configuration as
+# JSON. The remaining arguments are the layers, which must be in the current directory.
+image::write() {
+  deps::require jq
+  sha256sum "${@:4}" | jq --raw-input --null-input --arg arch "$(go env GOARCH)" --argjson config "$3" \
+    '{os: "linux", architecture: $arch, config: $config, rootfs: {type: "layers", diff_ids: [inputs | "sha256:" + .[:64]]}}' >config.json
+  jq --null-input --compact-output --arg name "$2" '[{Config: "config.json", RepoTags: [$name], Layers: $ARGS.positional}]' --args "${@:4}" >manifest.json
+  tar --dereference -cf "$1.next" manifest.json config.json "${@:4}"
+  mv "$1.next" "$1"
+  log::step "wrote $1"
+}
