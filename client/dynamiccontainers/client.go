@@ -76,6 +76,11 @@ type Client struct {
 	FieldManager string
 	// DryRun makes the API server validate updates without persisting them.
 	DryRun bool
+	// ReadinessExempt exempts the containers that you pass to a method from the pod's readiness, so
+	// that the pod keeps serving while they start, fail or exit. An exemption can begin only when the
+	// container is added. If you pass the container to Apply or Replace again with ReadinessExempt
+	// unset, the exemption ends. Kubernetes 1.38 ignores exemptions.
+	ReadinessExempt bool
 
 	volumes []v1.Volume
 }
@@ -110,15 +115,19 @@ func (c Client) Apply(ctx context.Context, pod *v1.Pod, containers ...v1.Contain
 		return slices.DeleteFunc(appliedContainers(current, c.FieldManager), isIn(containers))
 	}
 	return c.retryRemoval(ctx, pod, removed, func() (*v1.Pod, error) {
-		return c.apply(ctx, pod, spec)
+		return c.apply(ctx, pod, c.annotationsFor(containers, nil), spec)
 	})
 }
 
-func (c Client) apply(ctx context.Context, pod *v1.Pod, spec map[string]any) (*v1.Pod, error) {
+func (c Client) apply(ctx context.Context, pod *v1.Pod, annotations map[string]string, spec map[string]any) (*v1.Pod, error) {
+	metadata := map[string]any{"name": pod.Name, "namespace": pod.Namespace, "uid": pod.UID}
+	if len(annotations) > 0 {
+		metadata["annotations"] = annotations
+	}
 	return c.patch(ctx, pod, types.ApplyYAMLPatchType, map[string]any{
 		"apiVersion": "v1",
 		"kind":       "Pod",
-		"metadata":   map[string]any{"name": pod.Name, "namespace": pod.Namespace, "uid": pod.UID},
+		"metadata":   metadata,
 		"spec":       spec,
 	})
 }
@@ -161,8 +170,9 @@ func (c Client) Remove(ctx context.Context, pod *v1.Pod, names ...string) (*v1.P
 	})
 }
 
-// removalPatch returns a strategic merge patch that deletes containers and expiries by name, and
-// the volumes that are orphaned as a result. If resourceVersion is not empty, it is a precondition.
+// removalPatch returns a strategic merge patch that deletes containers and expiries by name. The
+// patch also deletes the containers' exemptions, and the volumes that are orphaned as a result. If
+// resourceVersion is not empty, it is a precondition.
 func removalPatch(pod *v1.Pod, containers, expiries []string, resourceVersion string) map[string]any {
 	// Neither the lists nor the map may be nil, because null deletes all entries.
 	deletions := func(names []string) []map[string]string {
@@ -179,6 +189,9 @@ func removalPatch(pod *v1.Pod, containers, expiries []string, resourceVersion st
 	for _, name := range expiries {
 		annotations[ExpiryAnnotationPrefix+name] = nil
 	}
+	for _, name := range containers {
+		annotations[ReadinessExemptAnnotationPrefix+name] = nil
+	}
 	metadata := map[string]any{"uid": pod.UID, "annotations": annotations}
 	if resourceVersion != "" {
 		metadata["resourceVersion"] = resourceVersion
@@ -187,8 +200,8 @@ func removalPatch(pod *v1.Pod, containers, expiries []string, resourceVersion st
 }
 
 // Replace atomically removes the named containers and inserts the given containers at the position
-// of the first removed container. A container that is in both names and containers is moved but not
-// otherwise changed.
+// of the first removed container. A container that is in both names and containers is moved. Its
+// spec does not change.
 //
 // Replace returns an AlreadyExists error if the name of a new container is in use. If there are
 // containers to add, it returns a NotFound error when a container to remove is not in the spec. As
@@ -219,7 +232,8 @@ func (c Client) replace(ctx context.Context, pod *v1.Pod, names []string, contai
 		}
 		var err error
 		updated, err = c.patch(ctx, pod, types.JSONPatchType, slices.Concat(
-			replacementPatch(current, names, containers), expiryPatch(current, names, containers, expiry), volumePatch(current, orphaned, c.volumes)))
+			replacementPatch(current, names, containers), annotationPatch(current, names, containers, c.annotationsFor(containers, expiry)),
+			volumePatch(current, orphaned, c.volumes)))
 		mayBeStale = true
 		return err
 	})

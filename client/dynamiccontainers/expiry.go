@@ -18,7 +18,6 @@ package dynamiccontainers
 
 import (
 	"context"
-	"encoding/json"
 	"slices"
 	"strings"
 	"time"
@@ -96,32 +95,4 @@ func expired(pod *v1.Pod, now time.Time) (annotated, containers []string) {
 
 func formatExpiry(expiry time.Time) string {
 	return expiry.UTC().Format(time.RFC3339)
-}
-
-// expiryPatch returns the JSON patch operations that delete the expiries of the removed containers,
-// and that set or delete the expiries of the added containers.
-func expiryPatch(pod *v1.Pod, removed []string, added []v1.Container, expiry *time.Time) (operations []jsonPatchOperation) {
-	const annotations = "/metadata/annotations"
-	path := func(name string) string {
-		return annotations + "/" + strings.ReplaceAll(ExpiryAnnotationPrefix+name, "/", "~1")
-	}
-	for key := range pod.Annotations {
-		name, ok := strings.CutPrefix(key, ExpiryAnnotationPrefix)
-		// A container that is both removed and added is only moved.
-		if ok && slices.Contains(removed, name) != isIn(added)(name) {
-			operations = append(operations, jsonPatchOperation{Op: "remove", Path: path(name)})
-		}
-	}
-	if expiry == nil {
-		return operations
-	}
-	if len(pod.Annotations) == 0 {
-		operations = append(operations,
-			jsonPatchOperation{Op: "test", Path: annotations, Value: json.RawMessage("null")},
-			jsonPatchOperation{Op: "add", Path: annotations, Value: json.RawMessage("{}")})
-	}
-	for i := range added {
-		operations = append(operations, jsonPatchOperation{Op: "add", Path: path(added[i].Name), Value: formatExpiry(*expiry)})
-	}
-	return operations
 }

@@ -60,7 +60,7 @@ func (c Client) ownTokenVolume(ctx context.Context, pod *v1.Pod) error {
 	if i < 0 || slices.ContainsFunc(pod.ManagedFields, func(e metav1.ManagedFieldsEntry) bool { return e.Manager == c.FieldManager }) {
 		return nil
 	}
-	_, err := c.apply(ctx, pod, map[string]any{"volumes": []map[string]string{{"name": pod.Spec.Volumes[i].Name}}})
+	_, err := c.apply(ctx, pod, nil, map[string]any{"volumes": []map[string]string{{"name": pod.Spec.Volumes[i].Name}}})
 	return err
 }
 

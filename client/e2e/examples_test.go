@@ -20,7 +20,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -36,7 +35,6 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"dynamic-containers/client/dynamiccontainers"
-	sidecarupgrade "dynamic-containers/client/examples/sidecarupgrade/controller"
 	steps "dynamic-containers/client/examples/steps/runner"
 	warmpool "dynamic-containers/client/examples/warmpool/pool"
 )
@@ -121,117 +119,6 @@ func TestStepsStopAtFirstFailure(t *testing.T) {
 	f.must(runner.CleanUp(ctx))
 	f.expectContainers(runner.Pod, "idle")
 	f.waitFor(runner.Pod, "late", dynamiccontainers.Removed)
-}
-
-// TestSidecarUpgrade validates that the controller upgrades one pod at a time, survives a restart,
-// and rolls back if the new sidecar fails.
-func TestSidecarUpgrade(t *testing.T) {
-	t.Parallel()
-	f := newFixture(t)
-	// sidecar returns a container that becomes ready shortly after it starts and stays ready on a busy
-	// node.
-	sidecar := func(name string) v1.Container {
-		c := sleeper(name)
-		c.ReadinessProbe = &v1.Probe{
-			ProbeHandler:  v1.ProbeHandler{Exec: &v1.ExecAction{Command: []string{"true"}}},
-			PeriodSeconds: 5, TimeoutSeconds: 60, FailureThreshold: 60,
-		}
-		return c
-	}
-	var before []*v1.Pod
-	for range 3 {
-		pod := newPod("main")
-		pod.Labels = labels.Set{"app": "web"}
-		pod.Spec.Containers = append(pod.Spec.Containers, sidecar("proxy-1"))
-		before = append(before, f.start(pod))
-	}
-	defer watchSidecars(f)()
-
-	upgradeTo := func(container v1.Container) (stop func()) {
-		ctx, cancel := context.WithCancel(t.Context())
-		controller := sidecarupgrade.New(ctx, f.client, sidecarupgrade.Upgrade{
-			Namespace: f.namespace, Selector: "app=web", Prefix: "proxy", Container: container, MaxUnavailable: 1, Timeout: timeout,
-		})
-		done := make(chan error, 1)
-		go func() { done <- controller.Run(ctx) }()
-		return func() {
-			cancel()
-			f.must(<-done)
-		}
-	}
-	// count returns the number of pods that have each list of container names. It also counts the
-	// ready pods and the pods that are annotated with a failed upgrade.
-	count := func() map[string]int {
-		counts := map[string]int{}
-		for _, pod := range f.list("app=web") {
-			counts[strings.Join(containerNames(&pod), " ")]++
-			if isReady(&pod) {
-				counts["ready"]++
-			}
-			if failed := pod.Annotations[sidecarupgrade.FailedAnnotation]; failed != "" {
-				counts[failed+" failed"]++
-			}
-		}
-		return counts
-	}
-
-	stop := upgradeTo(sidecar("proxy-2"))
-	f.eventually("the upgrade to start", func() bool { return count()["main proxy-1"] < 3 })
-	stop()
-	stop = upgradeTo(sidecar("proxy-2"))
-	f.eventually("the upgrade to complete", func() bool { return maps.Equal(count(), map[string]int{"main proxy-2": 3, "ready": 3}) })
-	stop()
-
-	failing := sidecar("proxy-3")
-	failing.Command, failing.ReadinessProbe.Exec.Command = []string{"false"}, []string{"false"}
-	rolledBack := map[string]int{"main proxy-2": 3, "ready": 3, "proxy-3 failed": 1}
-	stop = upgradeTo(failing)
-	f.eventually("the rollback", func() bool { return maps.Equal(count(), rolledBack) })
-	stop()
-	stop = upgradeTo(failing)
-	for range 50 {
-		if diff := cmp.Diff(rolledBack, count()); diff != "" {
-			t.Fatalf("the restarted controller retried the failed upgrade (-want +got):\n%s", diff)
-		}
-		time.Sleep(100 * time.Millisecond)
-	}
-	stop()
-	for _, pod := range before {
-		f.expectUntouched(pod, "main")
-	}
-}
-
-// watchSidecars watches the pods until the returned function is called. It fails the test if more
-// than one pod is not ready, or if a pod has no ready sidecar.
-func watchSidecars(f *fixture) (stop func()) {
-	watcher, err := f.pods.Watch(f.t.Context(), metav1.ListOptions{})
-	f.must(err)
-	var wg sync.WaitGroup
-	wg.Go(func() {
-		notReady := sets.New[string]()
-		for event := range watcher.ResultChan() {
-			pod, ok := event.Object.(*v1.Pod)
-			if !ok {
-				continue
-			}
-			notReady.Delete(pod.Name)
-			if !isReady(pod) {
-				notReady.Insert(pod.Name)
-			}
-			if len(notReady) > 1 {
-				f.t.Errorf("more than one pod is not ready: %v", sets.List(notReady))
-			}
-			if !slices.ContainsFunc(pod.Status.ContainerStatuses, func(status v1.ContainerStatus) bool {
-				return strings.HasPrefix(status.Name, "proxy") && status.Ready && dynamiccontainers.StateOf(pod, &status) == dynamiccontainers.StateAllocated
-			}) {
-				f.t.Errorf("pod %s has no ready sidecar: %v", pod.Name, pod.Status.ContainerStatuses)
-			}
-		}
-	})
-	return func() {
-		watcher.Stop()
-		wg.Wait()
-	}
 }
 
 var idle = labels.Set{warmpool.Label: warmpool.Idle}

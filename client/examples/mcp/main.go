@@ -73,7 +73,7 @@ func (s *server) run() (err error) {
 	if s.clientset, err = kubernetes.NewForConfig(s.config); err != nil {
 		return err
 	}
-	s.client = dynamiccontainers.Client{Pods: s.clientset.CoreV1(), FieldManager: "mcp"}
+	s.client = dynamiccontainers.Client{Pods: s.clientset.CoreV1(), FieldManager: "mcp", ReadinessExempt: true}
 
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()

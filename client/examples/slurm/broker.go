@@ -206,7 +206,7 @@ func (b *broker) run(ctx, taskCtx context.Context, container *v1.Container, stre
 // name of the container.
 func (b *broker) apply(ctx context.Context, name string, containers ...v1.Container) (pod *v1.Pod, err error) {
 	err = dynamiccontainers.Retry(ctx, func(ctx context.Context) error {
-		pod, err = dynamiccontainers.Client{Pods: b.core, FieldManager: name}.Apply(ctx, b.pod, containers...)
+		pod, err = dynamiccontainers.Client{Pods: b.core, FieldManager: name, ReadinessExempt: true}.Apply(ctx, b.pod, containers...)
 		return err
 	})
 	return pod, err

@@ -29,6 +29,7 @@ import (
 	cmdutil "k8s.io/kubectl/pkg/cmd/util"
 	"k8s.io/kubectl/pkg/util/completion"
 	"k8s.io/kubectl/pkg/util/i18n"
+	"k8s.io/kubectl/pkg/util/podutils"
 	"k8s.io/kubectl/pkg/util/templates"
 
 	"dynamic-containers/client/dynamiccontainers"
@@ -39,12 +40,15 @@ var (
 		Add a container to a running pod.
 
 		The container uses the pod's restart policy unless it specifies its own. After the kubelet allocates the container,
-		the pod is not ready until the container is ready. You cannot reuse the name of a removed container while the pod
-		retains its status. Use "kubectl dynamic list" to see which names are in use.`))
+		the pod is not ready until the container is ready, unless you use --readiness-exempt. You cannot reuse the name of a
+		removed container while the pod retains its status. Use "kubectl dynamic list" to see which names are in use.`))
 
 	addExample = templates.Examples(i18n.T(`
 		# Add a container named shell to the pod web
 		kubectl dynamic add web shell --image=busybox -- sleep 3600
+
+		# Add a container without taking the pod out of its Services
+		kubectl dynamic add web exporter --image=exporter:1.0 --readiness-exempt
 
 		# Add a container with requests, limits and a volume mount, and wait for it to start
 		kubectl dynamic add web worker --image=worker:1.2 --requests=cpu=100m,memory=64Mi --limits=memory=128Mi --volume-mount=data:/data --wait
@@ -89,7 +93,7 @@ func NewCmdAdd(f cmdutil.Factory, streams genericiooptions.IOStreams) *cobra.Com
 		},
 	}
 	o.containerFlags.addFlags(cmd)
-	o.containerFlags.addNewContainerFlags(cmd)
+	cmd.Flags().BoolVar(&o.Client.ReadinessExempt, "readiness-exempt", o.Client.ReadinessExempt, i18n.T("If true, the container never affects the readiness of the pod."))
 	cmd.Flags().BoolVar(&o.Wait, "wait", o.Wait, i18n.T("If true, wait for the container to start."))
 	o.updateOptions.addFlags(cmd, "The length of time to wait for the container to start when --wait is set.")
 	o.updateOptions.addOutputFlags(cmd)
@@ -121,6 +125,11 @@ func (o *AddOptions) Complete(f cmdutil.Factory, cmd *cobra.Command, args []stri
 
 // Run adds the container.
 func (o *AddOptions) Run(ctx context.Context) error {
+	if o.Client.ReadinessExempt {
+		o.warnIfExemptionsAreIgnored()
+	} else if podutils.IsPodReady(o.Pod) && o.DryRunStrategy == cmdutil.DryRunNone {
+		o.warn("pod %s will not be ready while container %s is not ready; to prevent that, use --readiness-exempt", o.Pod.Name, o.Container.Name)
+	}
 	pod, err := o.replace(ctx, nil, *o.Container)
 	if err != nil {
 		return err

@@ -55,12 +55,8 @@ func (f *containerFlags) addFlags(cmd *cobra.Command) {
 	flags.StringToStringVar(&f.Requests, "requests", f.Requests, i18n.T("The resource requests of the container, for example cpu=100m,memory=64Mi."))
 	flags.StringToStringVar(&f.Limits, "limits", f.Limits, i18n.T("The resource limits of the container, for example cpu=200m,memory=128Mi."))
 	flags.StringArrayVar(&f.VolumeMounts, "volume-mount", f.VolumeMounts, i18n.T("An existing pod volume to mount, as VOLUME:PATH or VOLUME:PATH:ro. Can be repeated."))
-}
-
-// addNewContainerFlags adds the flags of the commands that do not copy an existing container.
-func (f *containerFlags) addNewContainerFlags(cmd *cobra.Command) {
-	cmd.Flags().StringArrayVar(&f.Volumes, "volume", f.Volumes, i18n.T("A volume to add and remove together with the container, as "+volumeFormats+". Can be repeated."))
-	cmd.Flags().StringVarP(&f.Filename, "filename", "f", f.Filename, i18n.T("A YAML or JSON file that defines the container, in the format of a spec.containers entry. Use - for standard input. Other flags override the file."))
+	flags.StringArrayVar(&f.Volumes, "volume", f.Volumes, i18n.T("A volume to add and remove together with the container, as "+volumeFormats+". Can be repeated."))
+	flags.StringVarP(&f.Filename, "filename", "f", f.Filename, i18n.T("A YAML or JSON file that defines the container, in the format of a spec.containers entry. Use - for standard input. Other flags override the file."))
 }
 
 // container builds a container from the file, if there is one, and then applies the other flags.

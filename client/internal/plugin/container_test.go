@@ -82,7 +82,6 @@ func TestContainerFlags(t *testing.T) {
 			flags := containerFlags{}
 			cmd := &cobra.Command{}
 			flags.addFlags(cmd)
-			flags.addNewContainerFlags(cmd)
 			if err := cmd.ParseFlags(tc.flags); err != nil {
 				t.Fatal(err)
 			}

@@ -103,7 +103,7 @@ func (o *ListOptions) Complete(f cmdutil.Factory, cmd *cobra.Command, args []str
 			return err
 		}
 	}
-	if o.Pod, err = getPod(f, args[0]); err != nil {
+	if o.Pod, err = getPod(f, args[0], o.ErrOut); err != nil {
 		return err
 	}
 	client, err := f.KubernetesClientSet()

@@ -20,6 +20,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 	"time"
@@ -30,6 +31,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/cli-runtime/pkg/genericclioptions"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 	"k8s.io/client-go/kubernetes"
@@ -44,21 +46,31 @@ import (
 // getPodTimeout is how long to wait for a workload that is specified as TYPE/NAME to have a pod.
 const getPodTimeout = 20 * time.Second
 
-// getPod returns the named pod, or one of the pods of a workload that is specified as TYPE/NAME.
-func getPod(f cmdutil.Factory, name string) (*corev1.Pod, error) {
+// getObject returns the named pod, or the object that is specified as TYPE/NAME.
+func getObject(f cmdutil.Factory, name string) (runtime.Object, error) {
 	namespace, _, err := f.ToRawKubeConfigLoader().Namespace()
 	if err != nil {
 		return nil, err
 	}
-	object, err := f.NewBuilder().
+	return f.NewBuilder().
 		WithScheme(scheme.Scheme, scheme.Scheme.PrioritizedVersionsAllGroups()...).
 		NamespaceParam(namespace).DefaultNamespace().
 		ResourceNames("pods", name).
 		Do().Object()
+}
+
+// getPod returns the named pod, or one of the pods of a workload that is specified as TYPE/NAME. In
+// the latter case, it prints the pod's name to errOut.
+func getPod(f cmdutil.Factory, name string, errOut io.Writer) (*corev1.Pod, error) {
+	object, err := getObject(f, name)
 	if err != nil {
 		return nil, err
 	}
-	return polymorphichelpers.AttachablePodForObjectFn(f, object, getPodTimeout)
+	pod, err := polymorphichelpers.AttachablePodForObjectFn(f, object, getPodTimeout)
+	if _, isPod := object.(*corev1.Pod); err == nil && !isPod {
+		fmt.Fprintf(errOut, "using pod/%s of %s\n", pod.Name, name) //nolint:errcheck
+	}
+	return pod, err
 }
 
 // updateOptions holds the options that are common to the commands that update a pod.
@@ -67,6 +79,8 @@ type updateOptions struct {
 	PrintFlags     *genericclioptions.PrintFlags
 	DryRunStrategy cmdutil.DryRunStrategy
 	Timeout        time.Duration
+	// Quiet suppresses the messages that do not affect the result.
+	Quiet bool
 
 	Config    *rest.Config
 	Clientset kubernetes.Interface
@@ -124,7 +138,11 @@ func (o *updateOptions) complete(f cmdutil.Factory, podName string) error {
 	}
 	// Resolving a type needs discovery, which is slow.
 	if strings.Contains(podName, "/") {
-		pod, err := getPod(f, podName)
+		errOut := o.ErrOut
+		if o.Quiet {
+			errOut = io.Discard
+		}
+		pod, err := getPod(f, podName, errOut)
 		if err != nil {
 			return err
 		}
@@ -172,10 +190,17 @@ func (o *updateOptions) replace(ctx context.Context, removed []string, added ...
 			insertAt = len(pod.Spec.Containers)
 		}
 		pod.Spec.Containers = slices.Insert(pod.Spec.Containers, insertAt, added...)
-		var orphaned []string
-		if len(added) == 0 {
-			orphaned = dynamiccontainers.OrphanedVolumes(o.Pod, removed...)
+		for _, name := range removed {
+			delete(pod.Annotations, dynamiccontainers.ReadinessExemptAnnotationPrefix+name)
 		}
+		for i := range added {
+			if o.Client.ReadinessExempt {
+				metav1.SetMetaDataAnnotation(&pod.ObjectMeta, dynamiccontainers.ReadinessExemptAnnotationPrefix+added[i].Name, "true")
+			}
+		}
+		both := o.Pod.DeepCopy()
+		both.Spec.Containers = append(both.Spec.Containers, added...)
+		orphaned := dynamiccontainers.OrphanedVolumes(both, removed...)
 		pod.Spec.Volumes = slices.DeleteFunc(append(pod.Spec.Volumes, o.newVolumes...), func(v corev1.Volume) bool { return slices.Contains(orphaned, v.Name) })
 		return pod, nil
 	}

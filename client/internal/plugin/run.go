@@ -51,8 +51,8 @@ var (
 	runLong = templates.LongDesc(i18n.T(`
 		Run a command in a new container in a running pod.
 
-		This command adds the container, prints its output, and removes the container after it exits. After the kubelet
-		allocates the container, the pod is not ready until the container is ready.
+		This command adds the container, prints its output, and removes the container after it exits. The container is
+		exempt from pod readiness, so the pod keeps receiving traffic.
 
 		As with "kubectl exec", stdout and stderr are separate and byte-exact. This requires a command, /bin/sh in the image,
 		and permission to create pods/attach. Otherwise, the output comes from the container's logs, with a warning.
@@ -102,7 +102,6 @@ type RunOptions struct {
 	containerFlags
 	Stdin   bool
 	TTY     bool
-	Quiet   bool
 	Remove  bool
 	Streams string
 
@@ -137,7 +136,6 @@ func NewCmdRun(f cmdutil.Factory, streams genericiooptions.IOStreams) *cobra.Com
 		return uexec.CodeExitError{Err: cmdutil.UsageErrorf(cmd, "%v", err), Code: failedExitCode}
 	})
 	o.containerFlags.addFlags(cmd)
-	o.containerFlags.addNewContainerFlags(cmd)
 	cmd.Flags().BoolVarP(&o.Stdin, "stdin", "i", o.Stdin, i18n.T("Pass stdin to the container."))
 	cmd.Flags().BoolVarP(&o.TTY, "tty", "t", o.TTY, i18n.T("Stdin is a TTY."))
 	cmd.Flags().BoolVarP(&o.Quiet, "quiet", "q", o.Quiet, i18n.T("Only print the container's output and errors."))
@@ -189,6 +187,8 @@ func (o *RunOptions) Complete(f cmdutil.Factory, cmd *cobra.Command, args []stri
 	if err := o.complete(f, names[0]); err != nil {
 		return err
 	}
+	o.Client.ReadinessExempt = true
+	o.warnIfExemptionsAreIgnored()
 	o.CanAttach = func() bool { return o.isAllowed(cmd.Context(), "create", "attach") }
 	o.Container.Name = dynamiccontainers.GenerateName(o.Pod, "run-")
 	if len(names) == 2 {

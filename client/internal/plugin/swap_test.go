@@ -34,6 +34,8 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation/field"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 	clienttesting "k8s.io/client-go/testing"
+
+	"dynamic-containers/client/dynamiccontainers"
 )
 
 func TestSwap(t *testing.T) {
@@ -44,19 +46,18 @@ func TestSwap(t *testing.T) {
 		lost           bool   // The response to the removal is lost, and the retry is rejected.
 		removedByOther string // Another client removes this container before the first status update.
 		wantContainers string // A regular expression.
-		wantOutput     string
 		wantError      string // A regular expression.
 	}{
-		"new container becomes ready":           {statuses: []corev1.ContainerStatus{running, ready}, wantContainers: "new main", wantOutput: "pod/p container old replaced by new\n"},
-		"in place, new container becomes ready": {statuses: []corev1.ContainerStatus{running, ready}, inPlace: true, wantContainers: "new main", wantOutput: "pod/p container old replaced by new\n"},
-		"in place, new container fails once":    {statuses: []corev1.ContainerStatus{exited(1), ready}, inPlace: true, wantContainers: "new main", wantOutput: "pod/p container old replaced by new\n"},
+		"new container becomes ready":           {statuses: []corev1.ContainerStatus{running, ready}, wantContainers: "new main"},
+		"in place, new container becomes ready": {statuses: []corev1.ContainerStatus{running, ready}, inPlace: true, wantContainers: "new main"},
+		"in place, new container fails once":    {statuses: []corev1.ContainerStatus{exited(1), ready}, inPlace: true, wantContainers: "new main"},
 		"new container fails": {
 			statuses: []corev1.ContainerStatus{running, exited(1)}, wantContainers: "old main",
 			wantError: `exit code 1 \(Error\) before it was ready\nContainer new was removed; container old keeps running$`,
 		},
 		"in place, new container fails": {
-			statuses: []corev1.ContainerStatus{failing("ErrImagePull", "")}, inPlace: true, wantContainers: "old-..... main",
-			wantError: `ErrImagePull\nContainer new was removed; container old-..... was added as a copy of old$`,
+			statuses: []corev1.ContainerStatus{failing("ErrImagePull", "")}, inPlace: true, wantContainers: "old-swap-..... main",
+			wantError: `ErrImagePull\nContainer new was removed; container old-swap-..... was added as a copy of old$`,
 		},
 		"removal of the old container is rejected": {
 			statuses: []corev1.ContainerStatus{running, ready}, rejected: true, wantContainers: "old main",
@@ -64,7 +65,6 @@ func TestSwap(t *testing.T) {
 		},
 		"response to the removal is lost and the retry is rejected": {
 			statuses: []corev1.ContainerStatus{running, ready}, lost: true, wantContainers: "new main",
-			wantOutput: "pod/p container old replaced by new\n",
 		},
 		"another client replaces the old container": {
 			statuses: []corev1.ContainerStatus{running, ready}, removedByOther: "old", wantContainers: "main new",
@@ -81,8 +81,8 @@ func TestSwap(t *testing.T) {
 			wantError: `did not stay ready; its last exit code is 1\nContainer new was removed; container old keeps running$`,
 		},
 		"new container fails without the old container": {
-			statuses: []corev1.ContainerStatus{ready, ready, ready, ready, ready, running}, wantContainers: "old-..... main",
-			wantError: `did not stay ready\nContainer new was removed; container old-..... was added as a copy of old$`,
+			statuses: []corev1.ContainerStatus{ready, ready, ready, ready, ready, running}, wantContainers: "old-swap-..... main",
+			wantError: `did not stay ready\nContainer new was removed; container old-swap-..... was added as a copy of old$`,
 		},
 		"new container times out": {statuses: []corev1.ContainerStatus{running}, wantContainers: "old main", wantError: `timed out after 10s`},
 	} {
@@ -101,10 +101,8 @@ func TestSwap(t *testing.T) {
 						field.Forbidden(field.NewPath("spec", "containers"), "the downward API references its resources"),
 					})
 				})
-				streams, _, out, _ := genericiooptions.NewTestIOStreams()
-				o := NewSwapOptions(streams)
-				o.updateOptions = node.options(streams)
-				o.InPlace = tc.inPlace
+				streams := genericiooptions.NewTestIOStreamsDiscard()
+				o := &podSwap{updateOptions: node.options(streams), InPlace: tc.inPlace, OldName: "old"}
 				o.Old = &o.Pod.Spec.Containers[0]
 				o.New = &corev1.Container{Name: "new", Image: "image"}
 
@@ -115,12 +113,12 @@ func TestSwap(t *testing.T) {
 						}
 					})
 				}
-				err := o.Run(t.Context())
+				_, err := o.run(t.Context())
 				if (err != nil) != (tc.wantError != "") || err != nil && !regexp.MustCompile(tc.wantError).MatchString(err.Error()) {
 					t.Errorf("got error %v, want %q", err, tc.wantError)
 				}
-				if out.String() != tc.wantOutput {
-					t.Errorf("got output %q, want %q", out, tc.wantOutput)
+				if annotations := node.pod().Annotations; len(annotations) > 0 && tc.removedByOther == "" {
+					t.Errorf("the pod still has the annotations %v", annotations)
 				}
 				if got := strings.Join(node.containers(), " "); !regexp.MustCompile("^" + tc.wantContainers + "$").MatchString(got) {
 					t.Errorf("the pod has containers %s, want %s", got, tc.wantContainers)
@@ -138,7 +136,7 @@ func TestSwap(t *testing.T) {
 func TestSwapDoesNotWaitForARemovedContainer(t *testing.T) {
 	pod := newPod("main")
 	pod.Status.ContainerStatuses = []corev1.ContainerStatus{{Name: "new", State: running.State}}
-	if _, err := (&SwapOptions{InPlace: true}).ready(pod, "new"); err == nil {
+	if _, err := (&podSwap{InPlace: true}).ready(pod, "new"); err == nil {
 		t.Error("got no error for a removed container, want a failure")
 	}
 }
@@ -155,7 +153,7 @@ func TestSwapInPlaceRequiresRollback(t *testing.T) {
 		}
 		return true, newPod("new", "main"), nil
 	})
-	o := &SwapOptions{updateOptions: node.options(genericiooptions.NewTestIOStreamsDiscard()), InPlace: true, New: &corev1.Container{Name: "new"}}
+	o := &podSwap{updateOptions: node.options(genericiooptions.NewTestIOStreamsDiscard()), InPlace: true, New: &corev1.Container{Name: "new"}}
 	o.Old = &o.Pod.Spec.Containers[0]
 	if err := o.checkRollback(t.Context()); err == nil || !strings.Contains(err.Error(), "could not be restored") {
 		t.Errorf("got error %v", err)
@@ -163,28 +161,64 @@ func TestSwapInPlaceRequiresRollback(t *testing.T) {
 }
 
 func TestValidateSwap(t *testing.T) {
-	named := corev1.Container{Name: "old", Ports: []corev1.ContainerPort{{Name: "metrics", ContainerPort: 9100}}}
-	probed := corev1.Container{Name: "old", ReadinessProbe: &corev1.Probe{ProbeHandler: corev1.ProbeHandler{GRPC: &corev1.GRPCAction{Port: 80}}}}
+	probe := func(handler corev1.ProbeHandler) *corev1.Probe { return &corev1.Probe{ProbeHandler: handler} }
+	ports := []corev1.ContainerPort{{Name: "http", ContainerPort: 80}}
+	grpc := corev1.Container{ReadinessProbe: probe(corev1.ProbeHandler{GRPC: &corev1.GRPCAction{Port: 80}})}
+	named := corev1.Container{Ports: ports, LivenessProbe: probe(corev1.ProbeHandler{HTTPGet: &corev1.HTTPGetAction{Port: intstr.FromString("http")}})}
+	own := corev1.Container{Ports: ports, ReadinessProbe: probe(corev1.ProbeHandler{TCPSocket: &corev1.TCPSocketAction{Port: intstr.FromInt32(81)}})}
+	exec := corev1.Container{Ports: ports, ReadinessProbe: probe(corev1.ProbeHandler{Exec: &corev1.ExecAction{}})}
 	for name, tc := range map[string]struct {
-		old       corev1.Container
+		old, new  corev1.Container
 		inPlace   bool
 		wantError string
 	}{
-		"same name":             {old: corev1.Container{Name: "new"}, wantError: "kubectl set image pod/p new=IMAGE"},
-		"only a startup probe":  {old: corev1.Container{Name: "old", StartupProbe: &corev1.Probe{}}, wantError: "remove old with --wait"},
-		"named port":            {old: named},
-		"probed port":           {old: probed, wantError: "use --in-place"},
-		"probed port, in place": {old: probed, inPlace: true},
+		"only a startup probe":         {new: corev1.Container{StartupProbe: &corev1.Probe{}}, wantError: "add a readiness probe"},
+		"exec probe":                   {old: exec, new: exec},
+		"same probed port":             {old: grpc, new: grpc, wantError: "uses port 80"},
+		"same probed port, by name":    {old: grpc, new: named, wantError: "uses port 80"},
+		"same probed port, in place":   {old: grpc, new: grpc, inPlace: true},
+		"probe on a declared port":     {old: exec, new: grpc, wantError: "uses port 80"},
+		"shared port, own health port": {old: named, new: own},
 	} {
 		t.Run(name, func(t *testing.T) {
-			streams := genericiooptions.NewTestIOStreamsDiscard()
-			o := NewSwapOptions(streams)
-			o.Pod, o.Old, o.InPlace = newPod("old"), &tc.old, tc.inPlace
-			o.New = &corev1.Container{Name: "new"}
-			if err := o.Validate(); (err != nil) != (tc.wantError != "") || err != nil && !strings.Contains(err.Error(), tc.wantError) {
+			o := &podSwap{Old: &tc.old, New: &tc.new, InPlace: tc.inPlace}
+			if err := o.validate(); (err != nil) != (tc.wantError != "") || err != nil && !strings.Contains(err.Error(), tc.wantError) {
 				t.Errorf("got error %v, want %q", err, tc.wantError)
 			}
 		})
+	}
+}
+
+func TestFindSwapped(t *testing.T) {
+	long := strings.Repeat("a", 63)
+	for _, name := range []string{"proxy", long} {
+		pod := newPod("main", "proxy-https")
+		if c := findSwapped(pod, name, nil); c != nil {
+			t.Errorf("%s matches container %s", name, c.Name)
+		}
+		generated := generateSwapName(pod, name)
+		if c := findSwapped(newPod("main", generated), name, nil); c == nil || len(generated) > len(long) {
+			t.Errorf("%s does not match the generated name %s, or that name is too long", name, generated)
+		}
+	}
+}
+
+func TestRollbackRestoresVolumes(t *testing.T) {
+	before := newPod("old")
+	old := &before.Spec.Containers[0]
+	source := corev1.VolumeSource{Secret: &corev1.SecretVolumeSource{SecretName: "tls"}}
+	before.Spec.Volumes = []corev1.Volume{dynamiccontainers.Mount(old, "/shared", source), dynamiccontainers.Mount(old, "/own", source)}
+	after := newPod("new")
+	after.Spec.Volumes = before.Spec.Volumes[:1]
+
+	oldCopy, volumes := (&podSwap{updateOptions: updateOptions{Pod: before}, OldName: "old", Old: old}).copyOfOld(after)
+
+	if len(volumes) != 1 || volumes[0].Secret != source.Secret || volumes[0].Name == before.Spec.Volumes[1].Name {
+		t.Fatalf("got volumes %v, want a renamed copy of the removed volume", volumes)
+	}
+	want := []corev1.VolumeMount{old.VolumeMounts[0], {Name: volumes[0].Name, MountPath: "/own"}}
+	if diff := cmp.Diff(want, oldCopy.VolumeMounts); diff != "" {
+		t.Errorf("unexpected mounts (-want +got):\n%s", diff)
 	}
 }
 
@@ -211,24 +245,6 @@ func TestCopyAs(t *testing.T) {
 	}
 	if diff := cmp.Diff(before, old); diff != "" {
 		t.Errorf("the original has changed (-before +after):\n%s", diff)
-	}
-}
-
-func TestProbedPort(t *testing.T) {
-	port := intstr.FromString("http")
-	for name, tc := range map[string]struct {
-		handler corev1.ProbeHandler
-		want    string
-	}{
-		"exec": {handler: corev1.ProbeHandler{Exec: &corev1.ExecAction{}}},
-		"http": {handler: corev1.ProbeHandler{HTTPGet: &corev1.HTTPGetAction{Port: port}}, want: "http"},
-		"tcp":  {handler: corev1.ProbeHandler{TCPSocket: &corev1.TCPSocketAction{Port: port}}, want: "http"},
-		"grpc": {handler: corev1.ProbeHandler{GRPC: &corev1.GRPCAction{Port: 80}}, want: "80"},
-	} {
-		container := &corev1.Container{ReadinessProbe: &corev1.Probe{}, LivenessProbe: &corev1.Probe{ProbeHandler: tc.handler}}
-		if got := probedPort(container); got != tc.want {
-			t.Errorf("%s: got port %q, want %q", name, got, tc.want)
-		}
 	}
 }
 

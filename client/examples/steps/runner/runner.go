@@ -243,5 +243,5 @@ func (r *Runner) CleanUp(ctx context.Context) error {
 // is a no-op. Applying an empty list removes the step, but never another field manager's container
 // with the same name.
 func (r *Runner) clientFor(step *Step) dynamiccontainers.Client {
-	return dynamiccontainers.Client{Pods: r.Pods, FieldManager: "steps/" + step.Name}
+	return dynamiccontainers.Client{Pods: r.Pods, FieldManager: "steps/" + step.Name, ReadinessExempt: true}
 }

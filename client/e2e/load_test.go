@@ -1,0 +1,163 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package e2e
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	discoveryv1 "k8s.io/api/discovery/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+)
+
+const (
+	// Together, the clients send up to 200 requests per second.
+	loadClients  = 20
+	loadInterval = 100 * time.Millisecond
+	minLoadRate  = 100
+)
+
+// echoClient sends requests to agnhost's /echo. Unlike http.Client, it never retries a request.
+type echoClient struct {
+	address   string
+	keepAlive bool
+	conn      net.Conn
+}
+
+func (c *echoClient) close() {
+	if c.conn != nil {
+		_ = c.conn.Close()
+		c.conn = nil
+	}
+}
+
+// echo returns an error unless the server responds with the message.
+func (c *echoClient) echo(method, message string) (err error) {
+	reuse := false
+	defer func() {
+		if !reuse {
+			c.close()
+		}
+	}()
+	url, body := "http://"+c.address+"/echo", "msg="+message
+	if method == http.MethodGet {
+		url, body = url+"?"+body, ""
+	}
+	request, err := http.NewRequest(method, url, strings.NewReader(body))
+	if err != nil {
+		return err
+	}
+	request.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+	request.Close = !c.keepAlive
+	if c.conn == nil {
+		if c.conn, err = net.DialTimeout("tcp", c.address, 30*time.Second); err != nil {
+			return err
+		}
+	}
+	_ = c.conn.SetDeadline(time.Now().Add(30 * time.Second))
+	if err := request.Write(c.conn); err != nil {
+		return err
+	}
+	response, err := http.ReadResponse(bufio.NewReader(c.conn), request)
+	if err != nil {
+		return err
+	}
+	defer response.Body.Close() //nolint:errcheck
+	if got, err := io.ReadAll(response.Body); err != nil || string(got) != message {
+		return fmt.Errorf("got %s with body %q and error %w", response.Status, got, err)
+	}
+	reuse = c.keepAlive && !response.Close
+	return nil
+}
+
+// startLoad sends GETs and POSTs, on new and on keep-alive connections, through the Service's node
+// port until stop is called. The test fails if a request fails, or if the Service ever has fewer
+// ready endpoints than replicas.
+func startLoad(f *fixture, serviceName string, replicas int) (stop func()) {
+	f.t.Helper()
+	service, err := f.client.CoreV1().Services(f.namespace).Get(f.t.Context(), serviceName, metav1.GetOptions{})
+	f.must(err)
+	address := net.JoinHostPort(f.list("")[0].Status.HostIP, fmt.Sprint(service.Spec.Ports[0].NodePort))
+	slices, selector := f.client.DiscoveryV1().EndpointSlices(f.namespace), metav1.ListOptions{LabelSelector: discoveryv1.LabelServiceName + "=" + serviceName}
+	f.eventually("the Service to respond", func() bool {
+		list, err := slices.List(f.t.Context(), metav1.ListOptions{LabelSelector: selector.LabelSelector})
+		f.must(err)
+		selector.ResourceVersion = list.ResourceVersion
+		return len(list.Items) == 1 && readyEndpoints(&list.Items[0]) == replicas && (&echoClient{address: address}).echo(http.MethodGet, "x") == nil
+	})
+	watcher, err := slices.Watch(f.t.Context(), selector)
+	f.must(err)
+
+	ctx, cancel := context.WithCancel(f.t.Context())
+	var wg sync.WaitGroup
+	var requests, failures, outages atomic.Int64
+	wg.Go(func() {
+		for event := range watcher.ResultChan() {
+			if slice, ok := event.Object.(*discoveryv1.EndpointSlice); ok && readyEndpoints(slice) < replicas {
+				outages.Add(1)
+			}
+		}
+		if ctx.Err() == nil {
+			f.t.Error("the watch of the EndpointSlice ended early")
+		}
+	})
+	for i := range loadClients {
+		wg.Go(func() {
+			client, method := &echoClient{address: address, keepAlive: i%2 == 0}, []string{http.MethodGet, http.MethodPost}[i/2%2]
+			defer client.close()
+			time.Sleep(time.Duration(i) * loadInterval / loadClients)
+			for tick := time.Tick(loadInterval); ctx.Err() == nil; <-tick {
+				if err := client.echo(method, fmt.Sprint(requests.Add(1))); err != nil && failures.Add(1) <= 5 {
+					f.t.Logf("%s: %s with keepAlive=%t: %v", time.Now().Format(time.StampMilli), method, client.keepAlive, err)
+				}
+			}
+		})
+	}
+	began := time.Now()
+	return func() {
+		rate := float64(requests.Load()) / time.Since(began).Seconds()
+		cancel()
+		watcher.Stop()
+		wg.Wait()
+		f.t.Logf("%d requests (%.0f per second), %d failed; %d EndpointSlice updates with an unready endpoint", requests.Load(), rate, failures.Load(), outages.Load())
+		if failures.Load() > 0 || outages.Load() > 0 {
+			f.t.Error("the Service was disrupted")
+		}
+		// The short tests share the machine with builds.
+		if rate < minLoadRate && !testing.Short() {
+			f.t.Errorf("the load was less than %d requests per second", minLoadRate)
+		}
+	}
+}
+
+func readyEndpoints(slice *discoveryv1.EndpointSlice) (count int) {
+	for _, endpoint := range slice.Endpoints {
+		if *endpoint.Conditions.Ready {
+			count++
+		}
+	}
+	return count
+}

@@ -1,0 +1,39 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package plugin
+
+import (
+	"strings"
+
+	"k8s.io/apimachinery/pkg/util/version"
+)
+
+// warnIfExemptionsAreIgnored warns if the cluster runs Kubernetes 1.38 or later, which accepts the
+// annotation without any effect. This project's API server sends its own warning if the pod's node
+// lacks support.
+func (o *updateOptions) warnIfExemptionsAreIgnored() {
+	if o.Quiet {
+		return
+	}
+	info, err := o.Clientset.Discovery().ServerVersion()
+	if err != nil || strings.Contains(info.GitVersion, "+dynamic") {
+		return
+	}
+	if v, err := version.ParseGeneric(info.GitVersion); err == nil && v.AtLeast(version.MajorMinor(1, 38)) {
+		o.warn("Kubernetes %s cannot exempt containers from pod readiness, so a pod leaves its Services while an added container is not ready", info.GitVersion)
+	}
+}
