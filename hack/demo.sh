@@ -64,7 +64,7 @@ before=$(demo::identity)
 # shellcheck disable=SC2016 # demo::run expands the variable after it prints the command.
 {
   demo::say 'Add a web server to the running Pod "demo".'
-  demo::run 'kubectl dynamic add demo server --image=$IMAGE --wait -- httpd -f -p 8080 -h /etc'
+  demo::run 'kubectl dynamic add demo server --image=$IMAGE --readiness-exempt --wait -- httpd -f -p 8080 -h /etc'
 
   demo::say "Run a one-off command in its own container, in the same Pod."
   demo::run 'kubectl dynamic run demo --image=$IMAGE -- wget -qO- localhost:8080/hostname'

@@ -18,12 +18,14 @@ spec:
       expression: oldObject.metadata.?annotations.orValue({})
     - name: after
       expression: object.metadata.?annotations.orValue({})
-    # The API server, its LimitRanger plugin, kubectl and "kubectl dynamic run" write these
+    # The API server, its LimitRanger plugin, kubectl and "kubectl dynamic" write these
     # annotations.
     - name: exemptKeys
       expression: "['kubernetes.io/limit-ranger', 'kubectl.kubernetes.io/last-applied-configuration']"
     - name: exemptPrefixes
-      expression: "['container.apparmor.security.beta.kubernetes.io/', 'expiry.dynamic-containers/']"
+      expression: >-
+        ['container.apparmor.security.beta.kubernetes.io/', 'expiry.dynamic-containers/',
+         'readiness-exempt.dynamic-containers/']
   validations:
     - expression: object.metadata.?labels.orValue({}) == oldObject.metadata.?labels.orValue({})
       message: "metadata.labels cannot be changed through pods/dynamic"
