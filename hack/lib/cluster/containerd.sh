@@ -63,7 +63,7 @@ disabled_plugins = ["io.containerd.nri.v1.nri", "io.containerd.tracing.processor
 
 [plugins."io.containerd.cri.v1.images".pinned_images]
   # Exempt these images from garbage collection, because there may be no registry to pull from.
-$(images::list | awk '{ printf "  %s = \"%s\"\n", $1 == "pause" ? "sandbox" : $1, $2 }')
+$(images::list | awk '{ printf "  \"%s\" = \"%s\"\n", $1 == "pause" ? "sandbox" : $1, $2 }')
 
 [plugins."io.containerd.cri.v1.runtime"]
   restrict_oom_score_adj = ${restrict}
