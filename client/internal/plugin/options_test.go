@@ -41,11 +41,10 @@ func TestLostResponse(t *testing.T) {
 	}
 	swap := func(inPlace bool) func(*testing.T, updateOptions) error {
 		return func(t *testing.T, options updateOptions) error {
-			o := NewSwapOptions(options.IOStreams)
-			o.updateOptions = options
-			o.InPlace = inPlace
+			o := &podSwap{updateOptions: options, InPlace: inPlace, OldName: "old"}
 			o.Old, o.New = &o.Pod.Spec.Containers[1], &corev1.Container{Name: "new", Image: "image"}
-			return o.Run(t.Context())
+			_, err := o.run(t.Context())
+			return err
 		}
 	}
 	for name, tc := range map[string]struct {
@@ -57,7 +56,7 @@ func TestLostResponse(t *testing.T) {
 		"run":                                 {containers: []string{"main"}, command: run, persisted: true, want: "main"},
 		"run with an existing name":           {containers: []string{"main", "new"}, command: run, want: "main new"},
 		"swap":                                {containers: []string{"main", "old"}, command: swap(false), persisted: true, want: "main old"},
-		"swap in place":                       {containers: []string{"main", "old"}, command: swap(true), persisted: true, want: "main old-....."},
+		"swap in place":                       {containers: []string{"main", "old"}, command: swap(true), persisted: true, want: "main old-swap-....."},
 		"swap in place, update not persisted": {containers: []string{"main", "old"}, command: swap(true), want: "main old"},
 	} {
 		t.Run(name, func(t *testing.T) {
