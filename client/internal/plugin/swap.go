@@ -133,7 +133,13 @@ func (o *SwapOptions) Complete(f cmdutil.Factory, cmd *cobra.Command, args []str
 		return cmdutil.UsageErrorf(cmd, "invalid --max-concurrency %d: must be at least 1", o.MaxConcurrency)
 	}
 	if o.OldName, o.NewName = names[1], names[2]; o.OldName == o.NewName {
-		return fmt.Errorf("the new container must have a different name; to change only the image, run: kubectl set image pod/POD %s=IMAGE", o.OldName)
+		target := names[0]
+		if o.Selector != "" {
+			target = fmt.Sprintf("pods -l %q", o.Selector)
+		} else if !strings.Contains(target, "/") {
+			target = "pod/" + target
+		}
+		return fmt.Errorf("the new container must have a different name; to change only the image, run: kubectl set image %s %s=IMAGE", target, o.OldName)
 	}
 	if o.Filename != "" {
 		if o.Definition, err = o.containerFlags.container(o.In, o.Command); err != nil {
