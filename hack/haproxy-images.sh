@@ -15,8 +15,8 @@
 # limitations under the License.
 
 # Builds the images localhost/haproxy:2.6 and localhost/haproxy:3.0 from the packages of Debian 12
-# and 13, for docs/tasks/upgrade-sidecar.md and its tests. The clusters import them together with the
-# other images. To update the packages, delete _output/images/haproxy-*.tar.
+# and 13, for docs/tasks/upgrade-sidecar.md and its tests. The clusters import them together with
+# the other images. To update the packages, delete _output/images/haproxy-*.tar.
 #
 # Usage: hack/haproxy-images.sh
 #

@@ -121,7 +121,7 @@ func startLoad(f *fixture, serviceName string, replicas int) (stop func()) {
 			}
 		}
 		if ctx.Err() == nil {
-			f.t.Error("the watch of the EndpointSlice ended early")
+			f.t.Error("the watch of the EndpointSlice was closed")
 		}
 	})
 	for i := range loadClients {

@@ -67,8 +67,8 @@ func TestSwapWorkloads(t *testing.T) {
 	}
 }
 
-// TestSwapResumes validates that swap stops at the first failure, and continues from the states that
-// a failed or killed swap leaves.
+// TestSwapResumes validates that swap stops at the first failure, and continues from the states
+// that a failed or killed swap leaves.
 func TestSwapResumes(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)

@@ -22,7 +22,8 @@ spec:
   mutations:
   - patchType: JSONPatch
     jsonPatch:
-      # A patch cannot contain the typed container itself. If the sidecar gets more fields, add them here.
+      # A patch cannot contain the typed container itself. If the sidecar gets more fields, add them
+      # here.
       expression: |
         [JSONPatch{op: 'add', path: '/spec/containers/-', value: Object.spec.containers{
           name: variables.c.name,

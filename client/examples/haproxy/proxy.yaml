@@ -8,7 +8,8 @@ template:
     containers:
     - name: proxy-1
       image: localhost/haproxy:2.6
-      # -x takes over the listeners of a running HAProxy. With -W, HAProxy also starts if there is none.
+      # -x takes over the listeners of a running HAProxy. With -W, HAProxy also starts if there is
+      # none.
       args: [-W, -db, -f, /etc/haproxy/haproxy.cfg, -x, /run/haproxy/admin.sock]
       # Each version needs a health port that the previous version does not use.
       env: [{name: HEALTH_PORT, value: "8404"}]

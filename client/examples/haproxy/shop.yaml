@@ -14,7 +14,7 @@ data:
       timeout connect 5s
       timeout client 30s
       timeout server 30s
-      # While draining, close a keep-alive connection only after a response that announces the close.
+      # While draining, close a keep-alive connection only after a response that says so.
       option idle-close-on-response
       # Idle connections must time out within the Pod's grace period.
       timeout http-keep-alive 20s

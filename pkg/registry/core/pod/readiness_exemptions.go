@@ -48,7 +48,7 @@ func validateReadinessExemptions(newPod, oldPod *api.Pod) (errs field.ErrorList)
 	return errs
 }
 
-// warningsForReadinessExemptions warns about exemptions for containers that the update does not add.
+// warningsForReadinessExemptions warns about exemptions of containers that the update does not add.
 func warningsForReadinessExemptions(newPod, oldPod *api.Pod) (warnings []string) {
 	for _, key := range changedReadinessExemptions(newPod, oldPod) {
 		name := strings.TrimPrefix(key, podcontainers.ReadinessExemptAnnotationPrefix)
