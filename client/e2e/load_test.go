@@ -44,6 +44,7 @@ const (
 type echoClient struct {
 	address   string
 	keepAlive bool
+	dialer    net.Dialer
 	conn      net.Conn
 }
 
@@ -73,7 +74,8 @@ func (c *echoClient) echo(method, message string) (err error) {
 	request.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	request.Close = !c.keepAlive
 	if c.conn == nil {
-		if c.conn, err = net.DialTimeout("tcp", c.address, 30*time.Second); err != nil {
+		c.dialer.Timeout = 30 * time.Second
+		if c.conn, err = c.dialer.Dial("tcp", c.address); err != nil {
 			return err
 		}
 	}
@@ -100,13 +102,21 @@ func startLoad(f *fixture, serviceName string, replicas int) (stop func()) {
 	f.t.Helper()
 	service, err := f.client.CoreV1().Services(f.namespace).Get(f.t.Context(), serviceName, metav1.GetOptions{})
 	f.must(err)
-	address := net.JoinHostPort(f.list("")[0].Status.HostIP, fmt.Sprint(service.Spec.Ports[0].NodePort))
+	hostIP := f.list("")[0].Status.HostIP
+	address := net.JoinHostPort(hostIP, fmt.Sprint(service.Spec.Ports[0].NodePort))
+	// On loopback, a connection that kube-proxy rejects before it knows an endpoint leaves a conntrack
+	// entry without NAT for two minutes. A later connection from the same address and port would be
+	// refused, so poll from an address that the load does not use.
+	poller := &echoClient{address: address}
+	if net.ParseIP(hostIP).IsLoopback() {
+		poller.dialer.LocalAddr = &net.TCPAddr{IP: net.IPv4(127, 0, 0, 2)}
+	}
 	slices, selector := f.client.DiscoveryV1().EndpointSlices(f.namespace), metav1.ListOptions{LabelSelector: discoveryv1.LabelServiceName + "=" + serviceName}
 	f.eventually("the Service to respond", func() bool {
 		list, err := slices.List(f.t.Context(), metav1.ListOptions{LabelSelector: selector.LabelSelector})
 		f.must(err)
 		selector.ResourceVersion = list.ResourceVersion
-		return len(list.Items) == 1 && readyEndpoints(&list.Items[0]) == replicas && (&echoClient{address: address}).echo(http.MethodGet, "x") == nil
+		return len(list.Items) == 1 && readyEndpoints(&list.Items[0]) == replicas && poller.echo(http.MethodGet, "x") == nil
 	})
 	watcher, err := slices.Watch(f.t.Context(), selector)
 	f.must(err)
