@@ -44,7 +44,7 @@ var dynamicExpansions = expansion.Table{
 func (a *AdmissionOptions) addDynamicFlags(fs *pflag.FlagSet) {
 	fs.BoolVar(&a.EnableCreateEquivalent, "enable-create-equivalent-admission", a.EnableCreateEquivalent, ""+
 		"If true, admission webhooks and policies also receive each update of pods/dynamic as an UPDATE of pods and of pods/resize, "+
-		"and an addition of containers or volumes as a dry-run CREATE of the resulting pod. If false, such an update is denied if a webhook or "+
+		"and an addition of containers or volumes as a CREATE of the resulting pod. If false, such an update is denied if a webhook or "+
 		"policy matches one of these requests but not pods/dynamic. Has no effect unless a feature gate enables pods/dynamic.")
 }
 
@@ -57,7 +57,7 @@ func (a *AdmissionOptions) guardDynamicUpdates(gates featuregate.FeatureGate, in
 		return initializers
 	case a.EnableCreateEquivalent:
 		// The first decorator is the innermost, so the plugin's metrics count only actual requests.
-		a.GenericAdmission.Decorators = slices.Insert(a.GenericAdmission.Decorators, 0, admission.Decorator(admission.DecoratorFunc(createequivalent.Decorate)))
+		a.GenericAdmission.Decorators = slices.Insert(a.GenericAdmission.Decorators, 0, admission.Decorator(&createequivalent.Decorator{}))
 		return initializers
 	default:
 		return append(slices.Clip(initializers), initializer.NewEquivalentExpansions(dynamicExpansions))

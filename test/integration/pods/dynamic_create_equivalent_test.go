@@ -39,7 +39,7 @@ import (
 
 const (
 	createEquivalentFlag = "--enable-create-equivalent-admission"
-	// appendContainerW specifies the order. Otherwise, mutating admission would see w first.
+	// appendContainerW specifies the order. Otherwise, a mutator for pods/dynamic would see w first.
 	appendContainerW = `{"spec":{"$setElementOrder/containers":[{"name":"a"},{"name":"b"},{"name":"w"}],"containers":[{"name":"w","image":"image"}]}}`
 )
 
@@ -149,7 +149,7 @@ func testEquivalentRequests(t *testing.T, client clientset.Interface) {
 			patch string
 			want  []string
 		}{
-			{appendContainerW, append(slices.Clone(updates), "CREATE/")},
+			{appendContainerW, slices.Insert(slices.Clone(updates), 1, "CREATE/")},
 			{removeContainerB, updates},
 			{`{"spec":{"containers":[{"name":"a","image":"other"}]}}`, updates},
 		} {
@@ -161,7 +161,7 @@ func testEquivalentRequests(t *testing.T, client clientset.Interface) {
 			for _, request := range requests[max(len(requests)-len(tc.want), 0):] {
 				got = append(got, string(request.Operation)+"/"+request.SubResource)
 				isCreate, object := request.Operation == admissionv1.Create, podOf(t, request)
-				if *request.DryRun != isCreate || (request.OldObject.Raw == nil) != isCreate || request.UserInfo.Username != user ||
+				if *request.DryRun || (request.OldObject.Raw == nil) != isCreate || request.UserInfo.Username != user ||
 					request.RequestSubResource != request.SubResource || !slices.Equal(containerNames(object), containerNames(stored)) {
 					t.Errorf("%s: unexpected request: %+v", kind, request)
 				}
@@ -170,6 +170,9 @@ func testEquivalentRequests(t *testing.T, client clientset.Interface) {
 				}
 				want := &v1.Pod{TypeMeta: object.TypeMeta, ObjectMeta: metav1.ObjectMeta{Name: pod.Name, GenerateName: pod.GenerateName, Namespace: pod.Namespace}, Spec: stored.Spec}
 				want.Spec.NodeName, want.Spec.EphemeralContainers = "", nil
+				if kind == "MutatingWebhookConfiguration" {
+					want.Name = ""
+				}
 				if diff := cmp.Diff(want, object); diff != "" || !strings.Contains(string(request.Options.Raw), `"kind":"CreateOptions"`) {
 					t.Errorf("%s: unexpected CREATE with options %s (-want +got):\n%s", kind, request.Options.Raw, diff)
 				}
@@ -242,7 +245,7 @@ func testEquivalentMutation(t *testing.T, client clientset.Interface) {
 		"sidecar is injected again": {rule: createPods, mutations: []string{add("/spec/containers/0", `{"name":"b","image":"other"}`)}},
 		"volume is injected again": {rule: createPods, mutations: []string{add("/spec/volumes/-", `{"name":"existing","emptyDir":{}}`), mount("existing")},
 			want: func(w *v1.Container) { w.VolumeMounts = []v1.VolumeMount{{Name: "existing", MountPath: "/mnt"}} }},
-		"injected volume":  {rule: createPods, mutations: []string{injectVolume, mount("injected")}, wantErr: `"w" depends on a change to spec.volumes[injected]`},
+		"injected volume":  {rule: createPods, mutations: []string{injectVolume, mount("injected")}, wantErr: `"w" depends on a change to spec.volumes[injected] that webhook "interceptor.example.com" makes`},
 		"changed volume":   {rule: createPods, mutations: []string{add("/spec/volumes/0/emptyDir/medium", `"Memory"`), mount("existing")}, wantErr: "spec.volumes[existing]"},
 		"security context": {rule: createPods, mutations: []string{add("/spec/securityContext/runAsUser", "1")}, wantErr: "spec.securityContext"},
 		"runtime class":    {rule: createPods, mutations: []string{add("/spec/runtimeClassName", `"gvisor"`)}, wantErr: "spec.runtimeClassName"},
@@ -251,13 +254,12 @@ func testEquivalentMutation(t *testing.T, client clientset.Interface) {
 			wantErr: "metadata.annotations['container.apparmor"},
 		"referenced annotation": {rule: createPods, mutations: []string{injectAnnotation, add("/spec/containers/2/env", `[{"name":"A","valueFrom":{"fieldRef":{"fieldPath":"metadata.annotations['injected']"}}}]`)},
 			wantErr: "metadata.annotations['injected']"},
-		"label that could select a policy": {rule: createPods, mutations: []string{injectLabel}, wantErr: "changes metadata.labels[injected]"},
-		"name of the sidecar":              {rule: createPods, mutations: []string{add("/spec/containers/-", `{"name":"w","image":"other"}`)}, wantErr: "injects; use another name"},
-		"renamed container":                {rule: createPods, mutations: []string{add("/spec/containers/2/name", `"other"`)}, wantErr: `0 containers named "w"`},
-		"UPDATE mutates, but does not inject": {rule: updatePods, mutations: []string{add("/spec/containers/2/image", `"mirror"`), injectSidecar},
-			want: func(w *v1.Container) { w.Image = "mirror" }},
-		"resize mutates only resources": {rule: ruleFor("pods/resize", admissionregistrationv1.Update), mutations: []string{mutateAll, injectLabel, add("/spec/containers/2/resources", `{"requests":{"cpu":"1"}}`)},
-			want: func(w *v1.Container) { w.Resources = cpuRequests("1") }},
+		"label that could select a policy":         {rule: createPods, mutations: []string{injectLabel}, wantErr: "changes metadata.labels[injected]"},
+		"name of the sidecar":                      {rule: createPods, mutations: []string{add("/spec/containers/-", `{"name":"w","image":"other"}`)}, wantErr: "injects; use another name"},
+		"renamed container":                        {rule: createPods, mutations: []string{add("/spec/containers/2/name", `"other"`)}, wantErr: `webhook "interceptor.example.com" removes or renames added container "w"`},
+		"UPDATE does not mutate the addition":      {rule: updatePods, mutations: []string{add("/spec/containers/2/image", `"mirror"`)}},
+		"pod is older than an injector for UPDATE": {rule: updatePods, mutations: []string{injectSidecar}},
+		"resize mutates only existing resources":   {rule: ruleFor("pods/resize", admissionregistrationv1.Update), mutations: []string{mutateAll, injectLabel, add("/spec/containers/2/resources", `{"requests":{"cpu":"1"}}`)}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, pod := startFakeEngine(t, client, "MutatingWebhookConfiguration", []admissionregistrationv1.RuleWithOperations{tc.rule},
@@ -315,8 +317,8 @@ func testEquivalentPolicies(t *testing.T, client clientset.Interface) {
 		`Object{spec: Object.spec{containers: object.spec.containers.map(c, Object.spec.containers{name: c.name, workingDir: "/" + c.image})}}`
 	spec := &validating[0].(*admissionregistrationv1.ValidatingAdmissionPolicy).Spec
 	spec.MatchConditions = []admissionregistrationv1.MatchCondition{{Name: "create", Expression: "request.operation == 'CREATE'"}}
-	// Validation must see the mutation of the added container, and not that of the others.
-	spec.Validations[0].Expression = `object.spec.containers.map(c, c.?workingDir.orValue("")) == ["", "", "/image"]`
+	// Validation must see the mutated CREATE, although only the added container is stored.
+	spec.Validations[0].Expression = `object.spec.containers.map(c, c.?workingDir.orValue("")) == ["/image", "/image", "/image"]`
 	replaceObjects(t, client, slices.Concat(mutating, validating))
 
 	waitFor(t, func() error {
@@ -328,6 +330,25 @@ func testEquivalentPolicies(t *testing.T, client clientset.Interface) {
 	})
 	_, err := patchPod(t, client, pod, removeContainerB, dryRun, "dynamic")
 	expectError(t, err, "")
+
+	mutating[0].(*admissionregistrationv1.MutatingAdmissionPolicy).Spec.Mutations[0].ApplyConfiguration.Expression =
+		`Object{metadata: Object.metadata{labels: {"dry-run": string(request.dryRun)}}}`
+	replaceObjects(t, client, mutating)
+	waitFor(t, func() error {
+		want := fmt.Sprintf("MutatingAdmissionPolicy %q changes metadata.labels[dry-run]", ns.Name)
+		if _, err := patchPod(t, client, pod, appendContainerW, dryRun, "dynamic"); err == nil || !strings.Contains(err.Error(), want) {
+			return fmt.Errorf("want an error that names the policy, got: %w", err)
+		}
+		return nil
+	})
+	// The label has the value that the policy sets, unless the policy sees a dry run.
+	pod, err = patchPod(t, client, pod, `{"metadata":{"labels":{"dry-run":"false"}}}`, metav1.PatchOptions{})
+	expectError(t, err, "")
+	deleteObjects(t, client, validating)
+	waitFor(t, func() error {
+		_, err := patchPod(t, client, pod, appendContainerW, metav1.PatchOptions{}, "dynamic")
+		return err
+	})
 }
 
 // BenchmarkCreateEquivalentAdmission measures a dry-run addition in each mode.

@@ -18,12 +18,15 @@ limitations under the License.
 // of pods/dynamic. It is an opt-in alternative to fail-closed admission, which denies such an
 // update unless every webhook and policy matches pods/dynamic.
 //
-// Each plugin that dispatches to webhooks or policies receives up to four requests, and matches
-// each as usual:
+// Webhooks and policies receive up to four requests, and match each as usual:
 //  1. The actual request.
-//  2. An UPDATE of pods.
-//  3. An UPDATE of pods/resize.
-//  4. If the update adds containers, a dry-run CREATE of the resulting pod.
+//  2. If the update adds containers or volumes, a CREATE of the resulting pod.
+//  3. An UPDATE of pods.
+//  4. An UPDATE of pods/resize.
+//
+// One rule covers additions. An addition is accepted only if the CREATE is. Each added container is
+// then stored as the CREATE would store it. If the container depends on another change that the
+// CREATE makes, the addition is denied, because the rest of a running pod cannot change.
 package createequivalent
 
 import (
@@ -32,7 +35,6 @@ import (
 	"fmt"
 	"maps"
 
-	apiequality "k8s.io/apimachinery/pkg/api/equality"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apiserver/pkg/admission"
 	mutatingpolicy "k8s.io/apiserver/pkg/admission/plugin/policy/mutating"
@@ -45,12 +47,18 @@ import (
 	registrypod "k8s.io/kubernetes/pkg/registry/core/pod"
 )
 
-// Decorate is an admission.DecoratorFunc. It wraps the plugins that dispatch to webhooks and
-// policies, and returns other plugins unchanged.
-func Decorate(plugin admission.Interface, name string) admission.Interface {
+// Decorator wraps the plugins that dispatch to webhooks and policies. Use it for one admission
+// chain.
+type Decorator struct {
+	mutators []admission.MutationInterface
+}
+
+// Decorate implements admission.Decorator.
+func (d *Decorator) Decorate(plugin admission.Interface, name string) admission.Interface {
 	switch name {
 	case mutatingpolicy.PluginName, mutatingwebhook.PluginName:
-		return mutator{plugin.(admission.MutationInterface)}
+		d.mutators = append(d.mutators, plugin.(admission.MutationInterface))
+		return mutator{MutationInterface: plugin.(admission.MutationInterface), chain: d, index: len(d.mutators) - 1}
 	case validatingpolicy.PluginName, validatingwebhook.PluginName:
 		return validator{plugin.(admission.ValidationInterface)}
 	}
@@ -59,55 +67,110 @@ func Decorate(plugin admission.Interface, name string) admission.Interface {
 
 type mutator struct {
 	admission.MutationInterface
+	chain *Decorator
+	index int
 }
 
-// Admit implements admission.MutationInterface. It applies a part of each equivalent request's
-// mutation to the pod, and returns a Forbidden error if that part is incomplete without the rest.
+// Admit implements admission.MutationInterface. The last mutating plugin sends each equivalent
+// request through all mutating plugins, so that a webhook sees what a policy did to that request.
 func (m mutator) Admit(ctx context.Context, a admission.Attributes, o admission.ObjectInterfaces) error {
-	if err := m.MutationInterface.Admit(ctx, a, o); err != nil || !podadmission.IsDynamicUpdate(a) {
+	if err := m.MutationInterface.Admit(ctx, a, o); err != nil || !podadmission.IsDynamicUpdate(a) || m.index < len(m.chain.mutators)-1 {
 		return err
 	}
-	pod, oldPod, err := podadmission.PodsOf(a)
+	pod, oldPod, state, err := unpack(ctx, a)
 	if err != nil {
 		return err
 	}
-	added := pods.DiffContainers(pod.Spec.Containers, oldPod.Spec.Containers).Added
-	if len(added) > 0 && len(pod.Spec.Containers) > registrypod.MaxDynamicContainers {
-		// Validation would reject the update too, but only after work that is quadratic in its size.
-		return admission.NewForbidden(a, fmt.Errorf("spec.containers: pods/dynamic allows at most %d regular containers; remove containers first, or use another pod", registrypod.MaxDynamicContainers))
+	if err := checkSize(pod, oldPod); err != nil {
+		return admission.NewForbidden(a, err)
 	}
-	addedVolumes := pods.DiffVolumes(pod.Spec.Volumes, oldPod.Spec.Volumes).Added
-	if len(addedVolumes) > 0 && len(pod.Spec.Volumes) > registrypod.MaxDynamicVolumes {
-		return admission.NewForbidden(a, fmt.Errorf("spec.volumes: pods/dynamic allows at most %d volumes; remove volumes first, or use another pod", registrypod.MaxDynamicVolumes))
-	}
-	admit := func(r *request, apply func(pod, mutated *api.Pod) error) error {
-		original := r.pod
-		r.pod = original.DeepCopy()
-		err := m.MutationInterface.Admit(ctx, r, o)
-		if err == nil && !apiequality.Semantic.DeepEqual(r.pod, original) {
-			if err = apply(pod, r.pod); err != nil {
-				err = admission.NewForbidden(a, err)
+	mutate := func(r *request) error {
+		for _, plugin := range m.chain.mutators {
+			if err := plugin.Admit(ctx, r, o); err != nil {
+				return r.explain(err)
 			}
 		}
-		return r.explain(err)
+		return nil
 	}
-	if err := admit(newUpdate(a, pod, ""), applyUpdate); err != nil {
-		return err
+
+	// Some injectors change only the first container.
+	if state.Reorder != nil {
+		state.Reorder(pod, oldPod)
 	}
-	if err := admit(newUpdate(a, pod, "resize"), applyResize); err != nil || !hasAdditions(pod, oldPod) {
-		return err
+	// If the API server retries the update, the value is from the previous attempt.
+	if !a.GetReinvocationContext().IsReinvoke() {
+		state.Value = nil
 	}
-	return admit(newCreate(a, pod, pod.Labels), func(pod, mutated *api.Pod) error {
-		if err := applyToAddedVolumes(pod, oldPod, mutated); err != nil {
+	create := creationFor(a, state, pod, oldPod)
+	if create != nil {
+		if err := mutate(create.request); err != nil {
 			return err
 		}
-		return applyCreate(pod, mutated, added)
-	})
+		if err := create.applyTo(pod, oldPod); err != nil {
+			return create.deny(err)
+		}
+	}
+
+	update := newUpdate(a, pod.DeepCopy(), "")
+	if err := mutate(update); err != nil {
+		return err
+	}
+	if err := checkNotUndone(update, pod, oldPod, mutate); err != nil {
+		return err
+	}
+	if err := applyUpdate(pod, oldPod, update.pod); err != nil {
+		return update.deny(err)
+	}
+
+	resize := newUpdate(a, pod.DeepCopy(), "resize")
+	if err := mutate(resize); err != nil {
+		return err
+	}
+	if err := applyResize(pod, oldPod, resize.pod); err != nil {
+		return resize.deny(err)
+	}
+
+	// Check last, because a mutator for UPDATE may have stored a dependency.
+	if create != nil {
+		return create.checkDependencies(pod, oldPod)
+	}
+	return nil
 }
 
-// hasAdditions returns true if the update adds a container or a volume.
-func hasAdditions(pod, oldPod *api.Pod) bool {
-	return len(pods.DiffContainers(pod.Spec.Containers, oldPod.Spec.Containers).Added) > 0 || len(pods.DiffVolumes(pod.Spec.Volumes, oldPod.Spec.Volumes).Added) > 0
+// unpack returns the pods and the state of an update of pods/dynamic.
+func unpack(ctx context.Context, a admission.Attributes) (pod, oldPod *api.Pod, state *registrypod.AdmissionState, err error) {
+	if state = registrypod.AdmissionStateFrom(ctx); state == nil {
+		return nil, nil, nil, apierrors.NewInternalError(errors.New("the request has no admission state"))
+	}
+	pod, oldPod, err = podadmission.PodsOf(a)
+	return pod, oldPod, state, err
+}
+
+// checkSize anticipates validation, which runs only after work that is quadratic in the pod's size.
+func checkSize(pod, oldPod *api.Pod) error {
+	if len(pod.Spec.Containers) > registrypod.MaxDynamicContainers && len(addedContainers(pod, oldPod)) > 0 {
+		return fmt.Errorf("spec.containers: pods/dynamic allows at most %d regular containers; remove containers first, or use another pod", registrypod.MaxDynamicContainers)
+	}
+	if len(pod.Spec.Volumes) > registrypod.MaxDynamicVolumes && len(addedVolumes(pod, oldPod)) > 0 {
+		return fmt.Errorf("spec.volumes: pods/dynamic allows at most %d volumes; remove volumes first, or use another pod", registrypod.MaxDynamicVolumes)
+	}
+	return nil
+}
+
+// addedContainers returns pointers into pod.
+func addedContainers(pod, oldPod *api.Pod) (added []*api.Container) {
+	for _, i := range pods.DiffContainers(pod.Spec.Containers, oldPod.Spec.Containers).Added {
+		added = append(added, &pod.Spec.Containers[i])
+	}
+	return added
+}
+
+// addedVolumes returns pointers into pod.
+func addedVolumes(pod, oldPod *api.Pod) (added []*api.Volume) {
+	for _, i := range pods.DiffVolumes(pod.Spec.Volumes, oldPod.Spec.Volumes).Added {
+		added = append(added, &pod.Spec.Volumes[i])
+	}
+	return added
 }
 
 type validator struct {
@@ -119,21 +182,22 @@ func (v validator) Validate(ctx context.Context, a admission.Attributes, o admis
 	if err := v.ValidationInterface.Validate(ctx, a, o); err != nil || !podadmission.IsDynamicUpdate(a) {
 		return err
 	}
-	pod, oldPod, err := podadmission.PodsOf(a)
+	pod, oldPod, state, err := unpack(ctx, a)
 	if err != nil {
 		return err
 	}
-	requests := []*request{newUpdate(a, pod, ""), newUpdate(a, pod, "resize")}
-	if hasAdditions(pod, oldPod) {
-		requests = append(requests, newCreate(a, pod, pod.Labels))
+	var requests []*request
+	if create := creationFor(a, state, pod, oldPod); create != nil {
+		requests = append(requests, create.forValidation(a, pod, pod.Labels))
 		// For an update, an object selector matches either the old or the new labels.
 		if !maps.Equal(pod.Labels, oldPod.Labels) {
-			r := newCreate(a, pod, oldPod.Labels)
-			r.name, r.description = "as-create-with-old-labels", r.description+" with its old labels"
+			r := create.forValidation(a, pod, oldPod.Labels)
+			r.name = "as-create-with-old-labels"
+			r.description += " with its old labels"
 			requests = append(requests, r)
 		}
 	}
-	for _, r := range requests {
+	for _, r := range append(requests, newUpdate(a, pod, ""), newUpdate(a, pod, "resize")) {
 		if err := v.ValidationInterface.Validate(ctx, r, o); err != nil {
 			return r.explain(err)
 		}
@@ -141,12 +205,14 @@ func (v validator) Validate(ctx context.Context, a admission.Attributes, o admis
 	return nil
 }
 
+// deny returns a Forbidden error for the actual request.
+func (r *request) deny(err error) error {
+	return r.explain(admission.NewForbidden(r.Attributes, err))
+}
+
 // explain adds the type of the request to the message of a denial, because the user did not send
 // that request.
 func (r *request) explain(err error) error {
-	if err == nil {
-		return nil
-	}
 	status := apierrors.NewInternalError(err).ErrStatus
 	if statusErr, ok := errors.AsType[*apierrors.StatusError](err); ok {
 		status = statusErr.ErrStatus

@@ -17,10 +17,13 @@ limitations under the License.
 package createequivalent
 
 import (
+	"fmt"
+
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apiserver/pkg/admission"
 	"k8s.io/apiserver/pkg/apis/audit"
+	"k8s.io/kubernetes/pkg/api/legacyscheme"
 	api "k8s.io/kubernetes/pkg/apis/core"
 )
 
@@ -35,32 +38,30 @@ type request struct {
 
 	operation   admission.Operation
 	subresource string
-	// pod shares its fields with the pod of the actual request.
-	pod *api.Pod
+	pod         *api.Pod
+	dryRun      bool
+	// hypothetical is true if the API server does not do what the request describes.
+	hypothetical bool
+	// mutations led to the current pod, in this order.
+	mutations []mutation
 }
 
-// newCreate returns a dry-run CREATE of the pod with the given labels. The request omits the fields
-// that the API server, the scheduler, the kubelet and pods/ephemeralcontainers set.
-func newCreate(a admission.Attributes, pod *api.Pod, labels map[string]string) *request {
-	created := &api.Pod{
-		ObjectMeta: metav1.ObjectMeta{
-			Name:            pod.Name,
-			GenerateName:    pod.GenerateName,
-			Namespace:       pod.Namespace,
-			Labels:          labels,
-			Annotations:     pod.Annotations,
-			OwnerReferences: pod.OwnerReferences,
-			Finalizers:      pod.Finalizers,
-		},
-		Spec: pod.Spec,
-	}
-	created.Spec.NodeName, created.Spec.EphemeralContainers = "", nil
-	return &request{Attributes: a, name: "as-create", description: "CREATE of the resulting pod", operation: admission.Create, pod: created}
+var _ admission.DerivedAttributes = &request{}
+
+// mutation is the result of one webhook or policy.
+type mutation struct {
+	mutator string
+	result  runtime.Object
+}
+
+// newCreate returns a CREATE of the pod.
+func newCreate(a admission.Attributes, pod *api.Pod) *request {
+	return &request{Attributes: a, name: "as-create", description: "CREATE of the resulting pod", operation: admission.Create, pod: pod, dryRun: a.IsDryRun(), hypothetical: true}
 }
 
 // newUpdate returns an UPDATE of the pod, or of its subresource if that is not empty.
 func newUpdate(a admission.Attributes, pod *api.Pod, subresource string) *request {
-	r := &request{Attributes: a, name: "as-update", description: "UPDATE of pods", operation: admission.Update, subresource: subresource, pod: pod}
+	r := &request{Attributes: a, name: "as-update", description: "UPDATE of pods", operation: admission.Update, subresource: subresource, pod: pod, dryRun: a.IsDryRun()}
 	if subresource != "" {
 		r.name, r.description = "as-"+subresource, r.description+"/"+subresource
 	}
@@ -70,7 +71,28 @@ func newUpdate(a admission.Attributes, pod *api.Pod, subresource string) *reques
 func (r *request) GetOperation() admission.Operation { return r.operation }
 func (r *request) GetSubresource() string            { return r.subresource }
 func (r *request) GetObject() runtime.Object         { return r.pod }
-func (r *request) IsDryRun() bool                    { return r.operation == admission.Create || r.Attributes.IsDryRun() }
+func (r *request) IsDryRun() bool                    { return r.dryRun }
+func (r *request) GetName() string                   { return r.pod.Name }
+
+func (r *request) ForSideEffects() admission.Attributes {
+	result := *r
+	result.dryRun = r.dryRun || r.hypothetical
+	return &result
+}
+
+func (r *request) RecordMutation(kind, name string, result runtime.Object) {
+	r.mutations = append(r.mutations, mutation{mutator: fmt.Sprintf("%s %q", kind, name), result: result.DeepCopyObject()})
+}
+
+// mutatorOf describes the first webhook or policy after which hasChange is true.
+func (r *request) mutatorOf(hasChange func(mutated *api.Pod) bool) string {
+	for _, m := range r.mutations {
+		if pod := (&api.Pod{}); legacyscheme.Scheme.Convert(m.result, pod, nil) == nil && hasChange(pod) {
+			return m.mutator
+		}
+	}
+	return "a mutating webhook or policy"
+}
 
 func (r *request) GetOldObject() runtime.Object {
 	if r.operation == admission.Create {
@@ -83,7 +105,10 @@ func (r *request) GetOperationOptions() runtime.Object {
 	if r.operation != admission.Create {
 		return r.Attributes.GetOperationOptions()
 	}
-	options := &metav1.CreateOptions{DryRun: []string{metav1.DryRunAll}}
+	options := &metav1.CreateOptions{}
+	if r.dryRun {
+		options.DryRun = []string{metav1.DryRunAll}
+	}
 	options.SetGroupVersionKind(metav1.SchemeGroupVersion.WithKind("CreateOptions"))
 	if update, ok := r.Attributes.GetOperationOptions().(*metav1.UpdateOptions); ok {
 		options.FieldManager, options.FieldValidation = update.FieldManager, update.FieldValidation

@@ -71,10 +71,15 @@ func (r *DynamicREST) Get(ctx context.Context, name string, options *metav1.GetO
 // pods/resize allows. It returns NotFound if the pod does not exist, Conflict if the resource
 // version is stale, and Invalid if the update fails validation.
 func (r *DynamicREST) Update(ctx context.Context, name string, objInfo rest.UpdatedObjectInfo, createValidation rest.ValidateObjectFunc, updateValidation rest.ValidateObjectUpdateFunc, forceAllowCreate bool, options *metav1.UpdateOptions) (runtime.Object, bool, error) {
+	state := &registrypod.AdmissionState{}
 	// forceAllowCreate is true only for server-side apply, which keeps the client's container order,
 	// like a PUT.
 	if info, ok := genericapirequest.RequestInfoFrom(ctx); ok && info.Verb == "patch" && !forceAllowCreate {
-		objInfo = rest.WrapUpdatedObjectInfo(objInfo, keepFirstContainer)
+		state.Reorder = keepFirstContainer
+		objInfo = rest.WrapUpdatedObjectInfo(objInfo, func(_ context.Context, newObj, oldObj runtime.Object) (runtime.Object, error) {
+			keepFirstContainer(newObj.(*api.Pod), oldObj.(*api.Pod))
+			return newObj, nil
+		})
 	}
 	if forceAllowCreate {
 		objInfo = listOwner{objInfo}
@@ -86,20 +91,19 @@ func (r *DynamicREST) Update(ctx context.Context, name string, objInfo rest.Upda
 	defer release()
 	// We are explicitly setting forceAllowCreate to false in the call to the underlying storage
 	// because subresources should never allow create on update.
-	return r.store.Update(ctx, name, objInfo, createValidation, updateValidation, false, options)
+	return r.store.Update(registrypod.WithAdmissionState(ctx, state), name, objInfo, createValidation, updateValidation, false, options)
 }
 
 // keepFirstContainer preserves the pod's first container, which clients such as kubectl use as the
 // default. A strategic merge patch that does not specify an order prepends new containers, so the
 // function moves them to the end of the list. The order is left unchanged if the patch removes the
 // first container or moves another existing container ahead of it.
-func keepFirstContainer(_ context.Context, newObj, oldObj runtime.Object) (runtime.Object, error) {
-	spec, old := &newObj.(*api.Pod).Spec, oldObj.(*api.Pod).Spec.Containers
+func keepFirstContainer(pod, oldPod *api.Pod) {
+	spec, old := &pod.Spec, oldPod.Spec.Containers
 	i := slices.IndexFunc(spec.Containers, func(c api.Container) bool { return pods.HasContainer(old, c.Name) })
 	if i > 0 && spec.Containers[i].Name == old[0].Name {
 		spec.Containers = slices.Concat(spec.Containers[i:], spec.Containers[:i])
 	}
-	return newObj, nil
 }
 
 // skipLastAppliedSync reverts a side effect of server-side apply. For the field manager "kubectl",

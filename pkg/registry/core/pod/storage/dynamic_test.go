@@ -41,12 +41,10 @@ func TestKeepFirstContainer(t *testing.T) {
 		"all containers are removed":                {old: "a b"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			obj, err := keepFirstContainer(t.Context(), podWith(tc.patched), podWith(tc.old))
-			if err != nil {
-				t.Fatal(err)
-			}
+			pod := podWith(tc.patched)
+			keepFirstContainer(pod, podWith(tc.old))
 			var got []string
-			for _, container := range obj.(*api.Pod).Spec.Containers {
+			for _, container := range pod.Spec.Containers {
 				got = append(got, container.Name)
 			}
 			if got := strings.Join(got, " "); got != tc.want {
