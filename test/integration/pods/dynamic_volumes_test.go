@@ -74,12 +74,14 @@ func TestDynamicVolumes(t *testing.T) {
 	t.Run("admission", func(t *testing.T) {
 		pod := createRunningPod(t, client, namespace, dynamicNode)
 		const vaultToken = `"projected":{"sources":[{"serviceAccountToken":{"path":"t","audience":"vault"}}]}`
+		const tenYearToken = `"projected":{"sources":[{"serviceAccountToken":{"path":"t","expirationSeconds":315360000}}]}`
 		for patch, want := range map[string]string{
 			addVolume(`"secret":{"secretName":"mine"}`):                                 "",
 			addVolume(`"projected":{"sources":[{"serviceAccountToken":{"path":"t"}}]}`): "",
 			addVolume(`"secret":{"secretName":"other"}`):                                `secretName="other" is not allowed`,
 			addVolume(`"image":{"reference":"denied"}`):                                 "denied by the test backend",
-			addVolume(vaultToken):                                                       `a token for audience "vault" yet; adding one requires permission to create serviceaccounts/token`,
+			addVolume(vaultToken):                                                       `a token for audience "vault"`,
+			addVolume(tenYearToken):                                                     "requires permission to create serviceaccounts/token",
 			`{"spec":{"volumes":[{"name":"kube-api-access-x","emptyDir":{}}]}}`:         "reserved for the service account token",
 			removeVolume(pod.Spec.Volumes[0].Name):                                      "reserved for the service account token",
 		} {

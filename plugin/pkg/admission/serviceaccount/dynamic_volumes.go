@@ -19,6 +19,7 @@ package serviceaccount
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -27,6 +28,8 @@ import (
 	"k8s.io/apiserver/pkg/authorization/authorizer"
 	api "k8s.io/kubernetes/pkg/apis/core"
 	"k8s.io/kubernetes/pkg/apis/core/pods"
+	"k8s.io/kubernetes/pkg/serviceaccount"
+	"k8s.io/utils/ptr"
 )
 
 var _ genericadmissioninitializer.WantsUnconditionalAuthorizer = &Plugin{}
@@ -57,45 +60,66 @@ func validateTokenVolumeUnchanged(a admission.Attributes, pod, oldPod *api.Pod) 
 	return nil
 }
 
-// authorizeAddedCredentials validates that added volumes give the user no new way to authenticate
-// as the pod's service account. A token for a new audience or a certificate from a new signer
-// requires permission to request the service account's tokens.
+// authorizeAddedCredentials validates that each token and certificate in an added volume is no more
+// powerful than one that the pod has, unless the user could obtain it anyway.
 func (s *Plugin) authorizeAddedCredentials(ctx context.Context, a admission.Attributes, pod, oldPod *api.Pod) error {
-	existing := credentials(oldPod.Spec.Volumes...)
+	existing := projections(oldPod.Spec.Volumes...)
 	for _, i := range pods.DiffVolumes(pod.Spec.Volumes, oldPod.Spec.Volumes).Added {
-		for _, credential := range credentials(pod.Spec.Volumes[i]) {
-			if slices.Contains(existing, credential) {
-				continue
+		for _, source := range projections(pod.Spec.Volumes[i]) {
+			if token := source.ServiceAccountToken; token != nil && !hasToken(existing, token) &&
+				!s.canCreate(ctx, a, "serviceaccounts", "token", pod.Spec.ServiceAccountName) {
+				return admission.NewForbidden(a, fmt.Errorf("spec.volumes[%d]: a token for audience %q with expirationSeconds %d requires permission to create serviceaccounts/token for service account %q; "+
+					"use the audience and expirationSeconds of a token that the pod has", i, token.Audience, expirationSeconds(token), pod.Spec.ServiceAccountName))
 			}
-			if s.canCreateTokens(ctx, a, pod.Spec.ServiceAccountName) {
-				return nil
+			// Only nodes can request a certificate, so a user can obtain one only through a new pod.
+			if certificate := source.PodCertificate; certificate != nil && !hasCertificate(existing, certificate) && !s.canCreate(ctx, a, "pods", "", "") {
+				return admission.NewForbidden(a, fmt.Errorf("spec.volumes[%d]: this certificate from signer %q requires permission to create pods; "+
+					"use the signerName, keyType, userAnnotations and maxExpirationSeconds of a certificate that the pod has", i, certificate.SignerName))
 			}
-			return admission.NewForbidden(a, fmt.Errorf("spec.volumes[%d]: the pod does not have %s yet; adding one requires permission to create serviceaccounts/token for service account %q",
-				i, credential, pod.Spec.ServiceAccountName))
 		}
 	}
 	return nil
 }
 
-// credentials describes the credentials of the service account that the volumes project.
-func credentials(volumes ...api.Volume) (descriptions []string) {
+func projections(volumes ...api.Volume) (sources []api.VolumeProjection) {
 	for _, volume := range volumes {
-		if volume.Projected == nil {
-			continue
-		}
-		for _, source := range volume.Projected.Sources {
-			if token := source.ServiceAccountToken; token != nil {
-				descriptions = append(descriptions, fmt.Sprintf("a token for audience %q", token.Audience))
-			}
-			if certificate := source.PodCertificate; certificate != nil {
-				descriptions = append(descriptions, fmt.Sprintf("a certificate from signer %q", certificate.SignerName))
-			}
+		if volume.Projected != nil {
+			sources = append(sources, volume.Projected.Sources...)
 		}
 	}
-	return descriptions
+	return sources
 }
 
-func (s *Plugin) canCreateTokens(ctx context.Context, a admission.Attributes, serviceAccount string) bool {
+// hasToken reports whether a source projects a token for the same audience that lasts at least as
+// long.
+func hasToken(sources []api.VolumeProjection, token *api.ServiceAccountTokenProjection) bool {
+	// For this value, the API server may issue a token that lasts a year.
+	extended := expirationSeconds(token) == serviceaccount.WarnOnlyBoundTokenExpirationSeconds
+	return slices.ContainsFunc(sources, func(source api.VolumeProjection) bool {
+		existing := source.ServiceAccountToken
+		return existing != nil && existing.Audience == token.Audience &&
+			(expirationSeconds(existing) == expirationSeconds(token) || expirationSeconds(existing) > expirationSeconds(token) && !extended)
+	})
+}
+
+func expirationSeconds(token *api.ServiceAccountTokenProjection) int64 {
+	return ptr.Deref(token.ExpirationSeconds, 60*60)
+}
+
+// hasCertificate reports whether a source sends the signer the same request, for a certificate that
+// lasts at least as long.
+func hasCertificate(sources []api.VolumeProjection, certificate *api.PodCertificateProjection) bool {
+	// The default of a PodCertificateRequest.
+	const defaultSeconds = 24 * 60 * 60
+	return slices.ContainsFunc(sources, func(source api.VolumeProjection) bool {
+		existing := source.PodCertificate
+		return existing != nil && existing.SignerName == certificate.SignerName && existing.KeyType == certificate.KeyType &&
+			maps.Equal(existing.UserAnnotations, certificate.UserAnnotations) &&
+			ptr.Deref(existing.MaxExpirationSeconds, defaultSeconds) >= ptr.Deref(certificate.MaxExpirationSeconds, defaultSeconds)
+	})
+}
+
+func (s *Plugin) canCreate(ctx context.Context, a admission.Attributes, resource, subresource, name string) bool {
 	if s.authorizer == nil {
 		return false
 	}
@@ -105,9 +129,9 @@ func (s *Plugin) canCreateTokens(ctx context.Context, a admission.Attributes, se
 		Verb:            "create",
 		Namespace:       a.GetNamespace(),
 		APIVersion:      "v1",
-		Resource:        "serviceaccounts",
-		Subresource:     "token",
-		Name:            serviceAccount,
+		Resource:        resource,
+		Subresource:     subresource,
+		Name:            name,
 		ResourceRequest: true,
 	})
 	return decision == authorizer.DecisionAllow
