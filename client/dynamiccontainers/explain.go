@@ -20,6 +20,7 @@ import (
 	"fmt"
 
 	v1 "k8s.io/api/core/v1"
+	"k8s.io/cli-runtime/pkg/printers"
 )
 
 // PendingUpdate returns the PodResizePending condition, which explains why the kubelet has not
@@ -63,9 +64,10 @@ func Explain(pod *v1.Pod, name string) string {
 	return ""
 }
 
+// explain escapes terminal sequences, because a container writes its own termination message.
 func explain(reason, message string) string {
 	if message == "" {
 		return reason
 	}
-	return fmt.Sprintf("%s: %s", reason, message)
+	return fmt.Sprintf("%s: %s", reason, printers.EscapeTerminal(message))
 }

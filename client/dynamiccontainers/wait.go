@@ -27,6 +27,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/watch"
+	"k8s.io/cli-runtime/pkg/printers"
 	"k8s.io/client-go/tools/cache"
 	watchtools "k8s.io/client-go/tools/watch"
 )
@@ -160,7 +161,7 @@ func Removed(pod *v1.Pod, name string) (bool, error) {
 	// already, so keep waiting.
 	updateInProgress := slices.ContainsFunc(pod.Status.Conditions, func(c v1.PodCondition) bool { return c.Type == v1.PodResizeInProgress })
 	if pending := PendingUpdate(pod); pending != nil && pending.Reason == v1.PodReasonInfeasible && !updateInProgress {
-		return false, &Failure{Container: name, Explanation: "the kubelet cannot remove the container until an Infeasible update is reverted: " + pending.Message}
+		return false, &Failure{Container: name, Explanation: "the kubelet cannot remove the container until an Infeasible update is reverted: " + printers.EscapeTerminal(pending.Message)}
 	}
 	return false, nil
 }

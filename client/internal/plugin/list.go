@@ -168,7 +168,7 @@ func printContainers(pod *corev1.Pod, out io.Writer) error {
 	}
 	// The table does not show a pending update to a running container, such as a resize.
 	if pending := dynamiccontainers.PendingUpdate(pod); pending != nil {
-		_, err := fmt.Fprintf(out, "\nThe kubelet has not allocated the latest update: %s: %s\n", pending.Reason, pending.Message)
+		_, err := fmt.Fprintf(out, "\nThe kubelet has not allocated the latest update: %s: %s\n", pending.Reason, printers.EscapeTerminal(pending.Message))
 		return err
 	}
 	return nil
