@@ -47,9 +47,10 @@ func main() {
 	flag.Var(&s.cpu, "cpu", "default CPU limit of a command")
 	flag.Var(&s.memory, "memory", "default memory limit of a command")
 	flag.DurationVar(&s.expireAfter, "expire-after", 15*time.Minute, "how long an unused workspace lasts")
+	flag.IntVar(&s.maxWorkspaces, "max-workspaces", 10, "maximum number of workspaces in the namespace")
 	flag.Parse()
-	if len(s.images) == 0 || flag.NArg() > 0 || s.expireAfter < 3*time.Second {
-		fmt.Fprintln(os.Stderr, "at least one --image is required, and --expire-after must be at least 3s")
+	if len(s.images) == 0 || flag.NArg() > 0 || s.expireAfter < 3*time.Second || s.maxWorkspaces < 1 {
+		fmt.Fprintln(os.Stderr, "at least one --image is required, --expire-after must be at least 3s, and --max-workspaces must be positive")
 		flag.Usage()
 		os.Exit(2)
 	}

@@ -26,6 +26,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/modelcontextprotocol/go-sdk/mcp"
@@ -52,6 +53,11 @@ type server struct {
 	images      []string
 	cpu, memory resource.QuantityValue
 	expireAfter time.Duration
+	// maxWorkspaces limits the workspaces in the namespace. The pool replaces each claimed pod, so an
+	// agent could otherwise fill the cluster.
+	maxWorkspaces int
+	// claimLock keeps concurrent calls from exceeding maxWorkspaces.
+	claimLock sync.Mutex
 
 	config    *rest.Config
 	clientset kubernetes.Interface

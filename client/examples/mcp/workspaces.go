@@ -58,13 +58,18 @@ func (s *server) pods() corev1client.PodInterface {
 // createWorkspace claims an idle pod. It waits for one if the pool is empty.
 func (s *server) createWorkspace(ctx context.Context, _ struct{}) (ref workspaceRef, err error) {
 	err = wait.PollUntilContextTimeout(ctx, 250*time.Millisecond, claimTimeout, true, func(ctx context.Context) (bool, error) {
-		list, err := s.pods().List(ctx, metav1.ListOptions{LabelSelector: label + "=" + idle})
+		s.claimLock.Lock()
+		defer s.claimLock.Unlock()
+		list, err := s.pods().List(ctx, metav1.ListOptions{LabelSelector: label})
 		if err != nil {
 			return false, err
 		}
+		if countWorkspaces(list.Items) >= s.maxWorkspaces {
+			return false, fmt.Errorf("the limit of %d workspaces is reached; call release_workspace, or wait until one expires", s.maxWorkspaces)
+		}
 		for _, i := range rand.Perm(len(list.Items)) {
 			pod := &list.Items[i]
-			if !isReady(pod) {
+			if pod.Labels[label] != idle || !isReady(pod) {
 				continue
 			}
 			// Admission mounts a pod's token into every added container.
@@ -85,6 +90,16 @@ func (s *server) createWorkspace(ctx context.Context, _ struct{}) (ref workspace
 		err = fmt.Errorf("no pod with the label %s=%s became ready in namespace %s; create the pool, or scale it up", label, idle, s.namespace)
 	}
 	return ref, err
+}
+
+// countWorkspaces ignores failed pods, which hold no resources.
+func countWorkspaces(pods []v1.Pod) (count int) {
+	for _, pod := range pods {
+		if pod.Labels[label] == claimed && pod.DeletionTimestamp == nil && pod.Status.Phase != v1.PodFailed {
+			count++
+		}
+	}
+	return count
 }
 
 func isReady(pod *v1.Pod) bool {
