@@ -18,22 +18,29 @@ spec:
       expression: oldObject.metadata.?annotations.orValue({})
     - name: after
       expression: object.metadata.?annotations.orValue({})
-    # The API server, its LimitRanger plugin, kubectl and "kubectl dynamic" write these
-    # annotations.
-    - name: exemptKeys
-      expression: "['kubernetes.io/limit-ranger', 'kubectl.kubernetes.io/last-applied-configuration']"
-    - name: exemptPrefixes
+    - name: changed
       expression: >-
-        ['container.apparmor.security.beta.kubernetes.io/', 'expiry.dynamic-containers/',
-         'readiness-exempt.dynamic-containers/']
+        variables.after.filter(key, variables.before[?key] != variables.after[?key]) +
+        variables.before.filter(key, !(key in variables.after))
+    # "kubectl dynamic" writes these annotations.
+    - name: exemptPrefixes
+      expression: "['expiry.dynamic-containers/', 'readiness-exempt.dynamic-containers/']"
   validations:
     - expression: object.metadata.?labels.orValue({}) == oldObject.metadata.?labels.orValue({})
       message: "metadata.labels cannot be changed through pods/dynamic"
+    # The API server deletes the AppArmor annotation of a removed container, and rejects other changes.
     - expression: >-
-        [variables.before, variables.after].all(annotations, annotations.all(key,
-          variables.before[?key] == variables.after[?key] || key in variables.exemptKeys ||
-          variables.exemptPrefixes.exists(prefix, key.startsWith(prefix))))
+        variables.changed.all(key, key.startsWith('container.apparmor.security.beta.kubernetes.io/') ||
+          variables.exemptPrefixes.exists(prefix, key.startsWith(prefix)))
       message: "metadata.annotations cannot be changed through pods/dynamic"
+    # The kubelet copies annotations into downward API volumes, in memory that no limit covers.
+    - expression: >-
+        variables.changed.all(key, size(variables.after[?key].orValue('')) <= 64) &&
+        (variables.changed.all(key, key in variables.before) ||
+          size(variables.after.filter(key, variables.exemptPrefixes.exists(prefix, key.startsWith(prefix)))) <= 32)
+      message: >-
+        metadata.annotations cannot be changed through pods/dynamic, except for 32 expiry and
+        readiness annotations of up to 64 characters
     - expression: object.metadata.?generateName == oldObject.metadata.?generateName
       message: "metadata.generateName cannot be changed through pods/dynamic"
     - expression: object.metadata.?finalizers.orValue([]) == oldObject.metadata.?finalizers.orValue([])

@@ -3,13 +3,14 @@
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:
+  - allowed-fields.yaml
+  # List your registries in this file.
+  - allowed-images.yaml
   - immutable-metadata.yaml
   - limited-containers.yaml
   - max-containers.yaml
   - protected-container.yaml
   - unprivileged-containers.yaml
-  # List your registries in this file, then enable it.
-  # - allowed-images.yaml
 patches:
   - target:
       kind: ValidatingAdmissionPolicyBinding

@@ -27,10 +27,12 @@ spec:
           !c.?securityContext.?allowPrivilegeEscalation.orValue(true) &&
           size(c.?securityContext.?capabilities.?add.orValue([])) == 0)
       message: "added containers and changed images must set allowPrivilegeEscalation to false and must not add capabilities"
+    # A profile on the node can allow anything, so a container can only repeat the Pod's profile.
     - expression: >-
         variables.changed.all(c,
-          c.?securityContext.?seccompProfile.?type.orValue('') != 'Unconfined' &&
-          c.?securityContext.?appArmorProfile.?type.orValue('') != 'Unconfined' &&
+          ['seccompProfile', 'appArmorProfile'].all(field, dyn(c).?securityContext[?field].optMap(profile,
+            dyn(object.spec).?securityContext[?field].optMap(podProfile, profile == podProfile)
+              .orValue(profile.type == 'RuntimeDefault')).orValue(true)) &&
           c.?securityContext.?procMount.orValue('Default') == 'Default' &&
           !c.?securityContext.?seLinuxOptions.hasValue())
       message: "added containers and changed images must not relax seccomp, AppArmor, SELinux or procMount"

@@ -112,6 +112,10 @@ func TestDynamicPolicies(t *testing.T) {
 	addFields := func(fields string) request {
 		return request{"add a container with " + fields, "dynamic", `{"spec":{"containers":[{"name":"w","image":"image",` + fields + `}]}}`}
 	}
+	exemptW := func(r request) request {
+		r.patch = `{"metadata":{"annotations":{"readiness-exempt.dynamic-containers/w":"true"}},` + r.patch[1:]
+		return r
+	}
 	setMetadata := func(subresource, fields string) request {
 		return request{"set " + fields + " through pods/" + subresource, subresource, `{"metadata":{` + fields + `}}`}
 	}
@@ -152,6 +156,11 @@ func TestDynamicPolicies(t *testing.T) {
 			},
 			message: "immutable",
 		},
+		"allowed-fields.yaml": {
+			denied:  []request{addWith("ports", `[{"containerPort":80}]`), addWith("args", `["$(A)"]`), bring(`"secret":{"secretName":"s"}`)},
+			allowed: []request{addW("image"), remove("b"), setImage("dynamic", "a", "other"), bring(`"emptyDir":{}`), debug("image")},
+			message: "field not allowed: ",
+		},
 		"allowed-images.yaml": {
 			denied:  []request{addW("example.com/image"), addW("image"), setImage("dynamic", "a", "example.com/image"), setImage("", "a", "example.com/image"), debug("example.com/image"), bring(`"image":{"reference":"example.com/image"}`)},
 			allowed: []request{addW("registry.example.com/image"), addW("registry.k8s.io/pause:3.10"), remove("b"), setImage("dynamic", "a", "registry.example.com/image"), debug("registry.k8s.io/image"), bring(`"image":{"reference":"registry.k8s.io/image"}`)},
@@ -160,9 +169,9 @@ func TestDynamicPolicies(t *testing.T) {
 		"protected-container.yaml": {
 			pod: withContainers("agent"),
 			denied: []request{remove("agent"), setImage("dynamic", "agent", "other"), setImage("", "agent", "other"),
-				addFields(restartAll), {"set a deadline", "dynamic", `{"spec":{"activeDeadlineSeconds":1}}`},
+				addW("image"), exemptW(addFields(restartAll)), {"set a deadline", "dynamic", `{"spec":{"activeDeadlineSeconds":1}}`},
 				bring(`"emptyDir":{"sizeLimit":"1Ki"}`), bring(`"emptyDir":{"medium":"Memory"}`)},
-			allowed: []request{addW("image"), bring(`"emptyDir":{}`), remove("b"), setImage("dynamic", "a", "other"), {"reorder", "dynamic", `{"spec":{"$setElementOrder/containers":[{"name":"agent"},{"name":"b"},{"name":"a"}]}}`}},
+			allowed: []request{exemptW(addW("image")), bring(`"emptyDir":{}`), remove("b"), setImage("dynamic", "a", "other"), {"reorder", "dynamic", `{"spec":{"$setElementOrder/containers":[{"name":"agent"},{"name":"b"},{"name":"a"}]}}`}},
 			message: "container 'agent' is protected",
 		},
 		"max-containers.yaml": {
