@@ -148,8 +148,8 @@ test-upstream: build ## Test compatibility with Kubernetes 1.38 (UPSTREAM_VERSIO
 	@hack/test-upstream.sh
 
 .PHONY: test-policy-engines
-test-policy-engines: tree ## Test admission with Gatekeeper and Kyverno (ENGINES='gatekeeper kyverno')
-	@hack/build.sh cluster $(or $(ENGINES),gatekeeper kyverno)
+test-policy-engines: tree ## Test admission with real webhooks (ENGINES='gatekeeper kyverno kyverno-1.18 istio')
+	@hack/build.sh cluster $(or $(ENGINES),gatekeeper kyverno kyverno-1.18 istio)
 	@hack/test-policy-engines.sh $(ENGINES)
 
 .PHONY: test-slurm

@@ -33,7 +33,7 @@
 #   gvisor      runsc and its containerd shim, for hack/test-gvisor.sh (optional)
 #   kind        for hack/kind.sh (optional)
 #   kwok        for the controlplane scenario of hack/bench.sh (optional)
-#   gatekeeper, kyverno   for hack/test-policy-engines.sh (optional)
+#   gatekeeper, kyverno, kyverno-1.18, istio   for hack/test-policy-engines.sh (optional)
 #   addons      coredns, kindnetd and local-path-provisioner, for building a node image
 #               without a registry (optional)
 #
@@ -66,7 +66,7 @@ TOOLS=("${CLUSTER_TOOLS[@]}" gotestsum metrics-server)
 # Built after the tree, with build::tool_in_tree.
 TREE_TOOLS=(crictl metrics-server addons)
 # Built only when requested by name.
-OPTIONAL=(crun gvisor kind kwok addons gatekeeper kyverno golangci-lint govulncheck promtool vale)
+OPTIONAL=(crun gvisor kind kwok addons gatekeeper kyverno kyverno-1.18 istio golangci-lint govulncheck promtool vale)
 
 # Disabling inlining cuts compile time by a quarter. Use these flags for large binaries whose
 # performance does not matter. The standard library keeps the usual flags to stay cached.
@@ -223,6 +223,18 @@ build::tools() {
         build::tool gatekeeper github.com/open-policy-agent/gatekeeper/v3 "${GO_OUT}/gatekeeper" "${FAST_COMPILE_FLAGS[@]}" -ldflags "-s -w" ;;
       kyverno)
         build::tool kyverno github.com/kyverno/kyverno/cmd/kyverno "${GO_OUT}/kyverno" "${FAST_COMPILE_FLAGS[@]}" -ldflags "-s -w" ;;
+      kyverno-1.18)
+        build::tool kyverno-1.18 github.com/kyverno/kyverno/cmd/kyverno "${GO_OUT}/kyverno-1.18" "${FAST_COMPILE_FLAGS[@]}" -ldflags "-s -w"
+        build::tool kyverno-1.18 github.com/sigstore/cosign/v3/cmd/cosign "${GO_OUT}/cosign" "${FAST_COMPILE_FLAGS[@]}" -ldflags "-s -w"
+        build::tools crane ;;
+      crane)
+        build::tool kyverno-1.18 github.com/google/go-containerregistry/cmd/crane "${GO_OUT}/crane" "${FAST_COMPILE_FLAGS[@]}" -ldflags "-s -w" ;;
+      istio)
+        # Istio requires a newer Go version than Kubernetes. Its releases also use this build tag.
+        local flags=("${FAST_COMPILE_FLAGS[@]}" -tags disable_pgv -ldflags "-s -w")
+        GOTOOLCHAIN=go1.27.3 build::tool istio istio.io/istio/pilot/cmd/pilot-discovery "${GO_OUT}/istio" "${flags[@]}"
+        GOTOOLCHAIN=go1.27.3 build::tool istio . "${GO_OUT}/istio-manifest" "${flags[@]}"
+        build::tools crane ;;
       addons)
         mkdir -p "${GO_OUT}/addons"
         build::tool_in_tree addons github.com/rancher/local-path-provisioner "${GO_OUT}/addons/" -ldflags "-s -w" ./coredns ./kindnetd ;;
