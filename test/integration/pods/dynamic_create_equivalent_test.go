@@ -172,6 +172,9 @@ func testEquivalentRequests(t *testing.T, client clientset.Interface) {
 				want.Spec.NodeName, want.Spec.EphemeralContainers = "", nil
 				if kind == "MutatingWebhookConfiguration" {
 					want.Name = ""
+				} else {
+					want.UID, want.Generation, want.CreationTimestamp = pod.UID, 1, object.CreationTimestamp
+					want.Status = v1.PodStatus{Phase: v1.PodPending, QOSClass: v1.PodQOSBestEffort}
 				}
 				if diff := cmp.Diff(want, object); diff != "" || !strings.Contains(string(request.Options.Raw), `"kind":"CreateOptions"`) {
 					t.Errorf("%s: unexpected CREATE with options %s (-want +got):\n%s", kind, request.Options.Raw, diff)

@@ -130,8 +130,9 @@ func (m mutator) Admit(ctx context.Context, a admission.Attributes, o admission.
 		return resize.deny(err)
 	}
 
-	// Check last, because a mutator for UPDATE may have stored a dependency.
-	if create != nil {
+	// Check last, because a mutator for UPDATE may have stored a dependency, and because a reinvoked
+	// mutator may undo a change.
+	if reinvocation := a.GetReinvocationContext(); create != nil && (reinvocation.IsReinvoke() || !reinvocation.ShouldReinvoke()) {
 		return create.checkDependencies(pod, oldPod)
 	}
 	return nil
@@ -217,6 +218,12 @@ func (r *request) explain(err error) error {
 	if statusErr, ok := errors.AsType[*apierrors.StatusError](err); ok {
 		status = statusErr.ErrStatus
 	}
-	status.Message = fmt.Sprintf("%s (pods/dynamic was evaluated as %s)", status.Message, r.description)
+	suffix := fmt.Sprintf(" (pods/dynamic was evaluated as %s)", r.description)
+	status.Message += suffix
+	// For the reason Invalid, kubectl prints only the causes.
+	if status.Details != nil && len(status.Details.Causes) > 0 {
+		status.Details = status.Details.DeepCopy()
+		status.Details.Causes[len(status.Details.Causes)-1].Message += suffix
+	}
 	return &apierrors.StatusError{ErrStatus: status}
 }

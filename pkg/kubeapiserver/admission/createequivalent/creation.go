@@ -27,6 +27,7 @@ import (
 	"k8s.io/apiserver/pkg/admission"
 	"k8s.io/apiserver/pkg/storage/names"
 	api "k8s.io/kubernetes/pkg/apis/core"
+	"k8s.io/kubernetes/pkg/apis/core/helper/qos"
 	registrypod "k8s.io/kubernetes/pkg/registry/core/pod"
 )
 
@@ -128,8 +129,13 @@ func applyMutated[T any](c *creation, added *T, kind string, nameOf func(*T) str
 // forValidation returns the mutated CREATE with the given labels.
 func (c *creation) forValidation(a admission.Attributes, pod *api.Pod, labels map[string]string) *request {
 	created := *c.pod
-	created.Name = pod.Name
 	created.Labels = labels
+	// The API server sets these fields between mutation and validation.
+	created.Name = pod.Name
+	created.UID = pod.UID
+	created.CreationTimestamp = metav1.Now().Rfc3339Copy()
+	created.Generation = 1
+	created.Status = api.PodStatus{Phase: api.PodPending, QOSClass: qos.ComputePodQOS(&created)}
 	created.Spec.Containers = withoutReinjected(created.Spec.Containers, c.original.Spec.Containers, containerName)
 	created.Spec.InitContainers = withoutReinjected(created.Spec.InitContainers, c.original.Spec.InitContainers, containerName)
 	created.Spec.Volumes = withoutReinjected(created.Spec.Volumes, c.original.Spec.Volumes, volumeName)

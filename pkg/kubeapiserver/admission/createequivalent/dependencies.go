@@ -27,13 +27,14 @@ import (
 	apiequality "k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/apimachinery/pkg/util/sets"
 	api "k8s.io/kubernetes/pkg/apis/core"
+	"k8s.io/utils/dump"
 )
 
 // independentFields are the fields of a PodSpec that do not affect how a container runs, or that
 // affect it only through a reference. Any other field is a dependency of every container, including
 // the fields of future releases.
 var independentFields = sets.New(
-	"Containers", "InitContainers", "EphemeralContainers", "Volumes", "ResourceClaims", "ImagePullSecrets",
+	"Containers", "InitContainers", "EphemeralContainers", "Volumes", "ResourceClaims",
 	"NodeName", "NodeSelector", "Affinity", "Tolerations", "TopologySpreadConstraints", "SchedulerName", "SchedulingGates",
 	"SchedulingGroup", "Priority", "PriorityClassName", "PreemptionPolicy",
 	"ReadinessGates", "EvictionResponders", "ActiveDeadlineSeconds", "TerminationGracePeriodSeconds",
@@ -95,15 +96,36 @@ func changedLabels(pod, mutated *api.Pod) (paths []string) {
 func changedPodFields(pod, mutated *api.Pod) (paths []string) {
 	mutatedSpec := reflect.ValueOf(&mutated.Spec).Elem()
 	for field, value := range reflect.ValueOf(&pod.Spec).Elem().Fields() {
-		if !independentFields.Has(field.Name) && !apiequality.Semantic.DeepEqual(value.Interface(), mutatedSpec.FieldByIndex(field.Index).Interface()) {
+		if !independentFields.Has(field.Name) && !equalIgnoringDuplicates(value.Interface(), mutatedSpec.FieldByIndex(field.Index).Interface()) {
 			paths = append(paths, "spec."+jsonName(field.Name))
 		}
 	}
-	// Compare sets, because a webhook may inject the same secret again.
-	if !sets.New(pod.Spec.ImagePullSecrets...).Equal(sets.New(mutated.Spec.ImagePullSecrets...)) {
-		paths = append(paths, "spec.imagePullSecrets")
-	}
 	return paths
+}
+
+// equalIgnoringDuplicates compares lists as sets, at any depth. A webhook may inject the same item
+// again, such as an image pull secret or a DNS option.
+func equalIgnoringDuplicates(a, b any) bool {
+	return apiequality.Semantic.DeepEqual(a, b) || leaves("", reflect.ValueOf(a)).Equal(leaves("", reflect.ValueOf(b)))
+}
+
+// leaves returns the fields of a value and the items of its lists, as "path=value".
+func leaves(path string, value reflect.Value) sets.Set[string] {
+	result := sets.New[string]()
+	switch value = reflect.Indirect(value); value.Kind() {
+	case reflect.Slice:
+		for _, item := range value.Seq2() {
+			result.Insert(path + "=" + dump.ForHash(item.Interface()))
+		}
+	case reflect.Struct:
+		for field, value := range value.Fields() {
+			result = result.Union(leaves(path+"."+field.Name, value))
+		}
+	case reflect.Invalid:
+	default:
+		result.Insert(path + "=" + dump.ForHash(value.Interface()))
+	}
+	return result
 }
 
 func changedContainers(pod, mutated *api.Pod) []string {

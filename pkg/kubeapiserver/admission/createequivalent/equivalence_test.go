@@ -48,6 +48,7 @@ import (
 	mutatingwebhook "k8s.io/apiserver/pkg/admission/plugin/webhook/mutating"
 	validatingwebhook "k8s.io/apiserver/pkg/admission/plugin/webhook/validating"
 	"k8s.io/apiserver/pkg/authentication/user"
+	"k8s.io/apiserver/pkg/registry/rest"
 	utilfeature "k8s.io/apiserver/pkg/util/feature"
 	"k8s.io/client-go/informers"
 	"k8s.io/client-go/kubernetes/fake"
@@ -60,7 +61,7 @@ import (
 
 var (
 	firstSeed = flag.Uint64("seed", 1, "The seed of the first case of TestEquivalence.")
-	caseCount = flag.Uint64("cases", 1000, "The number of cases of TestEquivalence.")
+	caseCount = flag.Uint64("cases", 2000, "The number of cases of TestEquivalence.")
 )
 
 // TestEquivalence compares generated additions with the reference: a CREATE of the stored pod plus
@@ -147,9 +148,13 @@ func (h *harness) check(tc *testCase) (bool, error) {
 	return true, nil
 }
 
-// isValidUpdate stands in for validation, which rejects most changes to the rest of the pod.
+// isValidUpdate stands in for validation, which rejects duplicate names and most changes to the rest
+// of the pod.
 func isValidUpdate(pod, old *v1.Pod) bool {
 	spec := pod.Spec
+	if len(withoutReinjected(spec.Volumes, nil, v1VolumeName)) < len(spec.Volumes) {
+		return false
+	}
 	spec.Containers = spec.Containers[:len(old.Spec.Containers)]
 	spec.Volumes = spec.Volumes[:len(old.Spec.Volumes)]
 	return cmp.Equal(spec, old.Spec)
@@ -160,14 +165,18 @@ type view struct {
 	Container       v1.Container
 	Metadata        []any
 	SecurityContext *v1.PodSecurityContext
-	// Volumes and Others are sets, to ignore reinjected duplicates.
-	Volumes, Others sets.Set[string]
+	// These fields are sets, to ignore reinjected duplicates.
+	Volumes, Others, Aliases sets.Set[string]
 }
 
 func viewOfAdditions(tc *testCase, submitted, pod *v1.Pod) (views []view) {
 	for _, added := range tc.containers {
 		c := *named(pod.Spec.Containers, added.Name, v1ContainerName)[0]
 		v := view{Container: c, Metadata: []any{pod.Labels}, SecurityContext: pod.Spec.SecurityContext, Volumes: sets.New[string](), Others: sets.New[string]()}
+		v.Aliases = sets.New[string]()
+		for _, alias := range pod.Spec.HostAliases {
+			v.Aliases.Insert(toJSON(alias))
+		}
 		for _, mount := range c.VolumeMounts {
 			for _, volume := range named(pod.Spec.Volumes, mount.Name, v1VolumeName) {
 				v.Volumes.Insert(toJSON(volume))
@@ -397,12 +406,21 @@ func (h *harness) create(submitted *v1.Pod, dryRun bool) (*v1.Pod, error) {
 		return nil, err
 	}
 	pod.Name = nameOf(submitted)
-	validated := toInternal(ignoreReinjected(toV1(pod), normalize(submitted)))
+	validated := asStored(toInternal(ignoreReinjected(toV1(pod), normalize(submitted))))
 	return toV1(pod), h.plain.(admission.ValidationInterface).Validate(h.t.Context(), attributes(validated), objectInterfaces)
+}
+
+// asStored sets the fields that the API server sets between mutation and validation.
+func asStored(pod *api.Pod) *api.Pod {
+	rest.FillObjectMetaSystemFields(pod)
+	registrypod.Strategy.PrepareForCreate(context.Background(), pod)
+	return pod
 }
 
 func (h *harness) update(submitted, stored *v1.Pod, dryRun bool) (*v1.Pod, error) {
 	ctx, pod := registrypod.WithAdmissionState(h.t.Context(), &registrypod.AdmissionState{}), toInternal(submitted)
+	system := asStored(pod.DeepCopy())
+	pod.ObjectMeta, pod.Status = system.ObjectMeta, system.Status
 	attributes := func() admission.Attributes {
 		return admission.NewAttributesRecord(pod, toInternal(stored), v1.SchemeGroupVersion.WithKind("Pod"), pod.Namespace, pod.Name,
 			v1.SchemeGroupVersion.WithResource("pods"), api.PodSubresourceDynamic, admission.Update, &metav1.UpdateOptions{}, dryRun, &user.DefaultInfo{Name: updater})
@@ -410,5 +428,7 @@ func (h *harness) update(submitted, stored *v1.Pod, dryRun bool) (*v1.Pod, error
 	if err := h.decorated.(admission.MutationInterface).Admit(ctx, attributes(), objectInterfaces); err != nil {
 		return nil, err
 	}
-	return toV1(pod), h.decorated.(admission.ValidationInterface).Validate(ctx, attributes(), objectInterfaces)
+	got := toV1(pod)
+	got.UID, got.CreationTimestamp, got.Generation, got.Status = stored.UID, stored.CreationTimestamp, stored.Generation, stored.Status
+	return got, h.decorated.(admission.ValidationInterface).Validate(ctx, attributes(), objectInterfaces)
 }

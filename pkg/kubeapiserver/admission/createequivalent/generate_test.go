@@ -159,6 +159,9 @@ var mutators = []hook{
 		}
 	})},
 	{kind: "user", run: mutate(func(pod *v1.Pod) { pod.Spec.SecurityContext = &v1.PodSecurityContext{RunAsUser: new(int64(1))} })},
+	{kind: "reinjected host alias", run: mutate(func(pod *v1.Pod) {
+		pod.Spec.HostAliases = append(pod.Spec.HostAliases, v1.HostAlias{IP: "10.0.0.1", Hostnames: []string{"a"}})
+	})},
 	{kind: "node selector", run: mutate(func(pod *v1.Pod) { pod.Spec.NodeSelector = map[string]string{"a": "b"} })},
 	{kind: "denial", run: hasOnlyGoodImages},
 }
@@ -169,6 +172,9 @@ var validators = []hook{
 	{kind: "images", run: hasOnlyGoodImages},
 	{kind: "size", run: func(pod *v1.Pod) bool { return len(pod.Spec.InitContainers)+len(pod.Spec.Containers) <= 4 }},
 	{kind: "name", run: func(pod *v1.Pod) bool { return pod.Name != "" }},
+	{kind: "system fields", run: func(pod *v1.Pod) bool {
+		return pod.UID != "" && !pod.CreationTimestamp.IsZero() && pod.Generation > 0 && pod.Status.QOSClass == v1.PodQOSBestEffort
+	}},
 	{kind: "same directory", run: func(pod *v1.Pod) bool {
 		return !slices.ContainsFunc(pod.Spec.Containers, func(c v1.Container) bool { return c.WorkingDir != pod.Spec.Containers[0].WorkingDir })
 	}},
