@@ -63,6 +63,11 @@ spec:
         variables.spec.?volumes.orValue([]).all(v,
           v in variables.oldSpec.?volumes.orValue([]) || has(v.emptyDir) && v.emptyDir.all(field, false))
       message: "field not allowed: an added or changed volume must be 'emptyDir: {}'"
+    # With hundreds of volumes, policies exceed the CEL cost limit and deny every update.
+    - expression: >-
+        size(variables.spec.?volumes.orValue([])) <= 64 ||
+        size(variables.spec.volumes) <= size(variables.oldSpec.?volumes.orValue([]))
+      message: "field not allowed: spec.volumes can have at most 64 volumes; remove volumes first"
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

@@ -28,6 +28,7 @@ import (
 	rbacv1 "k8s.io/api/rbac/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/types"
 	featurestesting "k8s.io/kubernetes/pkg/features/testing"
 	"sigs.k8s.io/yaml"
 )
@@ -149,6 +150,7 @@ func TestRecommendedSetup(t *testing.T) {
 		"a Secret volume":            volume(`secret: {secretName: s}`),
 		"a ConfigMap volume":         volume(`configMap: {name: c}`),
 		"an image volume":            volume(`image: {reference: registry.k8s.io/image}`),
+		"many volumes":               `spec: {volumes: [` + repeat(60, `{name: v%d, emptyDir: {}}`) + `]}`,
 		"a Secret in env":            add(`env: [{name: A, valueFrom: {secretKeyRef: {name: s, key: k}}}]`),
 		"a ConfigMap in env":         add(`env: [{name: A, valueFrom: {configMapKeyRef: {name: c, key: k}}}]`),
 		"an annotation in env":       add(`env: [{name: A, valueFrom: {fieldRef: {fieldPath: "metadata.annotations['a']"}}}]`),
@@ -243,6 +245,18 @@ func TestRecommendedSetup(t *testing.T) {
 			}
 		})
 	}
+	// A user who applies a label's current value would keep its owner from removing it.
+	t.Run("server-side apply", func(t *testing.T) {
+		for fields, want := range map[string]string{
+			`metadata: {labels: {app: agent}}`:                 "metadata cannot be applied",
+			exemptW + `spec: {containers: [{` + plainW + `}]}`: "",
+		} {
+			_, err := tenant.CoreV1().Pods(namespace).Patch(t.Context(), pod.Name, types.ApplyYAMLPatchType,
+				[]byte("{apiVersion: v1, kind: Pod, "+strings.Replace(fields, "metadata: {", "metadata: {name: "+pod.Name+", ", 1)+"}"),
+				metav1.PatchOptions{FieldManager: "tenant", DryRun: dryRun.DryRun}, "dynamic")
+			expectError(t, err, want)
+		}
+	})
 	for name, patch := range allowed {
 		t.Run("allows "+name, func(t *testing.T) { expectError(t, send(t, patch), "") })
 	}
