@@ -17,13 +17,19 @@ limitations under the License.
 package e2e
 
 import (
+	"bufio"
+	"os"
+	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
 	appsv1 "k8s.io/api/apps/v1"
 	v1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"dynamic-containers/client/dynamiccontainers"
 )
 
 // TestSwapWorkloads validates that swap updates the pods of a workload, and no other pod that has
@@ -101,6 +107,7 @@ func TestSwapResumes(t *testing.T) {
 	expect("new-swap-.....", "old new", "old")
 
 	f.expectPlugin(1, "pod b already has a different container new", append(swap, "--", "sleep", "1")...)
+	f.expectPlugin(1, "pod b already has a different container new", append(swap, "--env=A=b")...)
 	f.expectPlugin(0, "^pod/a already has container new-swap-.....\npod/b container old replaced by new\npod/c container old replaced by new\n", swap...)
 	expect("new-swap-.....", "new", "new")
 
@@ -112,4 +119,53 @@ func TestSwapResumes(t *testing.T) {
 			t.Errorf("pod %s has the volumes %v and the annotations %v, want one more volume and no annotation", pod.Name, current.Spec.Volumes, current.Annotations)
 		}
 	}
+}
+
+// An annotation that the kubelet has ignored must not exempt the replacement of a main container.
+func TestSwapKeepsOnlyEffectiveExemptions(t *testing.T) {
+	t.Parallel()
+	f, pod := newFixture(t), newPod("old")
+	pod.Annotations = map[string]string{dynamiccontainers.ReadinessExemptAnnotationPrefix + "old": "true"}
+	pod = f.start(pod)
+	f.expectPlugin(0, "replaced by new", "swap", pod.Name, "old", "new")
+	if dynamiccontainers.HasReadinessExemption(f.get(pod), "new") {
+		t.Error("the replacement of a container that counts is exempt")
+	}
+
+	f.expectPlugin(0, "added", "add", pod.Name, "exempt", imageFlag, "--readiness-exempt", "--wait", "--", "sleep", "3600")
+	_, stderr, exitCode := f.plugin("", "swap", pod.Name, "exempt", "next")
+	// Kubernetes 1.38 has no exemptions.
+	if exitCode != 0 || dynamiccontainers.HasReadinessExemption(f.get(pod), "next") == strings.Contains(stderr, "cannot exempt") {
+		t.Errorf("got exit code %d and the annotations %v, want an exempt replacement:\n%s", exitCode, f.get(pod).Annotations, stderr)
+	}
+}
+
+// An interruption must not replace a healthy container, and the next run must complete the check.
+func TestSwapIsInterruptedWhileVerifying(t *testing.T) {
+	t.Parallel()
+	f, pod := newFixture(t), newPod("main", "old")
+	pod.Spec.Containers[1].Command = []string{"httpd", "-f", "-p", "9001", "-h", "/etc"}
+	pod = f.start(pod)
+	// Only the old container answers this probe. The API server defaults its failure threshold.
+	definition := filepath.Join(t.TempDir(), "new.yaml")
+	f.must(os.WriteFile(definition, []byte("readinessProbe: {periodSeconds: 4, httpGet: {path: /passwd, port: 9001}}"), 0o600))
+	swap := []string{"swap", pod.Name, "old", "new", "-f", definition, imageFlag, "--", "sleep", "3600"}
+
+	command := f.command("kubectl-dynamic", swap...)
+	stderr, err := command.StderrPipe()
+	f.must(err)
+	f.must(command.Start())
+	lines := bufio.NewScanner(stderr)
+	for lines.Scan() && !strings.HasPrefix(lines.Text(), "verifying") {
+	}
+	if want := "stays ready for 16s"; !strings.Contains(lines.Text(), want) {
+		t.Errorf("got %q, want %q", lines.Text(), want)
+	}
+	f.must(command.Process.Signal(os.Interrupt))
+	if err := command.Wait(); command.ProcessState.ExitCode() != 130 {
+		t.Errorf("got %v, want exit code 130", err)
+	}
+	f.expectContainers(pod, "main", "new")
+
+	f.expectPlugin(1, "did not stay ready|timed out", slices.Insert(swap, 1, "--timeout=20s")...)
 }

@@ -189,10 +189,11 @@ func (o *SwapOptions) swapPod(ctx context.Context, pod *corev1.Pod, errOut io.Wr
 	if err := o.buildNew(s); err != nil {
 		return nil, "", err
 	}
+	s.OldIsExempt = s.isExempt(ctx, s.Old.Name)
 	if existing != nil {
-		// A killed command leaves the new container exempt.
-		if o.InPlace || !dynamiccontainers.HasReadinessExemption(pod, existing.Name) ||
-			existing.Image != s.New.Image || !slices.Equal(slices.Concat(existing.Command, existing.Args), slices.Concat(s.New.Command, s.New.Args)) {
+		if isLeftover, err := s.isLeftover(ctx, existing); err != nil {
+			return nil, "", err
+		} else if !isLeftover {
 			return nil, "", fmt.Errorf("pod %s already has a different container %s; use another name%s", pod.Name, existing.Name, removalAdvice(nil, pod, existing.Name))
 		}
 		s.New, s.newVolumes = existing, nil

@@ -17,13 +17,16 @@ limitations under the License.
 package plugin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"k8s.io/apimachinery/pkg/util/rand"
@@ -44,20 +47,78 @@ type podSwap struct {
 	// OldName is the name that the user specified. The name of Old can have a generated suffix.
 	OldName  string
 	Old, New *corev1.Container
+	// OldIsExempt is true if the kubelet exempts Old from pod readiness.
+	OldIsExempt bool
+}
+
+// isExempt returns true if the kubelet exempts the container from pod readiness. The annotation
+// alone does not show that, because the kubelet ignores one that was not part of the addition.
+func (o *podSwap) isExempt(ctx context.Context, name string) bool {
+	if !dynamiccontainers.HasReadinessExemption(o.Pod, name) {
+		return false
+	}
+	allocated := &corev1.Pod{}
+	if err := o.Clientset.CoreV1().RESTClient().Get().Namespace(o.Pod.Namespace).Resource("pods").Name(o.Pod.Name).SubResource("allocated").Do(ctx).Into(allocated); err != nil {
+		o.warn("the new container counts toward pod readiness, because pods/allocated cannot confirm the exemption of %s: %v", name, err)
+		return false
+	}
+	return !hasContainer(allocated, name) || dynamiccontainers.HasReadinessExemption(allocated, name)
+}
+
+// isLeftover returns true if a killed run of the same command has added the existing container.
+func (o *podSwap) isLeftover(ctx context.Context, existing *corev1.Container) (bool, error) {
+	if o.InPlace || !dynamiccontainers.HasReadinessExemption(o.Pod, existing.Name) {
+		return false, nil
+	}
+	// Compare the versions after defaulting and admission.
+	dryRun, name := o.adding(o.newVolumes, true), generateSwapName(o.Pod, existing.Name)
+	dryRun.DryRunStrategy, dryRun.Client.DryRun = cmdutil.DryRunServer, true
+	pod, err := dryRun.replace(ctx, []string{existing.Name}, *copyAs(name, o.New))
+	if err != nil {
+		return false, err
+	}
+	// The volumes of --volume have random names, so compare their sources.
+	describe := func(pod *corev1.Pod, name string) (*corev1.Container, []corev1.VolumeSource) {
+		container := copyAs("", dynamiccontainers.FindContainer(pod.Spec.Containers, name))
+		var sources []corev1.VolumeSource
+		for i, mount := range container.VolumeMounts {
+			if v := slices.IndexFunc(pod.Spec.Volumes, func(v corev1.Volume) bool { return v.Name == mount.Name }); v >= 0 && strings.HasPrefix(mount.Name, dynamiccontainers.ContainerVolumePrefix) {
+				container.VolumeMounts[i].Name = ""
+				sources = append(sources, pod.Spec.Volumes[v].VolumeSource)
+			}
+		}
+		return container, sources
+	}
+	want, wantSources := describe(pod, name)
+	got, gotSources := describe(o.Pod, existing.Name)
+	return equality.Semantic.DeepEqual(got, want) && equality.Semantic.DeepEqual(gotSources, wantSources), nil
 }
 
 // confirm handles a pod in which only the new container is left. It waits for that container to be
-// ready, so that a rollout does not continue past a broken pod. image can be empty.
+// ready, and completes an interrupted verification, so that a rollout does not continue past a
+// broken pod. image can be empty.
 func (o *podSwap) confirm(ctx context.Context, existing *corev1.Container, image string) (_ *corev1.Pod, result string, err error) {
 	// Admission may have changed the image, so this is not an error.
 	if image != "" && existing.Image != image {
 		o.warn("container %s has the image %s instead of %s; to change it, swap it for a container with another name", existing.Name, existing.Image, image)
 	}
-	pod := o.Pod
-	if o.DryRunStrategy == cmdutil.DryRunNone {
-		pod, err = o.wait(ctx, pod, existing.Name, dynamiccontainers.Ready)
+	result = fmt.Sprintf("already has container %s", existing.Name)
+	if o.DryRunStrategy != cmdutil.DryRunNone {
+		return o.Pod, result, nil
 	}
-	return pod, fmt.Sprintf("already has container %s", existing.Name), err
+	pod, err := o.wait(ctx, o.Pod, existing.Name, dynamiccontainers.Ready)
+	if err != nil {
+		return nil, "", err
+	}
+	for _, status := range pod.Status.ContainerStatuses {
+		isOld := status.Name == o.OldName || strings.HasPrefix(status.Name, swapNamePrefix(o.OldName))
+		if exit := status.State.Terminated; isOld && (exit == nil || o.Clock.now().Sub(exit.FinishedAt.Time) < probeWindow(pod, existing)) {
+			o.Old, o.New = &corev1.Container{Name: status.Name}, existing
+			pod, err = o.verify(ctx, pod)
+			return pod, result, err
+		}
+	}
+	return pod, result, nil
 }
 
 // validate returns an error if the probes of the new container could not detect that it fails.
@@ -106,7 +167,7 @@ func probedPorts(container *corev1.Container) (ports []int32) {
 func (o *podSwap) adding(volumes []corev1.Volume, exempt bool) *updateOptions {
 	options := o.updateOptions
 	options.Client, options.newVolumes = o.Client.WithVolumes(volumes...), volumes
-	options.Client.ReadinessExempt = exempt || dynamiccontainers.HasReadinessExemption(o.Pod, o.Old.Name)
+	options.Client.ReadinessExempt = exempt || o.OldIsExempt
 	return &options
 }
 
@@ -189,7 +250,10 @@ func (o *podSwap) run(ctx context.Context) (pod *corev1.Pod, err error) {
 			return nil, err
 		}
 	}
-	if pod, err = o.verify(ctx, pod); err != nil {
+	if pod, err = o.verify(ctx, pod); err != nil && ctx.Err() != nil && !o.InPlace {
+		// A rollback would replace a healthy container, and make the pod unready.
+		return nil, fmt.Errorf("%w\nContainer %s has replaced %s, but is not verified. To verify it, run the command again", err, o.New.Name, o.Old.Name)
+	} else if err != nil {
 		return nil, o.rollBack(ctx, err, true)
 	}
 	return pod, nil
@@ -198,7 +262,8 @@ func (o *podSwap) run(ctx context.Context) (pod *corev1.Pod, err error) {
 // verify checks that the new container stays ready without the old container, which may have
 // answered its probes so far.
 func (o *podSwap) verify(ctx context.Context, pod *corev1.Pod) (_ *corev1.Pod, err error) {
-	window := probeWindow(pod, o.New)
+	// Only the stored container has the defaults of its probes.
+	window := probeWindow(pod, cmp.Or(dynamiccontainers.FindContainer(pod.Spec.Containers, o.New.Name), o.New))
 	fmt.Fprintf(o.ErrOut, "verifying that container %s stays ready for %v after %s has terminated\n", o.New.Name, window, o.Old.Name) //nolint:errcheck
 	terminating, staysReady := o.updateOptions, o.staysReady(pod)
 	if terminating.Timeout > 0 {
