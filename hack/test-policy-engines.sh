@@ -117,13 +117,17 @@ istio::install() {
   kubectl create namespace istio-system >/dev/null
   istio-manifest global.{proxy,proxy_init}.image="${REGISTRY}/proxy" | engine::create
   engine::redirect_webhooks
+  # The proxy mounts this ConfigMap, which the certificate authority would create.
+  kubectl create configmap istio-ca-root-cert >/dev/null
   kubectl label namespace default istio-injection=enabled >/dev/null
 }
 
 # istio::start starts istiod without its certificate authority, which only proxies need.
 istio::start() {
+  # istiod cannot watch the same file twice.
+  cp "${OUT}/tls.crt" "${OUT}/ca.crt"
   ENABLE_CA_SERVER=false istio discovery --kubeconfig="${KUBECONFIG}" --namespace=istio-system --httpsAddr="${ADDRESS}:${PORT}" \
-    --tlsCertFile="${OUT}/tls.crt" --tlsKeyFile="${OUT}/tls.key" --caCertFile="${OUT}/tls.crt" &>>"${OUT}/istio.log" &
+    --tlsCertFile="${OUT}/tls.crt" --tlsKeyFile="${OUT}/tls.key" --caCertFile="${OUT}/ca.crt" &>>"${OUT}/istio.log" &
   ENGINE_PID=$!
 }
 
