@@ -17,7 +17,7 @@ spec:
       resources:
         requests: {cpu: 50m, memory: 64Mi}
         limits: {cpu: "1", memory: 512Mi}
-      # As process 1, a command would ignore signals.
+      # As in a terminal, a command can list and signal the other commands.
       shareProcessNamespace: true
       # The kubelet evicts a workspace that exceeds a size limit.
       volumes:

@@ -260,11 +260,7 @@ func newContainer(t *task, user *syscall.Ucred) (*v1.Container, error) {
 	}
 	for _, variable := range t.Env {
 		name, value, _ := strings.Cut(variable, "=")
-		env := v1.EnvVar{Name: name, Value: escape(value)}
-		// Skip the variables that a shell cannot pass on, such as PWD and exported bash functions.
-		if _, err := stdio.Hold(&v1.Container{Command: container.Command, Env: []v1.EnvVar{env}}); err == nil {
-			container.Env = append(container.Env, env)
-		}
+		container.Env = append(container.Env, v1.EnvVar{Name: name, Value: escape(value)})
 	}
 	return stdio.Hold(container)
 }

@@ -22,12 +22,13 @@ limitations under the License.
 //
 //  1. Stream sends empty lines until the shell's answer, ACK, has arrived on each output stream.
 //  2. Stream sends a line that is not empty.
-//  3. The shell writes STX to each output stream, and replaces itself with the command.
+//  3. The shell writes STX to each output stream, and starts the command.
 package stdio
 
 import (
 	"bytes"
 	"context"
+	_ "embed"
 	"errors"
 	"fmt"
 	"io"
@@ -38,9 +39,11 @@ import (
 	"time"
 
 	v1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/rand"
 )
 
-// Shell is the program that the image of a held container must have.
+// Shell is the shell that the image of a held container must have, along with env, mkfifo, rm, sed
+// and tr.
 const Shell = "/bin/sh"
 
 const (
@@ -50,43 +53,36 @@ const (
 	pingPeriod = 100 * time.Millisecond
 )
 
-var (
-	shellVariable = regexp.MustCompile(`^[A-Za-z_]\w*$`)
-	// reservedVariables are set by the script or by common shells.
-	reservedVariables = []string{"_", "_line", "IFS", "LINENO", "OLDPWD", "OPTIND", "PPID", "PS1", "PS2", "PS4", "PWD", "RANDOM", "SECONDS", "SHLVL"}
-)
+//go:embed hold.sh
+var script string
+
+// comments matches the comments, empty lines and indentation of the script.
+var comments = regexp.MustCompile(`(?m)^ *(#.*\n|\n)?`)
 
 // Hold returns a copy of the container whose command does not start until Stream has connected. It
 // returns an error if the container cannot be held.
+//
+// The command is a child of the container's main process, which forwards stop signals to it. Its
+// environment, file descriptors and signal handling are those of a plain process.
 func Hold(container *v1.Container) (*v1.Container, error) {
 	if len(container.Command) == 0 {
 		return nil, errors.New("no command was specified")
 	}
-	if strings.HasPrefix(container.Command[0], "-") {
-		return nil, fmt.Errorf("a shell would parse the command %q as an option", container.Command[0])
+	if name := container.Command[0]; strings.HasPrefix(name, "-") || strings.Contains(name, "=") {
+		return nil, fmt.Errorf("env would parse the command %q as an option or a variable", name)
 	}
 	if container.Lifecycle != nil && container.Lifecycle.PostStart != nil {
 		return nil, errors.New("the postStart hook would run before the command")
 	}
-	for _, env := range container.Env {
-		if !shellVariable.MatchString(env.Name) || slices.Contains(reservedVariables, env.Name) {
-			return nil, fmt.Errorf("a shell could change the environment variable %q", env.Name)
-		}
+	// /dev/shm is writable even if the root file system is not.
+	settings := "_fifo=/dev/shm/hold-" + rand.String(10) + " _stdin="
+	if container.Stdin {
+		settings += "true"
 	}
-	write := func(marker byte) string {
-		command := fmt.Sprintf(`printf '\%03o'`, marker)
-		if container.TTY {
-			return command
-		}
-		return command + "; " + command + " >&2"
-	}
-	// As process 1, the shell would ignore SIGTERM without the trap.
-	script := fmt.Sprintf(`trap 'exit 143' TERM; while read -r _line || exit 125; [ -z "$_line" ]; do %s; done; %s; exec "$@"`, write(ack), write(stx))
-	if !container.Stdin {
-		script += " </dev/null"
-	}
+	// The kubelet replaces $$ with $.
+	text := settings + "\n" + strings.ReplaceAll(comments.ReplaceAllString(script, ""), "$", "$$")
 	held := container.DeepCopy()
-	held.Command, held.Args = []string{Shell, "-c", script, "sh"}, slices.Concat(container.Command, container.Args)
+	held.Command, held.Args = []string{Shell, "-c", text, "sh"}, slices.Concat(container.Command, container.Args)
 	held.Stdin, held.StdinOnce = true, true
 	return held, nil
 }

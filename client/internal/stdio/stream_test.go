@@ -17,6 +17,7 @@ limitations under the License.
 package stdio
 
 import (
+	"bufio"
 	"bytes"
 	"context"
 	"errors"
@@ -24,6 +25,7 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -40,7 +42,10 @@ import (
 type localExecutor struct {
 	remotecommand.Executor
 	container *v1.Container
-	delay     time.Duration
+	// shell replaces the container's shell.
+	shell []string
+	env   []string
+	delay time.Duration
 }
 
 type lateWriter struct {
@@ -55,8 +60,18 @@ func (w lateWriter) Write(data []byte) (int, error) {
 	return w.Writer.Write(data)
 }
 
+func (e localExecutor) command(ctx context.Context) *exec.Cmd {
+	args := slices.Concat(e.shell, e.container.Command[1:], e.container.Args)
+	for i := range args {
+		args[i] = strings.ReplaceAll(args[i], "$$", "$")
+	}
+	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
+	cmd.Env = append([]string{"PATH=/usr/bin:/bin"}, e.env...)
+	return cmd
+}
+
 func (e localExecutor) StreamWithContext(ctx context.Context, options remotecommand.StreamOptions) error {
-	cmd := exec.CommandContext(ctx, e.container.Command[0], append(e.container.Command[1:], e.container.Args...)...)
+	cmd := e.command(ctx)
 	cmd.Stdout, cmd.Stderr = lateWriter{options.Stdout, time.Now().Add(e.delay)}, lateWriter{options.Stderr, time.Now().Add(2 * e.delay)}
 	stdin, err := cmd.StdinPipe()
 	if err != nil {
@@ -77,6 +92,18 @@ type closedPipe struct{}
 func (closedPipe) Write([]byte) (int, error) { return 0, syscall.EPIPE }
 
 func TestStream(t *testing.T) {
+	for _, shell := range []string{"dash", "bash --posix", "busybox sh"} {
+		t.Run(shell, func(t *testing.T) { testStream(t, strings.Fields(shell)) })
+	}
+}
+
+func testStream(t *testing.T, shell []string) {
+	const value = "=a 'b' \"c\" #\\ $(id) * \xff\n\n"
+	var env []string
+	for _, name := range strings.Fields("-x 1 A BASH_FUNC_f%% IFS OLDPWD PPID PS1 PWD RANDOM SHLVL _ _fifo _hash a.b") {
+		env = append(env, name+value)
+	}
+	env = append(env, "PS2=", "ZZ=")
 	const binary = "\x02\x06\x00\xff\r\n\nstart\n"
 	for name, tc := range map[string]struct {
 		command             []string
@@ -84,6 +111,7 @@ func TestStream(t *testing.T) {
 		out                 io.Writer
 		delay               time.Duration
 		noShell             bool
+		env                 []string
 		wantOut, wantErrOut string
 		wantErr             error
 	}{
@@ -92,6 +120,9 @@ func TestStream(t *testing.T) {
 		"input looks like a handshake": {command: []string{"cat"}, stdin: strings.NewReader(binary), wantOut: binary},
 		"no input":                     {command: []string{"cat"}},
 		"arguments are not expanded":   {command: []string{"printf", "%s|", "", "$HOME", "a b", "*"}, wantOut: "|$HOME|a b|*|"},
+		"environment":                  {command: []string{"sort", "-z", "/proc/self/environ"}, env: env, wantOut: sortedEnvironment(env)},
+		"empty environment":            {command: []string{"sort", "-z", "/proc/self/environ"}, wantOut: sortedEnvironment(nil)},
+		"file descriptors":             {command: []string{"sh", "-c", "for fd in 2 3 4 5; do if [ -e /proc/$$$$/fd/$fd ]; then echo $fd; fi; done"}, wantOut: "2\n"},
 		"stdout is closed":             {command: []string{"echo"}, out: closedPipe{}, wantErr: syscall.EPIPE},
 		"stdin fails":                  {command: []string{"cat"}, stdin: iotest.ErrReader(os.ErrPermission), wantErr: os.ErrPermission},
 		"shell exits":                  {command: []string{"true"}, noShell: true, wantErr: ErrNotStarted},
@@ -101,16 +132,45 @@ func TestStream(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+			executor := localExecutor{container: held, shell: shell, env: tc.env, delay: tc.delay}
 			if tc.noShell {
-				held.Command[0] = "true"
+				executor.shell = []string{"true"}
 			}
 			var out, errOut bytes.Buffer
 			if tc.out == nil {
 				tc.out = &out
 			}
-			err = stream(t.Context(), localExecutor{container: held, delay: tc.delay}, remotecommand.StreamOptions{Stdin: tc.stdin, Stdout: tc.out, Stderr: &errOut})
+			err = stream(t.Context(), executor, remotecommand.StreamOptions{Stdin: tc.stdin, Stdout: tc.out, Stderr: &errOut})
 			if !errors.Is(err, tc.wantErr) || out.String() != tc.wantOut || errOut.String() != tc.wantErrOut {
 				t.Errorf("got %q, %q and error %v, want %q, %q and %v", &out, &errOut, err, tc.wantOut, tc.wantErrOut, tc.wantErr)
+			}
+		})
+	}
+}
+
+func sortedEnvironment(env []string) string {
+	return strings.Join(slices.Sorted(slices.Values(append(env, "PATH=/usr/bin:/bin"))), "\x00") + "\x00"
+}
+
+// The main process forwards a stop signal, and exits with the command's exit code.
+func TestHoldForwardsSignals(t *testing.T) {
+	for _, shell := range []string{"dash", "bash --posix", "busybox sh"} {
+		t.Run(shell, func(t *testing.T) {
+			held, err := Hold(&v1.Container{Command: []string{"sh", "-c", "trap 'kill $!; exit 7' TERM; sleep 60 & sleep 0.5; echo; wait"}})
+			if err != nil {
+				t.Fatal(err)
+			}
+			cmd := localExecutor{container: held, shell: strings.Fields(shell)}.command(t.Context())
+			cmd.Stdin = strings.NewReader("start\n")
+			stdout, err := cmd.StdoutPipe()
+			if err := errors.Join(err, cmd.Start()); err != nil {
+				t.Fatal(err)
+			}
+			if _, err := bufio.NewReader(stdout).ReadString('\n'); err != nil {
+				t.Fatal(err)
+			}
+			if err := errors.Join(cmd.Process.Signal(syscall.SIGTERM), cmd.Wait()); cmd.ProcessState.ExitCode() != 7 {
+				t.Errorf("got %v, want exit code 7", err)
 			}
 		})
 	}
