@@ -46,7 +46,7 @@ var (
 )
 
 // Stream starts the command of a held container, and copies its streams until the command has
-// closed its output. attachURL is a URL of pods/attach. Stream returns nil only if the output is
+// exited. attachURL is a URL of pods/attach. Stream returns nil only if the output is
 // complete.
 func Stream(ctx context.Context, config *rest.Config, attachURL *url.URL, options remotecommand.StreamOptions) error {
 	executor, err := newExecutor(config, attachURL)
@@ -134,8 +134,7 @@ func newExecutor(config *rest.Config, attachURL *url.URL) (remotecommand.Executo
 	if err != nil {
 		return nil, err
 	}
-	// Send no pings. A ping that arrives after the server has closed its socket resets the connection,
-	// which discards the output that a slow reader has not read yet.
+	// This upgrader sends no pings. See keepAliveConnection.
 	upgrader, err := httpstreamspdy.NewRoundTripperWithConfig(httpstreamspdy.RoundTripperConfig{TLS: tlsConfig, Proxier: config.Proxy})
 	if err != nil {
 		return nil, err
@@ -156,7 +155,7 @@ func (u confirmingUpgrader) NewConnection(response *http.Response) (httpstream.C
 	if err != nil {
 		return nil, err
 	}
-	return confirmingConnection{connection}, nil
+	return confirmingConnection{&keepAliveConnection{Connection: connection}}, nil
 }
 
 type confirmingConnection struct {
