@@ -37,19 +37,25 @@ func (c *serverClock) now() time.Time {
 
 // wrap is a transport.WrapperFunc.
 func (c *serverClock) wrap(next http.RoundTripper) http.RoundTripper {
-	return roundTripperFunc(func(request *http.Request) (*http.Response, error) {
-		response, err := next.RoundTrip(request)
-		if err == nil {
-			if date, err := http.ParseTime(response.Header.Get("Date")); err == nil {
-				c.offset.Store(int64(time.Until(date)))
-			}
-		}
-		return response, err
-	})
+	return clockRoundTripper{clock: c, next: next}
 }
 
-type roundTripperFunc func(*http.Request) (*http.Response, error)
+type clockRoundTripper struct {
+	clock *serverClock
+	next  http.RoundTripper
+}
 
-func (f roundTripperFunc) RoundTrip(request *http.Request) (*http.Response, error) {
-	return f(request)
+func (t clockRoundTripper) RoundTrip(request *http.Request) (*http.Response, error) {
+	response, err := t.next.RoundTrip(request)
+	if err == nil {
+		if date, err := http.ParseTime(response.Header.Get("Date")); err == nil {
+			t.clock.offset.Store(int64(time.Until(date)))
+		}
+	}
+	return response, err
+}
+
+// WrappedRoundTripper lets client-go cancel a request after --request-timeout without a warning.
+func (t clockRoundTripper) WrappedRoundTripper() http.RoundTripper {
+	return t.next
 }

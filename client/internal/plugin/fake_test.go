@@ -91,6 +91,12 @@ func newFakeNode(t *testing.T, pod *corev1.Pod, statuses ...corev1.ContainerStat
 				}
 				watcher.Modify(pod)
 			}
+			// After the last status, a removed container terminates at once.
+			pod := node.pod()
+			if count := len(pod.Status.ContainerStatuses); seen > len(statuses) && count > 0 && !hasContainer(pod, pod.Status.ContainerStatuses[count-1].Name) {
+				pod.Status.ContainerStatuses = pod.Status.ContainerStatuses[:count-1]
+				watcher.Modify(pod)
+			}
 		}()
 		return true, watcher, nil
 	})

@@ -17,10 +17,13 @@ limitations under the License.
 package plugin
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"math"
 	"os"
 	"regexp"
 	"slices"
@@ -54,12 +57,14 @@ var (
 		This command adds the container, prints its output, and removes the container after it exits. The container is
 		exempt from pod readiness, so the pod keeps receiving traffic.
 
-		As with "kubectl exec", stdout and stderr are separate and byte-exact. This requires a command, /bin/sh in the image,
-		and permission to create pods/attach. Otherwise, the output comes from the container's logs, with a warning.
+		As with "kubectl exec", stdout and stderr are separate and byte-exact. This requires a command, /bin/sh and basic
+		utilities in the image, and permission to create pods/attach. Otherwise, the output comes from the container's logs, with
+		a warning.
 
 		The exit code is the container's exit code, 125 if the container could not be run or was stopped from outside, 126 if
-		the command cannot be executed, and 127 if it was not found. If you interrupt this command, it removes the container
-		and exits with code 130. If this command is killed, a later run or "kubectl dynamic prune" removes the container.`))
+		the command cannot be executed, and 127 if it was not found. If you interrupt this command, it removes the container,
+		waits until the container has terminated, and exits with code 130. If this command is killed, a later run or "kubectl
+		dynamic prune" removes the container.`))
 
 	runExample = templates.Examples(i18n.T(`
 		# Run a command in a new container in the pod web
@@ -178,7 +183,13 @@ func (o *RunOptions) Complete(f cmdutil.Factory, cmd *cobra.Command, args []stri
 		}
 	}
 	var err error
-	if o.Container, err = o.containerFlags.container(o.In, command); err != nil {
+	definition := o.In
+	if o.Stdin && o.Filename == "-" {
+		if definition, err = firstDocument(o.In); err != nil {
+			return err
+		}
+	}
+	if o.Container, err = o.containerFlags.container(definition, command); err != nil {
 		return err
 	}
 	if err := o.mountVolumes(o.Container, o.Volumes); err != nil {
@@ -199,6 +210,20 @@ func (o *RunOptions) Complete(f cmdutil.Factory, cmd *cobra.Command, args []stri
 		o.Container.RestartPolicy = ptr.To(corev1.ContainerRestartPolicyNever)
 	}
 	return nil
+}
+
+// firstDocument reads up to the line "---" that ends a YAML document. It reads single bytes, because
+// the rest is the command's input.
+func firstDocument(in io.Reader) (io.Reader, error) {
+	var document []byte
+	for next := make([]byte, 1); !bytes.HasSuffix(document, []byte("\n---\n")); document = append(document, next...) {
+		if _, err := io.ReadFull(in, next); errors.Is(err, io.EOF) {
+			return nil, errors.New(`with -i and -f -, stdin must have the container definition, then the line "---", then the command's input`)
+		} else if err != nil {
+			return nil, err
+		}
+	}
+	return bytes.NewReader(document), nil
 }
 
 // Run runs the container. If the command fails, Run returns a CodeExitError with its exit code.
@@ -273,8 +298,9 @@ func (o *RunOptions) run(ctx context.Context, container *corev1.Container, strea
 		// With this version, Remove does not need to look up the container's volumes.
 		o.Pod = pod
 	}
+	mayBeRunning := true
 	if o.Remove && o.mayHaveAdded(name, err) {
-		defer o.remove(ctx, name)
+		defer func() { o.remove(ctx, name, mayBeRunning) }()
 		defer o.renewExpiry(ctx, name)()
 	}
 	if err != nil {
@@ -287,6 +313,7 @@ func (o *RunOptions) run(ctx context.Context, container *corev1.Container, strea
 	if pod, err = o.stream(ctx, pod, cmp.Or(added, container), stream); err != nil {
 		return err
 	}
+	mayBeRunning = ptr.Deref(container.RestartPolicy, "") != corev1.ContainerRestartPolicyNever || len(container.RestartPolicyRules) > 0
 	if exit := dynamiccontainers.LastExit(dynamiccontainers.FindStatus(pod, name)); exit.ExitCode != 0 {
 		return uexec.CodeExitError{
 			Err:  fmt.Errorf("container %s terminated with exit code %d: %s", name, exit.ExitCode, dynamiccontainers.Explain(pod, name)),
@@ -360,11 +387,13 @@ func withStartExitCode(err error) error {
 	return uexec.CodeExitError{Err: err, Code: notExecutableExitCode}
 }
 
-// remove removes the container, even if the command was interrupted.
-func (o *RunOptions) remove(ctx context.Context, name string) {
+// remove removes the container, even if the command was interrupted. If the container may be
+// running, remove waits until it has terminated, so that it cannot affect the user's next command.
+func (o *RunOptions) remove(ctx context.Context, name string, mayBeRunning bool) {
+	var pod *corev1.Pod
 	err := cleanUp(ctx, func(ctx context.Context) error {
-		_, err := o.Client.Remove(ctx, o.Pod, name)
-		if err != nil {
+		var err error
+		if pod, err = o.Client.Remove(ctx, o.Pod, name); err != nil {
 			// If the request to add the container failed, the removal can fail for the same reason. Ignore
 			// the error if the container does not exist, or if its pod is terminating.
 			current, getErr := o.Client.Pods.Pods(o.Pod.Namespace).Get(ctx, o.Pod.Name, metav1.GetOptions{})
@@ -376,5 +405,15 @@ func (o *RunOptions) remove(ctx context.Context, name string) {
 	})
 	if err != nil {
 		o.warn("container %s may still be in the pod: %v%s", name, err, removalAdvice(err, o.Pod, name))
+	}
+	if pod == nil || err != nil || !mayBeRunning {
+		return
+	}
+	timeout := time.Duration(min(ptr.Deref(pod.Spec.TerminationGracePeriodSeconds, 0), math.MaxInt32))*time.Second + cleanUpTimeout
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
+	defer cancel()
+	defer time.AfterFunc(progressDelay, func() { o.warn("waiting for container %s to terminate; interrupt again to stop waiting", name) }).Stop()
+	if _, err := o.Client.Wait(ctx, pod, name, dynamiccontainers.Removed); err != nil && !apierrors.IsNotFound(err) {
+		o.warn("container %s may still be running: %v", name, err)
 	}
 }

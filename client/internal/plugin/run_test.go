@@ -23,6 +23,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -65,11 +66,10 @@ func TestRunFallsBackToLogs(t *testing.T) {
 		canAttach bool
 		want      string
 	}{
-		"no command":            {corev1.Container{}, true, "no command was specified"},
-		"no permission":         {corev1.Container{Command: []string{"true"}}, false, "not allowed to create pods/attach"},
-		"variable of the shell": {corev1.Container{Command: []string{"true"}, Env: []corev1.EnvVar{{Name: "PWD"}}}, true, `environment variable "PWD"`},
-		"postStart hook":        {corev1.Container{Command: []string{"true"}, Lifecycle: &corev1.Lifecycle{PostStart: &corev1.LifecycleHandler{}}}, true, "postStart"},
-		"unusual variable":      {corev1.Container{Command: []string{"true"}, Env: []corev1.EnvVar{{Name: "a.b"}}}, true, `environment variable "a.b"`},
+		"no command":      {corev1.Container{}, true, "no command was specified"},
+		"no permission":   {corev1.Container{Command: []string{"true"}}, false, "not allowed to create pods/attach"},
+		"postStart hook":  {corev1.Container{Command: []string{"true"}, Lifecycle: &corev1.Lifecycle{PostStart: &corev1.LifecycleHandler{}}}, true, "postStart"},
+		"unusual command": {corev1.Container{Command: []string{"a=b"}}, true, `parse the command "a=b"`},
 	} {
 		for _, mode := range []string{streamsAuto, streamsExact} {
 			t.Run(name+", "+mode, func(t *testing.T) {
@@ -110,7 +110,13 @@ func TestRunRenewsExpiry(t *testing.T) {
 		pod.Status.Phase = corev1.PodRunning
 		node := newFakeNode(t, pod, running)
 		o := newRunOptions(node, genericiooptions.NewTestIOStreamsDiscard())
-		go o.run(t.Context(), o.Container, func(context.Context, string, <-chan struct{}) error { return nil }) //nolint:errcheck
+		ctx, cancel := context.WithCancel(t.Context())
+		var run sync.WaitGroup
+		defer run.Wait()
+		defer cancel()
+		run.Go(func() {
+			_ = o.run(ctx, o.Container, func(context.Context, string, <-chan struct{}) error { return nil })
+		})
 		time.Sleep(5 * expiryPeriod)
 		for _, tc := range []struct {
 			after time.Duration
