@@ -24,6 +24,7 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -129,6 +130,27 @@ func TestRunIsStoppedFromOutside(t *testing.T) {
 				t.Errorf("got exit code %d, want 125 and no advice to remove the container:\n%s", exitCode, stderr)
 			}
 		})
+	}
+}
+
+// The command must receive the stop signal, and must be gone when run returns.
+func TestTerminatedRunWaitsForItsCommand(t *testing.T) {
+	t.Parallel()
+	f, pod := newFixture(t), newPod("main")
+	pod.Spec.TerminationGracePeriodSeconds = new(int64(60))
+	pod = f.start(pod)
+	command := f.command("kubectl-dynamic", "run", pod.Name, imageFlag, "--", "sh", "-c", "trap 'sleep 3; echo last >/dev/shm/file; exit' TERM; echo started; sleep 3600 & wait")
+	stdout, err := command.StdoutPipe()
+	f.must(err)
+	f.must(command.Start())
+	_, err = bufio.NewReader(stdout).ReadString('\n')
+	f.must(err)
+	f.must(command.Process.Signal(syscall.SIGTERM))
+	if err := command.Wait(); command.ProcessState.ExitCode() != 130 {
+		t.Errorf("got %v, want exit code 130", err)
+	}
+	if got := f.kubectl("exec", pod.Name, "--container=main", "--", "grep", "-r", "", "/dev/shm"); got != "/dev/shm/file:last\n" {
+		t.Errorf("got the files %q, want only the command's last write", got)
 	}
 }
 
