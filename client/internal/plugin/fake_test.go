@@ -74,9 +74,13 @@ func newFakeNode(t *testing.T, pod *corev1.Pod, statuses ...corev1.ContainerStat
 		}
 		watcher := watch.NewRaceFreeFake()
 		go func() {
-			for i := seen - 1; i < len(statuses) && !watcher.IsStopped(); i++ {
+			for i := seen - 1; i < len(statuses); i++ {
 				// The millisecond prevents an update from coinciding with a timer of the command.
 				time.Sleep(time.Until(start.Add(time.Duration(i+1) * (time.Second + time.Millisecond))))
+				// A stopped watcher could overwrite the command's reaction to the same status.
+				if watcher.IsStopped() {
+					return
+				}
 				pod := node.pod()
 				pod.ResourceVersion, pod.Status.ContainerStatuses = strconv.Itoa(i+2), nil
 				for _, container := range pod.Spec.Containers {
