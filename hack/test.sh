@@ -35,7 +35,7 @@
 #   TEST_SKIP   space-separated groups to skip
 #   TEST_LONG   true runs this project's specs on both clusters, and all of upstream's specs for
 #               related features
-#   TEST_VM     true also runs the specs on the VM cluster (e2e-vm), which takes over two hours without KVM
+#   TEST_VM     true also runs the specs on the VM cluster (e2e-vm), which can take hours
 
 set -o errexit -o nounset -o pipefail
 

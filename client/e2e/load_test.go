@@ -106,7 +106,7 @@ func startLoad(f *fixture, serviceName string, replicas int) (stop func()) {
 	address := net.JoinHostPort(hostIP, fmt.Sprint(service.Spec.Ports[0].NodePort))
 	// On loopback, a connection that kube-proxy rejects before it knows an endpoint leaves a conntrack
 	// entry without NAT for two minutes. A later connection from the same address and port would be
-	// refused, so poll from an address that the load does not use.
+	// rejected, so poll from an address that the load does not use.
 	poller := &echoClient{address: address}
 	if net.ParseIP(hostIP).IsLoopback() {
 		poller.dialer.LocalAddr = &net.TCPAddr{IP: net.IPv4(127, 0, 0, 2)}

@@ -26,7 +26,7 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 )
 
-// faultyProxy is a TCP load balancer in front of the API server. Zero values disable its faults.
+// faultyProxy is a TCP load balancer in front of the API server. Each field adds a failure.
 type faultyProxy struct {
 	// idleTimeout closes a connection that has no traffic in either direction.
 	idleTimeout time.Duration

@@ -294,7 +294,7 @@ func (c runCase) asPlainProcess(f *fixture, applets string) outcome {
 }
 
 // TestRunMatrix validates that a command has the same output and exit code through run as a plain
-// process has, and that run prints no warning. After a fault, run may instead report a failure.
+// process has, and that run prints no warning. If a case allows it, run may report a failure.
 func TestRunMatrix(t *testing.T) {
 	t.Parallel()
 	f, applets := newFixture(t), t.TempDir()

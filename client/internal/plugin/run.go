@@ -212,8 +212,8 @@ func (o *RunOptions) Complete(f cmdutil.Factory, cmd *cobra.Command, args []stri
 	return nil
 }
 
-// firstDocument reads up to the line "---" that ends a YAML document. It reads single bytes, because
-// the rest is the command's input.
+// firstDocument reads up to the line "---" that ends a YAML document. It reads single bytes,
+// because the rest is the command's input.
 func firstDocument(in io.Reader) (io.Reader, error) {
 	var document []byte
 	for next := make([]byte, 1); !bytes.HasSuffix(document, []byte("\n---\n")); document = append(document, next...) {

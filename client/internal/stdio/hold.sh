@@ -20,7 +20,7 @@
 # ignores signals that it does not handle, such as Ctrl-C. And containerd closes stdin as soon as no
 # process has stdout or stderr open.
 
-# shellcheck shell=sh disable=SC2154,SC2016
+# shellcheck shell=sh disable=SC2016,SC2154,SC2317
 trap 'exit 143' TERM
 _tool() { LC_ALL=C command -p "$@"; }
 _env=$(command -pv env) || exit

@@ -58,7 +58,8 @@ spec:
         variables.added.all(c, size(c.?volumeMounts.orValue([])) <= 16 &&
           c.?volumeMounts.orValue([]).all(m, m.all(field, field in ['name', 'mountPath', 'readOnly'])))
       message: "field not allowed: a container can have 16 volumeMounts, with only name, mountPath and readOnly"
-    # No limit covers the memory of secret and projected volumes, or the disk space of image volumes.
+    # No limit covers the memory of secret and projected volumes, or the disk space of image
+    # volumes.
     - expression: >-
         variables.spec.?volumes.orValue([]).all(v,
           v in variables.oldSpec.?volumes.orValue([]) || has(v.emptyDir) && v.emptyDir.all(field, false))

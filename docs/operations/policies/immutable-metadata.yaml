@@ -35,7 +35,8 @@ spec:
   validations:
     - expression: object.metadata.?labels.orValue({}) == oldObject.metadata.?labels.orValue({})
       message: "metadata.labels cannot be changed through pods/dynamic"
-    # The API server deletes the AppArmor annotation of a removed container, and rejects other changes.
+    # The API server deletes the AppArmor annotation of a removed container, and rejects other
+    # changes.
     - expression: >-
         variables.changed.all(key, key.startsWith('container.apparmor.security.beta.kubernetes.io/') ||
           variables.exemptPrefixes.exists(prefix, key.startsWith(prefix)))

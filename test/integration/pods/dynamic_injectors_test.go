@@ -89,7 +89,8 @@ func hasContainerNamed(pod *v1.Pod, name string) bool {
 	return slices.Contains(containerNames(pod), name)
 }
 
-// configureContainers adds a variable and a mount to each container that lacks them, and the volume.
+// configureContainers adds a variable and a mount to each container that lacks them, and the
+// volume.
 func configureContainers(pod *v1.Pod, variable, volume string) {
 	for i := range pod.Spec.Containers {
 		if c := &pod.Spec.Containers[i]; !slices.ContainsFunc(c.Env, func(e v1.EnvVar) bool { return e.Name == variable }) {

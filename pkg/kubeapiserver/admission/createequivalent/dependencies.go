@@ -221,7 +221,8 @@ func onlyResources(pod *api.Pod) (containers []api.Container) {
 	return containers
 }
 
-// hasRewrittenHandlers returns true if the probes or hooks of the named container differ in mutated.
+// hasRewrittenHandlers returns true if the probes or hooks of the named container differ in
+// mutated.
 func hasRewrittenHandlers(name string, pod, mutated *api.Pod) bool {
 	handlers := func(pod *api.Pod) (handlers []api.Container) {
 		for _, c := range named(pod.Spec.Containers, name, containerName) {

@@ -148,8 +148,8 @@ func (h *harness) check(tc *testCase) (bool, error) {
 	return true, nil
 }
 
-// isValidUpdate stands in for validation, which rejects duplicate names and most changes to the rest
-// of the pod.
+// isValidUpdate stands in for validation, which rejects duplicate names and most changes to the
+// rest of the pod.
 func isValidUpdate(pod, old *v1.Pod) bool {
 	spec := pod.Spec
 	if len(withoutReinjected(spec.Volumes, nil, v1VolumeName)) < len(spec.Volumes) {

@@ -77,7 +77,8 @@ func applyResize(pod, oldPod, mutated *api.Pod) error {
 	return forEachExisting(pod.Spec.Containers, oldPod.Spec.Containers, mutated.Spec.Containers, apply)
 }
 
-// forEachExisting calls apply with each container that is also in old, and with its mutated version.
+// forEachExisting calls apply with each container that is also in old, and with its mutated
+// version.
 func forEachExisting(containers, old, mutated []api.Container, apply func(c, version *api.Container)) error {
 	for i := range containers {
 		c := &containers[i]
