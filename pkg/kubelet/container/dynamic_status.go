@@ -146,11 +146,15 @@ func (podStatus *PodStatus) HasOperation(name string) bool {
 	return podStatus.Operations.Get(name).InProgress()
 }
 
-// IsStarting returns true if the runtime container belongs to a start that is in progress. Such a
-// container may be running, but its postStart hook may not have returned.
+// IsStarting returns true if the runtime container belongs to a start that is in progress, or whose
+// postStart hook was canceled. Such a container may be running, but must not be reported as such.
 func (podStatus *PodStatus) IsStarting(s *Status) bool {
 	op := podStatus.Operations.Get(s.Name)
-	return op.InProgress() && op.Value.Action == StartContainer && s.State != ContainerStateExited
+	if op == nil || op.Value.Action != StartContainer || s.State == ContainerStateExited {
+		return false
+	}
+	hooks := op.Value.Container.Lifecycle
+	return op.InProgress() || op.IsCanceled() && hooks != nil && hooks.PostStart != nil
 }
 
 // MayBeRunning returns true if the runtime container is running, or if its state is unknown and the
