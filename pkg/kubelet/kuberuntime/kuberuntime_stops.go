@@ -286,7 +286,10 @@ func (m *kubeGenericRuntimeManager) runPreStopHook(ctx context.Context, pod *v1.
 func (m *kubeGenericRuntimeManager) stopContainer(ctx context.Context, pod *v1.Pod, name string, id kubecontainer.ContainerID, gracePeriod int64) error {
 	defer m.acquireStopSlot(ctx, pod)()
 	logger := klog.FromContext(ctx)
-	gracePeriod = max(m.remainingGracePeriod(logger, pod, name, id, gracePeriod), min(gracePeriod, minimumGracePeriodInSeconds))
+	// The caller rounds down a sidecar's hook and its wait separately, which can add a second.
+	if remaining := m.remainingGracePeriod(logger, pod, name, id, gracePeriod); remaining < gracePeriod-1 {
+		gracePeriod = max(remaining, minimumGracePeriodInSeconds)
+	}
 	return m.withinGracePeriod(logger, pod, name, id, gracePeriod, func() error {
 		return m.runtimeService.StopContainer(ctx, id.ID, gracePeriod)
 	})
