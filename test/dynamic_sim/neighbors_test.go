@@ -31,6 +31,7 @@ import (
 
 	v1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/component-helpers/podcontainers"
 	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
 )
@@ -53,6 +54,9 @@ type observation struct {
 	Detail string
 	// After is the time from the step, or from the probe that the step caused to fail, to a call.
 	After time.Duration
+	// HasExitedAttempt is true for a stop if the runtime still has an earlier attempt. Only then does
+	// the restart double the backoff. In any pod, that depends on the timing of a relist.
+	HasExitedAttempt bool
 }
 
 // isAdditionOrRemoval returns true for the steps that the baseline of a neighbor trace omits.
@@ -104,20 +108,28 @@ func (k *checker) observeNeighbor(c *call) {
 	}
 	name, isOriginal := strings.CutSuffix(id, newSpecID("", 0))
 	if k.observed != nil && isOriginal && c.method != "RemoveContainer" {
-		k.observed[name] = append(k.observed[name], observation{fmt.Sprintf("%s %s %s", c.method, c.subject, c.argument), time.Since(k.causeAt)})
+		o := observation{Detail: fmt.Sprintf("%s %s %s", c.method, c.subject, c.argument), After: time.Since(k.causeAt)}
+		o.HasExitedAttempt = c.method == "StopContainer" && slices.ContainsFunc(k.w.runtime.containers, func(other *container) bool {
+			return other != c.container && other.name() == name && !other.isRunning()
+		})
+		k.observed[name] = append(k.observed[name], o)
 	}
 }
 
 // compareNeighbors returns the first difference between the runs of a neighbor trace.
 func compareNeighbors(t trace, disturbed, baseline []map[string][]observation) []violation {
 	steps := slices.DeleteFunc(slices.Clone(t.Steps), step.isAdditionOrRemoval)
+	backoffDiffers := sets.New[string]()
 	for i := range min(len(disturbed), len(baseline)) {
 		for _, name := range slices.Sorted(maps.Keys(baseline[i])) {
 			got, want := append(disturbed[i][name], observation{Detail: "nothing"}), append(baseline[i][name], observation{Detail: "nothing"})
 			for j := range min(len(got), len(want)) {
 				rule := "G7/NeighborDiffers"
+				if got[j].HasExitedAttempt && !want[j].HasExitedAttempt {
+					backoffDiffers.Insert(name)
+				}
 				if got[j].Detail == want[j].Detail {
-					if rule = "G7/NeighborLate"; got[j].After <= time.Duration(backoffJitter*float64(want[j].After))+relistDelay {
+					if rule = "G7/NeighborLate"; backoffDiffers.Has(name) || got[j].After <= time.Duration(backoffJitter*float64(want[j].After))+relistDelay {
 						continue
 					}
 				}

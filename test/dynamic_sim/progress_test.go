@@ -516,8 +516,10 @@ func (k *checker) mayDelayStart(p *podHistory, s *specHistory) bool {
 			return true
 		}
 	}
-	// The rules of G7 compare the length of a backoff with that in a plain pod.
-	backoff := k.w.trace.maxRestartBackoff() + syncBackoff
+	// The rules of G7 compare the length of a backoff with that in a plain pod. In any pod, the pod
+	// worker waits up to a minute for the end of a backoff, plus up to half of that as jitter.
+	backoff := k.w.trace.maxRestartBackoff()
+	backoff += max(syncBackoff, min(backoff, time.Minute)/2)
 	if last := s.last(); last != nil && (len(s.attempts) > 1 || last.reset) && time.Since(last.finishedAt) < backoff {
 		return true
 	}
