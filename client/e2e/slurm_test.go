@@ -295,7 +295,7 @@ func (s *slurm) testCancel() {
 	}
 
 	// This command ignores SIGTERM.
-	job, wait = s.startSrun(inBusybox, "-n2", "sh", "-c", "echo $SLURM_JOB_ID; exec "+slurmSleep)
+	job, wait = s.startSrun(inBusybox, "-n2", "sh", "-c", "trap '' TERM; echo $SLURM_JOB_ID; exec "+slurmSleep)
 	s.mustRun(s.as("alice", "scancel", job))
 	if code, output := wait(); code != 137 {
 		s.t.Errorf("got exit code %d and %q, want 137", code, output)
