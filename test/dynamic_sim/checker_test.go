@@ -149,6 +149,9 @@ type attempt struct {
 	// preStopInterrupted is true if the kubelet cannot know the result of the last preStop call.
 	preStopInterrupted bool
 	failedLiveness     bool
+	// livenessIsCached is true if the current kubelet has seen the failure. In any pod, a restart of
+	// the kubelet loses all probe results.
+	livenessIsCached bool
 	// knownUnready is true if the kubelet crashed after it had reported the container as unready, and
 	// the readiness probe still fails.
 	knownUnready bool
@@ -610,7 +613,11 @@ func (k *checker) containerExited(c *container) {
 }
 
 func (k *checker) probeFailed(c *container, probe string) {
-	if a := k.attempts[c]; a != nil && probe == liveness && !a.failedLiveness {
+	a := k.attempts[c]
+	if a == nil || probe != liveness {
+		return
+	}
+	if a.livenessIsCached = true; !a.failedLiveness {
 		k.w.log(c.pod(), "cri", "%s probe of %s failed", probe, c.id)
 		a.failedLiveness, k.causeAt = true, time.Now()
 		p := k.pods[c.pod()]
@@ -636,6 +643,7 @@ func (k *checker) memoryPressureBegan(duration time.Duration) {
 func (k *checker) kubeletCrashed() {
 	for _, a := range k.attempts {
 		a.startInterrupted = true
+		a.livenessIsCached = false
 		// The kubelet checkpoints a stop only if the container was removed.
 		a.preStopInterrupted = a.preStopInterrupted || !a.spec.removed
 		if status := k.pods[a.pod()].status(a); status != nil && a.spec.ReadinessProbe != nil {

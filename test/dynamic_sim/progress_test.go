@@ -428,7 +428,7 @@ func (k *checker) expectContainer(p *podHistory, s *specHistory) {
 
 	current, desired := a.assumedLimits(), p.expectedLimits(a)
 	resizeMayWait := func() bool { return k.usesTooMuchMemory(p) || k.mayWaitForResources(p, s, current) }
-	unhealthy := a.failedLiveness || s.LivenessProbe != nil && a.failingProbes.Has(liveness) && !isSlow(s.LivenessProbe) && !isSlow(s.StartupProbe)
+	unhealthy := a.livenessIsCached || s.LivenessProbe != nil && a.failingProbes.Has(liveness) && !isSlow(s.LivenessProbe) && !isSlow(s.StartupProbe)
 	switch {
 	case a.isStale(s.Container) || unhealthy:
 		if !k.mayWaitForOrder(p, s) && !k.mayWaitForStopSlot(p) && (s.Image != a.image() || unhealthy || !resizeMayWait()) {
