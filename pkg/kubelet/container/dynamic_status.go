@@ -153,8 +153,8 @@ func (podStatus *PodStatus) IsStarting(s *Status) bool {
 	if op == nil || op.Value.Action != StartContainer || s.State == ContainerStateExited {
 		return false
 	}
-	hooks := op.Value.Container.Lifecycle
-	return op.InProgress() || op.IsCanceled() && hooks != nil && hooks.PostStart != nil
+	c := op.Value.Container
+	return op.InProgress() || op.IsCanceled() && c.Lifecycle != nil && c.Lifecycle.PostStart != nil
 }
 
 // MayBeRunning returns true if the runtime container is running, or if its state is unknown and the
