@@ -526,9 +526,11 @@ func (k *checker) mayDelayStart(p *podHistory, s *specHistory) bool {
 	if time.Since(s.createFailedAt) < backoff {
 		return true
 	}
+	// CRI-O deletes a container whose start failed, so the next start is a first start again.
+	isFirstStart := s.last() == nil || k.w.trace.CRIO && s.last().startFailed
 	return len(s.VolumeMounts) > 0 && strings.HasPrefix(s.VolumeMounts[0].Name, missingVolume) ||
 		p.inImageBackoff(s.Image) || k.mayWaitForOrder(p, s) || k.mayWaitForSlot(p, "StartContainer") ||
-		s.last() == nil && k.mayWaitForResources(p, s, limits{})
+		isFirstStart && k.mayWaitForResources(p, s, limits{})
 }
 
 // expectPodState checks the pod's readiness, and G5 for cgroups.

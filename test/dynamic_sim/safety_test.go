@@ -428,7 +428,7 @@ func (k *checker) mustRetain(p *podHistory, a *attempt) bool {
 			others++
 		}
 	}
-	return others < maxRetained && !a.deletedExternally && !a.reset && p.deletedAt.IsZero() && !k.mayBeEvicted(p) && !hasContainer(p.pod, a.name())
+	return others < maxRetained && !a.deletedExternally && !a.deletedInEviction && !a.reset && p.deletedAt.IsZero() && !k.mayBeEvicted(p) && !hasContainer(p.pod, a.name())
 }
 
 func hasContainer(pod *v1.Pod, name string) bool {
