@@ -53,6 +53,16 @@ spec:
           (c.?command.orValue([]) + c.?args.orValue([]) + c.?env.orValue([]).map(e, e.?value.orValue('')))
             .all(value, !value.replace('$$', '').contains('$(')))
       message: "field not allowed: command, args and env cannot have $(NAME) references; for a literal $(, write $$("
+    # runc repeats these values in its errors. If an error exceeds the 64 KiB of a pipe, runc blocks
+    # for two minutes outside of the Pod's limits, and the kubelet cannot remove the container.
+    - expression: >-
+        variables.added.all(c,
+          ([c.?workingDir.orValue(''), c.?terminationMessagePath.orValue(''),
+            dyn((c.?command.orValue([]) + c.?args.orValue([]) + [''])[0])] +
+            c.?volumeMounts.orValue([]).map(m, m.mountPath) + c.?env.orValue([]).map(e, e.name))
+            .all(value, size(value) <= 1024) &&
+          c.?env.orValue([]).all(e, !e.?value.orValue('').contains('\x00')))
+      message: "field not allowed: paths, the executable and env names can have 1024 characters, and env values cannot contain NUL"
     # Each subPath is a mount on the node.
     - expression: >-
         variables.added.all(c, size(c.?volumeMounts.orValue([])) <= 16 &&

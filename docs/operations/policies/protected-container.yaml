@@ -28,6 +28,7 @@ spec:
         object.spec.?volumes.orValue([]).map(v, v.name).filter(name,
           (object.spec.containers.filter(c, c.name == 'agent') + object.spec.?initContainers.orValue([])).exists(c,
             c.?volumeMounts.orValue([]).exists(m, m.name == name) ||
+            c.?volumeDevices.orValue([]).exists(d, d.name == name) ||
             c.?env.orValue([]).exists(e, e.?valueFrom.?fileKeyRef.?volumeName.orValue('') == name)))
     - name: exemption
       expression: "'readiness-exempt.dynamic-containers/'"

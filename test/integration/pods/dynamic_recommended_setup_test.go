@@ -49,6 +49,7 @@ spec:
   - {name: setup, emptyDir: {}}
   - {name: env, emptyDir: {}}
   - {name: scratch, emptyDir: {}}
+  - {name: block, persistentVolumeClaim: {claimName: block}}
   - {name: token, projected: {sources: [{serviceAccountToken: {path: token}}]}}
   initContainers:
   - name: setup
@@ -63,6 +64,7 @@ spec:
     resources: {claims: [{name: gpu}]}
     env: [{name: A, valueFrom: {fileKeyRef: {volumeName: env, path: env, key: A}}}]
     volumeMounts: [{name: data, mountPath: /data}, {name: token, mountPath: /token}]
+    volumeDevices: [{name: block, devicePath: /dev/block}]
   - {name: a, image: registry.k8s.io/a, securityContext: *restricted}
 `
 
@@ -165,6 +167,9 @@ func TestRecommendedSetup(t *testing.T) {
 		"a readiness probe":          add(`readinessProbe: {httpGet: {port: 8080}}`),
 		"a startup probe":            add(`startupProbe: {tcpSocket: {port: 8080}}`),
 		"a hook":                     add(`lifecycle: {preStop: {httpGet: {port: 8080}}}`),
+		"a long working directory":   add(`workingDir: /` + strings.Repeat("a", 1024)),
+		"a long command":             add(`command: [` + strings.Repeat("a", 1025) + `]`),
+		"a NUL in env":               add(`env: [{name: A, value: "\0"}]`),
 		"a subPath":                  add(`volumeMounts: [{name: scratch, mountPath: /w, subPath: a}]`),
 		"a subPathExpr":              add(`volumeMounts: [{name: scratch, mountPath: /w, subPathExpr: "$(A)"}]`),
 		"mount propagation":          add(`volumeMounts: [{name: scratch, mountPath: /w, mountPropagation: HostToContainer}]`),
@@ -197,6 +202,7 @@ func TestRecommendedSetup(t *testing.T) {
 		"the agent's volume":           add(`volumeMounts: [{name: data, mountPath: /w, readOnly: true}]`),
 		"the agent's token":            add(`volumeMounts: [{name: token, mountPath: /w}]`),
 		"the agent's env file":         add(`volumeMounts: [{name: env, mountPath: /w}]`),
+		"the agent's block device":     add(`volumeMounts: [{name: block, mountPath: /w}]`),
 		"an init container's volume":   add(`volumeMounts: [{name: setup, mountPath: /w}]`),
 		"an effect on readiness":       `spec: {containers: [{` + plainW + `}]}`,
 		"the end of an exemption":      annotate(`readiness-exempt.dynamic-containers/a: null`),
