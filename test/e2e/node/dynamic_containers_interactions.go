@@ -231,9 +231,11 @@ var _ = SIGDescribe("Dynamic Containers when node daemons crash", framework.With
 				daemon.start(ctx)
 			}
 			close(stop)
-			last := <-stopped
+			// If a kill interrupted this container's start, its second attempt runs, as in any other pod.
+			waitForContainer(ctx, f, pod.Name, <-stopped, isRunning)
 
-			current := waitForLiveContainers(ctx, f, pod.Name, "main", last)
+			updateDynamic(ctx, f, pod.Name, func(pod *v1.Pod) { pod.Spec.Containers[1] = sleepingContainer("other") })
+			current := waitForLiveContainers(ctx, f, pod.Name, "main", "other")
 			expectUntouched(pod, current, "main")
 			gomega.Expect(len(current.Status.ContainerStatuses)).To(gomega.BeNumerically("<=", 2+maxRemovedContainerStatuses))
 		})
