@@ -107,8 +107,8 @@ func (k *checker) observeNeighbor(c *call) {
 		id = c.container.script.name
 	}
 	name, isOriginal := strings.CutSuffix(id, newSpecID("", 0))
-	// A relist is not atomic, so in any pod it can show a ready sandbox that has died. The runtime then
-	// rejects the call, and only the next one counts.
+	// A relist is not atomic, so in any pod it can show a ready sandbox that has died. The runtime
+	// then rejects the call, and only the next one counts.
 	isRejected := c.method == "CreateContainer" && k.w.runtime.readySandbox(c.pod) == nil
 	if k.observed != nil && isOriginal && c.method != "RemoveContainer" && !isRejected {
 		o := observation{Detail: fmt.Sprintf("%s %s %s", c.method, c.subject, c.argument), After: time.Since(k.causeAt)}

@@ -246,8 +246,8 @@ func (m *kubeGenericRuntimeManager) runStart(ctx context.Context, pod *v1.Pod, p
 	reusesName := last != nil && last.Value.Generation != operation.Generation
 	isFirstStart := podStatus.Dynamic && (operation.Generation != 0 || spec.ephemeralContainer != nil) &&
 		operation.ContainerID.IsEmpty() && (reusesName || !wasReportedAsStarted(pod, operation.Name))
-	// A dynamic pod sees an exit so early that it can attempt a restart while the sandbox is dying. That
-	// failure must not delay the start in the next sandbox.
+	// A dynamic pod sees an exit so early that it can attempt a restart while the sandbox is dying.
+	// That failure must not delay the start in the next sandbox.
 	if podStatus.Dynamic && last != nil && last.Value.SandboxID != operation.SandboxID &&
 		(errors.Is(last.Value.Result.Error, ErrCreateContainer) || errors.Is(last.Value.Result.Error, kubecontainer.ErrRunContainer)) {
 		backOff.DeleteEntry(GetBackoffKey(pod, spec.container))
