@@ -1,0 +1,81 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package status
+
+import (
+	"slices"
+	"time"
+
+	v1 "k8s.io/api/core/v1"
+	apiequality "k8s.io/apimachinery/pkg/api/equality"
+	"k8s.io/component-helpers/podcontainers"
+	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
+	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
+)
+
+// statusDebounceDelay is how long a status waits if it only reports that added containers are being
+// created, or that removed containers are terminating. Most starts and stops complete within that
+// time. One request then reports both steps, and does not compete with the runtime for the CPU.
+const statusDebounceDelay = 250 * time.Millisecond
+
+// statusDebounce describes a series of statuses that can wait. The zero value delays nothing.
+type statusDebounce struct {
+	// after is the version of the status before the series.
+	after    uint64
+	deadline time.Time
+}
+
+// delays returns true until the deadline, unless an earlier status still has to be sent.
+func (d statusDebounce) delays(sentVersion uint64) bool {
+	return sentVersion >= d.after && time.Now().Before(d.deadline)
+}
+
+// debounce sets next.debounce if the status can wait, and schedules a sync for its deadline.
+func (m *manager) debounce(pod *v1.Pod, previous, next *versionedPodStatus) {
+	if !kubecontainer.AllocatesPodSpec(pod) || !isTransient(pod, &previous.status, &next.status) {
+		return
+	}
+	if next.debounce = previous.debounce; next.debounce.deadline.IsZero() {
+		next.debounce = statusDebounce{after: previous.version, deadline: time.Now().Add(statusDebounceDelay)}
+		time.AfterFunc(statusDebounceDelay, func() {
+			select {
+			case m.podStatusChannel <- struct{}{}:
+			default:
+			}
+		})
+	}
+}
+
+// isTransient returns true if the start of an added container has just begun or a removed container
+// is terminating, and no other container has changed. pod has the allocated spec.
+func isTransient(pod *v1.Pod, previous, next *v1.PodStatus) bool {
+	isInProgress := func(s v1.ContainerStatus) bool {
+		old, existed := podutil.GetContainerStatus(previous.ContainerStatuses, s.Name)
+		if podcontainers.Find(pod.Spec.Containers, s.Name) == nil {
+			return s.State.Running != nil && old.State.Running != nil
+		}
+		return !existed && s.State.Waiting != nil && s.State.Waiting.Reason == "ContainerCreating"
+	}
+	hasChanged := func(s v1.ContainerStatus) bool {
+		old, _ := podutil.GetContainerStatus(previous.ContainerStatuses, s.Name)
+		return !isInProgress(s) && !apiequality.Semantic.DeepEqual(s, old)
+	}
+	return pod.DeletionTimestamp == nil && previous.Phase == v1.PodRunning && next.Phase == v1.PodRunning &&
+		slices.ContainsFunc(next.ContainerStatuses, isInProgress) && !slices.ContainsFunc(next.ContainerStatuses, hasChanged) &&
+		apiequality.Semantic.DeepEqual(next.InitContainerStatuses, previous.InitContainerStatuses) &&
+		apiequality.Semantic.DeepEqual(next.EphemeralContainerStatuses, previous.EphemeralContainerStatuses)
+}

@@ -1,0 +1,81 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package status
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+
+	v1 "k8s.io/api/core/v1"
+	"k8s.io/client-go/kubernetes/fake"
+	featurestesting "k8s.io/kubernetes/pkg/features/testing"
+	"k8s.io/kubernetes/test/utils/ktesting"
+)
+
+func TestStatusDebounce(t *testing.T) {
+	running := func(name string, ready bool) v1.ContainerStatus {
+		return v1.ContainerStatus{Name: name, Ready: ready, State: v1.ContainerState{Running: &v1.ContainerStateRunning{}}}
+	}
+	waiting := func(name, reason string) v1.ContainerStatus {
+		return v1.ContainerStatus{Name: name, State: v1.ContainerState{Waiting: &v1.ContainerStateWaiting{Reason: reason}}}
+	}
+	type statuses = []v1.ContainerStatus
+	main, old, creating := running("main", true), running("old", true), waiting("a", "ContainerCreating")
+	for name, tc := range map[string]struct {
+		// The updates follow the status {main, old}, 100 ms apart. The allocated spec has lost old if
+		// removed is true.
+		updates   []statuses
+		removed   bool
+		wantDelay time.Duration
+	}{
+		"addition":           {updates: []statuses{{main, old, creating}}, wantDelay: statusDebounceDelay},
+		"removal":            {updates: []statuses{{main, running("old", false)}}, removed: true, wantDelay: statusDebounceDelay},
+		"series":             {updates: []statuses{{main, old, creating}, {main, old, creating, waiting("b", "ContainerCreating")}}, wantDelay: statusDebounceDelay - 100*time.Millisecond},
+		"start completes":    {updates: []statuses{{main, old, creating}, {main, old, running("a", true)}}},
+		"start fails":        {updates: []statuses{{main, old, waiting("a", "ErrImagePull")}}},
+		"neighbor changes":   {updates: []statuses{{running("main", false), old, creating}}},
+		"earlier one unsent": {updates: []statuses{{running("main", false), old}, {running("main", false), old, creating}}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			featurestesting.SetDynamicContainersDuringTest(t, true)
+			synctest.Test(t, func(t *testing.T) {
+				tCtx, pod := ktesting.Init(t), getTestPod()
+				pod.Spec.Containers = []v1.Container{{Name: "main"}, {Name: "old"}, {Name: "a"}, {Name: "b"}}
+				m := newTestManager(fake.NewSimpleClientset(pod))
+				m.SetPodStatus(tCtx.Logger(), pod, v1.PodStatus{Phase: v1.PodRunning, ContainerStatuses: statuses{main, old}})
+				assert.Equal(t, 1, m.consumeUpdates(tCtx))
+				if tc.removed {
+					pod.Spec.Containers = pod.Spec.Containers[:1]
+				}
+				for _, update := range tc.updates {
+					time.Sleep(100 * time.Millisecond)
+					m.SetPodStatus(tCtx.Logger(), pod, v1.PodStatus{Phase: v1.PodRunning, ContainerStatuses: update})
+				}
+
+				var delay time.Duration
+				for ; m.consumeUpdates(tCtx) == 0 && delay < time.Second; delay += time.Millisecond {
+					time.Sleep(time.Millisecond)
+					synctest.Wait()
+				}
+				assert.Equal(t, tc.wantDelay, delay)
+			})
+		})
+	}
+}
