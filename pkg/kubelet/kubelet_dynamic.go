@@ -60,6 +60,16 @@ func (kl *Kubelet) watchExitsOfDynamicPods() {
 	}
 }
 
+// needsSync is isSyncPodWorthy for all pods. A dynamic pod needs every event, because the status of
+// a removed container lasts as long as its runtime container. However, most of its events come from
+// the relist that a sync has requested after an operation, and that sync already sees the change.
+func (kl *Kubelet) needsSync(event *pleg.PodLifecycleEvent) bool {
+	if kl.IsDynamicPod(event.ID) {
+		return !kl.podWorkers.WillSeeRuntimeChanges(event.ID)
+	}
+	return isSyncPodWorthy(event)
+}
+
 // prepareDynamicPodSync runs the steps of a dynamic pod's sync that precede its status.
 func (kl *Kubelet) prepareDynamicPodSync(ctx context.Context, pod *v1.Pod, podStatus *kubecontainer.PodStatus) {
 	if !podStatus.Dynamic {

@@ -63,22 +63,42 @@ func (p *podWorkers) requestSync(uid types.UID) {
 	}
 }
 
-// observePod returns the input for a sync: the allocated pod, and a runtime status that is newer
-// than lastSyncTime and than every operation that is no longer in progress.
-func (p *podWorkers) observePod(pod *v1.Pod, ops *kubecontainer.Operations, lastSyncTime time.Time) (*v1.Pod, *kubecontainer.PodStatus, error) {
-	observedAt := lastSyncTime
+// WillSeeRuntimeChanges implements PodWorkers.
+func (p *podWorkers) WillSeeRuntimeChanges(uid types.UID) bool {
+	p.podLock.Lock()
+	defer p.podLock.Unlock()
+	status, ok := p.podSyncStatuses[uid]
+	return ok && status.operations.IsDetached() && status.working && !status.IsTerminationRequested()
+}
+
+// syncIfRuntimeChanged syncs a dynamic pod again if the runtime status has changed since the given
+// sync read it. The worker must call it after completeWork, which ends WillSeeRuntimeChanges.
+func (p *podWorkers) syncIfRuntimeChanged(uid types.UID, work *podWork) {
+	if !work.operations.IsDetached() {
+		return
+	}
+	if current, err := p.podCache.Get(uid); err == nil && !current.TimeStamp.Equal(work.statusTime) {
+		p.requestSync(uid)
+	}
+}
+
+// observePod returns the runtime status for a sync, and sets the allocated pod in work. The status
+// is newer than lastSyncTime and than every operation that is no longer in progress.
+func (p *podWorkers) observePod(work *podWork, lastSyncTime time.Time) (*kubecontainer.PodStatus, error) {
+	ops, observedAt := work.operations, lastSyncTime
 	if lastEnd := ops.LastEnd(); lastEnd.After(observedAt) {
 		observedAt = lastEnd
 	}
-	status, err := p.podCache.GetNewerThan(pod.UID, observedAt)
+	status, err := p.podCache.GetNewerThan(work.Options.Pod.UID, observedAt)
 	if err != nil || ops == nil {
-		return pod, status, err
+		return status, err
 	}
 	ops.Collect(observedAt)
-	pod, added, dynamic := p.allocationManager.GetDynamicAllocation(pod)
+	pod, added, dynamic := p.allocationManager.GetDynamicAllocation(work.Options.Pod)
+	work.Options.Pod, work.statusTime = pod, status.TimeStamp
 	if status = status.WithAllocation(pod, added, ops); status.Dynamic || dynamic {
 		ops.Detach()
 		status.Dynamic = true
 	}
-	return pod, status, nil
+	return status, nil
 }
