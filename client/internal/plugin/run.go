@@ -253,7 +253,7 @@ func (o *RunOptions) runExactly(ctx context.Context) error {
 	if !o.CanAttach() {
 		return fmt.Errorf("%w: you are not allowed to create pods/attach", errNotExact)
 	}
-	err = o.run(ctx, held, o.streamExactly)
+	err = o.run(ctx, held, o.exactStreamer(held))
 	if exit, ok := errors.AsType[uexec.CodeExitError](err); ok && errors.As(exit.Err, new(*dynamiccontainers.Failure)) {
 		err = fmt.Errorf("the image has no usable %s", stdio.Shell)
 	} else if !errors.Is(err, stdio.ErrNotStarted) {
@@ -310,10 +310,13 @@ func (o *RunOptions) run(ctx context.Context, container *corev1.Container, strea
 	if pod, err = o.wait(ctx, pod, name, dynamiccontainers.Started); err != nil {
 		return withStartExitCode(err)
 	}
-	if pod, err = o.stream(ctx, pod, cmp.Or(added, container), stream); err != nil {
+	if pod, err = o.stream(ctx, pod, cmp.Or(added, container), stream); err != nil && !errors.Is(err, errSucceeded) {
 		return err
 	}
 	mayBeRunning = ptr.Deref(container.RestartPolicy, "") != corev1.ContainerRestartPolicyNever || len(container.RestartPolicyRules) > 0
+	if errors.Is(err, errSucceeded) {
+		return nil
+	}
 	if exit := dynamiccontainers.LastExit(dynamiccontainers.FindStatus(pod, name)); exit.ExitCode != 0 {
 		return uexec.CodeExitError{
 			Err:  fmt.Errorf("container %s terminated with exit code %d: %s", name, exit.ExitCode, dynamiccontainers.Explain(pod, name)),

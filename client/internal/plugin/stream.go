@@ -19,6 +19,7 @@ package plugin
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/url"
@@ -41,16 +42,33 @@ import (
 const exitReportDelay = 5 * time.Second
 
 // streamer connects a running container to the command's streams, and returns after the end of its
-// output. exited is closed when the pod status reports the exit.
+// output. exited is closed when the pod status reports the exit. If the streams show that the command
+// has succeeded, the streamer returns errSucceeded.
 type streamer func(ctx context.Context, name string, exited <-chan struct{}) error
 
-// streamExactly is the streamer for a held container.
-func (o *RunOptions) streamExactly(ctx context.Context, name string, _ <-chan struct{}) error {
+var errSucceeded = errors.New("the command has succeeded")
+
+// exactStreamer returns the streamer for a held container, and can change that container.
+func (o *RunOptions) exactStreamer(held *corev1.Container) streamer {
 	streams := o.IOStreams
 	if !o.Stdin {
 		streams.In = strings.NewReader("")
 	}
-	return o.attach(ctx, name, streams, heldAttach{ctx})
+	var detector *stdio.SuccessDetector
+	// If the container stays, the user's next command may expect its status to show the exit.
+	if !o.TTY && o.Remove {
+		detector = stdio.DetectSuccess(held, o.ErrOut)
+		streams.ErrOut = detector
+	}
+	return func(ctx context.Context, name string, _ <-chan struct{}) error {
+		if err := o.attach(ctx, name, streams, heldAttach{ctx}); err != nil || detector == nil {
+			return err
+		}
+		if succeeded, err := detector.Finish(); err != nil || !succeeded {
+			return err
+		}
+		return errSucceeded
+	}
 }
 
 // heldAttach implements attach.RemoteAttach for a held container.
@@ -145,8 +163,8 @@ func untilDone(ctx context.Context, f func() error) error {
 	}
 }
 
-// stream runs the streamer, and returns the pod after the container has exited and its output is
-// complete.
+// stream runs the streamer until the container has exited and its output is complete. It returns a
+// pod whose status shows the exit, or else errSucceeded.
 func (o *RunOptions) stream(ctx context.Context, pod *corev1.Pod, added *corev1.Container, stream streamer) (*corev1.Pod, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -159,7 +177,9 @@ func (o *RunOptions) stream(ctx context.Context, pod *corev1.Pod, added *corev1.
 		}
 		close(exited)
 	}()
-	if err := untilDone(ctx, func() error { return stream(ctx, added.Name, exited) }); err != nil {
+	err := untilDone(ctx, func() error { return stream(ctx, added.Name, exited) })
+	// A preStop hook can end the command without a signal. Only the pod shows that.
+	if err != nil && (!errors.Is(err, errSucceeded) || added.Lifecycle == nil) {
 		return nil, cmp.Or(context.Cause(ctx), err)
 	}
 	select {

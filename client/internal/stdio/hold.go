@@ -75,7 +75,7 @@ func Hold(container *v1.Container) (*v1.Container, error) {
 		return nil, errors.New("the postStart hook would run before the command")
 	}
 	// /dev/shm is writable even if the root file system is not.
-	settings := "_fifo=/dev/shm/hold-" + rand.String(10) + " _stdin="
+	settings := successSetting + " _fifo=/dev/shm/hold-" + rand.String(10) + " _stdin="
 	if container.Stdin {
 		settings += "true"
 	}

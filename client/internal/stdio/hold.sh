@@ -76,8 +76,10 @@ for _signal in $_signals; do
     INT | QUIT | WINCH) [ -t 1 ] && trap _signaled=1 "$_signal" && continue ;;
   esac
   # shellcheck disable=SC2064
-  trap "_signaled=1; kill -$_signal $_pid" "$_signal"
+  trap "_signaled=1 _success=; kill -$_signal $_pid" "$_signal"
 done
 # Without an exit code, the process that waits for the command was killed.
 until _signaled=; read -r _code <&4; do [ "$_signaled" ] || exit 137; done
+# See DetectSuccess.
+[ "$_code" != 0 ] || [ -z "$_success" ] || printf '\003%s' "$_success" >&5
 exit "$_code"
