@@ -31,7 +31,7 @@ status=0
 "${REPO_ROOT}/hack/test-e2e.sh" '\[sig-node\] (Dynamic Containers|Ephemeral Containers|Pod Allocated Endpoint)' '--skip=\[Slow\]' || status=$?
 # Upstream's resize specs limit their containers to about 30m of CPU. Without KVM, each spec is then
 # throttled for ten minutes, while the node is mostly idle.
-# Two specs request most of the node's CPU, which would defer the resizes of the others.
+# These specs request most of the node's CPU, which would defer the resizes of the others.
 large='Pod InPlace Resize Container \((resource-quota|limit-ranger)\)'
 E2E_REPORT=e2e-vm-resize "${REPO_ROOT}/hack/test-e2e.sh" '\[sig-node\] Pod InPlace Resize' "--skip=\[Slow\]|${large}" --procs=12 || status=$?
 E2E_REPORT=e2e-vm-resize-large "${REPO_ROOT}/hack/test-e2e.sh" "${large}" || status=$?
