@@ -60,22 +60,22 @@ func (m *manager) debounce(pod *v1.Pod, previous, next *versionedPodStatus) {
 	}
 }
 
-// isTransient returns true if the start of an added container has just begun or a removed container
-// is terminating, and no other container has changed. pod has the allocated spec.
+// isTransient returns true if the start of an added container or the stop of a removed one has
+// just begun, and no other container has changed. pod has the allocated spec.
 func isTransient(pod *v1.Pod, previous, next *v1.PodStatus) bool {
-	isInProgress := func(s v1.ContainerStatus) bool {
+	hasBegun := func(s v1.ContainerStatus) bool {
 		old, existed := podutil.GetContainerStatus(previous.ContainerStatuses, s.Name)
 		if podcontainers.Find(pod.Spec.Containers, s.Name) == nil {
-			return s.State.Running != nil && old.State.Running != nil
+			return s.State.Running != nil && old.State.Running != nil && !apiequality.Semantic.DeepEqual(s, old)
 		}
 		return !existed && s.State.Waiting != nil && s.State.Waiting.Reason == "ContainerCreating"
 	}
 	hasChanged := func(s v1.ContainerStatus) bool {
 		old, _ := podutil.GetContainerStatus(previous.ContainerStatuses, s.Name)
-		return !isInProgress(s) && !apiequality.Semantic.DeepEqual(s, old)
+		return !hasBegun(s) && !apiequality.Semantic.DeepEqual(s, old)
 	}
 	return pod.DeletionTimestamp == nil && previous.Phase == v1.PodRunning && next.Phase == v1.PodRunning &&
-		slices.ContainsFunc(next.ContainerStatuses, isInProgress) && !slices.ContainsFunc(next.ContainerStatuses, hasChanged) &&
+		slices.ContainsFunc(next.ContainerStatuses, hasBegun) && !slices.ContainsFunc(next.ContainerStatuses, hasChanged) &&
 		apiequality.Semantic.DeepEqual(next.InitContainerStatuses, previous.InitContainerStatuses) &&
 		apiequality.Semantic.DeepEqual(next.EphemeralContainerStatuses, previous.EphemeralContainerStatuses)
 }

@@ -79,3 +79,12 @@ func TestStatusDebounce(t *testing.T) {
 		})
 	}
 }
+
+// A condition must not wait because a removed container is still terminating.
+func TestStatusDuringRemovalIsNotTransient(t *testing.T) {
+	pod := &v1.Pod{Spec: v1.PodSpec{Containers: []v1.Container{{Name: "main"}}}}
+	previous := &v1.PodStatus{Phase: v1.PodRunning, ContainerStatuses: []v1.ContainerStatus{{Name: "old", State: v1.ContainerState{Running: &v1.ContainerStateRunning{}}}}}
+	next := previous.DeepCopy()
+	next.Conditions = []v1.PodCondition{{Type: v1.PodReady, Status: v1.ConditionFalse}}
+	assert.False(t, isTransient(pod, previous, next))
+}
