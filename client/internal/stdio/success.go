@@ -56,8 +56,11 @@ func (d *SuccessDetector) Write(data []byte) (int, error) {
 	if i := bytes.LastIndexByte(output, d.marker[0]); i >= 0 && bytes.HasPrefix(d.marker, output[i:]) {
 		output, d.pending = output[:i], output[i:]
 	}
-	if _, err := d.stderr.Write(output); err != nil {
-		return 0, err
+	// Even an empty write fails if stderr is closed.
+	if len(output) > 0 {
+		if _, err := d.stderr.Write(output); err != nil {
+			return 0, err
+		}
 	}
 	return len(data), nil
 }

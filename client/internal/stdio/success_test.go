@@ -57,6 +57,13 @@ func TestDetectSuccess(t *testing.T) {
 	}
 }
 
+func TestSuccessMarkerAloneWritesNothing(t *testing.T) {
+	detector := &SuccessDetector{stderr: closedPipe{}, marker: []byte("\x03mark")}
+	if _, err := detector.Write(detector.marker); err != nil {
+		t.Error(err)
+	}
+}
+
 func TestSuccessMarkerInSeveralWrites(t *testing.T) {
 	const output = "a\x03m\x03mark\x03mab"
 	for size := 1; size <= len(output); size++ {
