@@ -43,7 +43,12 @@ import (
 func (c Client) Wait(ctx context.Context, pod *v1.Pod, name string, milestone Milestone) (*v1.Pod, error) {
 	watcher := &cache.ListWatch{WatchFuncWithContext: func(ctx context.Context, options metav1.ListOptions) (watch.Interface, error) {
 		options.FieldSelector = fields.OneTermEqualSelector(metav1.ObjectNameField, pod.Name).String()
-		return c.Pods.Pods(pod.Namespace).Watch(ctx, options)
+		w, err := c.Pods.Pods(pod.Namespace).Watch(ctx, options)
+		if err != nil && ctx.Err() != nil {
+			// The retrying watcher would log the cancellation as an error.
+			return watch.NewEmptyWatch(), nil
+		}
+		return w, err
 	}}
 	for {
 		if reached, err := checkMilestone(pod, name, milestone); reached || err != nil {
