@@ -412,7 +412,10 @@ func (b *benchmark) newTerminatingSibling(ctx context.Context, pod, previous str
 			return "", err
 		}
 	}
-	names, _, err := b.addContainers(ctx, pod, []v1.Container{b.newContainer("stopping", printTimeAndIgnoreSIGTERM)})
+	sibling := b.newContainer("stopping", printTimeAndIgnoreSIGTERM)
+	// An addition would wait for the resources that the sibling holds (G3).
+	sibling.Resources = v1.ResourceRequirements{}
+	names, _, err := b.addContainers(ctx, pod, []v1.Container{sibling})
 	if err != nil {
 		return "", err
 	}
