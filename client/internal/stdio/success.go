@@ -29,7 +29,7 @@ import (
 const successSetting = "_success="
 
 // SuccessDetector is a writer for the stderr of a held container. It detects that the command has
-// exited with code 0 without a stop signal. The pod status shows an exit about 70 ms later, because
+// exited with code 0 without a stop signal. The pod status shows an exit only later, because
 // the container runtime cleans up first.
 type SuccessDetector struct {
 	stderr io.Writer
