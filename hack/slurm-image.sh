@@ -39,10 +39,11 @@ if [[ ! -f ${out}/debian.tar ]]; then
 fi
 
 # The second layer has the hook, and the files that the packages' install scripts would create.
-log::step "building the hook"
+log::step "building the hook and the broker"
 root=${work}/root
 mkdir -p "${root}"/{etc,run/munge,usr/bin,usr/sbin,usr/local/bin,var/lib/slurm}
-go build -C "${REPO_ROOT}/client" -ldflags='-s -w' -o "${root}/usr/bin/slurm-dynamic" ./examples/slurm
+go build -C "${REPO_ROOT}/client" -ldflags='-s -w' -o "${root}/usr/bin/" ./examples/broker ./examples/slurm
+mv "${root}"/usr/bin/slurm{,-dynamic}
 tar -xOf "${out}/debian.tar" ./usr/bin/busybox >"${work}/busybox"
 chmod +x "${work}/busybox"
 for applet in $("${work}/busybox" --list | grep -vxE 'busybox|sh'); do

@@ -210,7 +210,8 @@ func (s *slurm) testSteps() {
 	s.expect(s.as("alice", "sh", "-c", "PATH=/home/alice/bin:$PATH srun "+inBusybox+" /home/alice/bin/hostname"), 0, "own\n", "")
 	// Only this image has the file.
 	s.expect(s.as("alice", "srun", "--container=registry.k8s.io/e2e-test-images/agnhost:2.66.1", "ls", "/agnhost"), 0, "/agnhost\n", "")
-	s.expect(s.as("alice", "srun", "--container="+missingImage, "true"), 125, "", "ErrImagePull")
+	s.expect(s.as("alice", "srun", "--container="+missingImage, "true"), 125, "", "is not allowed")
+	s.expect(s.as("alice", "srun", "--container=localhost/missing:1", "true"), 125, "", "ErrImagePull")
 
 	args := []string{"it's", "'", `'"'"'`, "' '", "':x", "", "a\nb", "$(HOME)", "$$", "`id`", `\`, "# '", "%b", "é"}
 	s.expect(srun(append([]string{"printf", "<%s>"}, args...)...), 0, "<"+strings.Join(args, "><")+">", "")
@@ -238,7 +239,7 @@ func (s *slurm) testSteps() {
 
 func (s *slurm) testIsolation() {
 	for _, image := range []string{"x; touch pwned", "$(touch pwned)", "`touch pwned`", "x\ntouch pwned\n#", "x\n) (", "x' ; touch pwned; '", `x"`, "--privileged", "/etc"} {
-		s.expect(s.as("alice", "srun", "--container="+image, "true"), 125, "", fmt.Sprintf("--container=%q is not an image name", image))
+		s.expect(s.as("alice", "srun", "--container="+image, "true"), 125, "", fmt.Sprintf("%q is not an image name", image))
 	}
 	s.expect(s.as("root", "find", "/", "-xdev", "-name", "pwned"), 0, "", "")
 	s.expect(s.as("root", "find", "/home", "/var/spool/slurmd", "-name", "pwned"), 0, "", "")
@@ -255,14 +256,14 @@ func (s *slurm) testIsolation() {
 	s.expect(s.as("bob", "srun", inBusybox, "sh", "-c", identity), 0, "1002 1002"+unprivileged, "")
 	s.expect(s.as("alice", "srun", inBusybox, "ls", "/home/bob"), 1, "", "Permission denied")
 	// A user who runs the hook with forged input keeps the same UID.
-	s.expect(s.as("alice", "srun", "sh", "-c", `printf 'SLURM_JOB_UID=0\0SLURM_JOB_GID=0\0USER=root\0' >forged; slurm-dynamic hook forged "$0"`,
+	s.expect(s.as("alice", "srun", "sh", "-c", `printf 'SLURM_JOB_UID=0\0SLURM_JOB_GID=0\0USER=root\0' >forged; slurm-dynamic forged "$0"`,
 		"# 'sh' '-c' '"+`echo $(id -u) $(id -G)`+"':"+busybox), 0, "1001 1001\n", "")
 
 	// One user's idle connections do not affect another user.
 	job, wait := s.startSrun("perl", "-MIO::Socket::UNIX", "-e",
 		`@c = map { IO::Socket::UNIX->new("/run/broker/socket") } 1..5200; $| = 1; print "$ENV{SLURM_JOB_ID}\n"; sleep 600`)
 	s.expect(s.as("bob", "srun", inBusybox, "true"), 0, "", "")
-	s.expect(s.as("alice", "srun", inBusybox, "true"), 125, "", "tasks per user")
+	s.expect(s.as("alice", "srun", inBusybox, "true"), 125, "", "containers per user")
 	s.mustRun(s.as("alice", "scancel", job))
 	wait()
 

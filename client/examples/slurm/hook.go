@@ -19,7 +19,9 @@ limitations under the License.
 package main
 
 import (
-	"encoding/gob"
+	"bytes"
+	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -28,39 +30,45 @@ import (
 	"os/exec"
 	"os/signal"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
 	"syscall"
+	"unicode/utf8"
+
+	"dynamic-containers/client/examples/broker/api"
 )
 
 // rlimitRSS is RLIMIT_RSS, which package syscall lacks.
 const rlimitRSS = 5
 
 // runHook runs the task through the broker, and copies its standard streams.
-func runHook(envFile, shellCommand string) (result, error) {
-	t, err := readTask(envFile, shellCommand)
+func runHook(envFile, shellCommand string) (*api.Result, error) {
+	request, err := readTask(envFile, shellCommand)
 	if err != nil {
-		return result{}, err
+		return nil, err
 	}
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, syscall.SIGTERM, syscall.SIGINT)
-	conn, err := net.DialUnix("unix", nil, &net.UnixAddr{Name: socketPath})
+	conn, err := net.DialUnix("unix", nil, &net.UnixAddr{Name: api.SocketPath})
 	if err != nil {
-		return result{}, err
+		return nil, err
 	}
-	pipes, err := receivePipes(conn)
-	if err != nil {
-		return result{}, fmt.Errorf("the broker, which allows %d tasks per user, sent no pipes: %w", maxTasksPerUser, err)
-	}
-	if err := gob.NewEncoder(conn).Encode(t); err != nil {
-		return result{}, fmt.Errorf("failed to send the task to the broker: %w", err)
-	}
+	// If the broker has already closed the connection, its result has the reason.
+	_ = json.NewEncoder(conn).Encode(request)
 	go func() {
 		// Keep running, so that Slurm does not reuse the resources before the container has terminated.
 		<-signals
 		_ = conn.CloseWrite()
 	}()
+	firstByte, pipes, err := receivePipes(conn)
+	if err != nil {
+		return nil, fmt.Errorf("lost the connection to the broker: %w", err)
+	}
+	if len(pipes) == 0 {
+		return readResult(io.MultiReader(bytes.NewReader(firstByte), conn))
+	}
 	go func() {
 		// A command does not have to read all of its input.
 		_, _ = io.Copy(pipes[0], os.Stdin)
@@ -71,60 +79,79 @@ func runHook(envFile, shellCommand string) (result, error) {
 	output.Go(func() { _, stdoutErr = io.Copy(os.Stdout, pipes[1]); _ = pipes[1].Close() })
 	output.Go(func() { _, stderrErr = io.Copy(os.Stderr, pipes[2]); _ = pipes[2].Close() })
 	output.Wait()
-	var r result
-	if err := gob.NewDecoder(conn).Decode(&r); err != nil {
-		return result{}, fmt.Errorf("lost the connection to the broker: %w", err)
-	}
-	return r, errors.Join(stdoutErr, stderrErr)
+	result, err := readResult(conn)
+	return result, errors.Join(err, stdoutErr, stderrErr)
 }
 
-func receivePipes(conn *net.UnixConn) ([]*os.File, error) {
+func readResult(conn io.Reader) (*api.Result, error) {
+	var result api.Result
+	if err := json.NewDecoder(conn).Decode(&result); err != nil {
+		return nil, fmt.Errorf("lost the connection to the broker: %w", err)
+	}
+	if result.Error != "" {
+		return nil, errors.New(result.Error)
+	}
+	return &result, nil
+}
+
+// receivePipes reads the broker's first byte. If the broker has rejected the request, that byte has
+// no pipes and begins the result.
+func receivePipes(conn *net.UnixConn) ([]byte, []*os.File, error) {
+	firstByte := make([]byte, 1)
 	control := make([]byte, syscall.CmsgSpace(3*4))
-	_, n, _, _, err := conn.ReadMsgUnix(make([]byte, 1), control)
+	_, n, _, _, err := conn.ReadMsgUnix(firstByte, control)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	messages, err := syscall.ParseSocketControlMessage(control[:n])
-	if err != nil || len(messages) != 1 {
-		return nil, errors.Join(errors.New("expected one control message"), err)
+	if err != nil || len(messages) == 0 {
+		return firstByte, nil, err
 	}
 	fds, err := syscall.ParseUnixRights(&messages[0])
 	if err != nil || len(fds) != 3 {
-		return nil, errors.Join(errors.New("expected three file descriptors"), err)
+		return nil, nil, errors.Join(errors.New("expected three file descriptors"), err)
 	}
 	var pipes []*os.File
 	for _, fd := range fds {
 		pipes = append(pipes, os.NewFile(uintptr(fd), "pipe"))
 	}
-	return pipes, nil
+	return firstByte, pipes, nil
 }
 
 // readTask describes the task that Slurm has started this process for.
-func readTask(envFile, shellCommand string) (*task, error) {
-	t := &task{}
-	var err error
-	if t.Command, t.Image, err = parseShellCommand(shellCommand); err != nil {
+func readTask(envFile, shellCommand string) (*api.Request, error) {
+	command, image, err := parseShellCommand(shellCommand)
+	if err != nil {
 		return nil, err
 	}
-	if t.Dir, err = os.Getwd(); err != nil {
+	dir, err := os.Getwd()
+	if err != nil {
 		return nil, err
 	}
 	data, err := os.ReadFile(envFile)
 	if err != nil {
 		return nil, err
 	}
+	request := &api.Request{Image: image, Attach: true}
 	// The hook adopts the task's environment for the lookups below.
 	os.Clearenv()
 	for variable := range strings.SplitSeq(string(data), "\x00") {
 		if name, value, ok := strings.Cut(variable, "="); ok && os.Setenv(name, value) == nil && name != "PATH" {
-			t.Env = append(t.Env, variable)
+			request.Env = append(request.Env, variable)
 		}
 	}
 	// Slurm has looked up the command outside the image. Revert that, so the image's PATH applies.
 	// The container shares /home.
-	name := filepath.Base(t.Command[0])
-	if path, _ := exec.LookPath(name); path == t.Command[0] && !strings.HasPrefix(path, "/home/") {
-		t.Command[0] = name
+	name := filepath.Base(command[0])
+	if path, _ := exec.LookPath(name); path == command[0] && !strings.HasPrefix(path, "/home/") {
+		command[0] = name
+	}
+	request.Command = append([]string{"/bin/sh", "-c", `cd "$1" && shift && exec "$@"`, "sh", dir}, command...)
+	// JSON would replace the invalid bytes.
+	for _, value := range slices.Concat(request.Command, request.Env) {
+		if !utf8.ValidString(value) {
+			return nil, fmt.Errorf("%q is not valid UTF-8, which the Kubernetes API requires", value)
+		}
 	}
 
 	// SLURM_MEM_PER_NODE is the memory of the job. Only this limit has the memory of the step.
@@ -133,16 +160,17 @@ func readTask(envFile, shellCommand string) (*task, error) {
 		return nil, err
 	}
 	tasksOnNode := strings.Count(os.Getenv("SLURM_GTIDS"), ",") + 1
-	t.MemoryBytes = int64(stepMemory.Max) / int64(tasksOnNode)
-	cpus := os.Getenv("SLURM_CPUS_PER_TASK")
+	memory := int64(stepMemory.Max) / int64(tasksOnNode)
+	if memory <= 0 {
+		return nil, errors.New("the task has no memory limit: specify --mem")
+	}
+	request.Memory = strconv.FormatInt(memory>>10, 10) + "Ki"
+	request.CPU = cmp.Or(os.Getenv("SLURM_CPUS_PER_TASK"), "1")
 	if os.Getenv("SLURM_STEP_ID") == "" {
 		// A batch script can use all CPUs of the job.
-		cpus = os.Getenv("SLURM_CPUS_ON_NODE")
+		request.CPU = cmp.Or(os.Getenv("SLURM_CPUS_ON_NODE"), "1")
 	}
-	if t.CPUs, err = strconv.ParseInt(cpus, 10, 32); err != nil {
-		t.CPUs = 1
-	}
-	return t, nil
+	return request, nil
 }
 
 // parseShellCommand returns the arguments and the image from the expansion of RunTimeRun, which

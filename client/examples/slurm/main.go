@@ -16,12 +16,11 @@ See the License for the specific language governing permissions and
 limitations under the License.
 */
 
-// Command slurm runs the tasks of "srun --container" as containers in the pod that runs slurmd. See
-// docs/tasks/run-slurm.md.
+// Command slurm is a hook that runs the tasks of "srun --container" as containers in the pod that
+// runs slurmd. See docs/tasks/run-slurm.md.
 //
 // Slurm starts the hook as the job's user, so the hook cannot have API credentials. The hook sends
-// the task to the broker over a Unix socket. The broker runs in the only container that mounts the
-// service account token, and gets the user's identity from the kernel.
+// the task to the broker in examples/broker.
 package main
 
 import (
@@ -29,47 +28,21 @@ import (
 	"os"
 )
 
-const (
-	socketPath = "/run/broker/socket"
-	// exitFailure is the exit code if the task has none, as in "docker run".
-	exitFailure = 125
-)
-
-// task is the hook's request. Any user can send one, so the broker must not trust the fields.
-//
-// The broker first sends the pipes for stdin, stdout and stderr. The hook then sends a task, and
-// the broker sends a result after it has removed the container. If the hook closes the connection
-// for writing or is killed, the broker terminates the container.
-type task struct {
-	Image       string
-	Command     []string
-	Env         []string
-	Dir         string
-	CPUs        int64
-	MemoryBytes int64
-}
-
-type result struct {
-	ExitCode int
-	Message  string
-}
+// exitFailure is the exit code if the task has none, as in "docker run".
+const exitFailure = 125
 
 func main() {
-	var r result
-	var err error
-	switch {
-	case len(os.Args) == 4 && os.Args[1] == "hook":
-		r, err = runHook(os.Args[2], os.Args[3])
-	case len(os.Args) == 4 && os.Args[1] == "broker":
-		err = runBroker(os.Args[2], os.Args[3])
-	default:
-		r = result{ExitCode: 2, Message: "usage: hook ENV_FILE SHELL_COMMAND | broker NAMESPACE POD"}
+	if len(os.Args) != 3 {
+		fmt.Fprintln(os.Stderr, "usage: slurm-dynamic ENV_FILE SHELL_COMMAND")
+		os.Exit(2)
 	}
+	result, err := runHook(os.Args[1], os.Args[2])
 	if err != nil {
-		r = result{ExitCode: exitFailure, Message: err.Error()}
+		fmt.Fprintln(os.Stderr, "slurm-dynamic:", err)
+		os.Exit(exitFailure)
 	}
-	if r.Message != "" {
-		fmt.Fprintln(os.Stderr, "slurm-dynamic:", r.Message)
+	if result.Reason == "OOMKilled" {
+		fmt.Fprintln(os.Stderr, "slurm-dynamic: the task exceeded its memory limit (OOMKilled): increase --mem")
 	}
-	os.Exit(r.ExitCode)
+	os.Exit(result.ExitCode)
 }

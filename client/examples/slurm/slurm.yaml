@@ -28,7 +28,7 @@ data:
   oci.conf: |
     IgnoreFileConfigJson=true
     CreateEnvFile=null
-    RunTimeRun="IFS=; set -f; exec /bin/slurm-dynamic hook %e $(/bin/cat /proc/$$/cmdline) \# %@:%b"
+    RunTimeRun="IFS=; set -f; exec /bin/slurm-dynamic %e $(/bin/cat /proc/$$/cmdline) \# %@:%b"
   cgroup.conf: |
     CgroupPlugin=disabled
   slurm.conf: |
@@ -103,7 +103,15 @@ spec:
     - {name: broker, mountPath: /run/broker, readOnly: true}
   - name: broker
     image: localhost/slurm:24.11
-    command: [slurm-dynamic, broker, $(NAMESPACE), slurm]
+    command:
+    - broker
+    - --namespace=$(NAMESPACE)
+    - --pod=slurm
+    - --allow-image=localhost/*
+    - --allow-image=registry.k8s.io/e2e-test-images/*
+    - --volume-mount=home:/home
+    # The script of "sbatch --container" is in this directory.
+    - --volume-mount=spool:/var/spool/slurmd:ro
     env:
     - {name: NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
     securityContext:

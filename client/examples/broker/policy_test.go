@@ -1,0 +1,87 @@
+//go:build linux
+
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package main
+
+import (
+	"strings"
+	"syscall"
+	"testing"
+
+	v1 "k8s.io/api/core/v1"
+
+	"dynamic-containers/client/examples/broker/api"
+)
+
+var testPod = &v1.Pod{Spec: v1.PodSpec{
+	Containers: []v1.Container{{Name: "main", Image: "own:1"}},
+	Volumes:    []v1.Volume{{Name: "data"}},
+}}
+
+func TestNewContainer(t *testing.T) {
+	digest := "@sha256:" + strings.Repeat("a", 64)
+	p := &policy{namePrefix: "task-", images: []string{"docker.io/library/busybox:1*", "example.com/team/*"}}
+	for name, test := range map[string]struct {
+		request api.Request
+		wantErr string
+	}{
+		"default image":           {},
+		"own image":               {request: api.Request{Image: "own:1"}},
+		"short name":              {request: api.Request{Image: "busybox:1.37"}},
+		"any tag":                 {request: api.Request{Image: "example.com/team/a"}},
+		"digest":                  {request: api.Request{Image: "example.com/team/a" + digest}},
+		"other tag":               {api.Request{Image: "own:2"}, "docker.io/library/own:2 is not allowed"},
+		"deeper path":             {api.Request{Image: "example.com/team/a/b"}, "is not allowed"},
+		"other registry":          {api.Request{Image: "evil.example/example.com/team/a"}, "is not allowed"},
+		"digest behind a tag":     {api.Request{Image: "busybox:1.37" + digest}, "is not allowed"},
+		"path traversal":          {api.Request{Image: "example.com/team/.."}, "is not an image name"},
+		"malformed limit":         {api.Request{Memory: "400MB"}, `the memory limit "400MB" is invalid`},
+		"zero would be unlimited": {api.Request{CPU: "0"}, `the cpu limit "0" is invalid`},
+	} {
+		t.Run(name, func(t *testing.T) {
+			test.request.Command = []string{"true"}
+			_, err := p.newContainer(testPod, &test.request, &syscall.Ucred{Uid: 1})
+			if (err == nil) != (test.wantErr == "") || err != nil && !strings.Contains(err.Error(), test.wantErr) {
+				t.Errorf("got error %v, want %q", err, test.wantErr)
+			}
+		})
+	}
+}
+
+func TestValidate(t *testing.T) {
+	if err := (&policy{namePrefix: "task-", volumeMounts: []string{"data:/data:ro"}}).validate(testPod); err != nil {
+		t.Error(err)
+	}
+	for _, p := range []policy{
+		{namePrefix: ""},
+		{namePrefix: "task-", images: []string{"["}},
+		{namePrefix: "task-", volumeMounts: []string{"data"}},
+		{namePrefix: "task-", volumeMounts: []string{"other:/data"}},
+	} {
+		if p.validate(testPod) == nil {
+			t.Errorf("%+v is valid, want an error", p)
+		}
+	}
+}
+
+func TestImageIDIsNotAllowed(t *testing.T) {
+	id := "sha256:" + strings.Repeat("a", 64)
+	if image, err := (&policy{images: []string{"docker.io/library/*"}}).image(testPod, id); err == nil && image == id {
+		t.Errorf("got %q, which can be any image on the node", image)
+	}
+}
