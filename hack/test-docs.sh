@@ -31,7 +31,9 @@ source "${REPO_ROOT}/hack/lib/gotest.sh"
 
 LOCAL_UP_CLUSTER=$(realpath "${LOCAL_UP_CLUSTER:-${REPO_ROOT}/hack/local-up-cluster.sh}")
 [[ -x ${GO_OUT}/gotestsum ]] || log::die "gotestsum not found in ${GO_OUT}; run: make build"
-deps::require python3-kubernetes
+deps::require python3-kubernetes python3-venv
+/usr/bin/python3 -m venv "${REPO_ROOT}/_output/python"
+"${REPO_ROOT}/_output/python/bin/pip" install --quiet --no-compile kubernetes==37.0.3
 "${REPO_ROOT}/hack/verify-alerts.sh"
 cluster::exists "${LOCAL_UP_CLUSTER}" || trap '"${LOCAL_UP_CLUSTER}" down' EXIT
 # If the cluster is already running, this restarts components that were rebuilt.

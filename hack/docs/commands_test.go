@@ -86,8 +86,19 @@ func TestCommands(t *testing.T) {
 			}
 			script += placeholders.Replace(commands)
 		}
-		if script != "" {
-			name := strings.ToLower(strings.TrimSuffix(filepath.Base(page), ".md"))
+		name := strings.ToLower(strings.TrimSuffix(filepath.Base(page), ".md"))
+		scripts := map[string]string{name: script}
+		if strings.Contains(script, "python3 ") {
+			// The releases of the Kubernetes client differ, so test Debian's and the one from PyPI.
+			scripts = map[string]string{
+				name + "-debian": strings.ReplaceAll(script, "python3 ", "/usr/bin/python3 "),
+				name + "-pypi":   strings.ReplaceAll(script, "python3 ", "_output/python/bin/python3 "),
+			}
+		}
+		for name, script := range scripts {
+			if script == "" {
+				continue
+			}
 			t.Run(name, func(t *testing.T) {
 				output := run(t, root, script)
 				for _, block := range exactOutput.FindAllStringSubmatch(string(text), -1) {
