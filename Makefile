@@ -62,6 +62,11 @@ demo: up ## Add a container to a running pod, then remove the container
 demo-slurm: up ## Start Slurm in a pod, and run a job step as an added container
 	@hack/slurm.sh demo
 
+.PHONY: demo-ray
+demo-ray: tree ## Start Ray on a temporary cluster, and run workers as added containers
+	@hack/build.sh cluster
+	@hack/ray.sh demo
+
 .PHONY: kind-image
 kind-image: build ## Build the kind node image kindest/node:dynamic
 	@hack/kind-image.sh
@@ -155,6 +160,11 @@ test-policy-engines: tree ## Test admission with real webhooks (ENGINES='gatekee
 .PHONY: test-slurm
 test-slurm: build ## Test the Slurm example and its task page on the local cluster (FLAGS=<flags>)
 	@hack/slurm.sh test $(FLAGS)
+
+.PHONY: test-ray
+test-ray: tree ## Test the Ray plugin and its task page on a temporary cluster (FLAGS=<pytest flags>)
+	@hack/build.sh cluster
+	@hack/ray.sh test $(FLAGS)
 
 .PHONY: test-gvisor
 test-gvisor: build ## Build gVisor and test it on the local cluster (STEPS='page bench e2e')
