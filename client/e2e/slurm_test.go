@@ -369,7 +369,7 @@ func (s *slurm) testLatency() {
 	defer func() { _ = stdin.Close(); _ = shell.Wait() }()
 	stdout := bufio.NewReader(pipe)
 	srun := func(flags string) string {
-		_, err := fmt.Fprintf(stdin, "echo $(srun %s --mem=64M -c1 echo hello </dev/null 2>&1; echo $?)\n", flags)
+		_, err := fmt.Fprintf(stdin, "echo $(srun --quiet %s --mem=64M -c1 echo hello </dev/null 2>&1; echo $?)\n", flags)
 		s.must(err)
 		line, err := stdout.ReadString('\n')
 		s.must(err)
