@@ -517,7 +517,10 @@ func (k *checker) callReturned(c *call, err error) {
 	case c.method == "PullImage" && err != nil:
 		p.pullFailures[c.subject] = period{cmp.Or(p.pullFailures[c.subject].first, time.Now()), time.Now()}
 	case c.method == "PullImage" || c.method == "CreateContainer":
-		p.mayBeTerminal = p.mayBeTerminal && p.isComplete()
+		// Only a call that began after the last allocation shows that the kubelet has acted on it.
+		if n := len(p.allocations); n < 2 || !c.began.Before(p.allocations[n-2].replacedAt) {
+			p.mayBeTerminal = p.mayBeTerminal && p.isComplete()
+		}
 	case a == nil:
 	case c.method == "StartContainer" && err != nil:
 		a.startInterrupted, a.startFailed = true, true
