@@ -162,6 +162,8 @@ test-slurm: build ## Test the Slurm example and its task page on the local clust
 	@hack/slurm.sh test $(FLAGS)
 
 .PHONY: test-ray
+# With runc, a new actor misses the test's limit for its start time.
+test-ray: export RUNTIME ?= crun
 test-ray: tree ## Test the Ray plugin and its task page on a temporary cluster (FLAGS=<pytest flags>)
 	@hack/build.sh cluster
 	@hack/ray.sh test $(FLAGS)

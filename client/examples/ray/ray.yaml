@@ -58,6 +58,8 @@ spec:
       value: '[{"class": "ray_worker_container.plugin.WorkerContainerPlugin"}]'
     # Otherwise, a page of the object store counts against the first worker that touches it.
     - {name: RAY_preallocate_plasma_memory, value: "1"}
+    # Otherwise, a driver that starts right after the raylet would start its own cluster.
+    - {name: RAY_ADDRESS, value: auto}
     - {name: RAY_AUTH_MODE, value: token}
     - {name: RAY_AUTH_TOKEN_PATH, value: /run/ray/token}
     resources:

@@ -192,8 +192,10 @@ def wait(config: Config, broker: socket.socket, worker: str) -> int:
         raise LaunchError(f"the broker exited; when it restarts, it removes {worker}") from None
     if result.get("reason") == "OOMKilled":
         limit = config["settings"].get("memory", "the Pod's")
+        # With cgroup v1, the kernel kills only one process of the container.
+        victim = worker if result["exitCode"] == 137 else f"a subprocess of {worker}"
         raise LaunchError(
-            f"{worker} was OOMKilled; its memory limit is {limit}: use less memory, or increase "
+            f"{victim} was OOMKilled; its memory limit is {limit}: use less memory, or increase "
             "the limit of the worker or of the Pod"
         )
     if result.get("reason") == "NotStarted":

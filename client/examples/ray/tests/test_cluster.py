@@ -156,6 +156,7 @@ assert ray.get(actor.pid.remote()) == pid
 time.sleep(2)
 """
     )
+    assert "a subprocess" not in output
     assert "was OOMKilled; its memory limit is 300Mi" in output
 
 

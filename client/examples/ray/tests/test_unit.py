@@ -17,6 +17,7 @@
 import asyncio
 import logging
 import os
+import socket
 import subprocess
 
 import pytest
@@ -87,6 +88,14 @@ def test_another_image_keeps_its_variables(expand, want, monkeypatch):
 def test_conflicting_fields(inherited, want):
     with pytest.raises(ValueError, match=want):
         plugin._reject_conflicts({**worker_container(image="a"), **inherited})
+
+
+@pytest.mark.parametrize("code, want", [(137, "^worker was"), (0, "^a subprocess of worker was")])
+def test_oom_message_names_the_victim(code, want):
+    broker, client = socket.socketpair()
+    broker.sendall(b'{"reason": "OOMKilled", "exitCode": %d}\n' % code)
+    with pytest.raises(launcher.LaunchError, match=want):
+        launcher.wait({"settings": {}}, client, "worker")
 
 
 def test_shell_does_not_evaluate_settings(tmp_path, monkeypatch):
