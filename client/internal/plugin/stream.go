@@ -42,8 +42,8 @@ import (
 const exitReportDelay = 5 * time.Second
 
 // streamer connects a running container to the command's streams, and returns after the end of its
-// output. exited is closed when the pod status reports the exit. If the streams show that the command
-// has succeeded, the streamer returns errSucceeded.
+// output. exited is closed when the pod status reports the exit. If the streams show that the
+// command has succeeded, the streamer returns errSucceeded.
 type streamer func(ctx context.Context, name string, exited <-chan struct{}) error
 
 var errSucceeded = errors.New("the command has succeeded")
