@@ -116,7 +116,7 @@ func isCompleted(logger klog.Logger, pod *v1.Pod, podStatus *kubecontainer.PodSt
 
 // fitToAllocation decides which containers can get their allocated resources now. It sets
 // podStatus.ResourceWaits, and returns the pod without the upward resizes that must wait.
-func (m *kubeGenericRuntimeManager) fitToAllocation(pod *v1.Pod, podStatus *kubecontainer.PodStatus) *v1.Pod {
+func (m *kubeGenericRuntimeManager) fitToAllocation(logger klog.Logger, pod *v1.Pod, podStatus *kubecontainer.PodStatus) *v1.Pod {
 	held := m.GetHeldResources(pod).Containers
 	var total, allocation resourceValues
 	for i := range held {
@@ -129,7 +129,7 @@ func (m *kubeGenericRuntimeManager) fitToAllocation(pod *v1.Pod, podStatus *kube
 		}
 		allocation = allocation.plus(valuesOf(&c.Resources))
 		switch {
-		case podStatus.HasRemovedContainer(c.Name) || isCompleted(klog.TODO(), pod, podStatus, c):
+		case podStatus.HasRemovedContainer(c.Name) || isCompleted(logger, pod, podStatus, c):
 		case podcontainers.Find(held, c.Name) != nil:
 			resizes = append(resizes, c)
 		case hasFailedToStart(podStatus, c):
@@ -216,19 +216,26 @@ func describeWait(pod *v1.Pod, podStatus *kubecontainer.PodStatus, held []v1.Con
 	return message + ": " + strings.Join(names, ", ")
 }
 
-// isDynamicResizeInProgress returns true if a container of a dynamic pod holds other resources than
-// it is allocated. It also returns true if the pod cgroup differs from the allocation, unless that
-// is because of terminating containers, or if the pod has unreleased memory.
-func (m *kubeGenericRuntimeManager) isDynamicResizeInProgress(pod *v1.Pod, podStatus *kubecontainer.PodStatus) bool {
-	if podStatus == nil || !podStatus.Dynamic {
-		return false
-	}
+// differsFromAllocation returns true if a container that runs or is starting holds other resources
+// than it is allocated. It also returns true if the pod cgroup differs from the allocation, unless
+// that is because of terminating containers.
+func (m *kubeGenericRuntimeManager) differsFromAllocation(logger klog.Logger, pod *v1.Pod, podStatus *kubecontainer.PodStatus) bool {
 	for _, held := range m.GetHeldResources(pod).Containers {
+		// As in any pod, a container that waits for its restart does not need to be resized.
+		status := podStatus.FindContainerStatusByName(held.Name)
+		if status != nil && !podStatus.MayBeRunning(status) && !podStatus.HasOperation(held.Name) {
+			continue
+		}
 		if c := kubecontainer.GetContainerSpec(pod, held.Name); c != nil && valuesOf(&held.Resources) != valuesOf(effectiveResources(pod, c)) {
 			return true
 		}
 	}
-	return podStatus.UnreleasedMemory > 0 || !m.isPodCgroupCurrent(klog.TODO(), pod, podStatus)
+	return !m.isPodCgroupCurrent(logger, pod, podStatus)
+}
+
+// isDynamicResizeInProgress returns true if a dynamic pod holds more or less than its allocation.
+func isDynamicResizeInProgress(podStatus *kubecontainer.PodStatus) bool {
+	return podStatus != nil && (podStatus.DiffersFromAllocation || podStatus.UnreleasedMemory > 0)
 }
 
 // effectiveResources returns the resources that setActuatedContainerResources stores for c. A
@@ -300,7 +307,8 @@ func (v resourceValues) exceeds(other resourceValues) bool {
 func withoutIncreases(desired, current *v1.ResourceRequirements) v1.ResourceRequirements {
 	result := desired.DeepCopy()
 	for _, field := range resourceFields {
-		list, limit := field.list(result), field.list(current)[field.name]
+		list := field.list(result)
+		limit := field.list(current)[field.name]
 		if limit.IsZero() {
 			delete(list, field.name)
 		} else if limit.Cmp(list[field.name]) < 0 {

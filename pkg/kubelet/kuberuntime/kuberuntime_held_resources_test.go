@@ -80,7 +80,7 @@ func TestFitToAllocation(t *testing.T) {
 			if tc.cgroupFailed {
 				m.podCgroups.Store(pod.UID, &cm.ResourceConfig{})
 			}
-			fitted := m.fitToAllocation(pod, status)
+			fitted := m.fitToAllocation(tCtx.Logger(), pod, status)
 			waits := status.ResourceWaits
 			assert.Equal(t, original, pod)
 			assert.Len(t, waits, len(tc.wantWaits))

@@ -77,7 +77,8 @@ func (m *kubeGenericRuntimeManager) PreparePodSync(ctx context.Context, pod *v1.
 	m.updateHeldResources(logger, pod, podStatus)
 	m.updateActuatedVolumes(logger, pod)
 	podStatus.PodCgroupError = m.syncPodCgroup(ctx, pod, podStatus)
-	podStatus.FittedPod = m.fitToAllocation(pod, podStatus)
+	podStatus.FittedPod = m.fitToAllocation(logger, pod, podStatus)
+	podStatus.DiffersFromAllocation = m.differsFromAllocation(logger, pod, podStatus)
 }
 
 // cancelStaleStarts cancels the starts that no longer match the allocation.
