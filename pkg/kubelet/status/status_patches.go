@@ -24,6 +24,7 @@ import (
 	"strings"
 
 	v1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/strategicpatch"
@@ -65,24 +66,20 @@ func ReportContainersNeverRan(desired *v1.Pod, status *v1.PodStatus) bool {
 // patchPodStatus is statusutil.PatchPodStatus for a pod whose containers can change. pod must be
 // the current version from the API server.
 func (m *manager) patchPodStatus(ctx context.Context, pod *v1.Pod, status v1.PodStatus) (*v1.Pod, []byte, bool, error) {
-	patch := func(pod *v1.Pod, status v1.PodStatus) (*v1.Pod, []byte, bool, error) {
-		return statusutil.PatchPodStatus(ctx, m.kubeClient, pod.Namespace, pod.Name, pod.UID, pod.Status, status)
-	}
 	if !kubecontainer.AllocatesPodSpec(pod) {
-		return patch(pod, status)
+		return statusutil.PatchPodStatus(ctx, m.kubeClient, pod.Namespace, pod.Name, pod.UID, pod.Status, status)
 	}
 	// The API server accepts additions until it has stored a terminal phase.
 	if FailIfContainersNeverRan(pod, &status) {
 		m.failCachedStatus(pod)
 	} else if status.Phase == v1.PodSucceeded && pod.Status.Phase != v1.PodSucceeded {
-		return m.patchUnlessModified(ctx, pod, status)
+		return m.patch(ctx, pod, status, pod.ResourceVersion)
 	}
-
-	newPod, patchBytes, unchanged, err := patch(pod, status)
-	// PatchPodStatus does not wrap the error, so only its text shows a validation failure.
-	if err == nil || !strings.Contains(err.Error(), fmt.Sprintf("%q is invalid", pod.Name)) {
+	newPod, patchBytes, unchanged, err := m.patch(ctx, pod, status, "")
+	if !apierrors.IsInvalid(err) {
 		return newPod, patchBytes, unchanged, err
 	}
+
 	// A container can restart while its removal is deferred. A Kubernetes 1.38 API server rejects that
 	// transition, but accepts it in two steps.
 	intermediate := status
@@ -93,10 +90,10 @@ func (m *manager) patchPodStatus(ctx context.Context, pod *v1.Pod, status v1.Pod
 	if len(intermediate.ContainerStatuses) == len(status.ContainerStatuses) {
 		return nil, nil, false, err
 	}
-	if newPod, _, _, err = patch(pod, intermediate); err != nil {
+	if newPod, _, _, err = m.patch(ctx, pod, intermediate, ""); err != nil {
 		return nil, nil, false, err
 	}
-	return patch(newPod, status)
+	return m.patch(ctx, newPod, status, "")
 }
 
 func (m *manager) failCachedStatus(pod *v1.Pod) {
@@ -107,13 +104,14 @@ func (m *manager) failCachedStatus(pod *v1.Pod) {
 	}
 }
 
-// patchUnlessModified patches the status, or returns a conflict if pod is no longer current.
-func (m *manager) patchUnlessModified(ctx context.Context, pod *v1.Pod, status v1.PodStatus) (*v1.Pod, []byte, bool, error) {
+// patch sends the same request as statusutil.PatchPodStatus, but preserves the type of the error.
+// If resourceVersion is set and the pod has another version, that error is a conflict.
+func (m *manager) patch(ctx context.Context, pod *v1.Pod, status v1.PodStatus, resourceVersion string) (*v1.Pod, []byte, bool, error) {
 	oldData, err := json.Marshal(v1.Pod{Status: pod.Status})
 	if err != nil {
 		return nil, nil, false, err
 	}
-	newData, err := json.Marshal(v1.Pod{ObjectMeta: metav1.ObjectMeta{UID: pod.UID, ResourceVersion: pod.ResourceVersion}, Status: status})
+	newData, err := json.Marshal(v1.Pod{ObjectMeta: metav1.ObjectMeta{UID: pod.UID, ResourceVersion: resourceVersion}, Status: status})
 	if err != nil {
 		return nil, nil, false, err
 	}
@@ -121,9 +119,12 @@ func (m *manager) patchUnlessModified(ctx context.Context, pod *v1.Pod, status v
 	if err != nil {
 		return nil, nil, false, err
 	}
+	if string(patch) == fmt.Sprintf(`{"metadata":{"uid":%q}}`, pod.UID) {
+		return nil, patch, true, nil
+	}
 	newPod, err := m.kubeClient.CoreV1().Pods(pod.Namespace).Patch(ctx, pod.Name, types.StrategicMergePatchType, patch, metav1.PatchOptions{}, "status")
 	if err != nil {
-		return nil, nil, false, fmt.Errorf("failed to patch status %q: %w", patch, err)
+		return nil, nil, false, fmt.Errorf("failed to patch status %q for pod %q/%q: %w", patch, pod.Namespace, pod.Name, err)
 	}
 	return newPod, patch, false, nil
 }

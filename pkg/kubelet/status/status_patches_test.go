@@ -17,13 +17,14 @@ limitations under the License.
 package status
 
 import (
-	"errors"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	v1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/kubernetes/fake"
 	core "k8s.io/client-go/testing"
 	featurestesting "k8s.io/kubernetes/pkg/features/testing"
@@ -62,7 +63,7 @@ func TestRejectedRestartOfRemovedContainerIsPatchedInTwoSteps(t *testing.T) {
 	var patches []string
 	client.PrependReactor("patch", "pods", func(action core.Action) (bool, runtime.Object, error) {
 		patches = append(patches, string(action.(core.PatchAction).GetPatch()))
-		return len(patches) == 1, nil, errors.New(`Pod "foo" is invalid: may not be transitioned to non-terminated state`)
+		return len(patches) == 1, nil, apierrors.NewInvalid(schema.GroupKind{Kind: "Pod"}, pod.Name, nil)
 	})
 	m := &manager{kubeClient: client}
 
