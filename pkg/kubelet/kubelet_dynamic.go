@@ -60,9 +60,9 @@ func (kl *Kubelet) watchExitsOfDynamicPods() {
 	}
 }
 
-// needsSync is isSyncPodWorthy for all pods. A dynamic pod needs every event, because the status of
-// a removed container lasts as long as its runtime container. However, most of its events come from
-// the relist that a sync has requested after an operation, and that sync already sees the change.
+// needsSync returns true if the event must trigger a sync of its pod. In a dynamic pod, even the
+// deletion of a runtime container matters, because it drops the status of a removed container. The
+// event needs no sync of its own if a sync is already waiting for the relist that reported it.
 func (kl *Kubelet) needsSync(event *pleg.PodLifecycleEvent) bool {
 	if kl.IsDynamicPod(event.ID) {
 		return !kl.podWorkers.WillSeeRuntimeChanges(event.ID)

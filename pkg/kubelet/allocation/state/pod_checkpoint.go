@@ -105,8 +105,7 @@ func (cp *podCheckpoint) info(podUID types.UID) (PodResourceInfo, error) {
 	}
 	info := allocation.Resources
 	info.AllocatedSpec, info.ContainerGenerations, info.ReadinessExempt = allocation.Spec, allocation.ContainerGenerations, allocation.ReadinessExempt
-	// Earlier releases did not store Dynamic.
-	info.Dynamic = allocation.Dynamic || len(allocation.ContainerGenerations) > 0
+	info.Dynamic = allocation.Dynamic
 	return info, nil
 }
 

@@ -54,6 +54,8 @@ type PodCheckpointState struct {
 	// The lock of stateMemory is held only for in-memory changes, never during disk writes.
 	*stateMemory
 
+	// logger is for the methods to which State passes none.
+	logger           klog.Logger
 	stateDir         string
 	sharedCheckpoint string
 
@@ -82,6 +84,7 @@ var _ State = &PodCheckpointState{}
 // not prevent the kubelet from starting.
 func NewPodCheckpointState(logger klog.Logger, stateDir, sharedCheckpoint string) *PodCheckpointState {
 	s := &PodCheckpointState{
+		logger:           logger,
 		stateDir:         stateDir,
 		sharedCheckpoint: sharedCheckpoint,
 		written:          map[types.UID]bool{},
@@ -297,7 +300,7 @@ func (s *PodCheckpointState) SetPodLevelResources(logger klog.Logger, podUID typ
 
 // SetEmptyDirVolumeLimit implements State.
 func (s *PodCheckpointState) SetEmptyDirVolumeLimit(podUID types.UID, volumeName string, limit *resource.Quantity) error {
-	return s.update(klog.TODO(), podUID, func(info *PodResourceInfo) {
+	return s.update(s.logger, podUID, func(info *PodResourceInfo) {
 		if info.EmptyDirVolumeLimits == nil {
 			info.EmptyDirVolumeLimits = map[string]*resource.Quantity{}
 		}
@@ -344,7 +347,6 @@ func (s *PodCheckpointState) removePod(logger klog.Logger, podUID types.UID) err
 // RemoveOrphanedPods deletes the allocations and checkpoints of all pods that are not in
 // remainingPods.
 func (s *PodCheckpointState) RemoveOrphanedPods(remainingPods sets.Set[types.UID]) {
-	logger := klog.TODO()
 	s.mux.Lock()
 	defer s.mux.Unlock()
 
@@ -352,8 +354,8 @@ func (s *PodCheckpointState) RemoveOrphanedPods(remainingPods sets.Set[types.UID
 	orphans := sets.KeySet(s.podResources).Union(sets.KeySet(s.written)).Difference(remainingPods)
 	s.RUnlock()
 	for podUID := range orphans {
-		if err := s.removePod(logger, podUID); err != nil {
-			logger.V(3).Info("Failed to remove the allocation of an orphaned pod, will retry", "podUID", podUID, "err", err)
+		if err := s.removePod(s.logger, podUID); err != nil {
+			s.logger.V(3).Info("Failed to remove the allocation of an orphaned pod, will retry", "podUID", podUID, "err", err)
 		}
 	}
 }
