@@ -57,6 +57,22 @@ type observation struct {
 	// HasExitedAttempt is true for a stop if the runtime still has an earlier attempt. Only then does
 	// the restart double the backoff. In any pod, that depends on the timing of a relist.
 	HasExitedAttempt bool
+	// SidecarTimeout is the timeout of a sidecar's stop, in seconds. Detail omits it.
+	SidecarTimeout int
+}
+
+// matches returns true if both runs have made the same call, or reached the same status. In any pod,
+// the kubelet subtracts a sidecar's wait for the other containers from its timeout in whole seconds.
+// One millisecond of latency can therefore change that timeout by one second.
+func (o observation) matches(other observation) bool {
+	return o.Detail == other.Detail && max(o.SidecarTimeout-other.SidecarTimeout, other.SidecarTimeout-o.SidecarTimeout) <= 1
+}
+
+func (o observation) String() string {
+	if o.SidecarTimeout > 0 {
+		return fmt.Sprintf("%s timeout=%ds", o.Detail, o.SidecarTimeout)
+	}
+	return o.Detail
 }
 
 // isAdditionOrRemoval returns true for the steps that the baseline of a neighbor trace omits.
@@ -115,6 +131,11 @@ func (k *checker) observeNeighbor(c *call) {
 		o.HasExitedAttempt = c.method == "StopContainer" && slices.ContainsFunc(k.w.runtime.containers, func(other *container) bool {
 			return other != c.container && other.name() == name && !other.isRunning()
 		})
+		if c.method == "StopContainer" && podcontainers.Find(k.pods[c.pod].pod.Spec.InitContainers, name) != nil {
+			o.Detail = c.method + " " + c.subject
+			_, err := fmt.Sscanf(c.argument, "timeout=%ds", &o.SidecarTimeout)
+			must(err)
+		}
 		k.observed[name] = append(k.observed[name], o)
 	}
 }
@@ -131,13 +152,13 @@ func compareNeighbors(t trace, disturbed, baseline []map[string][]observation) [
 				if got[j].HasExitedAttempt && !want[j].HasExitedAttempt {
 					backoffDiffers.Insert(name)
 				}
-				if got[j].Detail == want[j].Detail {
+				if got[j].matches(want[j]) {
 					if rule = "G7/NeighborLate"; backoffDiffers.Has(name) || got[j].After <= time.Duration(backoffJitter*float64(want[j].After))+relistDelay {
 						continue
 					}
 				}
 				message := fmt.Sprintf("after step %v, %s has [%s] after %v with additions and removals, and [%s] after %v without", steps[i], name,
-					got[j].Detail, got[j].After.Round(time.Millisecond), want[j].Detail, want[j].After.Round(time.Millisecond))
+					got[j], got[j].After.Round(time.Millisecond), want[j], want[j].After.Round(time.Millisecond))
 				return []violation{{Rule: rule, Pod: steps[i].Pod, Message: message}}
 			}
 		}
