@@ -78,9 +78,11 @@ func run(ctx context.Context, server string, last time.Duration, in io.Reader, o
 	}
 	now := time.Now()
 	span := prometheus.Range{Start: now.Add(-last), End: now, Step: last / 120}
-	width, height := 0, 0
+	width := 0
+	height := 0
 	for _, p := range dashboard.Panels {
-		width, height = max(width, p.GridPos.X+p.GridPos.W), max(height, p.GridPos.Y+p.GridPos.H)
+		width = max(width, p.GridPos.X+p.GridPos.W)
+		height = max(height, p.GridPos.Y+p.GridPos.H)
 	}
 	canvas := vgsvg.New(vg.Length(width)*cellWidth, vg.Length(height)*cellHeight)
 	for _, p := range dashboard.Panels {
@@ -88,7 +90,8 @@ func run(ctx context.Context, server string, last time.Duration, in io.Reader, o
 		if err != nil {
 			return fmt.Errorf("panel %q: %w", p.Title, err)
 		}
-		left, top := vg.Length(p.GridPos.X)*cellWidth, vg.Length(height-p.GridPos.Y)*cellHeight
+		left := vg.Length(p.GridPos.X) * cellWidth
+		top := vg.Length(height-p.GridPos.Y) * cellHeight
 		drawn.Draw(draw.Canvas{Canvas: canvas, Rectangle: vg.Rectangle{
 			Min: vg.Point{X: left + 8, Y: top - vg.Length(p.GridPos.H)*cellHeight + 8},
 			Max: vg.Point{X: left + vg.Length(p.GridPos.W)*cellWidth - 8, Y: top - 8},
@@ -108,9 +111,12 @@ func (p panel) plot(ctx context.Context, server prometheus.API, span prometheus.
 	if unit := p.FieldConfig.Defaults.Unit; unit != "short" {
 		diagram.Y.Label.Text = unit
 	}
-	diagram.Y.Min, diagram.X.Min, diagram.X.Max = 0, float64(span.Start.Unix()), float64(span.End.Unix())
+	diagram.Y.Min = 0
+	diagram.X.Min = float64(span.Start.Unix())
+	diagram.X.Max = float64(span.End.Unix())
 	diagram.X.Tick.Marker = plot.TimeTicks{Format: "15:04"}
-	diagram.Legend.Top, diagram.Legend.Left = true, true
+	diagram.Legend.Top = true
+	diagram.Legend.Left = true
 	diagram.Add(plotter.NewGrid())
 	lines := 0
 	for _, target := range p.Targets {

@@ -161,7 +161,8 @@ func pause(in inputs, ref string) (*image, error) {
 	_, version, _ := strings.Cut(ref, ":")
 	cc := exec.Command("gcc", "-Os", "-Wall", "-Werror", "-static", "-s",
 		"-DVERSION=v"+version+"-dynamic", "-o", bin, filepath.Join(in.tree, "build/pause/linux/pause.c"))
-	cc.Stdout, cc.Stderr = os.Stdout, os.Stderr
+	cc.Stdout = os.Stdout
+	cc.Stderr = os.Stderr
 	if err := cc.Run(); err != nil {
 		return nil, fmt.Errorf("compiling: %w", err)
 	}

@@ -61,7 +61,9 @@ func main() {
 // describe returns the document for the given binaries and Debian packages (name=version).
 func describe(version string, created time.Time, binaries, debian []string) (*document, error) {
 	d := &document{version: version, packages: map[common.ElementID]bool{}, contentHash: sha256.New()}
-	d.DataLicense, d.SPDXVersion, d.SPDXIdentifier = spdx.DataLicense, spdx.Version, "DOCUMENT"
+	d.DataLicense = spdx.DataLicense
+	d.SPDXVersion = spdx.Version
+	d.SPDXIdentifier = "DOCUMENT"
 	d.DocumentName = "kubernetes-" + version
 	d.CreationInfo = &spdx.CreationInfo{
 		Created:  created.UTC().Format(time.RFC3339),
@@ -153,7 +155,10 @@ func (d *document) add(p *spdx.Package, id string) common.ElementID {
 	if !d.packages[p.PackageSPDXIdentifier] {
 		d.packages[p.PackageSPDXIdentifier] = true
 		const unknown = "NOASSERTION"
-		p.PackageDownloadLocation, p.PackageLicenseConcluded, p.PackageLicenseDeclared, p.PackageCopyrightText = unknown, unknown, unknown, unknown
+		p.PackageDownloadLocation = unknown
+		p.PackageLicenseConcluded = unknown
+		p.PackageLicenseDeclared = unknown
+		p.PackageCopyrightText = unknown
 		d.Packages = append(d.Packages, p)
 	}
 	return p.PackageSPDXIdentifier

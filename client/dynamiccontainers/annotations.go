@@ -58,7 +58,8 @@ func annotationPatch(pod *v1.Pod, removed []string, added []v1.Container, set ma
 	path := func(key string) string { return annotations + "/" + strings.ReplaceAll(key, "/", "~1") }
 	for key := range pod.Annotations {
 		prefix, name, _ := strings.Cut(key, "/")
-		isRemoved, isAdded := slices.Contains(removed, name), isIn(added)(name)
+		isRemoved := slices.Contains(removed, name)
+		isAdded := isIn(added)(name)
 		// A container that is both removed and added is only moved, and keeps its expiry.
 		if prefix+"/" == ExpiryAnnotationPrefix && isRemoved != isAdded || prefix+"/" == ReadinessExemptAnnotationPrefix && (isRemoved || isAdded) {
 			operations = append(operations, jsonPatchOperation{Op: "remove", Path: path(key)})

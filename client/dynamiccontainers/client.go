@@ -182,7 +182,8 @@ func removalPatch(pod *v1.Pod, containers, expiries []string, resourceVersion st
 		}
 		return list
 	}
-	spec, annotations := map[string]any{"containers": deletions(containers)}, map[string]any{}
+	spec := map[string]any{"containers": deletions(containers)}
+	annotations := map[string]any{}
 	if volumes := OrphanedVolumes(pod, containers...); len(volumes) > 0 {
 		spec["volumes"] = deletions(volumes)
 	}
@@ -212,7 +213,8 @@ func (c Client) Replace(ctx context.Context, pod *v1.Pod, names []string, contai
 }
 
 func (c Client) replace(ctx context.Context, pod *v1.Pod, names []string, containers []v1.Container, expiry *time.Time) (*v1.Pod, error) {
-	current, mayBeStale := pod, len(names) > 0
+	current := pod
+	mayBeStale := len(names) > 0
 	var updated *v1.Pod
 	err := retry.OnError(replaceBackoff, isStalePatch, func() error {
 		if mayBeStale {

@@ -40,7 +40,10 @@ func TestExitedDetectsStopsFromOutside(t *testing.T) {
 		return func(pod *v1.Pod) { pod.Spec.ActiveDeadlineSeconds = &seconds }
 	}
 	phase := func(phase v1.PodPhase, reason string) func(*v1.Pod) {
-		return func(pod *v1.Pod) { pod.Status.Phase, pod.Status.Reason = phase, reason }
+		return func(pod *v1.Pod) {
+			pod.Status.Phase = phase
+			pod.Status.Reason = reason
+		}
 	}
 	never := func(pod *v1.Pod) { pod.Spec.RestartPolicy = v1.RestartPolicyNever }
 	stillRunning := func(pod *v1.Pod) { FindStatus(pod, "w").State = running }
@@ -68,7 +71,9 @@ func TestExitedDetectsStopsFromOutside(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			pod := withStatus(v1.ContainerState{Terminated: &v1.ContainerStateTerminated{StartedAt: at(1), FinishedAt: at(100)}})
-			pod.Status.StartTime, pod.Spec.RestartPolicy, pod.Spec.TerminationGracePeriodSeconds = new(at(0)), v1.RestartPolicyAlways, new(int64(30))
+			pod.Status.StartTime = new(at(0))
+			pod.Spec.RestartPolicy = v1.RestartPolicyAlways
+			pod.Spec.TerminationGracePeriodSeconds = new(int64(30))
 			for _, change := range tc.changes {
 				change(pod)
 			}

@@ -82,7 +82,8 @@ func expired(pod *v1.Pod, now time.Time) (annotated, containers []string) {
 	for key, value := range pod.Annotations {
 		name, ok := strings.CutPrefix(key, ExpiryAnnotationPrefix)
 		if expiry, err := time.Parse(time.RFC3339, value); ok && err == nil && expiry.Before(now) {
-			annotated, isExpired[name] = append(annotated, name), true
+			annotated = append(annotated, name)
+			isExpired[name] = true
 		}
 	}
 	for _, c := range pod.Spec.Containers {

@@ -28,7 +28,9 @@ import (
 )
 
 func TestExpiry(t *testing.T) {
-	ctx, now, pod := t.Context(), time.Now(), newPod("main")
+	ctx := t.Context()
+	now := time.Now()
+	pod := newPod("main")
 	pod.Status.Phase = v1.PodRunning
 	client := Client{Pods: fake.NewSimpleClientset(pod).CoreV1()}
 	// expect checks the containers and the expiries after an update.

@@ -78,11 +78,13 @@ func TestRejectedRemoval(t *testing.T) {
 					if err != nil {
 						t.Fatal(err)
 					}
-					start, rejected := time.Now(), false
+					start := time.Now()
+					rejected := false
 					current := func() *v1.Pod {
 						pod := pod.DeepCopy()
 						if rejected && time.Since(start) >= tc.statusAfter {
-							pod.ResourceVersion, pod.Status.ContainerStatuses = "2", []v1.ContainerStatus{{Name: "w"}}
+							pod.ResourceVersion = "2"
+							pod.Status.ContainerStatuses = []v1.ContainerStatus{{Name: "w"}}
 						}
 						return pod
 					}

@@ -25,8 +25,11 @@ import (
 
 func TestOrphanedVolumes(t *testing.T) {
 	pod := newPod("main", "removed")
-	main, removed := &pod.Spec.Containers[0], &pod.Spec.Containers[1]
-	own, shared, variables := Mount(removed, "/own", v1.VolumeSource{}), Mount(removed, "/shared", v1.VolumeSource{}), Mount(removed, "/variables", v1.VolumeSource{})
+	main := &pod.Spec.Containers[0]
+	removed := &pod.Spec.Containers[1]
+	own := Mount(removed, "/own", v1.VolumeSource{})
+	shared := Mount(removed, "/shared", v1.VolumeSource{})
+	variables := Mount(removed, "/variables", v1.VolumeSource{})
 	unused := Mount(&v1.Container{}, "/unused", v1.VolumeSource{})
 	removed.VolumeMounts = append(removed.VolumeMounts, v1.VolumeMount{Name: "declared"})
 	main.VolumeMounts = []v1.VolumeMount{{Name: shared.Name}}

@@ -120,9 +120,14 @@ func admissionCases() map[string]admissionCase {
 		return func(r *admissionv1.Rule) { r.Scope = &scope }
 	}
 	api := func(group, version string) func(*admissionv1.Rule) {
-		return func(r *admissionv1.Rule) { r.APIGroups, r.APIVersions = []string{group}, []string{version} }
+		return func(r *admissionv1.Rule) {
+			r.APIGroups = []string{group}
+			r.APIVersions = []string{version}
+		}
 	}
-	create, dynamic, all := admissionRule("CREATE", "pods"), admissionRule("UPDATE", "pods/dynamic"), admissionRule("*", "pods/*")
+	create := admissionRule("CREATE", "pods")
+	dynamic := admissionRule("UPDATE", "pods/dynamic")
+	all := admissionRule("*", "pods/*")
 	return map[string]admissionCase{
 		"create":                   {rules: create, wantFinding: true},
 		"update":                   {rules: admissionRule("UPDATE", "pods"), wantFinding: true},

@@ -200,7 +200,8 @@ func TestWarmPoolIsRefilled(t *testing.T) {
 // output. It verifies that no claim causes a new pod to be created.
 func claimAndRelease(f *fixture, pool *warmpool.Pool, claims int, interval time.Duration) {
 	before := f.list("app=warm")
-	latencies, errs := make([]time.Duration, claims), make([]error, claims)
+	latencies := make([]time.Duration, claims)
+	errs := make([]error, claims)
 	var wg sync.WaitGroup
 	for i := range claims {
 		wg.Go(func() {

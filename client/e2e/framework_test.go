@@ -194,7 +194,9 @@ func (f *fixture) plugin(stdin string, args ...string) (stdout, stderr string, e
 	f.t.Helper()
 	command := f.command("kubectl-dynamic", args...)
 	var out, errOut bytes.Buffer
-	command.Stdin, command.Stdout, command.Stderr = strings.NewReader(stdin), &out, &errOut
+	command.Stdin = strings.NewReader(stdin)
+	command.Stdout = &out
+	command.Stderr = &errOut
 	if err := command.Run(); command.ProcessState == nil {
 		f.t.Fatal(err)
 	}

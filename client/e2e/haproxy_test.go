@@ -70,7 +70,8 @@ func sidecarFiles(f *fixture, version int) (templateFile, containerFile string) 
 	container, err := yaml.Marshal(template.Template.Spec.Containers[0])
 	f.must(err)
 	dir := f.t.TempDir()
-	templateFile, containerFile = filepath.Join(dir, "template.yaml"), filepath.Join(dir, "container.yaml")
+	templateFile = filepath.Join(dir, "template.yaml")
+	containerFile = filepath.Join(dir, "container.yaml")
 	f.must(os.WriteFile(templateFile, []byte(text), 0o600))
 	f.must(os.WriteFile(containerFile, container, 0o600))
 	return templateFile, containerFile
@@ -96,9 +97,13 @@ func scaleShop(f *fixture, replicas int) []v1.Pod {
 // TestHAProxy validates that the Service of client/examples/haproxy loses no request while
 // containers are added to its pods. It needs the images from hack/haproxy-images.sh.
 func TestHAProxy(t *testing.T) {
-	upgrades, runs, replicas := 20, 50, 5
+	upgrades := 20
+	runs := 50
+	replicas := 5
 	if testing.Short() {
-		upgrades, runs, replicas = 2, 5, 2
+		upgrades = 2
+		runs = 5
+		replicas = 2
 	}
 	cluster := newFixture(t)
 	cluster.kubectl("apply", "-f", haproxyExample+"policy.yaml")

@@ -126,8 +126,10 @@ func TestUpdateOfDeletedPod(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
 	pod := f.start(newPod("a", "b"))
-	replaced, missing := pod.DeepCopy(), pod.DeepCopy()
-	replaced.UID, missing.Name = "other", "missing"
+	replaced := pod.DeepCopy()
+	missing := pod.DeepCopy()
+	replaced.UID = "other"
+	missing.Name = "missing"
 
 	writer := dynamiccontainers.Client{Pods: f.client.CoreV1(), FieldManager: "writer"}
 	for name, update := range map[string]func(*v1.Pod) (*v1.Pod, error){

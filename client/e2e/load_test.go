@@ -63,9 +63,11 @@ func (c *echoClient) echo(method, message string) (err error) {
 			c.close()
 		}
 	}()
-	url, body := "http://"+c.address+"/echo", "msg="+message
+	url := "http://" + c.address + "/echo"
+	body := "msg=" + message
 	if method == http.MethodGet {
-		url, body = url+"?"+body, ""
+		url = url + "?" + body
+		body = ""
 	}
 	request, err := http.NewRequest(method, url, strings.NewReader(body))
 	if err != nil {
@@ -111,7 +113,8 @@ func startLoad(f *fixture, serviceName string, replicas int) (stop func()) {
 	if net.ParseIP(hostIP).IsLoopback() {
 		poller.dialer.LocalAddr = &net.TCPAddr{IP: net.IPv4(127, 0, 0, 2)}
 	}
-	slices, selector := f.client.DiscoveryV1().EndpointSlices(f.namespace), metav1.ListOptions{LabelSelector: discoveryv1.LabelServiceName + "=" + serviceName}
+	slices := f.client.DiscoveryV1().EndpointSlices(f.namespace)
+	selector := metav1.ListOptions{LabelSelector: discoveryv1.LabelServiceName + "=" + serviceName}
 	f.eventually("the Service to respond", func() bool {
 		list, err := slices.List(f.t.Context(), metav1.ListOptions{LabelSelector: selector.LabelSelector})
 		f.must(err)
@@ -136,7 +139,8 @@ func startLoad(f *fixture, serviceName string, replicas int) (stop func()) {
 	})
 	for i := range loadClients {
 		wg.Go(func() {
-			client, method := &echoClient{address: address, keepAlive: i%2 == 0}, []string{http.MethodGet, http.MethodPost}[i/2%2]
+			client := &echoClient{address: address, keepAlive: i%2 == 0}
+			method := []string{http.MethodGet, http.MethodPost}[i/2%2]
 			defer client.close()
 			time.Sleep(time.Duration(i) * loadInterval / loadClients)
 			for tick := time.Tick(loadInterval); ctx.Err() == nil; <-tick {

@@ -92,12 +92,14 @@ func startAgent(f *fixture, flags ...string) *agent {
 	f.must(err)
 	f.must(clientcmd.ResolveLocalPaths(config))
 	current := config.Contexts[config.CurrentContext]
-	current.Namespace, config.AuthInfos[current.AuthInfo] = f.namespace, &clientcmdapi.AuthInfo{Token: token.Status.Token}
+	current.Namespace = f.namespace
+	config.AuthInfos[current.AuthInfo] = &clientcmdapi.AuthInfo{Token: token.Status.Token}
 	kubeconfig := filepath.Join(f.t.TempDir(), "kubeconfig")
 	f.must(clientcmd.WriteToFile(*config, kubeconfig))
 
 	a := &agent{fixture: f, server: exec.Command(binary, append(flags, imageFlag, "--image="+pause)...)}
-	a.server.Env, a.server.Stderr = append(os.Environ(), "KUBECONFIG="+kubeconfig), f.t.Output()
+	a.server.Env = append(os.Environ(), "KUBECONFIG="+kubeconfig)
+	a.server.Stderr = f.t.Output()
 	a.session, err = mcp.NewClient(&mcp.Implementation{Name: "test"}, nil).Connect(f.t.Context(), &mcp.CommandTransport{Command: a.server}, nil)
 	f.must(err)
 	f.t.Cleanup(func() { _ = a.session.Close() })

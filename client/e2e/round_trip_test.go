@@ -33,7 +33,8 @@ import (
 // command's 300 ms. hack/bench.sh runs it.
 func BenchmarkRoundTrip(b *testing.B) {
 	f := newFixture(b)
-	pod, client := f.start(newPod("main")), dynamiccontainers.Client{Pods: f.client.CoreV1()}
+	pod := f.start(newPod("main"))
+	client := dynamiccontainers.Client{Pods: f.client.CoreV1()}
 	command := func(binary string, args ...string) func() {
 		return func() {
 			if output, err := f.command(binary, append(args, "--", "sleep", "0.3")...).CombinedOutput(); err != nil {

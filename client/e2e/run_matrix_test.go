@@ -219,7 +219,8 @@ func (c runCase) observe(f *fixture, command *exec.Cmd, stdin []byte, readDelay 
 		if stdin != nil {
 			command.Stdin = bytes.NewReader(stdin)
 		}
-		command.Stdout, command.Stderr = &stallingWriter{&stdout, readDelay}, &stderr
+		command.Stdout = &stallingWriter{&stdout, readDelay}
+		command.Stderr = &stderr
 		f.must(command.Start())
 	}
 	_ = command.Wait()
@@ -255,19 +256,22 @@ var (
 
 // throughRun runs the case with "kubectl dynamic run".
 func (c runCase) throughRun(f *fixture, pod *v1.Pod) outcome {
-	args, stdin := append([]string{"run", pod.Name, imageFlag, "--timeout=" + timeout.String()}, c.flags...), c.stdin
+	args := append([]string{"run", pod.Name, imageFlag, "--timeout=" + timeout.String()}, c.flags...)
+	stdin := c.stdin
 	if c.keys != nil {
 		args = append(args, "-it")
 	} else if stdin != nil {
 		args = append(args, "-i")
 	}
 	if c.definition != "" {
-		args, stdin = append(args, "-f", "-"), append([]byte(c.definition), stdin...)
+		args = append(args, "-f", "-")
+		stdin = append([]byte(c.definition), stdin...)
 	}
 	if c.envFrom {
 		configMap, err := f.client.CoreV1().ConfigMaps(f.namespace).Create(f.t.Context(), &v1.ConfigMap{ObjectMeta: metav1.ObjectMeta{GenerateName: "env-"}, Data: c.env}, metav1.CreateOptions{})
 		f.must(err)
-		args, stdin = append(args, "-f", "-"), fmt.Appendf(nil, "envFrom: [{configMapRef: {name: %s}}]", configMap.Name)
+		args = append(args, "-f", "-")
+		stdin = fmt.Appendf(nil, "envFrom: [{configMapRef: {name: %s}}]", configMap.Name)
 	} else {
 		for name, value := range c.env {
 			args = append(args, "--env="+name+"="+value)
@@ -286,7 +290,8 @@ func (c runCase) throughRun(f *fixture, pod *v1.Pod) outcome {
 // asPlainProcess runs the case on the host, with the applets in the directory.
 func (c runCase) asPlainProcess(f *fixture, applets string) outcome {
 	command := exec.CommandContext(f.t.Context(), filepath.Join(applets, c.command[0]), c.command[1:]...)
-	command.Args[0], command.Env = c.command[0], []string{"PATH=" + applets}
+	command.Args[0] = c.command[0]
+	command.Env = []string{"PATH=" + applets}
 	for name, value := range c.env {
 		command.Env = append(command.Env, name+"="+value)
 	}
@@ -297,7 +302,8 @@ func (c runCase) asPlainProcess(f *fixture, applets string) outcome {
 // process has, and that run prints no warning. If a case allows it, run may report a failure.
 func TestRunMatrix(t *testing.T) {
 	t.Parallel()
-	f, applets := newFixture(t), t.TempDir()
+	f := newFixture(t)
+	applets := t.TempDir()
 	f.must(exec.Command("busybox", "--install", "-s", applets).Run())
 	// A background job ignores some signals, and the plain processes would inherit that.
 	resetIgnoredSignals(t)
@@ -315,7 +321,8 @@ func TestRunMatrix(t *testing.T) {
 			t.Parallel()
 			f := *f
 			f.t = t
-			got, want := c.throughRun(&f, pods[c.sharePIDs]), c.asPlainProcess(&f, applets)
+			got := c.throughRun(&f, pods[c.sharePIDs])
+			want := c.asPlainProcess(&f, applets)
 			if got != want && c.mayFail && got.exitCode == 125 && strings.Contains(got.stderr, "error: ") {
 				t.Logf("run reported a failure: %v", got)
 			} else if got != want {

@@ -54,16 +54,22 @@ func TestRunStreamsLargeOutputExactly(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
 	pod := f.start(newPod("main"))
-	size, runs := int64(100e6), 10
+	size := int64(100e6)
+	runs := 10
 	if testing.Short() {
-		size, runs = 12e6, 1
+		size = 12e6
+		runs = 1
 	}
 	for run := range runs {
 		// The command copies its input to stdout, and writes a transformed copy to stderr.
 		command := f.command("kubectl-dynamic", "run", pod.Name, "-i", imageFlag, "--", "sh", "-c", "mkfifo /tmp/copy; tr a b </tmp/copy >&2 & tee /tmp/copy; wait")
-		wantOut, wantErrOut, out, errOut := sha256.New(), sha256.New(), sha256.New(), sha256.New()
+		wantOut := sha256.New()
+		wantErrOut := sha256.New()
+		out := sha256.New()
+		errOut := sha256.New()
 		command.Stdin = io.TeeReader(io.LimitReader(rand.Reader, size), io.MultiWriter(wantOut, replacingWriter{wantErrOut}))
-		command.Stdout, command.Stderr = out, errOut
+		command.Stdout = out
+		command.Stderr = errOut
 		if run == 0 {
 			command.Stdout = &slowWriter{out, int(size) - 200e3}
 		}
@@ -121,7 +127,8 @@ func TestRunIsStoppedFromOutside(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			f, pod := newFixture(t), newPod("main")
+			f := newFixture(t)
+			pod := newPod("main")
 			pod.Spec.Containers[0].Resources.Limits = v1.ResourceList{v1.ResourceEphemeralStorage: resource.MustParse("2Mi")}
 			pod = f.start(pod)
 			wait, _ := f.startRun(pod, 3600)
@@ -136,7 +143,8 @@ func TestRunIsStoppedFromOutside(t *testing.T) {
 // The command must receive the stop signal, and must be gone when run returns.
 func TestTerminatedRunWaitsForItsCommand(t *testing.T) {
 	t.Parallel()
-	f, pod := newFixture(t), newPod("main")
+	f := newFixture(t)
+	pod := newPod("main")
 	pod.Spec.TerminationGracePeriodSeconds = new(int64(60))
 	pod = f.start(pod)
 	command := f.command("kubectl-dynamic", "run", pod.Name, imageFlag, "--", "sh", "-c", "trap 'sleep 3; echo last >/dev/shm/file; exit' TERM; echo started; sleep 3600 & wait")
@@ -157,7 +165,8 @@ func TestTerminatedRunWaitsForItsCommand(t *testing.T) {
 func TestKilledRunExpires(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
-	pruned, reused := f.start(newPod("main")), f.start(newPod("main"))
+	pruned := f.start(newPod("main"))
+	reused := f.start(newPod("main"))
 	for _, pod := range []*v1.Pod{reused, pruned} {
 		wait, kill := f.startRun(pod, 1)
 		f.must(kill())
@@ -194,7 +203,8 @@ func TestSwapVerifiesWithoutOldContainer(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			f, pod := newFixture(t), newPod("old")
+			f := newFixture(t)
+			pod := newPod("old")
 			probe := []string{"wget", "-qO-", "127.0.0.1:8080"}
 			pod.Spec.Containers[0].Command = serve
 			pod.Spec.Containers[0].ReadinessProbe = &v1.Probe{PeriodSeconds: 2, TimeoutSeconds: 2, FailureThreshold: 4, ProbeHandler: v1.ProbeHandler{Exec: &v1.ExecAction{Command: probe}}}

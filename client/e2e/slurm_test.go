@@ -103,7 +103,8 @@ func (s *slurm) mustRun(command *exec.Cmd) string {
 func (s *slurm) expect(command *exec.Cmd, wantCode int, wantOut, wantErr string) {
 	s.t.Helper()
 	var stdout, stderr bytes.Buffer
-	command.Stdout, command.Stderr = &stdout, &stderr
+	command.Stdout = &stdout
+	command.Stderr = &stderr
 	_ = command.Run()
 	if code := command.ProcessState.ExitCode(); code != wantCode || stdout.String() != wantOut || !strings.Contains(stderr.String(), wantErr) {
 		s.t.Errorf("%q:\n got exit code %d, stdout %.500q, stderr %q\nwant exit code %d, stdout %.500q, stderr with %q",
@@ -342,9 +343,11 @@ func (s *slurm) test200Steps() {
 					continue
 				}
 				job, wait := s.startSrun(inBusybox, "--mem=64M", "-c1", "sh", "-c", untilCanceled)
-				args, want := []string{"scancel", job}, 99
+				args := []string{"scancel", job}
+				want := 99
 				if i%20 == 9 {
-					args, want = []string{"scancel", "--signal=KILL", job + ".0"}, 137
+					args = []string{"scancel", "--signal=KILL", job + ".0"}
+					want = 137
 				}
 				s.expect(s.as("alice", args...), 0, "", "")
 				if code, output := wait(); code != want {
@@ -377,7 +380,8 @@ func (s *slurm) testLatency() {
 	}
 	runPod := func() string {
 		pod := newPod("step")
-		pod.Spec.RestartPolicy, pod.Spec.AutomountServiceAccountToken = v1.RestartPolicyNever, new(false)
+		pod.Spec.RestartPolicy = v1.RestartPolicyNever
+		pod.Spec.AutomountServiceAccountToken = new(false)
 		pod.Spec.Containers[0].Command = []string{"echo", "hello"}
 		pod.Spec.Containers[0].Resources = v1.ResourceRequirements{
 			Limits:   v1.ResourceList{v1.ResourceCPU: resource.MustParse("1"), v1.ResourceMemory: resource.MustParse("64Mi")},

@@ -36,8 +36,10 @@ import (
 // the same labels.
 func TestSwapWorkloads(t *testing.T) {
 	t.Parallel()
-	meta, labels := metav1.ObjectMeta{Name: "web"}, map[string]string{"app": "web"}
-	selector, template := &metav1.LabelSelector{MatchLabels: labels}, v1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: labels}, Spec: newPod("main", "old").Spec}
+	meta := metav1.ObjectMeta{Name: "web"}
+	labels := map[string]string{"app": "web"}
+	selector := &metav1.LabelSelector{MatchLabels: labels}
+	template := v1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: labels}, Spec: newPod("main", "old").Spec}
 	for kind, create := range map[string]func(f *fixture) (any, error){
 		"deployment": func(f *fixture) (any, error) {
 			return f.client.AppsV1().Deployments(f.namespace).Create(f.t.Context(), &appsv1.Deployment{ObjectMeta: meta, Spec: appsv1.DeploymentSpec{Replicas: new(int32(2)), Selector: selector, Template: template}}, metav1.CreateOptions{})
@@ -51,11 +53,13 @@ func TestSwapWorkloads(t *testing.T) {
 	} {
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()
-			f, other := newFixture(t), newPod("main", "old")
+			f := newFixture(t)
+			other := newPod("main", "old")
 			// The owner keeps the workload from adopting the pod. A namespace exists as long as the test.
 			namespace, err := f.client.CoreV1().Namespaces().Get(t.Context(), f.namespace, metav1.GetOptions{})
 			f.must(err)
-			other.Labels, other.OwnerReferences = labels, []metav1.OwnerReference{*metav1.NewControllerRef(namespace, v1.SchemeGroupVersion.WithKind("Namespace"))}
+			other.Labels = labels
+			other.OwnerReferences = []metav1.OwnerReference{*metav1.NewControllerRef(namespace, v1.SchemeGroupVersion.WithKind("Namespace"))}
 			other = f.start(other)
 			_, err = create(f)
 			f.must(err)
@@ -81,7 +85,8 @@ func TestSwapResumes(t *testing.T) {
 	var pods []*v1.Pod
 	for _, name := range []string{"a", "b", "c"} {
 		pod := newPod("main", "old")
-		pod.Name, pod.Labels = name, map[string]string{"app": "web"}
+		pod.Name = name
+		pod.Labels = map[string]string{"app": "web"}
 		pods = append(pods, f.start(pod))
 	}
 	names := func(pod *v1.Pod) string { return strings.Join(containerNames(f.get(pod)), " ") }
@@ -124,7 +129,8 @@ func TestSwapResumes(t *testing.T) {
 // An annotation that the kubelet has ignored must not exempt the replacement of a main container.
 func TestSwapKeepsOnlyEffectiveExemptions(t *testing.T) {
 	t.Parallel()
-	f, pod := newFixture(t), newPod("old")
+	f := newFixture(t)
+	pod := newPod("old")
 	pod.Annotations = map[string]string{dynamiccontainers.ReadinessExemptAnnotationPrefix + "old": "true"}
 	pod = f.start(pod)
 	f.expectPlugin(0, "replaced by new", "swap", pod.Name, "old", "new")
@@ -143,7 +149,8 @@ func TestSwapKeepsOnlyEffectiveExemptions(t *testing.T) {
 // An interruption must not replace a healthy container, and the next run must complete the check.
 func TestSwapIsInterruptedWhileVerifying(t *testing.T) {
 	t.Parallel()
-	f, pod := newFixture(t), newPod("main", "old")
+	f := newFixture(t)
+	pod := newPod("main", "old")
 	pod.Spec.Containers[1].Command = []string{"httpd", "-f", "-p", "9001", "-h", "/etc"}
 	pod = f.start(pod)
 	// Only the old container answers this probe. The API server defaults its failure threshold.

@@ -126,7 +126,8 @@ func apply(manifest string) string {
 // run runs the commands in a new namespace that has the pod web. The working directory has links to
 // the parts of the repository that the pages use. It returns the commands' stdout and stderr.
 func run(t *testing.T, root, commands string) string {
-	dir, namespace := t.TempDir(), "docs-"+strings.ToLower(filepath.Base(t.Name()))
+	dir := t.TempDir()
+	namespace := "docs-" + strings.ToLower(filepath.Base(t.Name()))
 	if err := os.WriteFile(filepath.Join(dir, "web.yaml"), []byte(web), 0o600); err != nil {
 		t.Fatal(err)
 	}

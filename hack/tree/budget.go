@@ -60,7 +60,8 @@ func measure(o *overlay, contents map[string][]byte) string {
 		}
 	}
 	for _, path := range slices.Sorted(maps.Keys(o.patches)) {
-		p, c := o.patches[path], count{path: path}
+		p := o.patches[path]
+		c := count{path: path}
 		for _, h := range p.hunks {
 			c.added += int(h.LinesAdded)
 			c.removed += int(h.LinesDeleted)

@@ -85,7 +85,8 @@ func (w *workspace) compose() error {
 		return err
 	}
 	summary := fmt.Sprintf("upstream %s, %d patches, %d new files", t.release, len(o.patches), len(o.files))
-	done, changed := "composed", ""
+	done := "composed"
+	changed := ""
 	if !t.fresh {
 		if commit == t.revision(composedTag) {
 			w.printf("%s is up to date: %s\n", t.name, summary)
@@ -95,7 +96,8 @@ func (w *workspace) compose() error {
 		if err != nil {
 			return err
 		}
-		done, changed = "updated", fmt.Sprintf("; %d files changed", len(changes))
+		done = "updated"
+		changed = fmt.Sprintf("; %d files changed", len(changes))
 	}
 	if err := t.moveTo(commit); err != nil {
 		return err

@@ -66,7 +66,8 @@ func TestComposeUpstreamLayout(t *testing.T) {
 
 func TestComposeTwiceChangesNothing(t *testing.T) {
 	h := withOverlay(t)
-	before, head := modTimes(h), h.git("rev-parse", "HEAD")
+	before := modTimes(h)
+	head := h.git("rev-parse", "HEAD")
 	if out := h.must(h.compose); !strings.Contains(out, "up to date") {
 		t.Errorf("want the tree to be reported as up to date, got: %s", out)
 	}
@@ -471,7 +472,8 @@ func TestComposeKeepsEditsMadeAfterAnInterruption(t *testing.T) {
 func TestComposeRunsOneAtATime(t *testing.T) {
 	h := newHarness(t, fakeModules())
 	h.write("pkg/new.go", license+"package numbers\n")
-	first, second := h.composeProcess(), h.composeProcess()
+	first := h.composeProcess()
+	second := h.composeProcess()
 	for _, cmd := range []interface{ Start() error }{first, second} {
 		if err := cmd.Start(); err != nil {
 			t.Fatal(err)

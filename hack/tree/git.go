@@ -78,7 +78,8 @@ func gitFor(dir string, lock *os.File) git {
 
 func (g git) command(args ...string) *exec.Cmd {
 	cmd := exec.Command("git", append(slices.Clip(g.args), args...)...)
-	cmd.Dir, cmd.Env = g.dir, g.env
+	cmd.Dir = g.dir
+	cmd.Env = g.env
 	if g.lock != nil {
 		cmd.ExtraFiles = []*os.File{g.lock}
 	}
@@ -90,7 +91,9 @@ func (g git) command(args ...string) *exec.Cmd {
 func (g git) pipe(stdin io.Reader, args ...string) (string, error) {
 	var stdout, stderr bytes.Buffer
 	cmd := g.command(args...)
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = stdin, &stdout, &stderr
+	cmd.Stdin = stdin
+	cmd.Stdout = &stdout
+	cmd.Stderr = &stderr
 	if err := cmd.Run(); err != nil {
 		if message := strings.TrimSpace(stderr.String()); message != "" {
 			return "", fmt.Errorf("git %s: %s", args[0], message)
@@ -242,7 +245,8 @@ func (g git) contents(hashes []string) (map[string][]byte, error) {
 			out = rest // '<hash> missing', or the empty line that ends the input
 			continue
 		}
-		contents[hash], out = []byte(rest[:size]), rest[size+1:]
+		contents[hash] = []byte(rest[:size])
+		out = rest[size+1:]
 	}
 	return contents, nil
 }

@@ -141,7 +141,8 @@ func build(t *testing.T, dir string, modules map[string]map[string]string) *harn
 // pin writes the modules to disk and pins them in go.mod and go.sum.
 func (h *harness) pin(modules map[string]map[string]string) {
 	h.Helper()
-	mod, sum := "module dynamic-containers\n\ngo 1.26.0\n", ""
+	mod := "module dynamic-containers\n\ngo 1.26.0\n"
+	sum := ""
 	for _, name := range slices.Sorted(maps.Keys(modules)) {
 		for file, content := range modules[name] {
 			writeFile(h.T, filepath.Join(h.modules, name, file), content)

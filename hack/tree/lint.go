@@ -98,7 +98,8 @@ func lintHeader(p *patch) []string {
 // cosmeticChange returns a description of the hunk if it changes only whitespace, comments or the
 // order of imports. It returns "" for any other hunk.
 func cosmeticChange(name string, h *gitdiff.TextFragment) string {
-	removed, added := side(h, gitdiff.OpDelete), side(h, gitdiff.OpAdd)
+	removed := side(h, gitdiff.OpDelete)
+	added := side(h, gitdiff.OpAdd)
 	if slices.Equal(strings.Fields(removed), strings.Fields(added)) {
 		return "whitespace"
 	}

@@ -57,7 +57,8 @@ func readOverlay(root string, g git) (*overlay, error) {
 	// git lists a nested repository with a trailing slash, and update-index would silently skip it.
 	names = strings.ReplaceAll(names, "/\x00", "\x00")
 	inRoot := g
-	inRoot.args, inRoot.dir = append(slices.Clip(g.args), "--work-tree="+root), root
+	inRoot.args = append(slices.Clip(g.args), "--work-tree="+root)
+	inRoot.dir = root
 	id, err := inRoot.makeTree(nil, func(g git) error {
 		// --remove handles files that were deleted without 'git rm'.
 		_, err := g.pipe(strings.NewReader(names), "update-index", "--add", "--remove", "-z", "--stdin")

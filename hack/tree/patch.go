@@ -61,7 +61,10 @@ func parsePatch(path, text string) (*patch, error) {
 		return nil, fmt.Errorf("%w (edit the tree and 'make save' instead of editing patches)", err)
 	}
 	f := files[0]
-	p.pre, p.post, p.deletes, p.hunks = f.OldOIDPrefix, f.NewOIDPrefix, f.IsDelete, f.TextFragments
+	p.pre = f.OldOIDPrefix
+	p.post = f.NewOIDPrefix
+	p.deletes = f.IsDelete
+	p.hunks = f.TextFragments
 	switch {
 	case f.IsNew:
 		return nil, errors.New("adds a file: store new files in the overlay without the .patch suffix")
@@ -120,7 +123,8 @@ func (p *patch) changes() []string {
 // applySelected returns the upstream file with only the chosen changes applied.
 func (p *patch) applySelected(upstream string, chosen func(change string) bool) string {
 	var b strings.Builder
-	lines, next := strings.SplitAfter(upstream, "\n"), 0
+	lines := strings.SplitAfter(upstream, "\n")
+	next := 0
 	for _, h := range p.hunks {
 		begin := max(int(h.OldPosition)-1, 0)
 		b.WriteString(strings.Join(lines[next:begin], ""))

@@ -172,7 +172,8 @@ func (t *tree) mergePatch(p *rebased, upstream blob, contents map[string][]byte)
 	)
 	switch {
 	case upstream == blob{} && p.deletes:
-		p.outcome, p.rewrite = upstreamed, true
+		p.outcome = upstreamed
+		p.rewrite = true
 	case upstream == blob{}:
 		p.outcome = gone
 	case upstream.hash == p.pre && p.to == p.path:
@@ -180,13 +181,15 @@ func (t *tree) mergePatch(p *rebased, upstream blob, contents map[string][]byte)
 		conflicted = hasMarkers
 		p.result = blob{mode: upstream.mode, hash: p.post}
 	case p.deletes:
-		p.outcome, p.rewrite = deletesChanged, true
+		p.outcome = deletesChanged
+		p.rewrite = true
 	case base == nil || patched == nil:
 		p.outcome = baseMissing
 	case !p.produces(base, patched):
 		p.outcome = editedByHand
 	default:
-		p.outcome, p.rewrite = merged, true
+		p.outcome = merged
+		p.rewrite = true
 		if p.to != p.path {
 			p.outcome = moved
 		}
@@ -282,7 +285,8 @@ func (t *tree) merge(upstream, base, patched []byte) (hash string, conflicted bo
 	err = t.command(append([]string{"merge-file", "--quiet", "--diff3", "-L", "upstream " + t.release, "-L", "before", "-L", "dynamic containers"}, files...)...).Run()
 	var exit *exec.ExitError
 	if errors.As(err, &exit) && exit.ExitCode() > 0 && exit.ExitCode() < 128 {
-		conflicted, err = true, nil // The exit code is the number of conflicts.
+		conflicted = true
+		err = nil // The exit code is the number of conflicts.
 	}
 	if err != nil {
 		return "", false, fmt.Errorf("git merge-file: %w", err)

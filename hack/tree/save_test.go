@@ -186,7 +186,8 @@ func TestSaveRejectsUnsupportedEdits(t *testing.T) {
 	}
 	h.edit("pkg/fine.go", "package numbers\n")
 
-	overlay, tree := h.overlayFiles(), h.files(h.tree(""))
+	overlay := h.overlayFiles()
+	tree := h.files(h.tree(""))
 	h.wantLines(h.fails(h.save),
 		"nothing was saved:",
 		"go.mod: only changes in api, cmd, pkg, plugin, staging, test can be saved",

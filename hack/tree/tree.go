@@ -95,7 +95,8 @@ func (t *tree) open(lock *os.File) error {
 	}
 	// Create a new tree in a temporary directory and rename it when it is complete. If an interrupted
 	// run finished importing upstream, which is the slowest step, reuse the import.
-	t.fresh, t.final = true, t.path
+	t.fresh = true
+	t.final = t.path
 	t.path += ".new"
 	t.git = gitFor(t.path, lock)
 	if out, err := t.run("for-each-ref", "refs/upstream"); err == nil && out != "" {

@@ -51,7 +51,8 @@ func downloadModules(modules []module.Version) (map[module.Version]string, error
 	// would load the whole module graph first. verifyModules checks the sums in go.sum.
 	cmd.Dir = os.TempDir()
 	cmd.Env = append(os.Environ(), "GOWORK=off", "GO111MODULE=on")
-	cmd.Stdout, cmd.Stderr = &stdout, &stderr
+	cmd.Stdout = &stdout
+	cmd.Stderr = &stderr
 	runErr := cmd.Run()
 
 	dirs := map[module.Version]string{}

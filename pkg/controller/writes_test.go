@@ -159,7 +159,8 @@ func recordWrites(t *testing.T, seed uint64) []write {
 
 // react handles a write as the API server would, and records it.
 func (c *cluster) react(action clienttesting.Action) (bool, runtime.Object, error) {
-	resource, tracker := action.GetResource(), c.Tracker()
+	resource := action.GetResource()
+	tracker := c.Tracker()
 	switch action := action.(type) {
 	case clienttesting.PatchAction:
 		_, patched, err := clienttesting.ObjectReaction(tracker)(action)
@@ -443,7 +444,8 @@ func (c *cluster) changePod(pod *v1.Pod) string {
 		pod.Spec.NodeName = "node"
 		pod.Status.PodIP = fmt.Sprintf("10.1.0.%d", c.generated["IP"])
 		pod.Status.PodIPs = []v1.PodIP{{IP: pod.Status.PodIP}}
-		pod.Status.Phase, pod.Status.StartTime = v1.PodRunning, ptr.To(metav1.Now())
+		pod.Status.Phase = v1.PodRunning
+		pod.Status.StartTime = ptr.To(metav1.Now())
 		for _, container := range pod.Spec.Containers {
 			pod.Status.ContainerStatuses = append(pod.Status.ContainerStatuses, v1.ContainerStatus{Name: container.Name, State: v1.ContainerState{Running: &v1.ContainerStateRunning{StartedAt: metav1.Now()}}})
 		}

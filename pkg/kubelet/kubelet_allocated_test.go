@@ -183,7 +183,8 @@ func TestContainerTerminationRetriesDeferredUpdates(t *testing.T) {
 	kl := testKubelet.kubelet
 
 	other := podOfContainers("main")
-	other.UID, other.Name = "other", "other"
+	other.UID = "other"
+	other.Name = "other"
 	require.NoError(t, kl.allocationManager.SetAllocatedResources(tCtx.Logger(), other))
 	other = other.DeepCopy()
 	other.Spec.Containers[0].Image = "j"

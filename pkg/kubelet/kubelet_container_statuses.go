@@ -187,7 +187,10 @@ func (kl *Kubelet) removedContainerStatuses(ctx context.Context, pod *v1.Pod, po
 		old, _ := podutil.GetContainerStatus(oldPodStatus.ContainerStatuses, s.Name)
 		s.Started = new(s.State.Running != nil && old.Started != nil && *old.Started)
 		// Volume mounts and claims can be large, and no longer count toward the size limit of the spec.
-		s.Ready, s.Resources, s.AllocatedResources, s.VolumeMounts = false, nil, nil, nil
+		s.Ready = false
+		s.Resources = nil
+		s.AllocatedResources = nil
+		s.VolumeMounts = nil
 		if terminated := s.State.Terminated; terminated != nil {
 			terminated.Message = terminated.Message[:min(len(terminated.Message), maxMessageLength)]
 			continue
@@ -198,9 +201,11 @@ func (kl *Kubelet) removedContainerStatuses(ctx context.Context, pod *v1.Pod, po
 		}
 		// A terminating container holds its resources until it exits.
 		if held := podcontainers.Find(kl.dynamicRuntime.GetHeldResources(pod).Containers, s.Name); held != nil {
-			s.Resources, s.AllocatedResources = withoutClaims(&held.Resources), held.Resources.Requests
+			s.Resources = withoutClaims(&held.Resources)
+			s.AllocatedResources = held.Resources.Requests
 		} else if old.Resources != nil && old.ContainerID == s.ContainerID {
-			s.Resources, s.AllocatedResources = withoutClaims(old.Resources), old.AllocatedResources
+			s.Resources = withoutClaims(old.Resources)
+			s.AllocatedResources = old.AllocatedResources
 		}
 	}
 	return statuses

@@ -260,7 +260,8 @@ func TestDynamicContainersInPodStatus(t *testing.T) {
 				}
 				return pod
 			}
-			allocatedPod, desiredPod := newPod(tc.allocated), newPod(tc.desired)
+			allocatedPod := newPod(tc.allocated)
+			desiredPod := newPod(tc.desired)
 			kl.podManager.SetPods([]*v1.Pod{desiredPod})
 			kl.statusManager.SetPodStatus(tCtx.Logger(), desiredPod, desiredPod.Status)
 
@@ -526,7 +527,8 @@ func TestWaitingMessagesAreTruncated(t *testing.T) {
 func TestRemovedContainerStatusesOmitLargeFields(t *testing.T) {
 	tCtx, testKubelet := newDynamicKubelet(t, true)
 	pod := podOfContainers("main")
-	podStatus, old := &kubecontainer.PodStatus{ID: pod.UID}, &v1.PodStatus{}
+	podStatus := &kubecontainer.PodStatus{ID: pod.UID}
+	old := &v1.PodStatus{}
 	for _, state := range []kubecontainer.State{kubecontainer.ContainerStateRunning, kubecontainer.ContainerStateExited} {
 		s := &kubecontainer.Status{Name: string(state), ID: kubecontainer.ContainerID{Type: "test", ID: string(state)}, State: state, StartedAt: time.Now()}
 		podStatus.ContainerStatuses = append(podStatus.ContainerStatuses, s)

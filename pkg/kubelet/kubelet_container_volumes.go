@@ -50,7 +50,9 @@ func (kl *Kubelet) prepareContainerVolumes(ctx context.Context, pod *v1.Pod, con
 		return nil
 	}
 	single := *pod
-	single.Spec.InitContainers, single.Spec.EphemeralContainers, single.Spec.Containers = nil, nil, []v1.Container{*container}
+	single.Spec.InitContainers = nil
+	single.Spec.EphemeralContainers = nil
+	single.Spec.Containers = []v1.Container{*container}
 	mounts, devices, _ := volumeutil.GetPodVolumeNames(&single, false)
 	if err := kl.volumeManager.WaitForVolumes(ctx, pod, mounts.Union(devices)); err != nil {
 		return fmt.Errorf("unable to attach or mount volumes: %w", err)

@@ -112,9 +112,11 @@ func TestVolumesAreRefreshedBeforeStart(t *testing.T) {
 // newKubeletWithReadOnlyVolume also returns the directory of the volume, which is named "data".
 func newKubeletWithReadOnlyVolume(t *testing.T) (ktesting.TContext, *Kubelet, string) {
 	tCtx, testKubelet := newDynamicKubelet(t, true)
-	kl, mounter := testKubelet.kubelet, &stubVolume{path: t.TempDir(), attributes: volume.Attributes{ReadOnly: true, Managed: true}}
+	kl := testKubelet.kubelet
+	mounter := &stubVolume{path: t.TempDir(), attributes: volume.Attributes{ReadOnly: true, Managed: true}}
 	kl.volumeManager = &brokenVolumes{VolumeManager: kl.volumeManager, mounter: mounter}
-	kl.hostutil, kl.dnsConfigurer = hostutil.NewHostUtil(), createDNSConfigurer()
+	kl.hostutil = hostutil.NewHostUtil()
+	kl.dnsConfigurer = createDNSConfigurer()
 	return tCtx, kl, mounter.path
 }
 
@@ -136,8 +138,11 @@ func TestMountsInReadOnlyVolumes(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			tCtx, kl, _ := newKubeletWithReadOnlyVolume(t)
-			first, pod := podOfContainers("main"), podOfContainers("main", "w")
-			pod.Generation, pod.Spec.Containers[1].VolumeMounts, pod.Spec.EnableServiceLinks = 2, tc.mounts, new(false)
+			first := podOfContainers("main")
+			pod := podOfContainers("main", "w")
+			pod.Generation = 2
+			pod.Spec.Containers[1].VolumeMounts = tc.mounts
+			pod.Spec.EnableServiceLinks = new(false)
 			if tc.plain || tc.original {
 				first = pod.DeepCopy()
 			}
@@ -162,8 +167,10 @@ func TestMountsInReadOnlyVolumes(t *testing.T) {
 
 func TestMountPointLastsUntilItsContainerHasStopped(t *testing.T) {
 	tCtx, kl, dir := newKubeletWithReadOnlyVolume(t)
-	without, with := podOfContainers("main"), podOfContainers("main", "w")
-	with.Generation, with.Spec.EnableServiceLinks = 2, new(false)
+	without := podOfContainers("main")
+	with := podOfContainers("main", "w")
+	with.Generation = 2
+	with.Spec.EnableServiceLinks = new(false)
 	with.Spec.Containers[1].VolumeMounts = []v1.VolumeMount{{Name: "data", MountPath: "/app"}, {Name: "data", MountPath: "/app/cache"}}
 	allocateAll(tCtx, kl, without, with)
 	sync := func(pod *v1.Pod, state kubecontainer.State) {

@@ -267,7 +267,8 @@ func TestRemovedContainerHoldsExclusiveCPUs(t *testing.T) {
 	require.NoError(t, kl.allocationManager.SetAllocatedResources(tCtx.Logger(), pod))
 	manager := start()
 	require.NoError(t, allocate(manager, pod))
-	main, w := manager.GetExclusiveCPUs("uid", "main"), manager.GetExclusiveCPUs("uid", "w")
+	main := manager.GetExclusiveCPUs("uid", "main")
+	w := manager.GetExclusiveCPUs("uid", "w")
 	require.Equal(t, []int{1, 2}, []int{main.Size(), w.Size()})
 
 	for _, step := range []struct {

@@ -92,7 +92,8 @@ func (r *attachingRuntime) GetContainerStatus(context.Context, types.UID, kubeco
 }
 
 func (r *attachingRuntime) GetAttach(_ context.Context, _ kubecontainer.ContainerID, _, _, stderr, tty bool) (*url.URL, error) {
-	r.stderr, r.tty = stderr, tty
+	r.stderr = stderr
+	r.tty = tty
 	return &url.URL{}, nil
 }
 
@@ -114,7 +115,8 @@ func TestAttachToTerminatingContainer(t *testing.T) {
 		Containers: []*kubecontainer.Container{{Name: "w", ID: kubecontainer.ContainerID{Type: "test", ID: "w"}}},
 	}}}
 	runtime := &attachingRuntime{FakeRuntime: testKubelet.fakeRuntime}
-	kl.containerRuntime, kl.streamingRuntime = runtime, runtime
+	kl.containerRuntime = runtime
+	kl.streamingRuntime = runtime
 
 	_, err := kl.GetAttach(tCtx, kubecontainer.GetPodFullName(pod), pod.UID, "w", remotecommandserver.Options{Stderr: true})
 	require.NoError(t, err)
@@ -130,9 +132,11 @@ func TestRemovedContainerWithGateDisabled(t *testing.T) {
 	tCtx, testKubelet := newDynamicKubelet(t, false)
 	kl := testKubelet.kubelet
 	runtime := &attachingRuntime{FakeRuntime: testKubelet.fakeRuntime}
-	kl.containerRuntime, kl.streamingRuntime = runtime, runtime
+	kl.containerRuntime = runtime
+	kl.streamingRuntime = runtime
 	pod := podOfContainers("main")
-	pod.Spec.NodeName, pod.Spec.HostNetwork = testKubeletHostname, true
+	pod.Spec.NodeName = testKubeletHostname
+	pod.Spec.HostNetwork = true
 	pod.Status.ContainerStatuses = []v1.ContainerStatus{
 		{Name: "w", ContainerID: "test://w", State: v1.ContainerState{Running: &v1.ContainerStateRunning{}}},
 		{Name: "stopped", ContainerID: "test://stopped", State: v1.ContainerState{Terminated: &v1.ContainerStateTerminated{}}},

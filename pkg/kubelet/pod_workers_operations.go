@@ -59,7 +59,8 @@ func (p *podWorkers) requestSync(uid types.UID) {
 		return
 	}
 	if p.requeueLastPodUpdate(uid, status); status.pendingUpdate != nil {
-		status.pendingUpdate.UpdateType, status.pendingUpdate.StartTime = kubetypes.SyncPodSync, p.clock.Now()
+		status.pendingUpdate.UpdateType = kubetypes.SyncPodSync
+		status.pendingUpdate.StartTime = p.clock.Now()
 	}
 }
 
@@ -85,7 +86,8 @@ func (p *podWorkers) syncIfRuntimeChanged(uid types.UID, work *podWork) {
 // observePod returns the runtime status for a sync, and sets the allocated pod in work. The status
 // is newer than lastSyncTime and than every operation that is no longer in progress.
 func (p *podWorkers) observePod(work *podWork, lastSyncTime time.Time) (*kubecontainer.PodStatus, error) {
-	ops, observedAt := work.operations, lastSyncTime
+	ops := work.operations
+	observedAt := lastSyncTime
 	if lastEnd := ops.LastEnd(); lastEnd.After(observedAt) {
 		observedAt = lastEnd
 	}
@@ -95,7 +97,8 @@ func (p *podWorkers) observePod(work *podWork, lastSyncTime time.Time) (*kubecon
 	}
 	ops.Collect(observedAt)
 	pod, added, dynamic := p.allocationManager.GetDynamicAllocation(work.Options.Pod)
-	work.Options.Pod, work.statusTime = pod, status.TimeStamp
+	work.Options.Pod = pod
+	work.statusTime = status.TimeStamp
 	if status = status.WithAllocation(pod, added, ops); status.Dynamic || dynamic {
 		ops.Detach()
 		status.Dynamic = true

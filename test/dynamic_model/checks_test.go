@@ -86,7 +86,8 @@ func (p *pod) checkFiles(hasBatch bool) error {
 	id := strings.TrimPrefix(p.Status.ContainerStatuses[0].ContainerID, "containerd://")
 	stdout, _, err := p.runtime.ExecSync(context.Background(), id, []string{"sh", "-c", readFiles}, time.Minute)
 	files := []string{"config/key", "secret/key", "projected/key", "projected/dir/key", "downward/key", "token/key"}
-	got, want := strings.Fields(string(stdout)), sets.New("scratch/witness=written", "token/token=eyJhbGci")
+	got := strings.Fields(string(stdout))
+	want := sets.New("scratch/witness=written", "token/token=eyJhbGci")
 	if hasBatch {
 		files = append(files, "config/late", "secret/late", "projected/late")
 		// The runtime needs a directory for each nested mount. See "Mounts in read-only volumes" in
@@ -101,7 +102,8 @@ func (p *pod) checkFiles(hasBatch bool) error {
 
 // nodeState returns the pod's mounts, directories, cgroups and cgroup limits.
 func (p *pod) nodeState() sets.Set[string] {
-	state, uid := sets.New[string](), string(p.UID)
+	state := sets.New[string]()
+	uid := string(p.UID)
 	dir := filepath.Join(p.KubeletDir, "pods", uid)
 	patterns := []string{dir, dir + "/volumes/*/*", dir + "/plugins/*/*", dir + "/volume-subpaths/*/*", dir + "/containers/*",
 		p.KubeletDir + "/allocated_pods_state_by_pod/" + uid, p.PodLogsDir + "/*_" + uid + "/*"}
@@ -142,7 +144,8 @@ func (p *pod) checkReleased() error {
 	if err := errors.Join(getErr, err); err != nil {
 		return err
 	}
-	got, retained := p.nodeState(), sets.New[string]()
+	got := p.nodeState()
+	retained := sets.New[string]()
 	for _, s := range current.Status.ContainerStatuses {
 		if s.State.Terminated != nil && len(retained) < 10 {
 			retained.Insert(s.Name)

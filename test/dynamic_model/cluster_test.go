@@ -69,7 +69,8 @@ func newCluster(t *testing.T) *cluster {
 	require.NoError(t, json.Unmarshal(status, c))
 	config, err := clientcmd.BuildConfigFromFlags("", c.Kubeconfig)
 	require.NoError(t, err)
-	config.QPS, config.WarningHandler = -1, rest.NoWarnings{}
+	config.QPS = -1
+	config.WarningHandler = rest.NoWarnings{}
 	c.client, err = kubernetes.NewForConfig(config)
 	require.NoError(t, err)
 	c.runtime, err = cri.NewRemoteRuntimeServiceBuilder().WithEndpoint(c.RuntimeEndpoint).WithConnectionTimeout(time.Minute).WithTracerProvider(nil).Build(t.Context())

@@ -41,14 +41,18 @@ import (
 // TestEveryFieldIsCovered fails for a field that is neither set in a valid spec nor skipped.
 func TestEveryFieldIsCovered(t *testing.T) {
 	featuregatetesting.SetFeatureGatesDuringTest(t, utilfeature.DefaultFeatureGate, featuregatetesting.FeatureOverrides{"AllAlpha": true, "AllBeta": true})
-	covered, template := sets.New[string](), newPod(0)
+	covered := sets.New[string]()
+	template := newPod(0)
 	for seed := range uint64(4000) {
 		c, volumes, used := generate(rand.New(rand.NewPCG(seed, 0)), "c", nil)
 		if covered.IsSuperset(used) {
 			continue
 		}
-		pod, internal := template.DeepCopy(), &core.Pod{}
-		pod.Name, pod.Namespace, pod.Spec.ServiceAccountName = "p", "ns", "default"
+		pod := template.DeepCopy()
+		internal := &core.Pod{}
+		pod.Name = "p"
+		pod.Namespace = "ns"
+		pod.Spec.ServiceAccountName = "default"
 		pod.Spec.Containers, pod.Spec.Volumes = append(pod.Spec.Containers, c), append(pod.Spec.Volumes, volumes...)
 		corev1.SetObjectDefaults_Pod(pod)
 		require.NoError(t, corev1.Convert_v1_Pod_To_core_Pod(pod, internal, nil))

@@ -91,10 +91,12 @@ func (c *cluster) runSeed(seed uint64) (b batch, err error) {
 		if b, err = p.generateBatch(r, fmt.Sprintf("b%d-", i)); err != nil {
 			return b, err
 		}
-		b.Pod, b.DeletePod = seed, component == ""
+		b.Pod = seed
+		b.DeletePod = component == ""
 		// Restarts are slow.
 		if seed%4 == 1 {
-			b.Restart, b.RemoveWhileDown = component, i < 2 && r.IntN(2) == 0
+			b.Restart = component
+			b.RemoveWhileDown = i < 2 && r.IntN(2) == 0
 		}
 		if err := p.run(b); err != nil {
 			return b, err
@@ -116,7 +118,9 @@ func (c *cluster) runAlone(b batch, timeout time.Duration, onlyCheck string) err
 
 // TestFuzz creates pods until -duration expires or a check fails.
 func TestFuzz(t *testing.T) {
-	c, start, pods := newCluster(t), time.Now(), uint64(0)
+	c := newCluster(t)
+	start := time.Now()
+	pods := uint64(0)
 	var b batch
 	var err error
 	if *replay != "" {
@@ -151,13 +155,15 @@ func shrink(t *testing.T, b batch, fails func(batch) bool) batch {
 		previous = b
 		for step := range 40 {
 			// At each depth, delete groups of 8, 4, 2 and 1 parts.
-			depth, size := 1+step/4, 8>>(step%4)
+			depth := 1 + step/4
+			size := 8 >> (step % 4)
 			try := func(paths []string) bool {
 				smaller, _ := without(b, depth, paths)
 				return time.Now().Before(deadline) && !reflect.DeepEqual(smaller, b) && fails(smaller)
 			}
 			_, paths := without(b, depth, nil)
-			groups, workers := slices.Collect(slices.Chunk(paths, size)), 8
+			groups := slices.Collect(slices.Chunk(paths, size))
+			workers := 8
 			if b.Restart != "" {
 				// A restart would disturb the other runs.
 				workers = 1

@@ -209,7 +209,8 @@ func generate(r *rand.Rand, name string, existing []v1.Volume) (v1.Container, []
 		g.fill(reflect.ValueOf(&volumes[i].VolumeSource).Elem())
 		g.fill(reflect.ValueOf(&mount).Elem())
 		mount.Name = fmt.Sprintf("%s-%d", name, i)
-		volumes[i].Name, c.VolumeMounts = mount.Name, append(c.VolumeMounts, mount)
+		volumes[i].Name = mount.Name
+		c.VolumeMounts = append(c.VolumeMounts, mount)
 	}
 	restrict(&c, volumes)
 	return c, volumes, g.used

@@ -118,7 +118,8 @@ func (c *cluster) createPod(variant uint64, checkTimeout time.Duration) (*pod, e
 	if err != nil {
 		return nil, err
 	}
-	p.timeout, p.sandbox = checkTimeout, containers[0].PodSandboxId
+	p.timeout = checkTimeout
+	p.sandbox = containers[0].PodSandboxId
 	p.baseline = p.nodeState()
 	return p, nil
 }
@@ -127,7 +128,8 @@ func (c *cluster) createPod(variant uint64, checkTimeout time.Duration) (*pod, e
 func (p *pod) run(b batch) error {
 	// An ordinary container must start, whatever else the update adds.
 	ordinary := *p.Spec.Containers[0].DeepCopy()
-	ordinary.Name, ordinary.RestartPolicy = fmt.Sprint("ordinary-", p.version), new(v1.ContainerRestartPolicyAlways)
+	ordinary.Name = fmt.Sprint("ordinary-", p.version)
+	ordinary.RestartPolicy = new(v1.ContainerRestartPolicyAlways)
 	ordinary.Command = []string{"sh", "-c", "trap exit TERM; sleep 3600 & wait"}
 	ordinary.VolumeMounts = append(ordinary.VolumeMounts, v1.VolumeMount{Name: ordinary.Name, MountPath: "/image"})
 	b.Volumes = append(slices.Clip(b.Volumes), v1.Volume{Name: ordinary.Name, VolumeSource: v1.VolumeSource{Image: &v1.ImageVolumeSource{Reference: busybox}}})
@@ -163,7 +165,8 @@ func (p *pod) run(b batch) error {
 // waitForStarts waits until no container is being created, or until none has progressed for a
 // while. Many containers never start.
 func (p *pod) waitForStarts(containers []v1.Container) {
-	running, created := sets.New[string](), sets.New[string]()
+	running := sets.New[string]()
+	created := sets.New[string]()
 	for progress := time.Now(); len(created) < len(containers) && time.Since(progress) < 3*time.Second; time.Sleep(250 * time.Millisecond) {
 		current, _ := p.get()
 		for _, c := range containers {
@@ -197,7 +200,8 @@ func (p *pod) refresh(check string, hasBatch bool) error {
 
 // writeData creates or updates the pod's ConfigMap and Secret.
 func (p *pod) writeData(hasLateKey bool) error {
-	meta, data := metav1.ObjectMeta{Name: p.Name}, map[string]string{"key": strconv.Itoa(p.version)}
+	meta := metav1.ObjectMeta{Name: p.Name}
+	data := map[string]string{"key": strconv.Itoa(p.version)}
 	if hasLateKey {
 		data["late"] = data["key"]
 	}
@@ -217,7 +221,8 @@ func (p *pod) add(b batch, dryRun ...string) error {
 }
 
 func (p *pod) remove(b batch) error {
-	containers, volumes := []any{}, []any{}
+	containers := []any{}
+	volumes := []any{}
 	for _, c := range b.Containers {
 		containers = append(containers, map[string]string{"name": c.Name, "$patch": "delete"})
 	}

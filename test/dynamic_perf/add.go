@@ -73,7 +73,8 @@ func (b *benchmark) addContainers(ctx context.Context, pod string, containers []
 		if err != nil {
 			return nil, nil, err
 		}
-		names, samples = append(names, container.Name), append(samples, s)
+		names = append(names, container.Name)
+		samples = append(samples, s)
 	}
 	return names, samples, nil
 }
@@ -90,7 +91,8 @@ func (b *benchmark) addOne(ctx context.Context, pod string) (string, sample, err
 // addStaggered calls add count times at the given interval, without waiting for earlier calls to
 // return. It returns the names and samples of the added containers.
 func (b *benchmark) addStaggered(ctx context.Context, count int, interval time.Duration, add func(ctx context.Context, i int) (string, sample, error)) ([]string, []sample, error) {
-	names, samples := make([]string, count), make([]sample, count)
+	names := make([]string, count)
+	samples := make([]sample, count)
 	group, ctx := errgroup.WithContext(ctx)
 	for i := range count {
 		group.Go(func() (err error) {

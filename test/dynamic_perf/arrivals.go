@@ -59,7 +59,8 @@ type cycleFunc func(ctx context.Context, i int, at time.Duration) error
 func runOpenLoop(ctx context.Context, times []time.Duration, inFlight int, cycle cycleFunc, eachMinute func(minutes int) error) (cycles int, maxLag time.Duration, err error) {
 	group, groupCtx := errgroup.WithContext(ctx)
 	group.SetLimit(inFlight)
-	start, minutes := time.Now(), 0
+	start := time.Now()
+	minutes := 0
 	for _, at := range times {
 		if err = sleep(groupCtx, at-time.Since(start)); err != nil {
 			break

@@ -47,7 +47,8 @@ func TestPoisson(t *testing.T) {
 func TestRunOpenLoopDropsArrivalsAndContinues(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const s = time.Second
-		start, got := time.Now(), make([]time.Duration, 5)
+		start := time.Now()
+		got := make([]time.Duration, 5)
 		cycles, maxLag, err := runOpenLoop(t.Context(), []time.Duration{s, 2 * s, 3 * s, 60 * s, 61 * s}, 2, func(ctx context.Context, i int, _ time.Duration) error {
 			got[i] = time.Since(start)
 			return sleep(ctx, 10*s)

@@ -78,7 +78,8 @@ func (b *benchmark) baselineOnce(ctx context.Context, scenario string, count int
 			return false, err
 		}
 	}
-	ids, samples := make([]string, count), make([]sample, count)
+	ids := make([]string, count)
+	samples := make([]sample, count)
 	// Use a timeout, because a container in a stopped sandbox never prints its timestamp.
 	baselineCtx, cancel := context.WithTimeout(ctx, 20*time.Second)
 	defer cancel()

@@ -161,7 +161,9 @@ func (b *benchmark) findNode(ctx context.Context) error {
 	b.hostname = node.Labels[v1.LabelHostname]
 	config := rest.CopyConfig(b.config)
 	config.Host = "https://" + net.JoinHostPort("127.0.0.1", strconv.Itoa(int(node.Status.DaemonEndpoints.KubeletEndpoint.Port)))
-	config.TLSClientConfig.Insecure, config.TLSClientConfig.CAData, config.TLSClientConfig.CAFile = true, nil, ""
+	config.TLSClientConfig.Insecure = true
+	config.TLSClientConfig.CAData = nil
+	config.TLSClientConfig.CAFile = ""
 	b.kubelet, err = kubernetes.NewForConfig(config)
 	return err
 }

@@ -119,7 +119,8 @@ func (b *benchmark) churnAt(ctx context.Context, name string, pods []string, rat
 		}
 		lock.Lock()
 		defer lock.Unlock()
-		additions, removals = append(additions, added...), append(removals, removed...)
+		additions = append(additions, added...)
+		removals = append(removals, removed...)
 		arrivals = append(arrivals, arrival{at, pod, added[0]})
 		return nil
 	})

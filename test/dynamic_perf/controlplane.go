@@ -90,7 +90,8 @@ func (b *benchmark) withKwok(ctx context.Context, run func(ctx context.Context) 
 	group.Go(func() error {
 		kwok := exec.CommandContext(ctx, "kwok", "--kubeconfig="+b.options.kubeconfig, "--config="+config, "--v=ERROR", "--node-lease-duration-seconds=40",
 			"--manage-nodes-with-label-selector="+simulatedLabel+"="+b.namespace)
-		kwok.Stdout, kwok.Stderr = os.Stderr, os.Stderr
+		kwok.Stdout = os.Stderr
+		kwok.Stderr = os.Stderr
 		if err := kwok.Run(); ctx.Err() == nil {
 			return fmt.Errorf("kwok exited or is missing (build it with hack/build.sh kwok): %v", err)
 		}
@@ -126,7 +127,8 @@ func (b *benchmark) createSimulated(ctx context.Context) ([]string, error) {
 			}
 			for j := range podsPerNode {
 				pod := b.newPod(1)
-				pod.Spec.NodeSelector, pod.Spec.NodeName = nil, node.Name
+				pod.Spec.NodeSelector = nil
+				pod.Spec.NodeName = node.Name
 				pods[i*podsPerNode+j] = pod.Name
 				if _, err := b.client.CoreV1().Pods(b.namespace).Create(groupCtx, pod, metav1.CreateOptions{}); err != nil {
 					return fmt.Errorf("create pod %s: %w", pod.Name, err)

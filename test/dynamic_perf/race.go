@@ -57,7 +57,9 @@ func (b *benchmark) race(ctx context.Context) error {
 		}
 		name := "race with " + change.name
 		klog.FromContext(ctx).Info("Measuring", "scenario", name, "freeCPU", free.String())
-		rounds, bound, rejected := 0, 0, 0
+		rounds := 0
+		bound := 0
+		rejected := 0
 		for end := time.Now().Add(b.options.churnDuration); time.Now().Before(end); rounds++ {
 			var release func(ctx context.Context) error
 			var isBound, isRejected bool
@@ -106,7 +108,8 @@ func (b *benchmark) tryPod(ctx context.Context, cpu resource.Quantity) (isBound,
 		return false, false, fmt.Errorf("create pod %s: %w", pod.Name, err)
 	}
 	err = b.watcher.wait(ctx, pod.Name, func(seen *watchedPod) bool {
-		isBound, isRejected = seen.latest.Spec.NodeName != "", seen.latest.Status.Phase == v1.PodFailed
+		isBound = seen.latest.Spec.NodeName != ""
+		isRejected = seen.latest.Status.Phase == v1.PodFailed
 		_, scheduled := podutil.GetPodCondition(&seen.latest.Status, v1.PodScheduled)
 		return isRejected || seen.latest.Status.Phase == v1.PodRunning || scheduled != nil && scheduled.Reason == v1.PodReasonUnschedulable
 	})

@@ -89,9 +89,11 @@ func (r *report) note(note string) {
 // instruction or, for removals, until the container exits. It prefers a baseline from the same
 // scenario over the one from the plain scenario, because the speed of the machine varies over time.
 func (r *report) baseline(scenario string, op operation) (float64, bool) {
-	baseline, until := opBaseline, milestoneFirstInstruction
+	baseline := opBaseline
+	until := milestoneFirstInstruction
 	if op == opRemove || op == opStopBaseline {
-		baseline, until = opStopBaseline, milestoneExited
+		baseline = opStopBaseline
+		until = milestoneExited
 	}
 	res := cmp.Or(r.find(scenario, baseline), r.find("plain", baseline))
 	if res == nil || op == opExit {
@@ -148,11 +150,14 @@ func (r *report) writeText(out io.Writer) error {
 	fmt.Fprintln(w)
 	fmt.Fprintln(w, "SCENARIO\tOPERATION\tMILESTONE\tSAMPLES\tMEDIAN\tP95\tP99\tMAXIMUM\tVS BASELINE\tRATIO TO BASELINE")
 	for _, line := range r.rows() {
-		above, ratio := "-", "-"
+		above := "-"
+		ratio := "-"
 		if line.hasBaseline {
-			above, ratio = fmt.Sprintf("%+.1f", line.aboveBaseline), fmt.Sprintf("%.2f", line.ratio)
+			above = fmt.Sprintf("%+.1f", line.aboveBaseline)
+			ratio = fmt.Sprintf("%.2f", line.ratio)
 		}
-		perc95, perc99 := "-", "-"
+		perc95 := "-"
+		perc99 := "-"
 		if hasPercentile(line.samples, 95) {
 			perc95 = fmt.Sprintf("%.1f", line.perc95)
 		}

@@ -66,7 +66,8 @@ func (k *fakeKubelet) run(events watch.Interface) {
 }
 
 func (k *fakeKubelet) sync(pod *v1.Pod) {
-	wanted, images := sets.New[string](), map[string]string{}
+	wanted := sets.New[string]()
+	images := map[string]string{}
 	for _, c := range pod.Spec.Containers {
 		wanted.Insert(c.Name)
 		images[c.Name] = c.Image
@@ -82,14 +83,17 @@ func (k *fakeKubelet) sync(pod *v1.Pod) {
 		if running := status.State.Running != nil; running && !wanted.Has(status.Name) && !strings.HasPrefix(status.Name, "stopping") {
 			status.State = v1.ContainerState{Terminated: &v1.ContainerStateTerminated{}}
 			container := k.runtime.Containers[status.Name]
-			container.State, container.FinishedAt = runtimeapi.ContainerState_CONTAINER_EXITED, time.Now().UnixNano()
+			container.State = runtimeapi.ContainerState_CONTAINER_EXITED
+			container.FinishedAt = time.Now().UnixNano()
 		}
 		wanted.Delete(status.Name)
 		for _, c := range pod.Spec.Containers {
 			if c.Name == status.Name {
-				status.Resources, status.AllocatedResources = &c.Resources, c.Resources.Requests
+				status.Resources = &c.Resources
+				status.AllocatedResources = c.Resources.Requests
 				if status.Image != c.Image {
-					status.Image, status.ContainerID = c.Image, status.ContainerID+"-again"
+					status.Image = c.Image
+					status.ContainerID = status.ContainerID + "-again"
 				}
 			}
 		}
@@ -118,12 +122,17 @@ func (k *fakeKubelet) sync(pod *v1.Pod) {
 func newFakeBenchmark(t *testing.T) (*benchmark, *fakeKubelet) {
 	runtime := &fakeRuntime{}
 	b := newFakeRuntimeBenchmark(t, runtime)
-	b.options.node, b.hostname = "node", "node"
+	b.options.node = "node"
+	b.hostname = "node"
 	b.client = fake.NewClientset(
 		&v1.Node{ObjectMeta: metav1.ObjectMeta{Name: "node"}, Status: v1.NodeStatus{Allocatable: v1.ResourceList{v1.ResourcePods: resource.MustParse("110")}}},
 		&v1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: b.namespace}},
 	)
-	b.options.runs, b.options.containers, b.options.pods, b.options.batch, b.options.claims = 2, 4, 3, 5, 6
+	b.options.runs = 2
+	b.options.containers = 4
+	b.options.pods = 3
+	b.options.batch = 5
+	b.options.claims = 6
 	b.watcher = &watcher{pods: map[string]*watchedPod{}, changed: make(chan struct{})}
 	events, err := b.client.CoreV1().Pods(b.namespace).Watch(t.Context(), metav1.ListOptions{})
 	if err != nil {

@@ -125,7 +125,8 @@ func drawSVG(bars []bar) (string, error) {
 	for _, b := range bars {
 		longest = max(longest, b.segments[len(b.segments)-1].to)
 	}
-	left, right := float64(svgMargin), float64(svgWidth-svgMargin)
+	left := float64(svgMargin)
+	right := float64(svgWidth - svgMargin)
 	x := func(d time.Duration) float64 { return left + (right-left)*float64(d)/float64(longest) }
 
 	chart := svgChart{Width: svgWidth, Left: svgMargin, Right: svgWidth - svgMargin}
@@ -146,7 +147,8 @@ func drawSVG(bars []bar) (string, error) {
 				Label: fmt.Sprintf("%s at %.1f ms (+%.1f ms)", s.label, milliseconds(s.to), milliseconds(s.to-s.from)),
 			}
 			if mark.X > (left+right)/2 {
-				mark.TextX, mark.Anchor = mark.X-6, "end"
+				mark.TextX = mark.X - 6
+				mark.Anchor = "end"
 			}
 			drawn.Marks = append(drawn.Marks, mark)
 		}

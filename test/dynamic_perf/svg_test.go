@@ -86,7 +86,8 @@ func TestDrawSVG(t *testing.T) {
 				t.Error("the chart must not contain links or scripts")
 			}
 			root, _ := svgElements(t, svg, "svg")
-			width, height := number(t, root[0]["width"]), number(t, root[0]["height"])
+			width := number(t, root[0]["width"])
+			height := number(t, root[0]["height"])
 
 			_, texts := svgElements(t, svg, "text")
 			rects, _ := svgElements(t, svg, "rect")
@@ -106,7 +107,8 @@ func TestDrawSVG(t *testing.T) {
 					if !strings.Contains(strings.Join(texts, "\n"), label) {
 						t.Errorf("the label %q is not in %q", label, texts)
 					}
-					x, w := number(t, rects[0]["x"]), number(t, rects[0]["width"])
+					x := number(t, rects[0]["x"])
+					w := number(t, rects[0]["width"])
 					if math.Abs(x-end) > 0.2 {
 						t.Errorf("segment %q begins at %v, but the previous segment ends at %v", s.label, x, end)
 					}

@@ -167,7 +167,8 @@ func sum(metrics testutil.Metrics, name string) float64 {
 func apiCalls(metrics testutil.Metrics) map[string]float64 {
 	calls := map[string]float64{}
 	for _, s := range metrics["apiserver_request_total"] {
-		resource, verb := string(s.Metric["resource"]), string(s.Metric["verb"])
+		resource := string(s.Metric["resource"])
+		verb := string(s.Metric["verb"])
 		if (resource != "pods" && resource != "events") || verb == "WATCH" {
 			continue
 		}
@@ -292,7 +293,8 @@ func (r *report) usage(scenario string, before, after *usage, idleCores map[stri
 	}
 	counters(before.checkpoints, after.checkpoints)
 	for _, name := range slices.Sorted(maps.Keys(after.processes)) {
-		previous, current := before.processes[name], after.processes[name]
+		previous := before.processes[name]
+		current := after.processes[name]
 		r.measure(scenario, "CPU of "+name, current.since(previous).Seconds()/elapsed.Seconds(), "cores")
 		r.measure(scenario, "CPU of "+name+" when idle", idleCores[name], "cores")
 		perCycle("CPU of "+name+" above idle", milliseconds(current.since(previous)-seconds(idleCores[name]*elapsed.Seconds())), "ms/cycle")

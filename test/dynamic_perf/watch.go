@@ -111,7 +111,8 @@ func (w *watcher) handle(event watch.Event, arrived time.Time) {
 				seen.containers[status.Name] = container
 			}
 			if status.State.Running != nil && container.running.IsZero() {
-				container.id, container.running = status.ContainerID, arrived
+				container.id = status.ContainerID
+				container.running = arrived
 			}
 			if status.State.Terminated != nil && container.terminated.IsZero() {
 				container.terminated = arrived
@@ -128,7 +129,9 @@ func allStatuses(pod *v1.Pod) []v1.ContainerStatus {
 func (w *watcher) wait(ctx context.Context, pod string, done func(*watchedPod) bool) error {
 	for {
 		w.lock.Lock()
-		seen, changed, err := w.pods[pod], w.changed, w.err
+		seen := w.pods[pod]
+		changed := w.changed
+		err := w.err
 		ok := seen != nil && done(seen)
 		w.lock.Unlock()
 		if ok {

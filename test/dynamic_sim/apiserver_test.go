@@ -256,7 +256,8 @@ func (c *apiClient) watchPods(pods map[string]*v1.Pod, events <-chan podEvent, s
 			eventAt = event.at
 			delete(pods, event.name)
 			if event.pod != nil {
-				pods[event.name], subject = event.pod.DeepCopy(), event.name+strconv.FormatInt(event.pod.Generation, 10)
+				pods[event.name] = event.pod.DeepCopy()
+				subject = event.name + strconv.FormatInt(event.pod.Generation, 10)
 			}
 		}
 	}

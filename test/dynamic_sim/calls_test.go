@@ -138,7 +138,9 @@ func (c *call) err() error {
 // serve runs effect as the call c, with the call's latency and any injected fault. The caller must
 // hold w.mu.
 func (w *world) serve(ctx context.Context, c *call, effect func() error) (err error) {
-	c.w, c.ctx, c.began = w, ctx, time.Now()
+	c.w = w
+	c.ctx = ctx
+	c.began = time.Now()
 	if err := c.err(); err != nil {
 		return err
 	}

@@ -352,7 +352,9 @@ func (k *checker) observeAllocation(p *podHistory, old, pod *v1.Pod) {
 	}
 	for id, s := range p.specs {
 		if !s.removed && findSpec(pod, id) == nil {
-			s.removed, s.removedAt, changed = true, time.Now(), true
+			s.removed = true
+			s.removedAt = time.Now()
+			changed = true
 		}
 	}
 	if changed && !p.isDynamic() {
@@ -367,7 +369,9 @@ func (k *checker) podChanged(name string, pod *v1.Pod) {
 	p := k.pods[name]
 	if p == nil {
 		p = &podHistory{name: name, specs: map[string]*specHistory{}, pullFailures: map[string]period{}, lastPulls: map[string]period{}, deferred: sets.New[string]()}
-		p.pod, p.desired, p.versions = pod, []*v1.Pod{pod}, []*v1.Pod{pod}
+		p.pod = pod
+		p.desired = []*v1.Pod{pod}
+		p.versions = []*v1.Pod{pod}
 		k.pods[name] = p
 	}
 	if pod == nil || pod.DeletionTimestamp != nil {
@@ -379,7 +383,8 @@ func (k *checker) podChanged(name string, pod *v1.Pod) {
 		return
 	}
 	old := p.pod
-	p.pod, p.changedAt = pod, time.Now()
+	p.pod = pod
+	p.changedAt = time.Now()
 	// An evicted pod succeeds if its containers exit with 0.
 	p.evicted = p.evicted || pod.Status.Reason == "Evicted" || podutil.IsPodTerminal(pod) && k.mayBeEvicted(p)
 	defer k.checkRemovedAreCharged(p)
@@ -498,7 +503,8 @@ func (k *checker) callReturned(c *call, err error) {
 	if c.method != preStop {
 		k.recordEffect(c, fmt.Sprintf("returned success=%t", err == nil))
 	}
-	p, a := k.pods[c.pod], k.attempts[c.container]
+	p := k.pods[c.pod]
+	a := k.attempts[c.container]
 	if p == nil {
 		return
 	}
@@ -523,11 +529,13 @@ func (k *checker) callReturned(c *call, err error) {
 		}
 	case a == nil:
 	case c.method == "StartContainer" && err != nil:
-		a.startInterrupted, a.startFailed = true, true
+		a.startInterrupted = true
+		a.startFailed = true
 	case c.method == "UpdateContainerResources" && err == nil:
 		a.beforeResize = nil
 	case c.method == postStart:
-		a.postStartReturned, a.postStartFailed = true, err != nil
+		a.postStartReturned = true
+		a.postStartFailed = err != nil
 	case c.method == preStop:
 		a.preStopInterrupted = a.preStopInterrupted || errors.Is(err, errUnavailable)
 	}
@@ -605,7 +613,8 @@ func (k *checker) containerExited(c *container) {
 	if p == nil {
 		return
 	}
-	p.mayBeTerminal, p.changedAt = p.mayBeTerminal || p.isComplete(), time.Now()
+	p.mayBeTerminal = p.mayBeTerminal || p.isComplete()
+	p.changedAt = time.Now()
 	if a := k.attempts[c]; a != nil && !a.spec.removed && a.spec.restartsAll(c.exitCode) {
 		p.restartAllUntil = time.Now().Add(recoveryBound)
 	}
@@ -622,7 +631,8 @@ func (k *checker) probeFailed(c *container, probe string) {
 	}
 	if a.livenessIsCached = true; !a.failedLiveness {
 		k.w.log(c.pod(), "cri", "%s probe of %s failed", probe, c.id)
-		a.failedLiveness, k.causeAt = true, time.Now()
+		a.failedLiveness = true
+		k.causeAt = time.Now()
 		p := k.pods[c.pod()]
 		p.mayBeTerminal = p.mayBeTerminal || p.isComplete()
 	}
@@ -657,7 +667,8 @@ func (k *checker) kubeletCrashed() {
 
 func (k *checker) kubeletStarted() {
 	k.w.log("", "kubelet", "started")
-	k.kubeletStartedAt, k.subscriptions = time.Now(), 0
+	k.kubeletStartedAt = time.Now()
+	k.subscriptions = 0
 }
 
 func latest(times ...time.Time) time.Time {

@@ -146,7 +146,8 @@ func normalize(effects []effect) (lines []string) {
 // compareEffects returns the first difference between the runs of a differential trace.
 func compareEffects(t trace, enabled, disabled [][]string) []violation {
 	for i, s := range t.Steps {
-		a, b := append(enabled[i], "nothing"), append(disabled[i], "nothing")
+		a := append(enabled[i], "nothing")
+		b := append(disabled[i], "nothing")
 		if slices.Equal(a, b) {
 			continue
 		}

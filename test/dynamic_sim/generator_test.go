@@ -102,9 +102,11 @@ func generate(seed uint64) trace {
 		g.neighborTrace()
 		return g.trace
 	}
-	pods, steps := 1+g.IntN(3), stepsPerTrace
+	pods := 1 + g.IntN(3)
+	steps := stepsPerTrace
 	if g.trace.Differential {
-		pods, steps = 1, stepsPerDifferentialTrace
+		pods = 1
+		steps = stepsPerDifferentialTrace
 	}
 	var choices []string
 	for _, op := range operations {
@@ -172,7 +174,10 @@ func (g *generator) neighborTrace() {
 	var originals []string
 	for i := range 1 + g.IntN(3) {
 		c := containerSpec{Name: g.name("c"), CPU: 125, Memory: 100, Probes: []string{liveness, readiness}}
-		c.PostStart, c.PreStop, c.StopAfter, c.RestartOnResize = brief(postStart), brief(preStop), brief("slowStops"), g.sometimes("restartOnResize", 2)
+		c.PostStart = brief(postStart)
+		c.PreStop = brief(preStop)
+		c.StopAfter = brief("slowStops")
+		c.RestartOnResize = g.sometimes("restartOnResize", 2)
 		if i > 0 && g.sometimes("sidecars", 2) {
 			c.Restart = v1.ContainerRestartPolicyAlways
 			create.Init = append(create.Init, c)
@@ -186,21 +191,26 @@ func (g *generator) neighborTrace() {
 		for range 1 + g.IntN(2) {
 			s := step{Op: "add", Pod: p.name, For: g.between(time.Millisecond, 3*time.Second)}
 			if len(p.containers) > 0 && g.IntN(2) == 0 {
-				s.Op, s.Names, p.containers = "remove", p.containers, nil
+				s.Op = "remove"
+				s.Names = p.containers
+				p.containers = nil
 			} else {
 				c := g.container(p)
 				if g.uses("killSandbox") {
 					// The kubelet stops all containers before it replaces their sandbox.
-					c.PreStop, c.StopAfter = 0, 0
+					c.PreStop = 0
+					c.StopAfter = 0
 				}
-				s.Containers, p.containers = []containerSpec{c}, append(p.containers, c.Name)
+				s.Containers = []containerSpec{c}
+				p.containers = append(p.containers, c.Name)
 			}
 			g.append(s)
 		}
 		s := step{Op: oneOf(g, "failProbe", "failProbe", "failProbe", "exit", "exit", "setImage", "resize", "stopSandbox"), Pod: p.name}
 		switch name := oneOf(g, originals[0], oneOf(g, originals...)); s.Op {
 		case "failProbe":
-			s.Names, s.Call = []string{name}, liveness
+			s.Names = []string{name}
+			s.Call = liveness
 		case "exit":
 			s.Names = []string{name}
 		case "setImage":
@@ -305,7 +315,9 @@ func (g *generator) name(prefix string) string {
 func (g *generator) container(p *generatedPod) containerSpec {
 	c := containerSpec{Name: g.name("c"), Image: g.image()}
 	if p.hasResources && g.IntN(4) > 0 {
-		c.CPU, c.Memory, c.RestartOnResize = g.cpu(), g.memory(), p.restart != v1.RestartPolicyNever && g.sometimes("restartOnResize", 4)
+		c.CPU = g.cpu()
+		c.Memory = g.memory()
+		c.RestartOnResize = p.restart != v1.RestartPolicyNever && g.sometimes("restartOnResize", 4)
 	}
 	if g.sometimes("restartPolicy", 2) {
 		c.Restart = oneOf(g, v1.ContainerRestartPolicyNever, v1.ContainerRestartPolicyNever, v1.ContainerRestartPolicyOnFailure, v1.ContainerRestartPolicyAlways)
@@ -328,7 +340,8 @@ func (g *generator) container(p *generatedPod) containerSpec {
 	if !g.trace.Differential {
 		c.PostStartFails = c.PostStart > 0 && g.sometimes("failingHooks", 4)
 		if g.sometimes("exitAfter", 3) {
-			c.ExitAfter, c.ExitCode = g.duration(), oneOf[int32](g, 0, 0, 1)
+			c.ExitAfter = g.duration()
+			c.ExitCode = oneOf[int32](g, 0, 0, 1)
 		}
 		c.Periods = map[string]time.Duration{}
 		for _, probe := range c.Probes {
@@ -352,7 +365,8 @@ func (g *generator) create() *generatedPod {
 		p.restart = s.Restart
 	}
 	if p.hasResources && g.sometimes("podResources", 2) {
-		s.CPU, s.Memory = 1250, 2000
+		s.CPU = 1250
+		s.Memory = 2000
 	}
 	var initTime time.Duration
 	if g.sometimes("initContainers", 3) || g.sometimes("restartAll", 2) {
@@ -381,15 +395,19 @@ func (g *generator) create() *generatedPod {
 	if g.sometimes("sidecars", 3) {
 		c := original()
 		// The pod's initialization would wait for a slow probe.
-		c.Restart, c.Periods = v1.ContainerRestartPolicyAlways, nil
-		s.Init, p.sidecars = append(s.Init, c), []string{c.Name}
+		c.Restart = v1.ContainerRestartPolicyAlways
+		c.Periods = nil
+		s.Init = append(s.Init, c)
+		p.sidecars = []string{c.Name}
 	}
 	for range 1 + g.IntN(3) {
 		c := original()
-		s.Containers, p.containers = append(s.Containers, c), append(p.containers, c.Name)
+		s.Containers = append(s.Containers, c)
+		p.containers = append(p.containers, c.Name)
 	}
 	if first := &s.Containers[0]; p.hasResources {
-		first.CPU, first.Memory = 125, g.memory()
+		first.CPU = 125
+		first.Memory = g.memory()
 	}
 	g.pods = append(g.pods, p)
 	g.append(s)
@@ -441,16 +459,21 @@ func (g *generator) add(p *generatedPod) []containerSpec {
 	template.RestartAll = g.sometimes("restartAll", 10)
 	count := oneOf(g, 1, 1, 1, 1, 2, 3)
 	if g.sometimes("bursts", 20) {
-		count, template.CPU, template.Memory, template.RestartOnResize = oneOf(g, 6, 20), 0, 0, false
+		count = oneOf(g, 6, 20)
+		template.CPU = 0
+		template.Memory = 0
+		template.RestartOnResize = false
 	}
 	var added []containerSpec
 	for range count {
 		c := template
 		c.Name = g.name("c")
 		if len(p.removed) > 0 && g.sometimes("reuseNames", 10) {
-			c.Name, p.removed = p.removed[len(p.removed)-1], p.removed[:len(p.removed)-1]
+			c.Name = p.removed[len(p.removed)-1]
+			p.removed = p.removed[:len(p.removed)-1]
 		}
-		added, p.containers = append(added, c), append(p.containers, c.Name)
+		added = append(added, c)
+		p.containers = append(p.containers, c.Name)
 	}
 	return added
 }
@@ -490,9 +513,11 @@ func (g *generator) step(op string, p *generatedPod) step {
 	all := slices.Concat(p.sidecars, p.containers)
 	switch op {
 	case "add":
-		s.Containers, s.KeepVolumes = g.add(p), g.uses("keepVolumes")
+		s.Containers = g.add(p)
+		s.KeepVolumes = g.uses("keepVolumes")
 	case "remove", "swap":
-		s.Names, s.KeepVolumes = g.remove(p), g.sometimes("keepVolumes", 2)
+		s.Names = g.remove(p)
+		s.KeepVolumes = g.sometimes("keepVolumes", 2)
 		if op == "swap" {
 			s.Containers = g.add(p)
 			if p.hasResources && g.IntN(4) == 0 {
@@ -505,7 +530,8 @@ func (g *generator) step(op string, p *generatedPod) step {
 			s.Updates = append(s.Updates, oneOf(g, containerSpec{Name: name, CPU: g.cpu()}, containerSpec{Name: name, Memory: g.memory()}))
 		}
 		if g.sometimes("podResources", 4) {
-			s.CPU, s.Memory = oneOf[int64](g, 1000, 1250, 1500), oneOf[int64](g, 1500, 2000)
+			s.CPU = oneOf[int64](g, 1000, 1250, 1500)
+			s.Memory = oneOf[int64](g, 1500, 2000)
 		}
 	case "setImage":
 		names := g.some(all)
@@ -526,9 +552,11 @@ func (g *generator) step(op string, p *generatedPod) step {
 		}
 		g.pods = slices.DeleteFunc(g.pods, func(other *generatedPod) bool { return other == p })
 	case "exit":
-		s.Names, s.ExitCode = oneOf(g, g.some(all), g.some(all), all), oneOf[int32](g, 0, 0, 1)
+		s.Names = oneOf(g, g.some(all), g.some(all), all)
+		s.ExitCode = oneOf[int32](g, 0, 0, 1)
 	case "failProbe":
-		s.Names, s.Call = g.some(all), oneOf(g, liveness, liveness, readiness)
+		s.Names = g.some(all)
+		s.Call = oneOf(g, liveness, liveness, readiness)
 		if g.trace.Differential {
 			// The order of several failures depends on timing.
 			s.Names = s.Names[:1]
@@ -536,11 +564,15 @@ func (g *generator) step(op string, p *generatedPod) step {
 	case "useMemory":
 		s.Names = g.some(all)
 	case "memoryPressure":
-		s.Pod, s.For = "", 10*time.Second
+		s.Pod = ""
+		s.For = 10 * time.Second
 	case "crashKubelet", "crashRuntime":
-		s.Pod, s.For = "", g.between(100*time.Millisecond, 8*time.Second)
+		s.Pod = ""
+		s.For = g.between(100*time.Millisecond, 8*time.Second)
 	case "fail", "loseResponse", "stall":
-		s.Pod, s.Call, s.For = "", oneOf(g, slices.Sorted(maps.Keys(latencies))...), g.between(100*time.Millisecond, 15*time.Second)
+		s.Pod = ""
+		s.Call = oneOf(g, slices.Sorted(maps.Keys(latencies))...)
+		s.For = g.between(100*time.Millisecond, 15*time.Second)
 	}
 	return s
 }

@@ -68,23 +68,33 @@ type kubeletProcess struct {
 func newKubeletConfig(t trace) *kubeletconfig.KubeletConfiguration {
 	scheme, _, err := kubeletscheme.NewSchemeAndCodecs()
 	must(err)
-	versioned, c := &kubeletconfigv1beta1.KubeletConfiguration{}, &kubeletconfig.KubeletConfiguration{}
+	versioned := &kubeletconfigv1beta1.KubeletConfiguration{}
+	c := &kubeletconfig.KubeletConfiguration{}
 	scheme.Default(versioned)
 	must(scheme.Convert(versioned, c, nil))
 
 	// G2 does not apply to serialized or rate-limited pulls.
-	c.SerializeImagePulls, c.MaxParallelImagePulls, c.RegistryPullQPS = false, nil, 0
+	c.SerializeImagePulls = false
+	c.MaxParallelImagePulls = nil
+	c.RegistryPullQPS = 0
 	c.CrashLoopBackOff.MaxContainerRestartPeriod = &metav1.Duration{Duration: t.maxRestartBackoff()}
 	c.ConfigMapAndSecretChangeDetectionStrategy = kubeletconfig.GetChangeDetectionStrategy
-	c.EvictionHard, c.EnforceNodeAllocatable, c.EvictionPressureTransitionPeriod.Duration = nil, nil, 0
+	c.EvictionHard = nil
+	c.EnforceNodeAllocatable = nil
+	c.EvictionPressureTransitionPeriod.Duration = 0
 	if t.has("memoryPressure") {
 		c.EvictionHard = map[string]string{"memory.available": "100Mi"}
 	}
 	// These settings avoid the host.
-	c.MakeIPTablesUtilChains, c.ResolverConfig, c.LocalStorageCapacityIsolation = false, "", false
+	c.MakeIPTablesUtilChains = false
+	c.ResolverConfig = ""
+	c.LocalStorageCapacityIsolation = false
 	// These settings avoid periodic work that does not affect pods.
-	c.NodeStatusUpdateFrequency.Duration, c.NodeLeaseDurationSeconds = forever, int32(forever.Seconds())
-	c.ImageGCHighThresholdPercent, c.VolumeStatsAggPeriod.Duration, c.ContainerLogMonitorInterval.Duration = 100, 0, forever
+	c.NodeStatusUpdateFrequency.Duration = forever
+	c.NodeLeaseDurationSeconds = int32(forever.Seconds())
+	c.ImageGCHighThresholdPercent = 100
+	c.VolumeStatsAggPeriod.Duration = 0
+	c.ContainerLogMonitorInterval.Duration = forever
 	return c
 }
 

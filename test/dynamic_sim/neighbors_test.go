@@ -90,7 +90,8 @@ func (w *world) runNeighborStep(s step) {
 		return
 	}
 	k := w.checker
-	k.causeAt, k.observed = time.Now(), map[string][]observation{}
+	k.causeAt = time.Now()
+	k.observed = map[string][]observation{}
 	w.apply(s)
 	w.advance(neighborPeriod)
 	for _, p := range k.pods {
@@ -146,7 +147,8 @@ func compareNeighbors(t trace, disturbed, baseline []map[string][]observation) [
 	backoffDiffers := sets.New[string]()
 	for i := range min(len(disturbed), len(baseline)) {
 		for _, name := range slices.Sorted(maps.Keys(baseline[i])) {
-			got, want := append(disturbed[i][name], observation{Detail: "nothing"}), append(baseline[i][name], observation{Detail: "nothing"})
+			got := append(disturbed[i][name], observation{Detail: "nothing"})
+			want := append(baseline[i][name], observation{Detail: "nothing"})
 			for j := range min(len(got), len(want)) {
 				rule := "G7/NeighborDiffers"
 				if got[j].HasExitedAttempt && !want[j].HasExitedAttempt {

@@ -91,7 +91,8 @@ func (k *checker) isRecovering() bool {
 func (k *checker) track(p *podHistory, rule, subject string, bound time.Duration) *obligation {
 	key := obligationKey{p.name, rule, subject}
 	o := cmp.Or(k.obligations[key], &obligation{since: time.Now()})
-	k.obligations[key], o.seenAt = o, time.Now()
+	k.obligations[key] = o
+	o.seenAt = time.Now()
 	if c := k.callIn(p, func(c *call) bool { return time.Since(c.began) > promptBound/2 }); c != nil {
 		o.blocker = c
 	}
@@ -184,10 +185,12 @@ func (k *checker) mayWaitForSlot(p *podHistory, method string) bool {
 // mayWaitForStopSlot returns true if the runtime may be busy with stops. The kubelet cannot tell a
 // slow stop from a grace period until no stop has begun or completed for a while.
 func (k *checker) mayWaitForStopSlot(p *podHistory) bool {
-	stops, lastEvent := 0, p.lastCallAt
+	stops := 0
+	lastEvent := p.lastCallAt
 	for _, c := range k.w.calls {
 		if c.pod == p.name && (c.method == "StopContainer" || c.method == preStop) {
-			stops, lastEvent = stops+1, latest(lastEvent, c.began)
+			stops = stops + 1
+			lastEvent = latest(lastEvent, c.began)
 		}
 	}
 	return k.mayWaitForSlot(p, "StopContainer") || stops >= 10 && time.Since(lastEvent) < promptBound/2
@@ -298,7 +301,8 @@ func (k *checker) isInitialized(p *podHistory) bool {
 	if sandbox == nil || len(p.pod.Spec.InitContainers) == 0 {
 		return sandbox != nil
 	}
-	created, sidecarsRun := false, true
+	created := false
+	sidecarsRun := true
 	for _, s := range p.specs {
 		if last := s.last(); s.kind == podutil.Containers && last != nil && last.sandbox == sandbox {
 			if last.isRunning() {
@@ -426,7 +430,8 @@ func (k *checker) expectContainer(p *podHistory, s *specHistory) {
 		return
 	}
 
-	current, desired := a.assumedLimits(), p.expectedLimits(a)
+	current := a.assumedLimits()
+	desired := p.expectedLimits(a)
 	resizeMayWait := func() bool { return k.usesTooMuchMemory(p) || k.mayWaitForResources(p, s, current) }
 	unhealthy := a.livenessIsCached || s.LivenessProbe != nil && a.failingProbes.Has(liveness) && !isSlow(s.LivenessProbe) && !isSlow(s.StartupProbe)
 	switch {
@@ -446,7 +451,9 @@ func (k *checker) expectContainer(p *podHistory, s *specHistory) {
 
 	if !a.stopBeganAt.IsZero() && !a.postStartFailed && !k.mayBeTerminating(p) && k.track(p, "OutlivedStop", a.id, promptBound) != nil {
 		// The container has outlived an interrupted stop, so its next stop is a new one.
-		a.stopBeganAt, a.preStopCalls, a.keptAt = time.Time{}, 0, time.Now()
+		a.stopBeganAt = time.Time{}
+		a.preStopCalls = 0
+		a.keptAt = time.Now()
 	}
 
 	status := p.status(a)
@@ -465,7 +472,8 @@ func (k *checker) expectContainer(p *podHistory, s *specHistory) {
 
 // reportsResources returns true if the status has the container's allocated resources.
 func reportsResources(status *v1.ContainerStatus, s *specHistory) bool {
-	actual, allocated := limitsOfSpec(status.Resources).values(), limitsOfSpec(&s.Resources).values()
+	actual := limitsOfSpec(status.Resources).values()
+	allocated := limitsOfSpec(&s.Resources).values()
 	for i := range allocated {
 		if allocated[i] != 0 && actual[i] != allocated[i] {
 			return false
@@ -537,7 +545,9 @@ func (k *checker) mayDelayStart(p *podHistory, s *specHistory) bool {
 func (k *checker) expectPodState(p *podHistory, specs []*specHistory) {
 	_, inProgress := podutil.GetPodCondition(&p.pod.Status, v1.PodResizeInProgress)
 	claimsResized := p.pod.Status.ObservedGeneration == p.pod.Generation && inProgress == nil && p.resizePending() == nil
-	ready, anyCounts, stable := true, false, true
+	ready := true
+	anyCounts := false
+	stable := true
 	for _, s := range specs {
 		a := s.running()
 		if s.removed || s.kind == podutil.EphemeralContainers || s.kind == podutil.InitContainers && !s.isSidecar() {
@@ -545,7 +555,8 @@ func (k *checker) expectPodState(p *podHistory, specs []*specHistory) {
 			continue
 		}
 		status, _ := podutil.GetContainerStatus(containerStatuses(p.pod), s.Name)
-		ready, anyCounts = ready && (status.Ready || s.exempt), anyCounts || !s.exempt
+		ready = ready && (status.Ready || s.exempt)
+		anyCounts = anyCounts || !s.exempt
 		k.expectExemptionDropped(p, s)
 		// A late probe result can mark an exited container as ready until the next sync.
 		if status.Ready && status.State.Running == nil {

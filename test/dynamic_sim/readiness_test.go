@@ -43,7 +43,8 @@ func updateExemptions(pod *v1.Pod, s step) {
 // addExemptions exempts most added containers of the trace. It also drops some exemptions, alone or
 // together with a removal, and sets some too late.
 func (g *generator) addExemptions() {
-	steps, names := g.trace.Steps, map[string][]string{}
+	steps := g.trace.Steps
+	names := map[string][]string{}
 	g.trace.Steps = nil
 	for _, s := range steps {
 		if s.Op == "remove" || s.Op == "swap" {

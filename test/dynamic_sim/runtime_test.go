@@ -143,7 +143,9 @@ func (w *world) exit(c *container, exitCode int32) {
 	if c.hasExited() {
 		return
 	}
-	c.state, c.exitCode, c.finishedAt = runtimeapi.ContainerState_CONTAINER_EXITED, exitCode, time.Now()
+	c.state = runtimeapi.ContainerState_CONTAINER_EXITED
+	c.exitCode = exitCode
+	c.finishedAt = time.Now()
 	close(c.exited)
 	w.checker.containerExited(c)
 	// The send does nothing if there is no stream.
@@ -187,7 +189,8 @@ func (r *runtimeClient) serve(ctx context.Context, c *call, effect func() error)
 	if _, caller, _, _ := goruntime.Caller(2); strings.Contains(caller, "/kubelet/logs/") {
 		return effect()
 	}
-	c.client, c.server = r.connection, r.w.runtime.process
+	c.client = r.connection
+	c.server = r.w.runtime.process
 	return r.w.serve(ctx, c, func() error {
 		c.container = r.w.runtime.container(c.subject)
 		return effect()
@@ -363,7 +366,9 @@ func matchesLabels(selector, labels map[string]string) bool {
 
 func (r *runtimeClient) CreateContainer(ctx context.Context, sandboxID string, config *runtimeapi.ContainerConfig, sandboxConfig *runtimeapi.PodSandboxConfig) (id string, err error) {
 	runtime := r.w.runtime
-	pod, resources, script := sandboxConfig.Metadata.Name, config.GetLinux().GetResources(), parseScript(config.Command)
+	pod := sandboxConfig.Metadata.Name
+	resources := config.GetLinux().GetResources()
+	script := parseScript(config.Command)
 	argument := fmt.Sprintf("%s attempt=%d %s", strings.TrimPrefix(config.Image.UserSpecifiedImage, imageRepository), config.Metadata.Attempt, limitsOf(resources))
 	if r.w.trace.Differential {
 		argument += fmt.Sprintf(" env=%v workingDir=%q", config.Envs, config.WorkingDir)
@@ -433,7 +438,8 @@ func (r *runtimeClient) StartContainer(ctx context.Context, id string) error {
 			r.w.exit(c, exitCodeStartError)
 			return err
 		}
-		c.state, c.startedAt = runtimeapi.ContainerState_CONTAINER_RUNNING, time.Now()
+		c.state = runtimeapi.ContainerState_CONTAINER_RUNNING
+		c.startedAt = time.Now()
 		r.w.checker.containerStarted(c)
 		r.w.after(c.script.duration, func() {
 			// The script's signal handler takes over after SIGTERM.

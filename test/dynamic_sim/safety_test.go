@@ -51,7 +51,8 @@ const (
 func (k *checker) checkAllocation(p *podHistory) {
 	i := slices.IndexFunc(p.desired, func(desired *v1.Pod) bool { return sameAllocation(desired, p.allocated()) })
 	if i >= 0 {
-		p.skipped, p.desired = append(p.skipped, p.desired[:i]...), p.desired[i:]
+		p.skipped = append(p.skipped, p.desired[:i]...)
+		p.desired = p.desired[i:]
 	} else if !k.w.trace.GateDisabled {
 		k.report(p.name, "Allocation/NotAtomic", "the allocated spec is not a generation of the pod since %d", p.desired[0].Generation)
 	}
@@ -93,7 +94,8 @@ func (k *checker) checkConcurrency(c *call) {
 // checkCallRate checks that the kubelet does not repeat a call without backoff.
 func (k *checker) checkCallRate(c *call) {
 	if time.Since(k.callsCountedSince) > callRateWindow {
-		k.callsCountedSince, k.callCounts = time.Now(), map[string]int{}
+		k.callsCountedSince = time.Now()
+		k.callCounts = map[string]int{}
 	}
 	limit := maxRepeatedCalls
 	if !c.isMutating() {
@@ -169,7 +171,8 @@ func (k *checker) checkWithinAllocation(p *podHistory, a *attempt, old limits, d
 		decidedAt = pull.first
 	}
 	for i, value := range current.values() {
-		allowed, actedOn := totalLimits(p.allocated()).values()[i], false
+		allowed := totalLimits(p.allocated()).values()[i]
+		actedOn := false
 		for _, allocation := range p.allocations {
 			spec := findSpec(allocation.pod, a.script.name)
 			recent := decidedAt.Sub(allocation.replacedAt) < promptBound || k.isRecovering()
@@ -200,7 +203,8 @@ func (k *checker) checkWithinNode(p *podHistory, a *attempt) {
 // heldLimits returns the attempt's limits, without an increase whose result the kubelet never
 // received.
 func (a *attempt) heldLimits() limits {
-	actual, assumed := limitsOf(a.resources), a.assumedLimits()
+	actual := limitsOf(a.resources)
+	assumed := a.assumedLimits()
 	return limits{min(actual.cpuRequest, assumed.cpuRequest), min(actual.cpuLimit, assumed.cpuLimit), min(actual.memoryLimit, assumed.memoryLimit)}
 }
 
@@ -319,7 +323,8 @@ func (k *checker) checkKill(p *podHistory, a *attempt) {
 	k.checkPreStopRan(p, a)
 	// The grace period of a sidecar includes its wait for the other containers. Only a deletion shows
 	// when that wait began.
-	deadline, waitedForOthers := p.killDeadline(a), a.spec.isSidecar() && (!a.sandbox.isReady() || p.deletedAt.IsZero() && k.mayBeTerminating(p))
+	deadline := p.killDeadline(a)
+	waitedForOthers := a.spec.isSidecar() && (!a.sandbox.isReady() || p.deletedAt.IsZero() && k.mayBeTerminating(p))
 	if a.sigtermAt.IsZero() {
 		k.report(p.name, "G4/StopSignalSkipped", "%s was killed without its stop signal", a.id)
 	} else if time.Until(deadline) > graceRounding && !waitedForOthers {

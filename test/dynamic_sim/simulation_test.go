@@ -105,7 +105,8 @@ func TestRegressions(t *testing.T) {
 
 // search runs seeds on all CPUs, and returns the findings by rule.
 func search(t *testing.T) map[string]*finding {
-	began, workers := time.Now(), runtime.GOMAXPROCS(0)
+	began := time.Now()
+	workers := runtime.GOMAXPROCS(0)
 	var (
 		mu                sync.Mutex
 		wg                sync.WaitGroup
@@ -169,7 +170,8 @@ func shrinkAndSave(rule string, original trace) string {
 	path := filepath.Join(*outputDir, strings.ReplaceAll(rule, "/", "-")+".yaml")
 	must(os.WriteFile(path, []byte(shrunk.String()), 0o644))
 
-	timeline, reproduced := "", 0
+	timeline := ""
+	reproduced := 0
 	for range replays {
 		r := w.run(shrunk, options{Timeline: true, StopAt: rule})
 		if _, violated := r.violation(rule); violated {

@@ -144,10 +144,12 @@ func (k *checker) checkVolumes(p *podHistory) {
 		return
 	}
 	for i, v := range p.volumes {
-		running, busy := false, false
+		running := false
+		busy := false
 		for _, id := range v.users {
 			if s := p.specs[id]; s != nil {
-				running, busy = running || s.running() != nil, busy || k.isBusy(p, s)
+				running = running || s.running() != nil
+				busy = busy || k.isBusy(p, s)
 			}
 		}
 		switch mustExist := running || v.used && !v.removed && !k.mayBeTerminating(p); {

@@ -124,7 +124,9 @@ func (w *worker) start() {
 	*w = worker{cmd: exec.Command(executable, "-test.run=^TestSimulation$"), dir: dir, pipe: reader, results: gob.NewDecoder(reader)}
 	// With one thread, the kubelet's goroutines run in nearly the same order every time.
 	w.cmd.Env = append(os.Environ(), workerEnv+"="+dir, "GOMAXPROCS=1", "GODEBUG=randseednop=0", "GOGC=400")
-	w.cmd.Stdout, w.cmd.Stderr, w.cmd.ExtraFiles = &w.output, &w.output, []*os.File{writer}
+	w.cmd.Stdout = &w.output
+	w.cmd.Stderr = &w.output
+	w.cmd.ExtraFiles = []*os.File{writer}
 	stdin, err := w.cmd.StdinPipe()
 	must(err)
 	w.requests = gob.NewEncoder(stdin)
@@ -149,7 +151,8 @@ func serveRequests(t *testing.T, dir string) {
 	klog.SetLogger(logr.Discard())
 	// The default handlers limit their rate by real time, and would sleep for years of virtual time.
 	utilruntime.ErrorHandlers = []utilruntime.ErrorHandler{func(context.Context, error, string, ...any) {}}
-	requests, results := gob.NewDecoder(os.Stdin), gob.NewEncoder(os.NewFile(3, "results"))
+	requests := gob.NewDecoder(os.Stdin)
+	results := gob.NewEncoder(os.NewFile(3, "results"))
 	// If the parent is interrupted, the pipes close and the worker cleans up.
 	signal.Ignore(syscall.SIGINT, syscall.SIGTERM)
 	defer func() { must(os.RemoveAll(dir)) }()

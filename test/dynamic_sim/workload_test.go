@@ -165,7 +165,8 @@ func hasHook(c *v1.Container, name string) bool {
 // setResources sets the values that are not zero. See containerSpec for their meaning.
 func setResources(r *v1.ResourceRequirements, cpu, memory int64) {
 	if r.Requests == nil && cpu+memory > 0 {
-		r.Requests, r.Limits = v1.ResourceList{}, v1.ResourceList{}
+		r.Requests = v1.ResourceList{}
+		r.Limits = v1.ResourceList{}
 	}
 	if cpu > 0 {
 		r.Requests[v1.ResourceCPU] = *resource.NewMilliQuantity(cpu, resource.DecimalSI)

@@ -37,6 +37,7 @@ func main() {
 	// Avoid k8s.io/component-base/cli, which would link Prometheus and OpenTelemetry for one flag.
 	klog.InitFlags(nil)
 	command.PersistentFlags().AddGoFlag(flag.Lookup("v"))
-	command.SilenceErrors, command.SilenceUsage = true, true
+	command.SilenceErrors = true
+	command.SilenceUsage = true
 	util.CheckErr(command.Execute())
 }

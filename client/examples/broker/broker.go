@@ -169,7 +169,8 @@ func (b *broker) serve(ctx context.Context, conn *net.UnixConn, user *syscall.Uc
 
 // run adds the container, and removes it after it has exited or clientCtx is canceled.
 func (b *broker) run(ctx, clientCtx context.Context, container *v1.Container, pipes []*os.File) (api.Result, error) {
-	name, client := container.Name, dynamiccontainers.Client{Pods: b.core}
+	name := container.Name
+	client := dynamiccontainers.Client{Pods: b.core}
 	// Do not cancel the request. The API server could otherwise add the container after the removal.
 	pod, err := b.apply(ctx, name, *container)
 	if err == nil {
@@ -264,7 +265,8 @@ func sendPipes(conn *net.UnixConn) ([]*os.File, error) {
 			brokerEnd, clientEnd = clientEnd, brokerEnd
 		}
 		defer clientEnd.Close() //nolint:errcheck
-		local, remote = append(local, brokerEnd), append(remote, int(clientEnd.Fd()))
+		local = append(local, brokerEnd)
+		remote = append(remote, int(clientEnd.Fd()))
 	}
 	_, _, err := conn.WriteMsgUnix([]byte{0}, syscall.UnixRights(remote...), nil)
 	return local, err

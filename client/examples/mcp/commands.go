@@ -161,7 +161,8 @@ func (s *server) stream(ctx context.Context, pod *v1.Pod, name string, c command
 		return result{}, err
 	default:
 		exit := dynamiccontainers.LastExit(dynamiccontainers.FindStatus(pod, name))
-		r.ExitCode, r.Reason = &exit.ExitCode, exit.Reason
+		r.ExitCode = &exit.ExitCode
+		r.Reason = exit.Reason
 	}
 	return r, nil
 }
@@ -202,7 +203,8 @@ func (b *limitedBuffer) Write(data []byte) (int, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	n := min(len(data), maxOutput-len(b.data))
-	b.data, b.truncated = append(b.data, data[:n]...), b.truncated || n < len(data)
+	b.data = append(b.data, data[:n]...)
+	b.truncated = b.truncated || n < len(data)
 	return len(data), nil
 }
 

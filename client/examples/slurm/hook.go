@@ -184,12 +184,14 @@ func parseShellCommand(shellCommand string) (args []string, image string, err er
 		if i < 0 {
 			break
 		}
-		arg, rest = arg+rest[:i], rest[i:]
+		arg = arg + rest[:i]
+		rest = rest[i:]
 		if rest, ok = strings.CutPrefix(rest, escapedApostrophe); ok {
 			arg += "'"
 			continue
 		}
-		args, arg = append(args, arg), ""
+		args = append(args, arg)
+		arg = ""
 		if image, ok := strings.CutPrefix(rest, "':"); ok {
 			return args, image, nil
 		}

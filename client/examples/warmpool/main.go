@@ -128,8 +128,10 @@ func waitForSuccess(ctx context.Context, pods corev1client.PodsGetter, pod *v1.P
 // container in a copy of the claimed pod, prints the latency, and deletes the copy.
 func startInNewPod(ctx context.Context, pods corev1client.PodInterface, warmPool *pool.Pool, claimed *v1.Pod, workload v1.Container) error {
 	spec := claimed.Spec
-	spec.NodeName, spec.RestartPolicy = "", v1.RestartPolicyNever
-	spec.Containers, spec.EphemeralContainers = []v1.Container{workload}, nil
+	spec.NodeName = ""
+	spec.RestartPolicy = v1.RestartPolicyNever
+	spec.Containers = []v1.Container{workload}
+	spec.EphemeralContainers = nil
 	meta := metav1.ObjectMeta{Name: workload.Name, OwnerReferences: []metav1.OwnerReference{{APIVersion: "v1", Kind: "Pod", Name: claimed.Name, UID: claimed.UID}}}
 	created := time.Now()
 	pod, err := pods.Create(context.WithoutCancel(ctx), &v1.Pod{ObjectMeta: meta, Spec: spec}, metav1.CreateOptions{})

@@ -101,7 +101,8 @@ func (f *containerFlags) applyTo(container *corev1.Container, command []string) 
 		}
 	}
 	if len(command) > 0 {
-		container.Command, container.Args = nil, nil
+		container.Command = nil
+		container.Args = nil
 		for _, argument := range command {
 			container.Command = append(container.Command, escapeReferences(argument))
 		}
@@ -118,7 +119,8 @@ func (f *containerFlags) applyTo(container *corev1.Container, command []string) 
 		overridden := false
 		for i := range container.Env {
 			if container.Env[i].Name == variable.Name {
-				container.Env[i], overridden = variable, true
+				container.Env[i] = variable
+				overridden = true
 			}
 		}
 		if !overridden {

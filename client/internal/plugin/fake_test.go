@@ -82,7 +82,8 @@ func newFakeNode(t *testing.T, pod *corev1.Pod, statuses ...corev1.ContainerStat
 					return
 				}
 				pod := node.pod()
-				pod.ResourceVersion, pod.Status.ContainerStatuses = strconv.Itoa(i+2), nil
+				pod.ResourceVersion = strconv.Itoa(i + 2)
+				pod.Status.ContainerStatuses = nil
 				for _, container := range pod.Spec.Containers {
 					if dynamiccontainers.FindContainer(original.Spec.Containers, container.Name) == nil {
 						status := statuses[i]

@@ -175,7 +175,8 @@ func printContainers(pod *corev1.Pod, out io.Writer) error {
 }
 
 func containerRow(pod *corev1.Pod, status *corev1.ContainerStatus, image string) metav1.TableRow {
-	exitCode, age := "", ""
+	exitCode := ""
+	age := ""
 	if exit := dynamiccontainers.LastExit(status); exit != nil {
 		exitCode = strconv.Itoa(int(exit.ExitCode))
 		age = ageOf(exit.FinishedAt)

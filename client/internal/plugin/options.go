@@ -118,7 +118,8 @@ func (o *updateOptions) completeClient(f cmdutil.Factory) (err error) {
 		return err
 	}
 	config := rest.CopyConfig(o.Config)
-	o.Clock, config.QPS = &serverClock{}, -1
+	o.Clock = &serverClock{}
+	config.QPS = -1
 	config.Wrap(o.Clock.wrap)
 	if o.Clientset, err = kubernetes.NewForConfig(config); err != nil {
 		return err

@@ -35,14 +35,16 @@ import (
 func TestLostResponse(t *testing.T) {
 	run := func(t *testing.T, options updateOptions) error {
 		o := NewRunOptions(options.IOStreams)
-		o.updateOptions, o.Streams = options, streamsLogs
+		o.updateOptions = options
+		o.Streams = streamsLogs
 		o.Container = &corev1.Container{Name: "new", Image: "image"}
 		return o.Run(t.Context())
 	}
 	swap := func(inPlace bool) func(*testing.T, updateOptions) error {
 		return func(t *testing.T, options updateOptions) error {
 			o := &podSwap{updateOptions: options, InPlace: inPlace, OldName: "old"}
-			o.Old, o.New = &o.Pod.Spec.Containers[1], &corev1.Container{Name: "new", Image: "image"}
+			o.Old = &o.Pod.Spec.Containers[1]
+			o.New = &corev1.Container{Name: "new", Image: "image"}
 			_, err := o.run(t.Context())
 			return err
 		}
@@ -89,7 +91,8 @@ func TestLostResponse(t *testing.T) {
 }
 
 func TestUnknownOutputFormatIsRejectedBeforeUpdate(t *testing.T) {
-	o, cmd := newUpdateOptions(genericiooptions.NewTestIOStreamsDiscard(), 0), &cobra.Command{}
+	o := newUpdateOptions(genericiooptions.NewTestIOStreamsDiscard(), 0)
+	cmd := &cobra.Command{}
 	o.addOutputFlags(cmd)
 	if err := cmd.Flags().Set("output", "bogus"); err != nil {
 		t.Fatal(err)

@@ -205,7 +205,9 @@ func (o *RunOptions) Complete(f cmdutil.Factory, cmd *cobra.Command, args []stri
 	if len(names) == 2 {
 		o.Container.Name = names[1]
 	}
-	o.Container.Stdin, o.Container.StdinOnce, o.Container.TTY = o.Stdin, o.Stdin, o.TTY
+	o.Container.Stdin = o.Stdin
+	o.Container.StdinOnce = o.Stdin
+	o.Container.TTY = o.TTY
 	if o.Container.RestartPolicy == nil {
 		o.Container.RestartPolicy = ptr.To(corev1.ContainerRestartPolicyNever)
 	}

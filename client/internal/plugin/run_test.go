@@ -55,7 +55,8 @@ func (slowWriter) Write(data []byte) (int, error) {
 // newRunOptions returns the options to run a container named w, with its output from the logs.
 func newRunOptions(node *fakeNode, streams genericiooptions.IOStreams) *RunOptions {
 	o := NewRunOptions(streams)
-	o.updateOptions, o.Streams = node.options(streams), streamsLogs
+	o.updateOptions = node.options(streams)
+	o.Streams = streamsLogs
 	o.Container = &corev1.Container{Name: "w", Image: "image", RestartPolicy: new(corev1.ContainerRestartPolicyNever)}
 	return o
 }
@@ -78,8 +79,10 @@ func TestRunFallsBackToLogs(t *testing.T) {
 					node.logs("hello\n")
 					streams, _, out, errOut := genericiooptions.NewTestIOStreams()
 					o := newRunOptions(node, streams)
-					o.Streams, o.CanAttach = mode, func() bool { return tc.canAttach }
-					o.Container, tc.container.Name = &tc.container, "w"
+					o.Streams = mode
+					o.CanAttach = func() bool { return tc.canAttach }
+					o.Container = &tc.container
+					tc.container.Name = "w"
 					err := o.Run(t.Context())
 					if mode == streamsAuto && (err != nil || out.String() != "hello\n" || !strings.Contains(errOut.String(), tc.want)) ||
 						mode == streamsExact && (err == nil || out.Len() > 0 || !strings.Contains(err.Error(), tc.want)) {
@@ -303,7 +306,8 @@ func TestRunPassesStdin(t *testing.T) {
 					GroupVersion: &corev1.SchemeGroupVersion, NegotiatedSerializer: scheme.Codecs,
 				}}
 				o.Container = &corev1.Container{Name: "w", Image: "image", Stdin: true, TTY: tc.tty}
-				o.Stdin, o.TTY = true, tc.tty
+				o.Stdin = true
+				o.TTY = tc.tty
 
 				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 				defer cancel()

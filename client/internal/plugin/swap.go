@@ -177,7 +177,8 @@ func (o *SwapOptions) Run(ctx context.Context) error {
 // and a description of the result. swapPod is safe for concurrent use.
 func (o *SwapOptions) swapPod(ctx context.Context, pod *corev1.Pod, errOut io.Writer) (_ *corev1.Pod, result string, err error) {
 	s := &podSwap{updateOptions: o.updateOptions, InPlace: o.InPlace, OldName: o.OldName, Old: findSwapped(pod, o.OldName, nil)}
-	s.Pod, s.ErrOut = pod, errOut
+	s.Pod = pod
+	s.ErrOut = errOut
 	existing := findSwapped(pod, o.NewName, s.Old)
 	if s.Old == nil && existing == nil {
 		_, err := findContainer(pod, o.OldName)
@@ -196,7 +197,8 @@ func (o *SwapOptions) swapPod(ctx context.Context, pod *corev1.Pod, errOut io.Wr
 		} else if !isLeftover {
 			return nil, "", fmt.Errorf("pod %s already has a different container %s; use another name%s", pod.Name, existing.Name, removalAdvice(nil, pod, existing.Name))
 		}
-		s.New, s.newVolumes = existing, nil
+		s.New = existing
+		s.newVolumes = nil
 	}
 	if err := s.validate(); err != nil {
 		return nil, "", err

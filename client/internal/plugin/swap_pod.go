@@ -71,8 +71,10 @@ func (o *podSwap) isLeftover(ctx context.Context, existing *corev1.Container) (b
 		return false, nil
 	}
 	// Compare the versions after defaulting and admission.
-	dryRun, name := o.adding(o.newVolumes, true), generateSwapName(o.Pod, existing.Name)
-	dryRun.DryRunStrategy, dryRun.Client.DryRun = cmdutil.DryRunServer, true
+	dryRun := o.adding(o.newVolumes, true)
+	name := generateSwapName(o.Pod, existing.Name)
+	dryRun.DryRunStrategy = cmdutil.DryRunServer
+	dryRun.Client.DryRun = true
 	pod, err := dryRun.replace(ctx, []string{existing.Name}, *copyAs(name, o.New))
 	if err != nil {
 		return false, err
@@ -113,7 +115,8 @@ func (o *podSwap) confirm(ctx context.Context, existing *corev1.Container, image
 	for _, status := range pod.Status.ContainerStatuses {
 		isOld := status.Name == o.OldName || strings.HasPrefix(status.Name, swapNamePrefix(o.OldName))
 		if exit := status.State.Terminated; isOld && (exit == nil || o.Clock.now().Sub(exit.FinishedAt.Time) < probeWindow(pod, existing)) {
-			o.Old, o.New = &corev1.Container{Name: status.Name}, existing
+			o.Old = &corev1.Container{Name: status.Name}
+			o.New = existing
 			pod, err = o.verify(ctx, pod)
 			return pod, result, err
 		}
@@ -166,7 +169,8 @@ func probedPorts(container *corev1.Container) (ports []int32) {
 // exempt from pod readiness if exempt is true, or if the old container is exempt.
 func (o *podSwap) adding(volumes []corev1.Volume, exempt bool) *updateOptions {
 	options := o.updateOptions
-	options.Client, options.newVolumes = o.Client.WithVolumes(volumes...), volumes
+	options.Client = o.Client.WithVolumes(volumes...)
+	options.newVolumes = volumes
 	options.Client.ReadinessExempt = exempt || o.OldIsExempt
 	return &options
 }
@@ -265,7 +269,8 @@ func (o *podSwap) verify(ctx context.Context, pod *corev1.Pod) (_ *corev1.Pod, e
 	// Only the stored container has the defaults of its probes.
 	window := probeWindow(pod, cmp.Or(dynamiccontainers.FindContainer(pod.Spec.Containers, o.New.Name), o.New))
 	fmt.Fprintf(o.ErrOut, "verifying that container %s stays ready for %v after %s has terminated\n", o.New.Name, window, o.Old.Name) //nolint:errcheck
-	terminating, staysReady := o.updateOptions, o.staysReady(pod)
+	terminating := o.updateOptions
+	staysReady := o.staysReady(pod)
 	if terminating.Timeout > 0 {
 		terminating.Timeout += gracePeriod(pod)
 	}
@@ -304,7 +309,8 @@ func (o *podSwap) staysReady(since *corev1.Pod) dynamiccontainers.Milestone {
 
 // staysReadyFor returns an error unless the new container stays ready for the duration.
 func (o *podSwap) staysReadyFor(ctx context.Context, pod *corev1.Pod, duration time.Duration) (*corev1.Pod, error) {
-	elapsed, staysReady := errors.New("the duration has elapsed"), o.staysReady(pod)
+	elapsed := errors.New("the duration has elapsed")
+	staysReady := o.staysReady(pod)
 	waitCtx, cancel := context.WithTimeoutCause(ctx, duration, elapsed)
 	defer cancel()
 	if _, err := o.Client.Wait(waitCtx, pod, o.New.Name, staysReady); !errors.Is(err, elapsed) {

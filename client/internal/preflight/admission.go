@@ -139,7 +139,9 @@ func (i interceptor) check(mode enforcement) []Result {
 		scope = append(scope, m.selectors()...)
 	}
 
-	covered, uncovered, missing := sets.New[string](), sets.New[string](), sets.New[string]()
+	covered := sets.New[string]()
+	uncovered := sets.New[string]()
+	missing := sets.New[string]()
 	for pod := range pods {
 		if i.matches(dynamicRequest, pod) {
 			covered.Insert(pod)

@@ -88,9 +88,11 @@ func checkAPI(ctx context.Context, client discovery.DiscoveryInterface) ([]Resul
 		switch {
 		case serves(name):
 		case name == "pods/allocated" && mode == failOpen:
-			result.Status, result.Message = Info, "not served; Kubernetes v1.38.0-rc.0 does not implement it"
+			result.Status = Info
+			result.Message = "not served; Kubernetes v1.38.0-rc.0 does not implement it"
 		default:
-			result.Status, result.Message = Warning, "not served"
+			result.Status = Warning
+			result.Message = "not served"
 			result.Fix = "Enable the DynamicContainers feature gate on the API server, and check --disable-pod-subresources."
 		}
 		results = append(results, result)

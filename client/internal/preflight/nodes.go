@@ -30,7 +30,8 @@ func checkNodes(ctx context.Context, client kubernetes.Interface) []Result {
 	err := each(ctx, client.CoreV1().Nodes().List, func(node *corev1.Node) {
 		result := Result{Status: OK, Object: node.Name, Message: "declares DynamicContainers"}
 		if !slices.Contains(node.Status.DeclaredFeatures, "DynamicContainers") {
-			result.Status, result.Message = Warning, "does not declare DynamicContainers"
+			result.Status = Warning
+			result.Message = "does not declare DynamicContainers"
 			result.Fix = "Enable the DynamicContainers feature gate on the kubelet. Until then, the node's pods cannot add or remove containers."
 		}
 		results = append(results, result)

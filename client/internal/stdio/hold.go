@@ -82,8 +82,10 @@ func Hold(container *v1.Container) (*v1.Container, error) {
 	// The kubelet replaces $$ with $.
 	text := settings + "\n" + strings.ReplaceAll(comments.ReplaceAllString(script, ""), "$", "$$")
 	held := container.DeepCopy()
-	held.Command, held.Args = []string{Shell, "-c", text, "sh"}, slices.Concat(container.Command, container.Args)
-	held.Stdin, held.StdinOnce = true, true
+	held.Command = []string{Shell, "-c", text, "sh"}
+	held.Args = slices.Concat(container.Command, container.Args)
+	held.Stdin = true
+	held.StdinOnce = true
 	return held, nil
 }
 

@@ -72,7 +72,8 @@ func (e localExecutor) command(ctx context.Context) *exec.Cmd {
 
 func (e localExecutor) StreamWithContext(ctx context.Context, options remotecommand.StreamOptions) error {
 	cmd := e.command(ctx)
-	cmd.Stdout, cmd.Stderr = lateWriter{options.Stdout, time.Now().Add(e.delay)}, lateWriter{options.Stderr, time.Now().Add(2 * e.delay)}
+	cmd.Stdout = lateWriter{options.Stdout, time.Now().Add(e.delay)}
+	cmd.Stderr = lateWriter{options.Stderr, time.Now().Add(2 * e.delay)}
 	stdin, err := cmd.StdinPipe()
 	if err != nil {
 		return err

@@ -50,7 +50,8 @@ func DetectSuccess(held *v1.Container, stderr io.Writer) *SuccessDetector {
 func (d *SuccessDetector) Write(data []byte) (int, error) {
 	output := append(d.pending, data...)
 	if before, after, ok := bytes.Cut(output, d.marker); ok {
-		output, d.found = append(before, after...), true
+		output = append(before, after...)
+		d.found = true
 	}
 	d.pending = nil
 	if i := bytes.LastIndexByte(output, d.marker[0]); i >= 0 && bytes.HasPrefix(d.marker, output[i:]) {

@@ -159,7 +159,8 @@ func TestReplicasWithAddedAndRemovedContainers(t *testing.T) {
 			before := pod.DeepCopy()
 			calculator := NewReplicaCalculator(metricsclient.NewRESTMetricsClient(client.MetricsV1beta1(), nil, nil), corelisters.NewPodLister(pods), time.Minute, time.Minute)
 
-			ctx, tolerances := ktesting.Init(t), Tolerances{defaultTestingTolerance, defaultTestingTolerance}
+			ctx := ktesting.Init(t)
+			tolerances := Tolerances{defaultTestingTolerance, defaultTestingTolerance}
 			var got result
 			var err error
 			got.Replicas, got.Utilization, got.Usage, _, err = calculator.GetResourceReplicas(ctx, 1, 100, v1.ResourceCPU, tolerances, testNamespace, labels.Everything(), tc.container)

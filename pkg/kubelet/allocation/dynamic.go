@@ -154,7 +154,8 @@ func waitsForVolumes(pod *v1.Pod, c *v1.EphemeralContainer, allocatedVolumes []v
 		return false
 	}
 	return slices.ContainsFunc(c.VolumeMounts, func(m v1.VolumeMount) bool {
-		allocated, desired := podcontainers.FindVolume(allocatedVolumes, m.Name), podcontainers.FindVolume(pod.Spec.Volumes, m.Name)
+		allocated := podcontainers.FindVolume(allocatedVolumes, m.Name)
+		desired := podcontainers.FindVolume(pod.Spec.Volumes, m.Name)
 		isResizable := VolHasMemoryBackedEmptyDirSizeLimit(allocated) && VolHasMemoryBackedEmptyDirSizeLimit(desired)
 		return !isResizable && !apiequality.Semantic.DeepEqual(allocated, desired)
 	})
@@ -264,7 +265,8 @@ func needsCapacityAdmission(allocatedPod, pod *v1.Pod) bool {
 	forEachExistingContainer(allocatedPod, pod, func(allocated, desired *v1.Container) {
 		increases = increases || resourcesIncrease(&allocated.Resources, &desired.Resources)
 	})
-	allocated, desired := ptr.Deref(allocatedPod.Spec.Resources, v1.ResourceRequirements{}), ptr.Deref(pod.Spec.Resources, v1.ResourceRequirements{})
+	allocated := ptr.Deref(allocatedPod.Spec.Resources, v1.ResourceRequirements{})
+	desired := ptr.Deref(pod.Spec.Resources, v1.ResourceRequirements{})
 	increases = increases || resourcesIncrease(&allocated, &desired)
 	for i, allocated := range podcontainers.DiffVolumes(pod.Spec.Volumes, allocatedPod.Spec.Volumes).Old {
 		if volume := &pod.Spec.Volumes[i]; VolHasMemoryBackedEmptyDirSizeLimit(volume) && VolHasMemoryBackedEmptyDirSizeLimit(allocated) {

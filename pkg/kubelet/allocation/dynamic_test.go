@@ -364,7 +364,8 @@ func TestAllocateDynamicContainers(t *testing.T) {
 			maps.Copy(swap, tc.swap)
 			runtime := &containertest.FakeRuntime{SwapBehavior: swap}
 			other := runningPod(container("other", "other:1", "500m"))
-			other.UID, other.Name = "other", "other"
+			other.UID = "other"
+			other.Name = "other"
 			if tc.otherPodTerminatingCPU != "" {
 				withTerminating("gone", tc.otherPodTerminatingCPU)(other)
 			}
@@ -714,7 +715,8 @@ func TestPodSurvivesDisablingGateWithUnallocatedContainer(t *testing.T) {
 	tCtx := klog.NewContext(context.Background(), klog.Logger{})
 	logger := klog.FromContext(tCtx)
 	dir := t.TempDir()
-	initial, desired := runningPod(container("main", "main:1", "1")), runningPod(container("main", "main:1", "1"), container("new", "new:1", "1"))
+	initial := runningPod(container("main", "main:1", "1"))
+	desired := runningPod(container("main", "main:1", "1"), container("new", "new:1", "1"))
 	restart := func() *manager {
 		m := makeAllocationManager(t, &containertest.FakeRuntime{}, []*v1.Pod{desired}, nil).(*manager)
 		m.allocated = newStateImpl(logger, dir, allocatedPodsStateFile)

@@ -53,7 +53,8 @@ func TestVolumeResizesAreMatchedByName(t *testing.T) {
 		return v1.Volume{Name: "memory", VolumeSource: v1.VolumeSource{EmptyDir: &v1.EmptyDirVolumeSource{Medium: v1.StorageMediumMemory, SizeLimit: new(resource.MustParse(size))}}}
 	}
 	pod := func(volumes ...v1.Volume) *v1.Pod { return &v1.Pod{Spec: v1.PodSpec{Volumes: volumes}} }
-	allocated, secret := pod(memory("1Mi")), secretVolume("secret", "a")
+	allocated := pod(memory("1Mi"))
+	secret := secretVolume("secret", "a")
 	assert.False(t, IsMemoryBackedVolumeResizeRequested(pod(secret), allocated))
 	assert.False(t, IsMemoryBackedVolumeResizeRequested(pod(secret, memory("1Mi")), allocated))
 	assert.True(t, IsMemoryBackedVolumeResizeRequested(pod(secret, memory("2Mi")), allocated))

@@ -27,7 +27,9 @@ import (
 )
 
 func TestNextReadinessExemptions(t *testing.T) {
-	main, w, other := container("main", "image", ""), container("w", "image", ""), container("w", "image", "")
+	main := container("main", "image", "")
+	w := container("w", "image", "")
+	other := container("w", "image", "")
 	other.Command = []string{"other"}
 	for name, tc := range map[string]struct {
 		// allocated is nil for a new pod. The desired pod has main and w.
@@ -43,7 +45,8 @@ func TestNextReadinessExemptions(t *testing.T) {
 		"name reused with annotation":  {allocated: []v1.Container{main, other}, annotated: []string{"w"}, want: []string{"w"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			current, pod := state.PodResourceInfo{ReadinessExempt: tc.exempt}, runningPod(main, w)
+			current := state.PodResourceInfo{ReadinessExempt: tc.exempt}
+			pod := runningPod(main, w)
 			if tc.allocated != nil {
 				current.AllocatedSpec = &v1.PodSpec{Containers: tc.allocated}
 			}
@@ -64,7 +67,8 @@ func TestAllocatedPodHasOnlyAllocatedExemptions(t *testing.T) {
 	allocated, _ := updatePodFromAllocation(pod, info)
 	assert.Equal(t, others, allocated.Annotations, "the checkpoint of an unpatched kubelet should end all exemptions")
 
-	info.AllocatedSpec, info.ReadinessExempt = pod.Spec.DeepCopy(), []string{"w"}
+	info.AllocatedSpec = pod.Spec.DeepCopy()
+	info.ReadinessExempt = []string{"w"}
 	allocated, updated := updatePodFromAllocation(pod, info)
 	assert.True(t, updated)
 	assert.Equal(t, map[string]string{"key": "value", "readiness-exempt.dynamic-containers/w": "true"}, allocated.Annotations)

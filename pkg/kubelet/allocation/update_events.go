@@ -42,9 +42,12 @@ func addsOrRemoves(allocatedPod, pod *v1.Pod) bool {
 // reportAllocated sets the PodResizeInProgress condition and emits an event for the update from
 // allocatedPod to pod.
 func (m *manager) reportAllocated(logger klog.Logger, allocatedPod, pod *v1.Pod) {
-	reason, eventType, msg := "", events.ResizeStarted, ""
+	reason := ""
+	eventType := events.ResizeStarted
+	msg := ""
 	if addsOrRemoves(allocatedPod, pod) {
-		reason, eventType = events.ContainersChanged, events.ContainersChanged
+		reason = events.ContainersChanged
+		eventType = events.ContainersChanged
 		msg = describeUpdate(allocatedPod, pod)
 		msg = strings.ToUpper(msg[:1]) + msg[1:]
 	} else {
@@ -83,9 +86,11 @@ func (m *manager) reportPending(logger klog.Logger, allocatedPod, pod *v1.Pod, r
 	if !m.statusManager.SetPodResizePendingCondition(pod.UID, reason, description, pod.Generation) || alreadyReported {
 		return
 	}
-	eventType, verdict := events.ResizeDeferred, "deferred"
+	eventType := events.ResizeDeferred
+	verdict := "deferred"
 	if reason == v1.PodReasonInfeasible {
-		eventType, verdict = events.ResizeInfeasible, "infeasible"
+		eventType = events.ResizeInfeasible
+		verdict = "infeasible"
 	}
 	msg := fmt.Sprintf("Container update is %s: %s", verdict, description)
 	if !addsOrRemoves(allocatedPod, pod) {

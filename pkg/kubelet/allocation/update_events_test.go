@@ -105,7 +105,8 @@ func TestUpdateEvents(t *testing.T) {
 				initial := runningPod(container("main", "main:1", "1"), container("w", "w:1", "1"))
 				pod := initial.DeepCopy()
 				other := runningPod(container("other", "other:1", "500m"))
-				other.UID, other.Name = "other", "other"
+				other.UID = "other"
+				other.Name = "other"
 				runtime := &containertest.FakeRuntime{SwapBehavior: map[string]kubetypes.SwapBehavior{"main": kubetypes.NoSwap, "w": kubetypes.NoSwap, "new": kubetypes.NoSwap}}
 				m := makeAllocationManager(t, runtime, []*v1.Pod{pod, other}, nil)
 				require.NoError(t, m.SetAllocatedResources(logger, initial))

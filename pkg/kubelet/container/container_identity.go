@@ -57,7 +57,8 @@ func IsSameContainer(a, b *v1.Container) bool {
 	if a == nil || b == nil {
 		return false
 	}
-	a1, b1 := immutableContainerSpec(a), immutableContainerSpec(b)
+	a1 := immutableContainerSpec(a)
+	b1 := immutableContainerSpec(b)
 	// DeepEqual is much faster, and most containers are equal.
 	return reflect.DeepEqual(a1, b1) || equalButForDefaults(reflect.ValueOf(a1), reflect.ValueOf(b1))
 }
@@ -98,7 +99,8 @@ func equalButForDefaults(a, b reflect.Value) bool {
 // policy, which does not affect a running container.
 func immutableContainerSpec(container *v1.Container) v1.Container {
 	c := *container
-	c.Image, c.ImagePullPolicy = "", ""
+	c.Image = ""
+	c.ImagePullPolicy = ""
 	c.Resources = v1.ResourceRequirements{Claims: container.Resources.Claims}
 	c.ResizePolicy = nil
 	return c

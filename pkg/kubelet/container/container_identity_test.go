@@ -60,7 +60,8 @@ func TestSameContainer(t *testing.T) {
 		"defaulted pointer":    {func(c *v1.Container) { c.SecurityContext.ProcMount = ptr.To(v1.DefaultProcMount) }, true},
 		"defaulted in a probe": {func(c *v1.Container) { c.ReadinessProbe.HTTPGet.Path = "/" }, true},
 		"defaulted in many places": {func(c *v1.Container) {
-			c.TerminationMessagePolicy, c.RestartPolicy = v1.TerminationMessageReadFile, ptr.To(v1.ContainerRestartPolicyAlways)
+			c.TerminationMessagePolicy = v1.TerminationMessageReadFile
+			c.RestartPolicy = ptr.To(v1.ContainerRestartPolicyAlways)
 		}, true},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -78,7 +79,8 @@ func TestSameContainer(t *testing.T) {
 
 func TestDiffContainers(t *testing.T) {
 	pod := func(containers ...v1.Container) *v1.Pod { return &v1.Pod{Spec: v1.PodSpec{Containers: containers}} }
-	a, b := v1.Container{Name: "a", Image: "1"}, v1.Container{Name: "b", Image: "1"}
+	a := v1.Container{Name: "a", Image: "1"}
+	b := v1.Container{Name: "b", Image: "1"}
 	a2 := v1.Container{Name: "a", Image: "2"}
 	otherA := v1.Container{Name: "a", Image: "1", Command: []string{"other"}}
 
@@ -105,7 +107,9 @@ func TestDiffContainers(t *testing.T) {
 
 func TestNextContainerGenerations(t *testing.T) {
 	container := func(name, command string) v1.Container { return v1.Container{Name: name, Command: []string{command}} }
-	main, w, otherW := container("main", "a"), container("w", "a"), container("w", "b")
+	main := container("main", "a")
+	w := container("w", "a")
+	otherW := container("w", "b")
 	defaulted := w
 	defaulted.TerminationMessagePath = "/dev/termination-log"
 

@@ -45,7 +45,8 @@ func statusIDs(statuses []*Status) (ids []string) {
 }
 
 func TestAllocatesPodSpec(t *testing.T) {
-	pod, static := &v1.Pod{}, &v1.Pod{}
+	pod := &v1.Pod{}
+	static := &v1.Pod{}
 	static.Annotations = map[string]string{kubetypes.ConfigSourceAnnotationKey: kubetypes.FileSource}
 	for _, enabled := range []bool{false, true} {
 		featurestesting.SetDynamicContainersDuringTest(t, enabled)
@@ -113,7 +114,8 @@ func TestStatusWithOperation(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				s, ops := statusWithID("a", tc.state), operations.NewTracker[*ContainerOperation](nil)
+				s := statusWithID("a", tc.state)
+				ops := operations.NewTracker[*ContainerOperation](nil)
 				op := &ContainerOperation{Action: tc.action, ContainerID: s.ID, Result: &SyncResult{Error: tc.err}}
 				if tc.otherID {
 					op.ContainerID.ID = "other"

@@ -70,7 +70,8 @@ func TestPullsOfOnePodDoNotStarveAnother(t *testing.T) {
 					tc.serialized, tc.maxParallelPulls, 0, 0, base.podPullingTimeRecorder)
 				defer closeQueue(manager.(*imageManager).puller)
 				pull := func(uid, image string) {
-					pod, sandbox := &v1.Pod{ObjectMeta: metav1.ObjectMeta{UID: types.UID(uid)}}, &runtimeapi.PodSandboxConfig{Metadata: &runtimeapi.PodSandboxMetadata{Uid: uid}}
+					pod := &v1.Pod{ObjectMeta: metav1.ObjectMeta{UID: types.UID(uid)}}
+					sandbox := &runtimeapi.PodSandboxConfig{Metadata: &runtimeapi.PodSandboxMetadata{Uid: uid}}
 					_, _, err := manager.EnsureImageExists(t.Context(), &v1.ObjectReference{}, pod, image, nil, sandbox, "", v1.PullAlways)
 					assert.NoError(t, err)
 				}

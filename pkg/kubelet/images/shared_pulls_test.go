@@ -45,7 +45,8 @@ func (f pullerFunc) pullImage(ctx context.Context, _ kubecontainer.ImageSpec, _ 
 }
 
 func pullForPod(ctx context.Context, manager ImageManager, uid types.UID, image string) error {
-	pod, sandbox := &v1.Pod{ObjectMeta: metav1.ObjectMeta{UID: uid}}, &runtimeapi.PodSandboxConfig{Metadata: &runtimeapi.PodSandboxMetadata{}}
+	pod := &v1.Pod{ObjectMeta: metav1.ObjectMeta{UID: uid}}
+	sandbox := &runtimeapi.PodSandboxConfig{Metadata: &runtimeapi.PodSandboxMetadata{}}
 	_, _, err := manager.EnsureImageExists(ctx, &v1.ObjectReference{}, pod, image, nil, sandbox, "", v1.PullAlways)
 	return err
 }
@@ -86,7 +87,8 @@ func TestSharePull(t *testing.T) {
 				})
 				ctx, cancel := context.WithCancelCause(t.Context())
 				defer cancel(nil)
-				first, second := make(chan error), make(chan error)
+				first := make(chan error)
+				second := make(chan error)
 				go func() { first <- pullForPod(ctx, manager, "a", "a") }()
 				time.Sleep(time.Second)
 				go func() { second <- pullForPod(t.Context(), manager, tc.secondPod, tc.secondImage) }()

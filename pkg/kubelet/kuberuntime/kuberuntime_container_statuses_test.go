@@ -47,7 +47,8 @@ func TestContainerStatusesConcurrency(t *testing.T) {
 	for enabled, wantSeconds := range map[bool]int{true: 2, false: len(containers)} {
 		featurestesting.SetDynamicContainersDuringTest(t, enabled)
 		synctest.Test(t, func(t *testing.T) {
-			m, began := &kubeGenericRuntimeManager{runtimeService: slowStatusRuntime{}}, time.Now()
+			m := &kubeGenericRuntimeManager{runtimeService: slowStatusRuntime{}}
+			began := time.Now()
 			get := m.containerStatuses(t.Context(), containers)
 			for i, c := range containers {
 				response, err := get(i)

@@ -106,7 +106,8 @@ func scheduleOperations(pod *v1.Pod, podStatus *kubecontainer.PodStatus, restart
 			Attempt:               changes.Attempt,
 		}
 		if len(inProgress) > 0 {
-			changes.CreateSandbox, changes.InitContainersToStart = false, nil
+			changes.CreateSandbox = false
+			changes.InitContainersToStart = nil
 		}
 		return nil
 	case restartAllContainers:

@@ -67,7 +67,8 @@ func TestScheduleOperations(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				status := &kubecontainer.PodStatus{ActiveContainerStatuses: []*kubecontainer.Status{{Name: "first"}}}
-				status.Dynamic, status.AddedContainers = true, map[string]int64{"added": 2}
+				status.Dynamic = true
+				status.AddedContainers = map[string]int64{"added": 2}
 				status.Operations = operations.NewTracker[*kubecontainer.ContainerOperation](nil)
 				tc.setup(status)
 				changes := &podActions{ContainersToStart: []int{0, 1, 2}, ContainersToKill: map[kubecontainer.ContainerID]containerToKillInfo{}}
@@ -112,7 +113,8 @@ func newDynamicStatus() *kubecontainer.PodStatus {
 
 func TestSlowFailuresDoNotStarveLaterContainers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		pod, status := makeTestPod("pod", "ns", "uid", []v1.Container{{Name: "a"}, {Name: "b"}, {Name: "c"}}), newDynamicStatus()
+		pod := makeTestPod("pod", "ns", "uid", []v1.Container{{Name: "a"}, {Name: "b"}, {Name: "c"}})
+		status := newDynamicStatus()
 		var order []int
 		for range 6 {
 			starts := scheduledStarts(pod, status, 0, 1, 2)
@@ -125,7 +127,8 @@ func TestSlowFailuresDoNotStarveLaterContainers(t *testing.T) {
 
 func TestRestartAllContainersResetsRetryDelays(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		pod, status := makeTestPod("pod", "ns", "uid", []v1.Container{{Name: "a"}}), newDynamicStatus()
+		pod := makeTestPod("pod", "ns", "uid", []v1.Container{{Name: "a"}})
+		status := newDynamicStatus()
 		failStart(pod, status, 0, time.Second)
 		assert.Empty(t, scheduledStarts(pod, status, 0))
 

@@ -109,7 +109,9 @@ func (m *kubeGenericRuntimeManager) podWithHeldResources(pod *v1.Pod) *v1.Pod {
 		return pod
 	}
 	held := *pod
-	held.Spec.InitContainers, held.Spec.Containers, held.Spec.Resources = nil, containers, pod.Spec.Resources.DeepCopy()
+	held.Spec.InitContainers = nil
+	held.Spec.Containers = containers
+	held.Spec.Resources = pod.Spec.Resources.DeepCopy()
 	// Lower a pod-level limit only after the containers' limits. cgroup v1 requires this for CPU.
 	for name, limit := range ptr.Deref(held.Spec.Resources, v1.ResourceRequirements{}).Limits {
 		for i := range containers {
@@ -208,7 +210,8 @@ func (m *kubeGenericRuntimeManager) GetUnreleasedMemory(pod *v1.Pod, podStatus *
 			return !podStatus.MayBeRunning(s) && strings.Contains(path, s.ID.ID)
 		})
 	}
-	total, live := memoryStat(cgroup, nil)["shmem"], memoryStat(filepath.Join(cgroup, "*"), isRemoved)["shmem"]
+	total := memoryStat(cgroup, nil)["shmem"]
+	live := memoryStat(filepath.Join(cgroup, "*"), isRemoved)["shmem"]
 	// The kernel updates its counters in batches, so count only whole mebibytes.
 	return int64(total-min(total, live)) >> 20 << 20
 }
@@ -217,7 +220,8 @@ func (m *kubeGenericRuntimeManager) GetUnreleasedMemory(pod *v1.Pod, podStatus *
 // removed container stays charged to the pod until the kernel needs the memory.
 func reclaimableMemory(cgroup string) uint64 {
 	stat := memoryStat(cgroup, nil)
-	cached, dirty := stat["active_file"]+stat["inactive_file"], stat["file_dirty"]+stat["file_writeback"]+stat["dirty"]+stat["writeback"]
+	cached := stat["active_file"] + stat["inactive_file"]
+	dirty := stat["file_dirty"] + stat["file_writeback"] + stat["dirty"] + stat["writeback"]
 	return cached - min(cached, dirty)
 }
 

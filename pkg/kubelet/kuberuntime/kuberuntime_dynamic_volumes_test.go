@@ -50,7 +50,8 @@ func TestImageVolumesAreMountedSerially(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				m, began := &kubeGenericRuntimeManager{runtimeService: slowCreations{}}, time.Now()
+				m := &kubeGenericRuntimeManager{runtimeService: slowCreations{}}
+				began := time.Now()
 				var wg sync.WaitGroup
 				for _, sandbox := range tc.sandboxes {
 					wg.Go(func() {

@@ -45,7 +45,8 @@ func (cgc *containerGC) evictRemovedContainers(ctx context.Context, gcPolicy kub
 	if !features.AnyDynamicPodGateEnabled(utilfeature.DefaultFeatureGate) {
 		return
 	}
-	podUIDs, dead := sets.New[types.UID](), 0
+	podUIDs := sets.New[types.UID]()
+	dead := 0
 	for key, unit := range evictUnits {
 		podUIDs.Insert(key.uid)
 		if gcPolicy.MaxPerPodContainer >= 0 {
@@ -124,7 +125,8 @@ func (cgc *containerGC) fitToStorageLimit(ctx context.Context, pod *v1.Pod, reta
 		if used > available {
 			excess = append(excess, s)
 		} else {
-			fitting, available = append(fitting, s), available-used
+			fitting = append(fitting, s)
+			available = available - used
 		}
 	}
 	return fitting, excess

@@ -61,14 +61,16 @@ func TestEvictRetainedContainers(t *testing.T) {
 			runtime, _, m, err := createTestRuntimeManager(tCtx)
 			require.NoError(t, err)
 			_, containers := makeAndSetFakePod(tCtx, m, runtime, makeTestPod("pod", "ns", "uid", []v1.Container{{Name: "dead"}, {Name: "recent"}, {Name: "old"}}))
-			helper, units := &fakeRetainedContainers{RuntimeHelper: m.runtimeHelper, pod: &v1.Pod{}}, containersByEvictUnit{}
+			helper := &fakeRetainedContainers{RuntimeHelper: m.runtimeHelper, pod: &v1.Pod{}}
+			units := containersByEvictUnit{}
 			for i, c := range containers {
 				units[evictUnit{uid: "uid", name: c.Metadata.Name}] = []containerGCInfo{{id: c.Id}}
 				if i > 0 {
 					helper.retained = append(helper.retained, &kubecontainer.Status{ID: kubecontainer.ContainerID{ID: c.Id}, FinishedAt: time.Now().Add(-time.Duration(i) * time.Hour)})
 				}
 			}
-			m.runtimeHelper, tc.policy.MaxPerPodContainer = helper, 1
+			m.runtimeHelper = helper
+			tc.policy.MaxPerPodContainer = 1
 			m.containerGC.evictRemovedContainers(tCtx, tc.policy, tc.evictAll, units)
 			var remaining []string
 			for _, c := range runtime.Containers {
@@ -105,8 +107,10 @@ func TestEvictRetainedContainersOverStorageLimit(t *testing.T) {
 				pod.Spec.Containers[0].Resources.Limits = v1.ResourceList{v1.ResourceEphemeralStorage: resource.MustParse(tc.limit)}
 			}
 			_, containers := makeAndSetFakePod(tCtx, m, runtime, pod)
-			helper, units := &fakeRetainedContainers{RuntimeHelper: m.runtimeHelper, pod: pod}, containersByEvictUnit{}
-			m.runtimeHelper, m.podLogsDirectory = helper, t.TempDir()
+			helper := &fakeRetainedContainers{RuntimeHelper: m.runtimeHelper, pod: pod}
+			units := containersByEvictUnit{}
+			m.runtimeHelper = helper
+			m.podLogsDirectory = t.TempDir()
 			var stats []*runtimeapi.ContainerStats
 			for _, c := range containers {
 				name := c.Metadata.Name

@@ -52,7 +52,8 @@ func (m *kubeGenericRuntimeManager) GetHeldResources(pod *v1.Pod) v1.PodSpec {
 	held := v1.PodSpec{Resources: info.PodLevelResources}
 	for _, name := range slices.Sorted(maps.Keys(info.ContainerResources)) {
 		// The allocation covers init containers, and ephemeral containers have no resources.
-		resources, init := info.ContainerResources[name], podcontainers.Find(pod.Spec.InitContainers, name)
+		resources := info.ContainerResources[name]
+		init := podcontainers.Find(pod.Spec.InitContainers, name)
 		isEphemeral := slices.ContainsFunc(pod.Spec.EphemeralContainers, func(c v1.EphemeralContainer) bool { return c.Name == name })
 		if init != nil && !podutil.IsRestartableInitContainer(init) || isEphemeral && valuesOf(&resources) == (resourceValues{}) {
 			continue
@@ -66,7 +67,8 @@ func (m *kubeGenericRuntimeManager) GetHeldResources(pod *v1.Pod) v1.PodSpec {
 func (m *kubeGenericRuntimeManager) updateHeldResources(logger klog.Logger, pod *v1.Pod, podStatus *kubecontainer.PodStatus) {
 	m.InitializeActuatedPod(logger, pod)
 	info, _ := m.actuatedState.GetPodResourceInfo(pod.UID)
-	actuated, held := info.ContainerResources, map[string]v1.ResourceRequirements{}
+	actuated := info.ContainerResources
+	held := map[string]v1.ResourceRequirements{}
 
 	for c, kind := range podutil.ContainerIter(&pod.Spec, podutil.InitContainers|podutil.Containers) {
 		status := podStatus.FindContainerStatusByName(c.Name)
@@ -143,7 +145,9 @@ func (m *kubeGenericRuntimeManager) fitToAllocation(logger klog.Logger, pod *v1.
 		return cmp.Compare(podStatus.AddedContainers[a.Name], podStatus.AddedContainers[b.Name])
 	})
 
-	fitted, waits, cgroupFailed := pod, map[string]string{}, m.podCgroupWriteFailed(pod)
+	fitted := pod
+	waits := map[string]string{}
+	cgroupFailed := m.podCgroupWriteFailed(pod)
 	for _, c := range slices.Concat(resizes, starts, retries) {
 		current := ptr.Deref(podcontainers.Find(held, c.Name), v1.Container{})
 		increase := valuesOf(&c.Resources).increaseOver(valuesOf(&current.Resources), valuesOf(pod.Spec.Resources))
@@ -193,7 +197,8 @@ func isOvertaken(podStatus *kubecontainer.PodStatus, c *v1.Container) bool {
 func describeWait(pod *v1.Pod, podStatus *kubecontainer.PodStatus, held []v1.Container, field int) string {
 	var removed, resizing []string
 	for i := range held {
-		name, value := held[i].Name, valuesOf(&held[i].Resources)[field]
+		name := held[i].Name
+		value := valuesOf(&held[i].Resources)[field]
 		if allocated := kubecontainer.GetContainerSpec(pod, name); allocated == nil || podStatus.HasRemovedContainer(name) {
 			if value > 0 {
 				removed = append(removed, fmt.Sprintf("%q", name))
@@ -202,9 +207,11 @@ func describeWait(pod *v1.Pod, podStatus *kubecontainer.PodStatus, held []v1.Con
 			resizing = append(resizing, fmt.Sprintf("%q", name))
 		}
 	}
-	event, names := "removed containers to terminate", removed
+	event := "removed containers to terminate"
+	names := removed
 	if len(removed) == 0 {
-		event, names = "containers to be resized", resizing
+		event = "containers to be resized"
+		names = resizing
 	}
 	if more := len(names) - maxNamedContainers; more > 0 {
 		names = append(names[:maxNamedContainers], fmt.Sprintf("%d more", more))

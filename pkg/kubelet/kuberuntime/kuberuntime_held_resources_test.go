@@ -61,10 +61,12 @@ func TestFitToAllocation(t *testing.T) {
 			tCtx := ktesting.Init(t)
 			_, _, m, err := createTestRuntimeManager(tCtx)
 			require.NoError(t, err)
-			pod, status := makeTestPod("pod", "ns", "uid", nil), &kubecontainer.PodStatus{}
+			pod := makeTestPod("pod", "ns", "uid", nil)
+			status := &kubecontainer.PodStatus{}
 			pod.Spec.InitContainers = []v1.Container{{Name: "init"}}
 			pod.Spec.Resources = new(requests(tc.podLevel))
-			status.Dynamic, status.AddedContainers = true, map[string]int64{"b": 2, "c": 4}
+			status.Dynamic = true
+			status.AddedContainers = map[string]int64{"b": 2, "c": 4}
 			for _, name := range []string{"c", "b", "a"} {
 				if n, ok := tc.allocated[name]; ok {
 					pod.Spec.Containers = append(pod.Spec.Containers, v1.Container{Name: name, Resources: requests(n)})

@@ -188,7 +188,8 @@ func newDeleteOperation(name string, ids []kubecontainer.ContainerID) *kubeconta
 func newStartOperation(pod *v1.Pod, podStatus *kubecontainer.PodStatus, spec *startSpec) *kubecontainer.ContainerOperation {
 	c := spec.container
 	start := newOperation(kubecontainer.StartContainer, c.Name, kubecontainer.ContainerID{})
-	start.Container, start.Generation = c, podStatus.AddedContainers[c.Name]
+	start.Container = c
+	start.Generation = podStatus.AddedContainers[c.Name]
 	if len(podStatus.SandboxStatuses) > 0 {
 		start.SandboxID = podStatus.SandboxStatuses[0].Id
 	}
@@ -205,7 +206,8 @@ func newStartOperation(pod *v1.Pod, podStatus *kubecontainer.PodStatus, spec *st
 func (m *kubeGenericRuntimeManager) runStop(ctx context.Context, pod *v1.Pod, podStatus *kubecontainer.PodStatus, id kubecontainer.ContainerID, info containerToKillInfo, syncResult *kubecontainer.PodSyncResult) error {
 	stop := newOperation(kubecontainer.KillContainer, info.name, id)
 	if info.reason != reasonRemoved {
-		stop.Container, stop.Generation = info.container, podStatus.AddedContainers[info.name]
+		stop.Container = info.container
+		stop.Generation = podStatus.AddedContainers[info.name]
 	}
 	return runOperation(ctx, podStatus, stop, syncResult, func(ctx context.Context, _ *kubecontainer.Operation) error {
 		logger := klog.FromContext(ctx)
@@ -362,7 +364,8 @@ func containerVolumes(annotations map[string]string) []string {
 
 // killAfterPostStart stops a container whose postStart hook has failed or was canceled.
 func (m *kubeGenericRuntimeManager) killAfterPostStart(ctx context.Context, pod *v1.Pod, spec *startSpec, id kubecontainer.ContainerID) error {
-	name, message := spec.container.Name, "FailedPostStartHook"
+	name := spec.container.Name
+	message := "FailedPostStartHook"
 	switch cause := context.Cause(ctx); {
 	case errors.Is(cause, kubecontainer.ErrPodStopping):
 		// The sync kills the container, in the right order and with the right grace period.

@@ -80,7 +80,8 @@ func TestPodTerminationInterruptsStopAfterPostStart(t *testing.T) {
 	pod.Spec.TerminationGracePeriodSeconds = new(int64(600))
 
 	synctest.Test(t, func(t *testing.T) {
-		began, ops := time.Now(), newDynamicStatus().Operations
+		began := time.Now()
+		ops := newDynamicStatus().Operations
 		op := ops.Run(tCtx, "a", nil, func(ctx context.Context, op *kubecontainer.Operation) {
 			<-ctx.Done()
 			_ = m.killAfterPostStart(ctx, pod, &startSpec{container: &pod.Spec.Containers[0], operation: op}, kubecontainer.ContainerID{ID: "1"})
@@ -119,8 +120,11 @@ func TestSandboxStopCheckpointsRestarts(t *testing.T) {
 
 func TestHangingStartsOfAddedContainersDoNotDelayOriginalContainers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m, pod := &kubeGenericRuntimeManager{}, makeTestPod("pod", "ns", "uid", nil)
-		ops, committed, hang := operations.NewTracker[*kubecontainer.ContainerOperation](func() {}), make(chan string, 100), make(chan struct{})
+		m := &kubeGenericRuntimeManager{}
+		pod := makeTestPod("pod", "ns", "uid", nil)
+		ops := operations.NewTracker[*kubecontainer.ContainerOperation](func() {})
+		committed := make(chan string, 100)
+		hang := make(chan struct{})
 		defer close(hang)
 		start := func(name string, generation int64) {
 			ops.Run(t.Context(), name, &kubecontainer.ContainerOperation{Generation: generation}, func(ctx context.Context, op *kubecontainer.Operation) {

@@ -26,7 +26,9 @@ import (
 
 func TestAcquireStopSlot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m, pod, began := &kubeGenericRuntimeManager{}, makeTestPod("pod", "ns", "uid", nil), time.Now()
+		m := &kubeGenericRuntimeManager{}
+		pod := makeTestPod("pod", "ns", "uid", nil)
+		began := time.Now()
 		m.acquireStopSlot(t.Context(), pod)()
 		for range maxConcurrentStops {
 			defer m.acquireStopSlot(t.Context(), pod)()
@@ -40,7 +42,8 @@ func TestAcquireStopSlot(t *testing.T) {
 
 func TestStopSlotsAreHeldWhileTheRuntimeIsSlow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m, pod := &kubeGenericRuntimeManager{}, makeTestPod("pod", "ns", "uid", nil)
+		m := &kubeGenericRuntimeManager{}
+		pod := makeTestPod("pod", "ns", "uid", nil)
 		const stops = 5 * maxConcurrentStops
 		inRuntime := make(chan func(), stops)
 		for range stops {

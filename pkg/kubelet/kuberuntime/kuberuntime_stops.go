@@ -158,7 +158,10 @@ func (m *kubeGenericRuntimeManager) checkpointRestart(logger klog.Logger, pod *v
 			previousExit = s.FinishedAt
 		}
 	}
-	m.updateStopCheckpoint(logger, pod, name, id, func(c *stopCheckpoint) { c.Restart, c.PreviousExit = true, &previousExit })
+	m.updateStopCheckpoint(logger, pod, name, id, func(c *stopCheckpoint) {
+		c.Restart = true
+		c.PreviousExit = &previousExit
+	})
 }
 
 // backoffStart returns the time from which the container's restart backoff counts, or false if no
@@ -169,7 +172,10 @@ func (m *kubeGenericRuntimeManager) checkpointRestart(logger klog.Logger, pod *v
 func (m *kubeGenericRuntimeManager) backoffStart(logger klog.Logger, pod *v1.Pod, podStatus *kubecontainer.PodStatus, exited *kubecontainer.Status) (time.Time, bool) {
 	var previousExit *time.Time
 	if podStatus.Dynamic {
-		m.updateStopCheckpoint(logger, pod, exited.Name, exited.ID, func(c *stopCheckpoint) { previousExit, c.PreviousExit = c.PreviousExit, nil })
+		m.updateStopCheckpoint(logger, pod, exited.Name, exited.ID, func(c *stopCheckpoint) {
+			previousExit = c.PreviousExit
+			c.PreviousExit = nil
+		})
 	}
 	if previousExit == nil {
 		return exited.FinishedAt, true
@@ -202,7 +208,8 @@ func hasProbeGracePeriod(c *v1.Container) bool {
 
 // pendingRestarts returns the regular containers whose last attempt was stopped for a restart.
 func (m *kubeGenericRuntimeManager) pendingRestarts(logger klog.Logger, pod *v1.Pod, podStatus *kubecontainer.PodStatus, reported *v1.PodStatus) sets.Set[string] {
-	pending, seen := sets.New[string](), sets.New[string]()
+	pending := sets.New[string]()
+	seen := sets.New[string]()
 	for _, s := range podStatus.ContainerStatuses {
 		if s.State == kubecontainer.ContainerStateCreated || seen.Has(s.Name) || podcontainers.Find(pod.Spec.Containers, s.Name) == nil {
 			continue

@@ -62,7 +62,8 @@ func TestStopResumesAfterKubeletRestart(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			helper := &fakeStopHelper{dir: t.TempDir()}
 			synctest.Test(t, func(t *testing.T) {
-				pod, c := &v1.Pod{}, &v1.Container{Name: "a", Lifecycle: &v1.Lifecycle{}}
+				pod := &v1.Pod{}
+				c := &v1.Container{Name: "a", Lifecycle: &v1.Lifecycle{}}
 				m := &kubeGenericRuntimeManager{runtimeHelper: helper, runner: helper}
 				require.NoError(t, m.runPreStopHook(t.Context(), pod, kubecontainer.ContainerID{ID: "1"}, c, 30))
 				if tc.corrupt {

@@ -134,7 +134,9 @@ func (a *PodAdmitAttributes) addedContainers() *v1.Pod {
 		return nil
 	}
 	pod := *a.Pod
-	pod.Spec.InitContainers, pod.Spec.EphemeralContainers, pod.Spec.Containers = nil, nil, nil
+	pod.Spec.InitContainers = nil
+	pod.Spec.EphemeralContainers = nil
+	pod.Spec.Containers = nil
 	for _, c := range added {
 		pod.Spec.Containers = append(pod.Spec.Containers, *c)
 	}

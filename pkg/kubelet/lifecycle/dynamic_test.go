@@ -137,7 +137,8 @@ type admissionRecorder struct {
 }
 
 func (r *admissionRecorder) Admit(_ context.Context, attrs *PodAdmitAttributes) PodAdmitResult {
-	r.operation, r.pod = attrs.Operation, attrs.Pod
+	r.operation = attrs.Operation
+	r.pod = attrs.Pod
 	_, requestsGPU := attrs.Pod.Spec.Containers[0].Resources.Limits[gpu]
 	return PodAdmitResult{Admit: !requestsGPU || !r.hasNoGPU}
 }
@@ -186,7 +187,8 @@ func TestStaleStateIsRemovedPeriodically(t *testing.T) {
 		calls++
 		return PodAdmitResult{Admit: true}
 	}))
-	allocated, pod := podWith(v1.Container{Name: "main"}), podWith(v1.Container{Name: "main"}, v1.Container{Name: "w"})
+	allocated := podWith(v1.Container{Name: "main"})
+	pod := podWith(v1.Container{Name: "main"}, v1.Container{Name: "w"})
 	for range 2 * staleStateCleanupInterval {
 		if result := handler.Admit(t.Context(), &PodAdmitAttributes{Pod: pod, AllocatedPod: allocated, Operation: ResizeOperation}); !result.Admit {
 			t.Fatalf("unexpected result %v", result)
@@ -234,7 +236,9 @@ func TestUnhealthyDevicesDoNotBlockAdditions(t *testing.T) {
 
 func TestExclusiveResourceRejectionMessage(t *testing.T) {
 	rejectAll := podAdmitHandlerFunc(func() PodAdmitResult { return PodAdmitResult{Message: "not enough cpus available"} })
-	main, old, added := requesting("main", "1"), requesting("old", "1"), requesting("new", "1")
+	main := requesting("main", "1")
+	old := requesting("old", "1")
+	added := requesting("new", "1")
 	asGuaranteed := func(containers ...v1.Container) *v1.Pod {
 		pod := podWith(containers...)
 		pod.Status.QOSClass = v1.PodQOSGuaranteed

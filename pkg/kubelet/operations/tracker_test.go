@@ -37,9 +37,11 @@ func runFor(tracker *Tracker[int], key string, duration time.Duration) *Operatio
 
 func TestOperationIsInProgressUntilObserved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		tracker, began := NewTracker[int](func() {}), time.Now()
+		tracker := NewTracker[int](func() {})
+		began := time.Now()
 		tracker.Detach()
-		a, b := runFor(tracker, "a", time.Second), runFor(tracker, "b", 2*time.Second)
+		a := runFor(tracker, "a", time.Second)
+		b := runFor(tracker, "b", 2*time.Second)
 		tracker.Collect(began.Add(time.Hour))
 		assert.Len(t, tracker.InProgress(), 2, "running operations should not be collected")
 		assert.Zero(t, tracker.LastEnd())
@@ -69,7 +71,8 @@ func TestOperationIsInProgressUntilObserved(t *testing.T) {
 func TestWaitAndDetach(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		notifications := make(chan time.Time, 2)
-		tracker, began := NewTracker[int](func() { notifications <- time.Now() }), time.Now()
+		tracker := NewTracker[int](func() { notifications <- time.Now() })
+		began := time.Now()
 		assert.True(t, tracker.Wait(runFor(tracker, "a", time.Second)))
 		assert.Nil(t, tracker.Get("a"))
 		assert.False(t, tracker.IsDetached())
@@ -93,7 +96,8 @@ func TestWaitAndDetach(t *testing.T) {
 
 func TestAbortAndWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		tracker, began := NewTracker[int](nil), time.Now()
+		tracker := NewTracker[int](nil)
+		began := time.Now()
 		syncCtx, endSync := context.WithCancel(t.Context())
 		causes := make(chan error, 2)
 		for _, key := range []string{"a", "b"} {
@@ -117,7 +121,9 @@ func TestAbortAndWait(t *testing.T) {
 }
 
 func TestCommit(t *testing.T) {
-	nothing, revoke, cancel := func(*Operation[int]) {}, (*Operation[int]).Revoke, func(op *Operation[int]) { op.Cancel(errTest) }
+	nothing := func(*Operation[int]) {}
+	revoke := (*Operation[int]).Revoke
+	cancel := func(op *Operation[int]) { op.Cancel(errTest) }
 	for name, tc := range map[string]struct {
 		call func(*Operation[int])
 		// The operation commits after 2 seconds and ends after 4 seconds.

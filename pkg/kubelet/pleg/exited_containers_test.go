@@ -63,7 +63,9 @@ func TestGetPodStatusReusesFinalStatuses(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			featurestesting.SetDynamicContainersDuringTest(t, true)
-			tCtx, now, id := ktesting.Init(t), time.Now(), kubecontainer.ContainerID{ID: "task"}
+			tCtx := ktesting.Init(t)
+			now := time.Now()
+			id := kubecontainer.ContainerID{ID: "task"}
 			pleg := newTestGenericPLEGWithRuntimeMock(inspectingRuntime{sandbox: tc.sandbox})
 			pleg.cache.Set("uid", &kubecontainer.PodStatus{TimeStamp: now, ContainerStatuses: []*kubecontainer.Status{
 				{ID: id, Generation: &tc.generation, State: tc.cachedState, CreatedAt: now, FinishedAt: now.Add(-tc.age), Reason: "cached"},

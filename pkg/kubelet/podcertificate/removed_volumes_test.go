@@ -28,7 +28,9 @@ import (
 )
 
 func TestForgetRemovedVolumes(t *testing.T) {
-	current, removed, ofOtherPod := projectionKey{PodUID: "a", VolumeName: "current"}, projectionKey{PodUID: "a", VolumeName: "removed"}, projectionKey{PodUID: "b", VolumeName: "removed"}
+	current := projectionKey{PodUID: "a", VolumeName: "current"}
+	removed := projectionKey{PodUID: "a", VolumeName: "removed"}
+	ofOtherPod := projectionKey{PodUID: "b", VolumeName: "removed"}
 	m := &IssuingManager{credStore: map[projectionKey]*projectionRecord{current: {}, removed: {}, ofOtherPod: {}}}
 	m.forgetRemovedVolumes(&corev1.Pod{
 		ObjectMeta: metav1.ObjectMeta{UID: "a"},

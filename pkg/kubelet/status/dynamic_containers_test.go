@@ -100,7 +100,8 @@ func TestContainerWithReusedNameMayStart(t *testing.T) {
 	statusOf := func(id string, restarts int32, state v1.ContainerState) *v1.PodStatus {
 		return &v1.PodStatus{ContainerStatuses: []v1.ContainerStatus{{Name: "w", ContainerID: id, RestartCount: restarts, State: state}}}
 	}
-	running, waiting := v1.ContainerState{Running: &v1.ContainerStateRunning{}}, v1.ContainerState{Waiting: &v1.ContainerStateWaiting{}}
+	running := v1.ContainerState{Running: &v1.ContainerStateRunning{}}
+	waiting := v1.ContainerState{Waiting: &v1.ContainerStateWaiting{}}
 	terminated := statusOf("test://old", 0, v1.ContainerState{Terminated: &v1.ContainerStateTerminated{}})
 	for name, tc := range map[string]struct {
 		disabled bool
@@ -157,7 +158,8 @@ func TestPendingUpdateIsCountedByLatestReason(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			featurestesting.SetDynamicContainersDuringTest(t, !tc.gateDisabled)
 			t.Cleanup(metrics.PodPendingResizes.Reset)
-			pod, podManager := getTestPod(), kubepod.NewBasicPodManager()
+			pod := getTestPod()
+			podManager := kubepod.NewBasicPodManager()
 			podManager.AddPod(pod)
 			m := NewManager(&fake.Clientset{}, podManager, &statustest.FakePodDeletionSafetyProvider{}, util.NewPodStartupLatencyTracker())
 

@@ -28,9 +28,12 @@ import (
 )
 
 func TestReadinessExemptions(t *testing.T) {
-	main, w := v1.Container{Name: "main"}, v1.Container{Name: "w"}
+	main := v1.Container{Name: "main"}
+	w := v1.Container{Name: "w"}
 	sidecar := v1.Container{Name: "main", RestartPolicy: new(v1.ContainerRestartPolicyAlways)}
-	mainReady, wReady, wUnready := v1.ContainerStatus{Name: "main", Ready: true}, v1.ContainerStatus{Name: "w", Ready: true}, v1.ContainerStatus{Name: "w"}
+	mainReady := v1.ContainerStatus{Name: "main", Ready: true}
+	wReady := v1.ContainerStatus{Name: "w", Ready: true}
+	wUnready := v1.ContainerStatus{Name: "w"}
 	both := v1.PodSpec{Containers: []v1.Container{main, w}}
 	for name, tc := range map[string]struct {
 		gateDisabled, static bool

@@ -37,7 +37,9 @@ func TestStatusDebounce(t *testing.T) {
 		return v1.ContainerStatus{Name: name, State: v1.ContainerState{Waiting: &v1.ContainerStateWaiting{Reason: reason}}}
 	}
 	type statuses = []v1.ContainerStatus
-	main, old, creating := running("main", true), running("old", true), waiting("a", "ContainerCreating")
+	main := running("main", true)
+	old := running("old", true)
+	creating := waiting("a", "ContainerCreating")
 	for name, tc := range map[string]struct {
 		// The updates follow the status {main, old}, 100 ms apart. The allocated spec has lost old if
 		// removed is true.
@@ -56,7 +58,8 @@ func TestStatusDebounce(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			featurestesting.SetDynamicContainersDuringTest(t, true)
 			synctest.Test(t, func(t *testing.T) {
-				tCtx, pod := ktesting.Init(t), getTestPod()
+				tCtx := ktesting.Init(t)
+				pod := getTestPod()
 				pod.Spec.Containers = []v1.Container{{Name: "main"}, {Name: "old"}, {Name: "a"}, {Name: "b"}}
 				m := newTestManager(fake.NewSimpleClientset(pod))
 				m.SetPodStatus(tCtx.Logger(), pod, v1.PodStatus{Phase: v1.PodRunning, ContainerStatuses: statuses{main, old}})

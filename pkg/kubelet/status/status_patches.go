@@ -58,7 +58,8 @@ func ReportContainersNeverRan(desired *v1.Pod, status *v1.PodStatus) bool {
 	if len(names) == 0 {
 		return false
 	}
-	status.Phase, status.Reason = v1.PodFailed, PodReasonContainersNeverRan
+	status.Phase = v1.PodFailed
+	status.Reason = PodReasonContainersNeverRan
 	status.Message = "All other containers exited before the kubelet could start these added containers: " + strings.Join(names, ", ")
 	return true
 }

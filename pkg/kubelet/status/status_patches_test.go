@@ -43,7 +43,8 @@ func TestPatchOfSucceededPod(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			pod := getTestPod()
-			pod.ResourceVersion, pod.Spec.Containers = "7", tc.containers
+			pod.ResourceVersion = "7"
+			pod.Spec.Containers = tc.containers
 			m := &manager{kubeClient: fake.NewClientset(pod)}
 
 			_, patch, _, err := m.patchPodStatus(ktesting.Init(t), pod, succeeded)

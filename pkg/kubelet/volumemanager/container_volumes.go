@@ -46,7 +46,8 @@ var mountBackoff = wait.Backoff{Duration: 500 * time.Microsecond, Factor: 1.2, S
 
 // WaitForVolumes implements VolumeManager.
 func (vm *volumeManager) WaitForVolumes(ctx context.Context, pod *v1.Pod, names sets.Set[string]) error {
-	podName, expected := util.GetUniquePodName(pod), sets.List(names)
+	podName := util.GetUniquePodName(pod)
+	expected := sets.List(names)
 	if len(vm.getUnmountedVolumes(podName, expected)) == 0 {
 		return nil
 	}

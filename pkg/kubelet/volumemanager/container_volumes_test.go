@@ -103,7 +103,8 @@ func TestRefreshVolumes(t *testing.T) {
 					VolumeSpec:           volume.NewSpecFromVolume(&v1.Volume{VolumeSource: v1.VolumeSource{ConfigMap: &v1.ConfigMapVolumeSource{}}}),
 				}}
 				tc.change(f)
-				pod, began := &v1.Pod{ObjectMeta: metav1.ObjectMeta{UID: "pod"}}, time.Now()
+				pod := &v1.Pod{ObjectMeta: metav1.ObjectMeta{UID: "pod"}}
+				began := time.Now()
 				vm := &volumeManager{desiredStateOfWorld: f, operationExecutor: f}
 				vm.RefreshVolumes(t.Context(), pod, sets.New("config"))
 				assert.Equal(t, tc.wantTime, time.Since(began))

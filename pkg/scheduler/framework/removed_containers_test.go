@@ -36,7 +36,8 @@ func TestScaleDownEventWhenRemovedContainerTerminates(t *testing.T) {
 		}
 	}
 	running := v1.ContainerState{Running: &v1.ContainerStateRunning{}}
-	main, w := v1.Container{Name: "main"}, v1.Container{Name: "w", Resources: v1.ResourceRequirements{Requests: cpu}}
+	main := v1.Container{Name: "main"}
+	w := v1.Container{Name: "w", Resources: v1.ResourceRequirements{Requests: cpu}}
 	removed := pod(running, main)
 	for name, tc := range map[string]struct {
 		oldPod, newPod *v1.Pod

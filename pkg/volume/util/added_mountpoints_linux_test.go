@@ -54,8 +54,12 @@ func nestedContainer(paths ...string) *v1.Container {
 }
 
 func TestMakeAddedMountpoints(t *testing.T) {
-	withSubPath, withMessage, relative := nestedContainer("/cfg/x"), nestedContainer(), nestedContainer("cfg/x/")
-	withSubPath.VolumeMounts[0].SubPath, withMessage.TerminationMessagePath, relative.VolumeMounts[0].MountPath = "dir", "/cfg/x", "../cfg"
+	withSubPath := nestedContainer("/cfg/x")
+	withMessage := nestedContainer()
+	relative := nestedContainer("cfg/x/")
+	withSubPath.VolumeMounts[0].SubPath = "dir"
+	withMessage.TerminationMessagePath = "/cfg/x"
+	relative.VolumeMounts[0].MountPath = "../cfg"
 	for name, tc := range map[string]struct {
 		container *v1.Container
 		want      []string

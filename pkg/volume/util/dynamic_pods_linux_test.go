@@ -82,7 +82,8 @@ func newMounter(t *testing.T, probe func() []volume.VolumePlugin, source v1.Volu
 
 // forEachAtomicWriterPlugin calls f with volumes that have the file "key".
 func forEachAtomicWriterPlugin(t *testing.T, f func(*testing.T, func() []volume.VolumePlugin, v1.VolumeSource)) {
-	mode, name := new(int32(0644)), v1.LocalObjectReference{Name: "name"}
+	mode := new(int32(0644))
+	name := v1.LocalObjectReference{Name: "name"}
 	t.Run("configMap", func(t *testing.T) {
 		f(t, configmap.ProbeVolumePlugins, v1.VolumeSource{ConfigMap: &v1.ConfigMapVolumeSource{DefaultMode: mode, LocalObjectReference: name}})
 	})

@@ -135,7 +135,8 @@ func startMetricsServer(ctx context.Context, f *framework.Framework, resolution 
 		"--kubeconfig="+kubeconfig, "--authentication-kubeconfig="+kubeconfig, "--authorization-kubeconfig="+kubeconfig,
 		"--bind-address=127.0.0.1", fmt.Sprintf("--secure-port=%d", port), "--cert-dir="+ginkgo.GinkgoT().TempDir(),
 		"--kubelet-use-node-status-port", fmt.Sprintf("--metric-resolution=%s", resolution))
-	server.Stdout, server.Stderr = ginkgo.GinkgoWriter, ginkgo.GinkgoWriter
+	server.Stdout = ginkgo.GinkgoWriter
+	server.Stderr = ginkgo.GinkgoWriter
 	framework.ExpectNoError(server.Start())
 	ginkgo.DeferCleanup(func() {
 		framework.ExpectNoError(server.Process.Kill())

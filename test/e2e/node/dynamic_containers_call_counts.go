@@ -56,7 +56,8 @@ var _ = SIGDescribe("Dynamic Containers call counts", framework.WithFeatureGate(
 		// of them. On a busy node, the periodic relist can inflate every sample from the first pod.
 		// Further samples need a new pod, because the kubelet also reads the statuses of recently removed
 		// containers.
-		added, removed := callCounts{}, callCounts{}
+		added := callCounts{}
+		removed := callCounts{}
 		const pods, samples = 3, 5
 		for n := range pods {
 			if n > 0 && len(added.violations(additionCallLimits))+len(removed.violations(removalCallLimits)) == 0 {
@@ -180,7 +181,9 @@ func readCalls(ctx context.Context, f *framework.Framework, node *v1.Node) callC
 	data, err := f.ClientSet.CoreV1().RESTClient().Get().AbsPath("/metrics").DoRaw(ctx)
 	framework.ExpectNoError(err)
 	for _, sample := range parseMetrics(data)["apiserver_request_total"] {
-		resource, subresource, verb := string(sample.Metric["resource"]), string(sample.Metric["subresource"]), string(sample.Metric["verb"])
+		resource := string(sample.Metric["resource"])
+		subresource := string(sample.Metric["subresource"])
+		verb := string(sample.Metric["verb"])
 		// Events are not counted here, because the kubelet's spam filter drops them for a pod with this
 		// many containers. See dynamic_containers_events.go.
 		if resource == "pods" && subresource == "status" {
@@ -204,7 +207,9 @@ func getFromKubelet(ctx context.Context, f *framework.Framework, node *v1.Node, 
 		address = addresses[0]
 	}
 	config := rest.CopyConfig(f.ClientConfig())
-	config.TLSClientConfig.Insecure, config.TLSClientConfig.CAData, config.TLSClientConfig.CAFile = true, nil, ""
+	config.TLSClientConfig.Insecure = true
+	config.TLSClientConfig.CAData = nil
+	config.TLSClientConfig.CAFile = ""
 	client, err := rest.HTTPClientFor(config)
 	framework.ExpectNoError(err)
 	url := "https://" + net.JoinHostPort(address, strconv.Itoa(int(node.Status.DaemonEndpoints.KubeletEndpoint.Port))) + path

@@ -245,13 +245,15 @@ var _ = SIGDescribe("Dynamic Containers with non-default kubelet memory settings
 		expectPodCgroup(ctx, f, pod, files(64, 48, 32))
 		updateDynamic(ctx, f, pod.Name, func(pod *v1.Pod) {
 			pod.Spec.Containers = append(pod.Spec.Containers, containerWithMemory("added", "32Mi", "64Mi"))
-			pod.Spec.Resources.Requests[v1.ResourceMemory], pod.Spec.Resources.Limits[v1.ResourceMemory] = resource.MustParse("64Mi"), resource.MustParse("128Mi")
+			pod.Spec.Resources.Requests[v1.ResourceMemory] = resource.MustParse("64Mi")
+			pod.Spec.Resources.Limits[v1.ResourceMemory] = resource.MustParse("128Mi")
 		})
 		waitForContainer(ctx, f, pod.Name, "added", isRunning)
 		expectPodCgroup(ctx, f, pod, files(128, 96, 64))
 		updateDynamic(ctx, f, pod.Name, func(pod *v1.Pod) {
 			pod.Spec.Containers = pod.Spec.Containers[:1]
-			pod.Spec.Resources.Requests[v1.ResourceMemory], pod.Spec.Resources.Limits[v1.ResourceMemory] = resource.MustParse("32Mi"), resource.MustParse("64Mi")
+			pod.Spec.Resources.Requests[v1.ResourceMemory] = resource.MustParse("32Mi")
+			pod.Spec.Resources.Limits[v1.ResourceMemory] = resource.MustParse("64Mi")
 		})
 		expectUntouched(pod, waitForContainer(ctx, f, pod.Name, "added", isTerminated), "main")
 		expectPodCgroup(ctx, f, pod, files(64, 48, 32))

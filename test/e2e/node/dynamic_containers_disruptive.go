@@ -45,7 +45,8 @@ var _ = SIGDescribe("Dynamic Containers when the kubelet restarts", framework.Wi
 	var kubelet, containerd *localDaemon
 	ginkgo.BeforeEach(func(ctx context.Context) {
 		podClient = e2epod.NewPodClient(f)
-		kubelet, containerd = newLocalDaemon("kubelet"), newLocalDaemon("containerd")
+		kubelet = newLocalDaemon("kubelet")
+		containerd = newLocalDaemon("containerd")
 		ginkgo.DeferCleanup(kubelet.start)
 	})
 
@@ -189,7 +190,8 @@ var _ = SIGDescribe("Dynamic Containers when the kubelet restarts", framework.Wi
 			Spec:       v1.ServiceSpec{Selector: pod.Labels, Ports: []v1.ServicePort{{Port: 80, TargetPort: intstr.FromInt32(80)}}},
 		}, metav1.CreateOptions{})
 		framework.ExpectNoError(err)
-		watchedPod, watchedEndpoint := watchTransitions(ctx, f, pod.Name), watchEndpoint(ctx, f, service.Name)
+		watchedPod := watchTransitions(ctx, f, pod.Name)
+		watchedEndpoint := watchEndpoint(ctx, f, service.Name)
 
 		ginkgo.By("adding a container that becomes ready after a delay, and killing the kubelet")
 		added := sleepingContainer("w")
@@ -219,7 +221,8 @@ var _ = SIGDescribe("Dynamic Containers when the kubelet restarts", framework.Wi
 		removed := waitForContainer(ctx, f, pod.Name, "w", isTerminated)
 		expectUntouched(pod, removed, "main")
 
-		transitions, endpoint := watchedPod(), watchedEndpoint()
+		transitions := watchedPod()
+		endpoint := watchedEndpoint()
 		ginkgo.AddReportEntry("Observed endpoint states", endpoint)
 		gomega.Expect(transitions).To(gomega.Equal([]string{
 			"Running, Ready=True",

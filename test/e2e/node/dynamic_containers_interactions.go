@@ -202,7 +202,8 @@ var _ = SIGDescribe("Dynamic Containers when node daemons crash", framework.With
 	var kubelet, containerd *localDaemon
 	ginkgo.BeforeEach(func(ctx context.Context) {
 		podClient = e2epod.NewPodClient(f)
-		kubelet, containerd = newLocalDaemon("kubelet"), newLocalDaemon("containerd")
+		kubelet = newLocalDaemon("kubelet")
+		containerd = newLocalDaemon("containerd")
 		ginkgo.DeferCleanup(kubelet.start)
 		ginkgo.DeferCleanup(containerd.start)
 	})
@@ -218,7 +219,8 @@ var _ = SIGDescribe("Dynamic Containers when node daemons crash", framework.With
 			// SIGTERM handler.
 			pod.Spec.TerminationGracePeriodSeconds = ptr.To[int64](2)
 			pod = podClient.CreateSync(ctx, pod)
-			stop, stopped := make(chan struct{}), make(chan string)
+			stop := make(chan struct{})
+			stopped := make(chan string)
 			go func() {
 				defer ginkgo.GinkgoRecover()
 				defer close(stopped)
@@ -243,7 +245,8 @@ var _ = SIGDescribe("Dynamic Containers when node daemons crash", framework.With
 
 	ginkgo.It("should not block updates on an image pull", func(ctx context.Context) {
 		// The registry hangs on every image request.
-		requested, done := make(chan struct{}, 100), make(chan struct{})
+		requested := make(chan struct{}, 100)
+		done := make(chan struct{})
 		registry := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if r.URL.Path != "/v2/" {
 				requested <- struct{}{}

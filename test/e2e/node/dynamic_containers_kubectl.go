@@ -158,7 +158,8 @@ var _ = SIGDescribe("Dynamic Containers with kubectl", framework.WithFeatureGate
 		framework.ExpectNoError(err)
 		_, rows, _ := strings.Cut(out, "Non-terminated Pods:")
 		rows, totals, _ := strings.Cut(rows, "Allocated resources:")
-		sum, total := resource.Quantity{}, resource.Quantity{}
+		sum := resource.Quantity{}
+		total := resource.Quantity{}
 		for _, line := range strings.Split(rows, "\n") {
 			// The columns are namespace, name, CPU requests, and CPU requests as a percentage.
 			if fields := strings.Fields(line); len(fields) > 3 && strings.HasSuffix(fields[3], "%)") {

@@ -180,7 +180,8 @@ var _ = SIGDescribe("Dynamic Containers lifecycle", framework.WithFeatureGate(fe
 
 	ginkgo.It("should mount the current contents of a ConfigMap and a Secret by subPath", func(ctx context.Context) {
 		meta := metav1.ObjectMeta{Name: "config"}
-		configMaps, secrets := f.ClientSet.CoreV1().ConfigMaps(f.Namespace.Name), f.ClientSet.CoreV1().Secrets(f.Namespace.Name)
+		configMaps := f.ClientSet.CoreV1().ConfigMaps(f.Namespace.Name)
+		secrets := f.ClientSet.CoreV1().Secrets(f.Namespace.Name)
 		_, err := configMaps.Create(ctx, &v1.ConfigMap{ObjectMeta: meta, Data: map[string]string{"key": "initial"}}, metav1.CreateOptions{})
 		framework.ExpectNoError(err)
 		_, err = secrets.Create(ctx, &v1.Secret{ObjectMeta: meta, StringData: map[string]string{"key": "initial"}}, metav1.CreateOptions{})

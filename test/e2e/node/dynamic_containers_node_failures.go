@@ -94,7 +94,8 @@ var _ = SIGDescribe("Dynamic Containers with node failures", framework.WithFeatu
 				// Prevent taint-based eviction, regardless of how long the node takes to boot.
 				pod.Spec.Tolerations = []v1.Toleration{{Operator: v1.TolerationOpExists, Effect: v1.TaintEffectNoExecute}}
 				pod = e2epod.NewPodClient(f).CreateSync(ctx, pod)
-				stop, stopped := make(chan struct{}), make(chan string)
+				stop := make(chan struct{})
+				stopped := make(chan string)
 				go func() {
 					defer ginkgo.GinkgoRecover()
 					defer close(stopped)
@@ -121,7 +122,8 @@ var _ = SIGDescribe("Dynamic Containers with node failures", framework.WithFeatu
 		ahead := 0
 		ginkgo.DeferCleanup(func(ctx context.Context) { jump(ctx, -ahead) })
 		for i, seconds := range []int{3600, -3600} {
-			old, added := fmt.Sprintf("w%d", i), fmt.Sprintf("w%d", i+1)
+			old := fmt.Sprintf("w%d", i)
+			added := fmt.Sprintf("w%d", i+1)
 			start := time.Now()
 			updateDynamic(ctx, f, pod.Name, func(pod *v1.Pod) { pod.Spec.Containers[1] = sleepingContainer(added) })
 			jump(ctx, seconds)

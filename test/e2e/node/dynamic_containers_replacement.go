@@ -55,7 +55,8 @@ var _ = SIGDescribe("Dynamic Containers replacement", framework.WithFeatureGate(
 		old.Command = []string{"sh", "-c", "trap '' TERM; until [ -e /tmp/end ]; do sleep 0.5; done"}
 		pod := dynamicPod()
 		pod.Spec.TerminationGracePeriodSeconds = ptr.To[int64](600)
-		pod.Spec.Containers, pod.Spec.Resources = []v1.Container{containerWithCPU("main", 10), old}, podLevel
+		pod.Spec.Containers = []v1.Container{containerWithCPU("main", 10), old}
+		pod.Spec.Resources = podLevel
 		pod = e2epod.NewPodClient(f).CreateSync(ctx, pod)
 		ginkgo.DeferCleanup(e2epod.NewPodClient(f).DeleteSync, pod.Name, *metav1.NewDeleteOptions(1), f.Timeouts.PodDelete)
 		return pod

@@ -122,7 +122,9 @@ func soakContainer(name string, probed bool) v1.Container {
 	container := sleepingContainer(name)
 	if probed {
 		probe := &v1.Probe{ProbeHandler: v1.ProbeHandler{Exec: &v1.ExecAction{Command: []string{"true"}}}, PeriodSeconds: 1, TimeoutSeconds: 10}
-		container.StartupProbe, container.ReadinessProbe, container.LivenessProbe = probe, probe, probe
+		container.StartupProbe = probe
+		container.ReadinessProbe = probe
+		container.LivenessProbe = probe
 	}
 	container.VolumeMounts = []v1.VolumeMount{{Name: "data", MountPath: "/data", SubPath: "shared"}}
 	return container
@@ -157,7 +159,8 @@ func countOnNode(ctx context.Context, f *framework.Framework, kubelet *localDaem
 		}
 	}
 
-	cluster, pid := kubelet.cluster(ctx), kubelet.pid(ctx)
+	cluster := kubelet.cluster(ctx)
+	pid := kubelet.pid(ctx)
 	mounts, err := os.ReadFile(fmt.Sprintf("/proc/%d/mountinfo", pid))
 	framework.ExpectNoError(err)
 	counts["mounts"] = float64(bytes.Count(mounts, []byte("\n")))

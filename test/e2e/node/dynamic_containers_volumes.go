@@ -126,7 +126,8 @@ var _ = SIGDescribe("Dynamic Containers with dynamic volumes", framework.WithFea
 		pod.Spec.Resources = &v1.ResourceRequirements{Limits: limits}
 		pod = podClient.CreateSync(ctx, pod)
 		memory := emptyDirVolume("memory")
-		memory.EmptyDir.Medium, memory.EmptyDir.SizeLimit = v1.StorageMediumMemory, new(resource.MustParse("1Gi"))
+		memory.EmptyDir.Medium = v1.StorageMediumMemory
+		memory.EmptyDir.SizeLimit = new(resource.MustParse("1Gi"))
 		patchDynamic(ctx, f, pod.Name, patchToAddWithVolumes(sleepingContainer("w"), memory))
 		waitForContainer(ctx, f, pod.Name, "w", isRunning)
 		gomega.Expect(strings.Fields(run(pod, "w", "df -k /memory | tail -1"))[:2]).To(gomega.Equal([]string{"tmpfs", "65536"}))
@@ -139,7 +140,8 @@ var _ = SIGDescribe("Dynamic Containers with dynamic volumes", framework.WithFea
 		ginkgo.DeferCleanup(kubelet.start)
 		pod := podClient.CreateSync(ctx, dynamicPod("main"))
 		createSecret(ctx, "secret")
-		unused, removed := emptyDirVolume("unused"), []v1.Volume{emptyDirVolume("scratch"), secretVolume("secret")}
+		unused := emptyDirVolume("unused")
+		removed := []v1.Volume{emptyDirVolume("scratch"), secretVolume("secret")}
 		patchDynamic(ctx, f, pod.Name, patchToAddWithVolumes(slowToStopContainer("slow"), removed...))
 		patchDynamic(ctx, f, pod.Name, patchToAddWithVolumes(sleepingContainer("writer"), unused))
 		waitForContainer(ctx, f, pod.Name, "slow", isRunning)

@@ -201,7 +201,8 @@ func (p *servedPod) expect(t *testing.T, step string, want ...string) {
 	p.service = service
 	var endpoints, endpointSlices []string
 	p.waitFor(t, step+": the Service was not synced", func(e, s, steps []string) bool {
-		endpoints, endpointSlices = e, s
+		endpoints = e
+		endpointSlices = s
 		return !slices.ContainsFunc(steps, func(step string) bool { return step != p.service.Labels["step"] })
 	})
 	if !slices.Equal(endpoints, want) || !slices.Equal(endpointSlices, want) {
@@ -221,7 +222,8 @@ func TestServiceFollowsNamedPortOfDynamicContainers(t *testing.T) {
 		at8080 = "10.0.0.1:8080"
 		at8081 = "10.0.0.1:8081"
 	)
-	server, other := containerWithPort("server", 8080), corev1.Container{Name: "other", Image: "image"}
+	server := containerWithPort("server", 8080)
+	other := corev1.Container{Name: "other", Image: "image"}
 	added := containerWithPort("added", 8081)
 
 	t.Run("the container with the port is removed", func(t *testing.T) {
@@ -306,7 +308,8 @@ func TestServiceFollowsNamedPortOfDynamicContainers(t *testing.T) {
 // EndpointSlice writes, as long as the pod stays ready.
 func TestDynamicContainersWithoutPortsWriteNoEndpoints(t *testing.T) {
 	controllers := startEndpointsControllers(t)
-	server, other := containerWithPort("server", 8080), corev1.Container{Name: "other", Image: "image"}
+	server := containerWithPort("server", 8080)
+	other := corev1.Container{Name: "other", Image: "image"}
 	p := controllers.createServedPod(t, corev1.PodSpec{Containers: []corev1.Container{server, other}})
 	p.report(t)
 	p.expect(t, "running", "10.0.0.1:8080")

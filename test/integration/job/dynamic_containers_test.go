@@ -73,9 +73,11 @@ func TestRemovedContainersDoNotAffectJob(t *testing.T) {
 		},
 	} {
 		for _, removed := range []bool{true, false} {
-			want, container := tc.wantIfInSpec, "a container"
+			want := tc.wantIfInSpec
+			container := "a container"
 			if removed {
-				want, container = tc.wantIfRemoved, "a removed container"
+				want = tc.wantIfRemoved
+				container = "a removed container"
 			}
 			t.Run(name+" in "+container, func(t *testing.T) {
 				ctx, cancel := startJobControllerAndWaitForCaches(t, restConfig)

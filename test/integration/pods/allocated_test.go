@@ -118,7 +118,8 @@ func setNodeAddress(t *testing.T, client clientset.Interface, node string, addre
 // container's image set to "allocated". If change is not nil, it is applied to the response.
 func serveAllocatedPod(pod *v1.Pod, change func(*v1.Pod)) http.HandlerFunc {
 	pod = pod.DeepCopy()
-	pod.APIVersion, pod.Kind = "v1", "Pod"
+	pod.APIVersion = "v1"
+	pod.Kind = "Pod"
 	pod.Status = v1.PodStatus{}
 	pod.Annotations = map[string]string{"kubernetes.io/config.seen": "2026-11-30T00:00:00Z", "kubernetes.io/config.source": "api"}
 	for i := range pod.Spec.Containers {

@@ -250,7 +250,8 @@ func TestDynamicAdmissionPlugins(t *testing.T) {
 		},
 		"Priority/client that dropped the priority": {
 			update: func(pod *v1.Pod) {
-				pod.Spec.Priority, pod.Spec.PreemptionPolicy = nil, nil
+				pod.Spec.Priority = nil
+				pod.Spec.PreemptionPolicy = nil
 				withAddedContainer()(pod)
 			},
 		},
@@ -271,7 +272,8 @@ func (tc pluginTest) run(t *testing.T, client clientset.Interface) {
 	if tc.before != nil {
 		tc.before(t, client, ns.Name)
 	}
-	node, createPod := dynamicNode, func(*v1.Pod) {}
+	node := dynamicNode
+	createPod := func(*v1.Pod) {}
 	if tc.node != "" {
 		node = tc.node
 	}

@@ -63,7 +63,8 @@ func startFakeEngine(t testing.TB, client clientset.Interface, kind string, rule
 	if err != nil {
 		t.Fatal(err)
 	}
-	pod, engine := createRunningPodWith(t, client, ns.Name, dynamicNode, changePod), &fakeEngine{}
+	pod := createRunningPodWith(t, client, ns.Name, dynamicNode, changePod)
+	engine := &fakeEngine{}
 	url := serveWebhook(t, func(review *admissionv1.AdmissionReview) {
 		engine.mu.Lock()
 		defer engine.mu.Unlock()
@@ -160,7 +161,8 @@ func testEquivalentRequests(t *testing.T, client clientset.Interface) {
 			requests := engine.take()
 			for _, request := range requests[max(len(requests)-len(tc.want), 0):] {
 				got = append(got, string(request.Operation)+"/"+request.SubResource)
-				isCreate, object := request.Operation == admissionv1.Create, podOf(t, request)
+				isCreate := request.Operation == admissionv1.Create
+				object := podOf(t, request)
 				if *request.DryRun || (request.OldObject.Raw == nil) != isCreate || request.UserInfo.Username != user ||
 					request.RequestSubResource != request.SubResource || !slices.Equal(containerNames(object), containerNames(stored)) {
 					t.Errorf("%s: unexpected request: %+v", kind, request)
@@ -169,11 +171,14 @@ func testEquivalentRequests(t *testing.T, client clientset.Interface) {
 					continue
 				}
 				want := &v1.Pod{TypeMeta: object.TypeMeta, ObjectMeta: metav1.ObjectMeta{Name: pod.Name, GenerateName: pod.GenerateName, Namespace: pod.Namespace}, Spec: stored.Spec}
-				want.Spec.NodeName, want.Spec.EphemeralContainers = "", nil
+				want.Spec.NodeName = ""
+				want.Spec.EphemeralContainers = nil
 				if kind == "MutatingWebhookConfiguration" {
 					want.Name = ""
 				} else {
-					want.UID, want.Generation, want.CreationTimestamp = pod.UID, 1, object.CreationTimestamp
+					want.UID = pod.UID
+					want.Generation = 1
+					want.CreationTimestamp = object.CreationTimestamp
 					want.Status = v1.PodStatus{Phase: v1.PodPending, QOSClass: v1.PodQOSBestEffort}
 				}
 				if diff := cmp.Diff(want, object); diff != "" || !strings.Contains(string(request.Options.Raw), `"kind":"CreateOptions"`) {
@@ -194,7 +199,8 @@ func testEquivalentValidation(t *testing.T, client clientset.Interface) {
 		return func(request *admissionv1.AdmissionRequest, pod *v1.Pod, response *admissionv1.AdmissionResponse) {
 			if string(request.Operation)+"/"+request.SubResource == only && pod.Labels["exempt"] == "" &&
 				slices.ContainsFunc(pod.Spec.Containers, func(c v1.Container) bool { return c.Image == "forbidden" }) {
-				response.Allowed, response.Result = false, &metav1.Status{Message: "forbidden image"}
+				response.Allowed = false
+				response.Result = &metav1.Status{Message: "forbidden image"}
 			}
 		}
 	}
@@ -267,10 +273,12 @@ func testEquivalentMutation(t *testing.T, client clientset.Interface) {
 		t.Run(name, func(t *testing.T) {
 			_, pod := startFakeEngine(t, client, "MutatingWebhookConfiguration", []admissionregistrationv1.RuleWithOperations{tc.rule},
 				func(pod *v1.Pod) {
-					pod.Spec.Volumes, pod.Spec.Containers[0].Resources = []v1.Volume{{Name: "existing"}}, cpuRequests("1")
+					pod.Spec.Volumes = []v1.Volume{{Name: "existing"}}
+					pod.Spec.Containers[0].Resources = cpuRequests("1")
 				},
 				func(_ *admissionv1.AdmissionRequest, _ *v1.Pod, response *admissionv1.AdmissionResponse) {
-					response.PatchType, response.Patch = new(admissionv1.PatchTypeJSONPatch), []byte("["+strings.Join(tc.mutations, ",")+"]")
+					response.PatchType = new(admissionv1.PatchTypeJSONPatch)
+					response.Patch = []byte("[" + strings.Join(tc.mutations, ",") + "]")
 				})
 			got, err := patchPod(t, client, pod, appendContainerW, metav1.PatchOptions{}, "dynamic")
 			if expectError(t, err, tc.wantErr); err != nil {
@@ -293,7 +301,8 @@ func testEquivalentMutation(t *testing.T, client clientset.Interface) {
 func testEquivalentReinvocation(t *testing.T, client clientset.Interface) {
 	engine, pod := startFakeEngine(t, client, "MutatingWebhookConfiguration", []admissionregistrationv1.RuleWithOperations{createPods},
 		withCPURequests("1", "1"), func(_ *admissionv1.AdmissionRequest, _ *v1.Pod, response *admissionv1.AdmissionResponse) {
-			response.PatchType, response.Patch = new(admissionv1.PatchTypeJSONPatch), []byte(`[{"op":"add","path":"/spec/containers/2/resources","value":{}}]`)
+			response.PatchType = new(admissionv1.PatchTypeJSONPatch)
+			response.Patch = []byte(`[{"op":"add","path":"/spec/containers/2/resources","value":{}}]`)
 		})
 	createLimitRange(t, client, pod.Namespace, v1.LimitRangeItem{Type: v1.LimitTypeContainer, DefaultRequest: cpuRequests("250m").Requests})
 	waitFor(t, func() error {
@@ -315,7 +324,8 @@ func testEquivalentPolicies(t *testing.T, client clientset.Interface) {
 	objects := func(kind string) []runtime.Object {
 		return interceptor{kind: kind, name: ns.Name, namespaced: true, rules: []admissionregistrationv1.RuleWithOperations{createPods}}.objects()
 	}
-	mutating, validating := objects("MutatingAdmissionPolicy"), objects("ValidatingAdmissionPolicy")
+	mutating := objects("MutatingAdmissionPolicy")
+	validating := objects("ValidatingAdmissionPolicy")
 	mutating[0].(*admissionregistrationv1.MutatingAdmissionPolicy).Spec.Mutations[0].ApplyConfiguration.Expression =
 		`Object{spec: Object.spec{containers: object.spec.containers.map(c, Object.spec.containers{name: c.name, workingDir: "/" + c.image})}}`
 	spec := &validating[0].(*admissionregistrationv1.ValidatingAdmissionPolicy).Spec

@@ -73,7 +73,8 @@ var (
 // objects returns the API objects that define the interceptor. They use failurePolicy Ignore, which
 // must not bypass fail-closed admission.
 func (i interceptor) objects() []runtime.Object {
-	namespaceSelector, objectSelector := &metav1.LabelSelector{}, &metav1.LabelSelector{}
+	namespaceSelector := &metav1.LabelSelector{}
+	objectSelector := &metav1.LabelSelector{}
 	if i.namespaced {
 		namespaceSelector.MatchLabels = map[string]string{v1.LabelMetadataName: i.name}
 	} else {

@@ -55,7 +55,8 @@ func (i injector) install(t *testing.T, client clientset.Interface, namespace st
 		// To show that it is in effect, the webhook denies a pod with this name.
 		canary := strings.ToLower(kind)
 		url := serveWebhook(t, func(review *admissionv1.AdmissionReview) {
-			pod, response := podOf(t, review.Request), &admissionv1.AdmissionResponse{UID: review.Request.UID, Allowed: true}
+			pod := podOf(t, review.Request)
+			response := &admissionv1.AdmissionResponse{UID: review.Request.UID, Allowed: true}
 			review.Response = response
 			switch {
 			case pod.Name == canary:

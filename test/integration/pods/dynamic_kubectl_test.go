@@ -63,7 +63,10 @@ func kubectl(t *testing.T, config *rest.Config, namespace string, args ...string
 	}()
 
 	var out, errOut bytes.Buffer
-	defer func() { stdout, stderr = out.String(), errOut.String() }()
+	defer func() {
+		stdout = out.String()
+		stderr = errOut.String()
+	}()
 	streams := genericiooptions.IOStreams{In: &bytes.Buffer{}, Out: &out, ErrOut: &errOut}
 	cmd := kubectlcmd.NewKubectlCommand(kubectlcmd.KubectlOptions{ConfigFlags: genericclioptions.NewConfigFlags(true), IOStreams: streams})
 	cmd.SetArgs(append([]string{"--kubeconfig=" + file, "--namespace=" + namespace}, args...))
@@ -206,7 +209,8 @@ func TestDynamicWithKubectl(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		a, b := &reported.Status.ContainerStatuses[0], &reported.Status.ContainerStatuses[1]
+		a := &reported.Status.ContainerStatuses[0]
+		b := &reported.Status.ContainerStatuses[1]
 		a.Ready = true
 		b.RestartCount = 5
 		b.State = v1.ContainerState{Terminated: &v1.ContainerStateTerminated{Reason: "Error", ExitCode: 137, ContainerID: b.ContainerID}}

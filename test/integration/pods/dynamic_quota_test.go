@@ -145,7 +145,8 @@ func TestDynamicQuotaWithConcurrentWriters(t *testing.T) {
 		for writer := range 4 {
 			changed := pod.DeepCopy()
 			withAddedContainer(func(w *v1.Container) {
-				w.Name, w.Resources = fmt.Sprintf("w-%d-%d", round, writer), cpuRequests("100m")
+				w.Name = fmt.Sprintf("w-%d-%d", round, writer)
+				w.Resources = cpuRequests("100m")
 			})(changed)
 			writers.Go(func() {
 				// All writers except one get a conflict.
@@ -197,7 +198,8 @@ func TestDynamicQuotaOfUnreportedContainer(t *testing.T) {
 			}
 			report := func(generation int64, statuses []v1.ContainerStatus) {
 				t.Helper()
-				first.Status.ObservedGeneration, first.Status.ContainerStatuses = generation, slices.Concat(original, statuses)
+				first.Status.ObservedGeneration = generation
+				first.Status.ContainerStatuses = slices.Concat(original, statuses)
 				var err error
 				if first, err = client.CoreV1().Pods(ns.Name).UpdateStatus(t.Context(), first, metav1.UpdateOptions{}); err != nil {
 					t.Fatal(err)

@@ -186,7 +186,8 @@ func TestDynamicVolumesWithCreateEquivalentAdmission(t *testing.T) {
 	_, pod := startFakeEngine(t, client, "MutatingWebhookConfiguration", []admissionregistrationv1.RuleWithOperations{createPods}, func(*v1.Pod) {},
 		func(_ *admissionv1.AdmissionRequest, pod *v1.Pod, response *admissionv1.AdmissionResponse) {
 			if len(pod.Spec.Volumes) > 0 {
-				response.PatchType, response.Patch = new(admissionv1.PatchTypeJSONPatch), []byte(`[{"op":"add","path":"/spec/volumes/0/image/reference","value":"mirror"}]`)
+				response.PatchType = new(admissionv1.PatchTypeJSONPatch)
+				response.Patch = []byte(`[{"op":"add","path":"/spec/volumes/0/image/reference","value":"mirror"}]`)
 			}
 		})
 	got, err := patchPod(t, client, pod, addVolume(`"image":{"reference":"image"}`), dryRun, "dynamic")

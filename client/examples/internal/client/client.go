@@ -34,7 +34,8 @@ func New() (client kubernetes.Interface, namespace string, err error) {
 		return nil, "", err
 	}
 	// The default limit of 5 QPS would throttle a warm pool at three claims per second.
-	config.QPS, config.Burst = 50, 100
+	config.QPS = 50
+	config.Burst = 100
 	client, err = kubernetes.NewForConfig(config)
 	return client, namespace, err
 }

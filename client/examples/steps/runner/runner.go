@@ -137,7 +137,8 @@ func (r *Runner) runStep(ctx, groupCtx context.Context, step *Step) (*Result, er
 			return nil, errors.Join(err, getErr)
 		}
 		if exited, _ := dynamiccontainers.Exited(current, step.Name); exited {
-			pod, err = current, nil
+			pod = current
+			err = nil
 		}
 	}
 	if err != nil {

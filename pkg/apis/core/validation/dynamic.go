@@ -75,7 +75,8 @@ func validateNoDynamicChanges(newPod, oldPod *core.Pod, specPath *field.Path) fi
 //
 // See KEP-5972, "Dynamic Subresource" and "Limitations".
 func ValidatePodDynamicUpdate(newPod, oldPod *core.Pod, opts, addedOpts PodValidationOptions) field.ErrorList {
-	metaPath, specPath := field.NewPath("metadata"), field.NewPath("spec")
+	metaPath := field.NewPath("metadata")
+	specPath := field.NewPath("spec")
 	containersPath := specPath.Child("containers")
 
 	if len(newPod.Spec.Containers) == 0 {
@@ -172,7 +173,8 @@ func validateRegularContainerNames(spec *core.PodSpec, added []int, path *field.
 		}
 	}
 	for _, i := range added {
-		name, namePath := spec.Containers[i].Name, path.Index(i).Child("name")
+		name := spec.Containers[i].Name
+		namePath := path.Index(i).Child("name")
 		if podshelper.HasContainer(spec.InitContainers, name) {
 			allErrs = append(allErrs, field.Invalid(namePath, name, "is the name of an init container of this pod; use another name"))
 		}
@@ -316,7 +318,8 @@ func validateAddedContainersAsOnCreate(newPod *core.Pod, added []int, specPath *
 		return nil
 	}
 	spec := newPod.Spec
-	spec.InitContainers, spec.EphemeralContainers = nil, nil
+	spec.InitContainers = nil
+	spec.EphemeralContainers = nil
 	spec.Containers = make([]core.Container, 0, len(added))
 	for _, i := range added {
 		spec.Containers = append(spec.Containers, newPod.Spec.Containers[i])
@@ -402,7 +405,8 @@ func resourceFieldReferences(pod *core.Pod, status *core.PodStatus) map[string][
 		}
 	}
 	for i := range pod.Spec.Volumes {
-		volume, path := &pod.Spec.Volumes[i], specPath.Child("volumes").Index(i)
+		volume := &pod.Spec.Volumes[i]
+		path := specPath.Child("volumes").Index(i)
 		if volume.DownwardAPI != nil {
 			for j := range volume.DownwardAPI.Items {
 				add(volume.DownwardAPI.Items[j].ResourceFieldRef, path.Child("downwardAPI", "items").Index(j))
@@ -513,7 +517,9 @@ func validateDynamicInitContainers(newCtrs, oldCtrs []core.Container, path *fiel
 	}
 	var allErrs field.ErrorList
 	for i := range newCtrs {
-		newCtr, oldCtr, ctrPath := &newCtrs[i], &oldCtrs[i], path.Index(i)
+		newCtr := &newCtrs[i]
+		oldCtr := &oldCtrs[i]
+		ctrPath := path.Index(i)
 		allErrs = append(allErrs, validateContainerUnchanged(newCtr, oldCtr, ctrPath)...)
 		if apiequality.Semantic.DeepEqual(newCtr.Resources, oldCtr.Resources) {
 			continue
@@ -530,7 +536,8 @@ func validateDynamicInitContainers(newCtrs, oldCtrs []core.Container, path *fiel
 // resources change only as ValidatePodUpdate allows.
 func validateDynamicPodFields(newPod, oldPod *core.Pod, specPath *field.Path, opts PodValidationOptions) field.ErrorList {
 	var allErrs field.ErrorList
-	newSpec, oldSpec := newPod.Spec, oldPod.Spec
+	newSpec := newPod.Spec
+	oldSpec := oldPod.Spec
 	for _, name := range changedFields(&newSpec, &oldSpec) {
 		switch name {
 		case "Containers", "InitContainers", "EphemeralContainers", "Volumes", "Resources":
@@ -570,7 +577,10 @@ func setPlaceholders(spec *core.PodSpec) {
 		ImagePullPolicy:          core.PullIfNotPresent,
 		TerminationMessagePolicy: core.TerminationMessageReadFile,
 	}}
-	spec.InitContainers, spec.EphemeralContainers, spec.Volumes, spec.Resources = nil, nil, nil, nil
+	spec.InitContainers = nil
+	spec.EphemeralContainers = nil
+	spec.Volumes = nil
+	spec.Resources = nil
 }
 
 func placeholderPod(pod *core.Pod, spec core.PodSpec) *core.Pod {
@@ -659,7 +669,8 @@ func resourcesChanged(newPod, oldPod *core.Pod, changes ContainerChanges) bool {
 // validateQOSUnchanged validates that the QoS class does not change. If possible, the errors point
 // to the added containers that cause the change.
 func validateQOSUnchanged(newPod, oldPod *core.Pod, added []int, specPath *field.Path) field.ErrorList {
-	oldClass, newClass := qos.GetPodQOS(oldPod), qos.ComputePodQOS(newPod)
+	oldClass := qos.GetPodQOS(oldPod)
+	newClass := qos.ComputePodQOS(newPod)
 	if oldClass == newClass {
 		return nil
 	}
@@ -698,7 +709,8 @@ func validateQOSUnchanged(newPod, oldPod *core.Pod, added []int, specPath *field
 // to structs of the same type.
 func changedFields(a, b any) []string {
 	var names []string
-	aValue, bValue := reflect.ValueOf(a).Elem(), reflect.ValueOf(b).Elem()
+	aValue := reflect.ValueOf(a).Elem()
+	bValue := reflect.ValueOf(b).Elem()
 	for i := range aValue.NumField() {
 		if !apiequality.Semantic.DeepEqual(aValue.Field(i).Interface(), bValue.Field(i).Interface()) {
 			names = append(names, aValue.Type().Field(i).Name)

@@ -69,8 +69,10 @@ func TestValidatePodDynamicUpdatePodFields(t *testing.T) {
 		},
 		"the node, the service account and the host network change": {
 			update: func(pod *core.Pod) {
-				pod.Spec.NodeName, pod.Spec.HostNetwork = "other", true
-				pod.Spec.ServiceAccountName, pod.Spec.DeprecatedServiceAccount = "a", "a"
+				pod.Spec.NodeName = "other"
+				pod.Spec.HostNetwork = true
+				pod.Spec.ServiceAccountName = "a"
+				pod.Spec.DeprecatedServiceAccount = "a"
 			},
 			wantErrs: []string{
 				`spec.hostNetwork: Forbidden: cannot be changed on an existing pod`,

@@ -64,7 +64,8 @@ func TestValidatePodDynamicUpdatePodState(t *testing.T) {
 		},
 		"a pod that is being deleted is rejected": {
 			old: func(pod *core.Pod) {
-				pod.DeletionTimestamp, pod.DeletionGracePeriodSeconds = &metav1.Time{Time: time.Unix(1, 0)}, ptr.To[int64](30)
+				pod.DeletionTimestamp = &metav1.Time{Time: time.Unix(1, 0)}
+				pod.DeletionGracePeriodSeconds = ptr.To[int64](30)
 			},
 			update:   remove("side"),
 			wantErrs: []string{`metadata.deletionTimestamp: Forbidden: containers cannot be added to or removed from a pod that is being deleted`},
@@ -90,7 +91,8 @@ func TestValidatePodDynamicUpdateOfStaticAndWindowsPods(t *testing.T) {
 		"windows pod": {old: podtest.SetOS(core.Windows), wantErr: `spec.os.name: Forbidden: windows pods cannot be resized`},
 	} {
 		t.Run(kind, func(t *testing.T) {
-			old, rejected := tweaks(tc.old, change("main", requests("cpu=1")), memoryVolume("1Mi")), []string{tc.wantErr}
+			old := tweaks(tc.old, change("main", requests("cpu=1")), memoryVolume("1Mi"))
+			rejected := []string{tc.wantErr}
 			runDynamicUpdates(t, map[string]dynamicUpdate{
 				"an image changes":            {old: old, update: change("main", image("other"))},
 				"a label changes":             {old: old, update: podtest.SetLabels(map[string]string{"a": "b"})},

@@ -118,7 +118,8 @@ func TestValidatePodStatusUpdateOfRemovedContainers(t *testing.T) {
 					oldPod := runningPod(podtest.SetRestartPolicy(core.RestartPolicyNever))
 					oldPod.Status.Conditions = append(oldPod.Status.Conditions, tc.conditions...)
 					newPod := oldPod.DeepCopy()
-					oldPod.Status.ContainerStatuses, newPod.Status.ContainerStatuses = tc.old, tc.new
+					oldPod.Status.ContainerStatuses = tc.old
+					newPod.Status.ContainerStatuses = tc.new
 					expectErrors(t, want, ValidatePodStatusUpdate(newPod, oldPod, opts))
 				})
 			}

@@ -27,7 +27,9 @@ import (
 
 func TestValidateDynamicVolumes(t *testing.T) {
 	featurestesting.SetDynamicVolumesDuringTest(t, true)
-	set, data, other := podtest.SetVolumes, podtest.MakeEmptyVolume("data"), podtest.MakeEmptyVolume("other")
+	set := podtest.SetVolumes
+	data := podtest.MakeEmptyVolume("data")
+	other := podtest.MakeEmptyVolume("other")
 	host := core.Volume{Name: "host", VolumeSource: core.VolumeSource{HostPath: &core.HostPathVolumeSource{Path: "/"}}}
 	mountedByStatus := func(state core.ContainerState) podtest.Tweak {
 		return func(pod *core.Pod) {

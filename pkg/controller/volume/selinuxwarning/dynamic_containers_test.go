@@ -29,7 +29,8 @@ import (
 func TestUpdatePodWithDynamicContainers(t *testing.T) {
 	podWith := func(phase v1.PodPhase, names ...string) *v1.Pod {
 		pod := &v1.Pod{Status: v1.PodStatus{Phase: phase}}
-		pod.Name, pod.Namespace = "pod", "ns"
+		pod.Name = "pod"
+		pod.Namespace = "ns"
 		for _, name := range names {
 			pod.Spec.Containers = append(pod.Spec.Containers, v1.Container{Name: name})
 		}

@@ -43,7 +43,8 @@ type creation struct {
 // creationFor returns the update's creation, or nil if the update adds nothing. The creation has
 // the current version of each addition, which other plugins may have changed since the last call.
 func creationFor(a admission.Attributes, state *registrypod.AdmissionState, pod, oldPod *api.Pod) *creation {
-	containers, volumes := addedContainers(pod, oldPod), addedVolumes(pod, oldPod)
+	containers := addedContainers(pod, oldPod)
+	volumes := addedVolumes(pod, oldPod)
 	if len(containers)+len(volumes) == 0 {
 		return nil
 	}
@@ -113,7 +114,8 @@ func (c *creation) applyTo(pod, oldPod *api.Pod) error {
 func applyMutated[T any](c *creation, added *T, kind string, nameOf func(*T) string, list func(*api.Pod) []T) error {
 	name := nameOf(added)
 	versionsIn := func(pod *api.Pod) []*T { return named(list(pod), name, nameOf) }
-	versions, submitted := versionsIn(c.pod), max(len(versionsIn(c.original)), 1)
+	versions := versionsIn(c.pod)
+	submitted := max(len(versionsIn(c.original)), 1)
 	if len(versions) == submitted {
 		// If the user has submitted duplicates, validation rejects them.
 		*added = *versions[submitted-1]

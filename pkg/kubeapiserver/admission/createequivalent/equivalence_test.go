@@ -135,11 +135,13 @@ func (h *harness) check(tc *testCase) (bool, error) {
 	case !onlyCreate && !isValidUpdate(got, stored):
 		return false, nil
 	}
-	wantView, gotView := viewOfAdditions(tc, submitted, reference), viewOfAdditions(tc, submitted, got)
+	wantView := viewOfAdditions(tc, submitted, reference)
+	gotView := viewOfAdditions(tc, submitted, got)
 	if !onlyCreate {
 		// The UPDATE follows the CREATE, and can change metadata as any later update can.
 		for i := range wantView {
-			wantView[i].Metadata, gotView[i].Metadata = nil, nil
+			wantView[i].Metadata = nil
+			gotView[i].Metadata = nil
 		}
 	}
 	if diff := cmp.Diff(wantView, gotView); diff != "" {
@@ -283,14 +285,16 @@ func webhookConfigurations(server *httptest.Server) (runtime.Object, runtime.Obj
 	validating := &admissionregistrationv1.ValidatingWebhookConfiguration{ObjectMeta: mutating.ObjectMeta}
 	ca := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})
 	for i := range webhookSlots * 8 {
-		slot, v := i/8, variant{i&1 != 0, i&2 != 0, i&4 != 0}
+		slot := i / 8
+		v := variant{i&1 != 0, i&2 != 0, i&4 != 0}
 		operations := []admissionregistrationv1.OperationType{admissionregistrationv1.Create}
 		if v.matchesUpdate {
 			operations = append(operations, admissionregistrationv1.Update)
 		}
 		rules := []admissionregistrationv1.RuleWithOperations{{Operations: operations,
 			Rule: admissionregistrationv1.Rule{APIGroups: []string{""}, APIVersions: []string{"v1"}, Resources: []string{"pods"}}}}
-		sideEffects, reinvocation := admissionregistrationv1.SideEffectClassNone, admissionregistrationv1.NeverReinvocationPolicy
+		sideEffects := admissionregistrationv1.SideEffectClassNone
+		reinvocation := admissionregistrationv1.NeverReinvocationPolicy
 		if v.hasSideEffects {
 			sideEffects = admissionregistrationv1.SideEffectClassNoneOnDryRun
 		}
@@ -418,9 +422,11 @@ func asStored(pod *api.Pod) *api.Pod {
 }
 
 func (h *harness) update(submitted, stored *v1.Pod, dryRun bool) (*v1.Pod, error) {
-	ctx, pod := registrypod.WithAdmissionState(h.t.Context(), &registrypod.AdmissionState{}), toInternal(submitted)
+	ctx := registrypod.WithAdmissionState(h.t.Context(), &registrypod.AdmissionState{})
+	pod := toInternal(submitted)
 	system := asStored(pod.DeepCopy())
-	pod.ObjectMeta, pod.Status = system.ObjectMeta, system.Status
+	pod.ObjectMeta = system.ObjectMeta
+	pod.Status = system.Status
 	attributes := func() admission.Attributes {
 		return admission.NewAttributesRecord(pod, toInternal(stored), v1.SchemeGroupVersion.WithKind("Pod"), pod.Namespace, pod.Name,
 			v1.SchemeGroupVersion.WithResource("pods"), api.PodSubresourceDynamic, admission.Update, &metav1.UpdateOptions{}, dryRun, &user.DefaultInfo{Name: updater})
@@ -429,6 +435,9 @@ func (h *harness) update(submitted, stored *v1.Pod, dryRun bool) (*v1.Pod, error
 		return nil, err
 	}
 	got := toV1(pod)
-	got.UID, got.CreationTimestamp, got.Generation, got.Status = stored.UID, stored.CreationTimestamp, stored.Generation, stored.Status
+	got.UID = stored.UID
+	got.CreationTimestamp = stored.CreationTimestamp
+	got.Generation = stored.Generation
+	got.Status = stored.Status
 	return got, h.decorated.(admission.ValidationInterface).Validate(ctx, attributes(), objectInterfaces)
 }

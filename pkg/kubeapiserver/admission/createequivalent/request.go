@@ -63,7 +63,8 @@ func newCreate(a admission.Attributes, pod *api.Pod) *request {
 func newUpdate(a admission.Attributes, pod *api.Pod, subresource string) *request {
 	r := &request{Attributes: a, name: "as-update", description: "UPDATE of pods", operation: admission.Update, subresource: subresource, pod: pod, dryRun: a.IsDryRun()}
 	if subresource != "" {
-		r.name, r.description = "as-"+subresource, r.description+"/"+subresource
+		r.name = "as-" + subresource
+		r.description = r.description + "/" + subresource
 	}
 	return r
 }
@@ -111,7 +112,8 @@ func (r *request) GetOperationOptions() runtime.Object {
 	}
 	options.SetGroupVersionKind(metav1.SchemeGroupVersion.WithKind("CreateOptions"))
 	if update, ok := r.Attributes.GetOperationOptions().(*metav1.UpdateOptions); ok {
-		options.FieldManager, options.FieldValidation = update.FieldManager, update.FieldValidation
+		options.FieldManager = update.FieldManager
+		options.FieldValidation = update.FieldValidation
 	}
 	return options
 }

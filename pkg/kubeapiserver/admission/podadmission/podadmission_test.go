@@ -62,7 +62,9 @@ func TestWritesSpec(t *testing.T) {
 }
 
 func TestPodsOf(t *testing.T) {
-	pod, oldPod, other := &api.Pod{}, &api.Pod{}, &api.Node{}
+	pod := &api.Pod{}
+	oldPod := &api.Pod{}
+	other := &api.Node{}
 	for name, tc := range map[string]struct {
 		obj, old runtime.Object
 		wantErr  string

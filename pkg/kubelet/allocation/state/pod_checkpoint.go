@@ -104,7 +104,9 @@ func (cp *podCheckpoint) info(podUID types.UID) (PodResourceInfo, error) {
 		return PodResourceInfo{}, fmt.Errorf("checkpointed pod spec has no containers")
 	}
 	info := allocation.Resources
-	info.AllocatedSpec, info.ContainerGenerations, info.ReadinessExempt = allocation.Spec, allocation.ContainerGenerations, allocation.ReadinessExempt
+	info.AllocatedSpec = allocation.Spec
+	info.ContainerGenerations = allocation.ContainerGenerations
+	info.ReadinessExempt = allocation.ReadinessExempt
 	info.Dynamic = allocation.Dynamic
 	return info, nil
 }

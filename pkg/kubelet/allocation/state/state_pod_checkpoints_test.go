@@ -313,13 +313,16 @@ func (d *fullDisk) CreateCheckpoint(key string, checkpoint checkpointmanager.Che
 func TestDiskFull(t *testing.T) {
 	dir := t.TempDir()
 	s := openPodState(t, dir)
-	perPod, shared := &fullDisk{CheckpointManager: s.podCheckpoints}, &fullDisk{CheckpointManager: s.shared}
-	s.podCheckpoints, s.shared = perPod, shared
+	perPod := &fullDisk{CheckpointManager: s.podCheckpoints}
+	shared := &fullDisk{CheckpointManager: s.shared}
+	s.podCheckpoints = perPod
+	s.shared = shared
 	require.NoError(t, s.SetPodResourceInfo(discardLogger(), "running", podInfo("main:1", "1")))
 	require.NoError(t, s.Flush())
 	before := PodResourceInfoMap{"running": podInfo("main:1", "1")}
 
-	perPod.full, shared.full = true, true
+	perPod.full = true
+	shared.full = true
 	err := s.SetPodResourceInfo(discardLogger(), "running", podInfo("main:2", "2"))
 	require.ErrorIs(t, err, syscall.ENOSPC)
 	requirePods(t, s, before)
@@ -333,7 +336,8 @@ func TestDiskFull(t *testing.T) {
 	require.ErrorIs(t, s.Flush(), syscall.ENOSPC)
 
 	// Once space is available, Flush writes the new pod, and a retry of the update succeeds.
-	perPod.full, shared.full = false, false
+	perPod.full = false
+	shared.full = false
 	require.NoError(t, s.Flush())
 	requirePods(t, openPodState(t, dir), PodResourceInfoMap{"running": podInfo("main:1", "1"), "new": podInfo("new:1", "1")})
 	require.NoError(t, s.SetPodResourceInfo(discardLogger(), "running", podInfo("main:2", "2")))
@@ -474,7 +478,8 @@ func FuzzPodCheckpoint(f *testing.F) {
 			}
 		} else {
 			// Bypass the checksum, which the fuzzer cannot guess.
-			checkpoint.Version, checkpoint.Allocation = podCheckpointVersion, blob
+			checkpoint.Version = podCheckpointVersion
+			checkpoint.Allocation = blob
 		}
 		info, err := checkpoint.info("uid")
 		if err != nil {

@@ -39,7 +39,9 @@ func TestAddedContainersGetNoCPUsInUse(t *testing.T) {
 		c.Name = name
 		return c
 	}
-	main, w, added := named("main"), named("w"), named("added")
+	main := named("main")
+	w := named("w")
+	added := named("added")
 	for name, tc := range map[string]struct {
 		before, after []v1.Container
 		// wantReused is true if the added container reuses a CPU of the init container.

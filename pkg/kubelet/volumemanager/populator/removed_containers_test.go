@@ -164,7 +164,8 @@ func TestVolumesOfRemovedContainersAreDesiredAfterARestart(t *testing.T) {
 				pvc.Status.Phase = v1.ClaimPending
 			}
 			pluginMgr, plugin := volumetesting.GetTestKubeletVolumePluginMgr(t)
-			plugin.SupportsSELinux, plugin.SupportsRemount = true, true
+			plugin.SupportsSELinux = true
+			plugin.SupportsRemount = true
 			dswp, podManager, dsw, _, _ := createDswpWithVolumeWithCustomPluginMgr(pv, pvc, pluginMgr)
 			client := fake.NewClientset(pv, pvc)
 			dswp.kubeClient = client

@@ -26,7 +26,9 @@ import (
 
 func TestLoop(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		loop, began, stop := NewLoop(), time.Now(), make(chan struct{})
+		loop := NewLoop()
+		began := time.Now()
+		stop := make(chan struct{})
 		time.AfterFunc(1500*time.Millisecond, loop.Trigger)
 		time.AfterFunc(3*time.Second, func() { close(stop) })
 		var runs []int64

@@ -157,7 +157,9 @@ func validateTotalResources(newPod, oldPod *api.Pod, path *field.Path) (allErrs 
 		return sums
 	}
 	for _, name := range slices.Sorted(maps.Keys(maxTotalResources)) {
-		maximum, sums, oldSums := maxTotalResources[name], totals(newPod, name), totals(oldPod, name)
+		maximum := maxTotalResources[name]
+		sums := totals(newPod, name)
+		oldSums := totals(oldPod, name)
 		for i, kind := range []string{"requests", "limits"} {
 			if sums[i].Cmp(maximum) > 0 && sums[i].Cmp(oldSums[i]) > 0 {
 				allErrs = append(allErrs, field.Forbidden(path, fmt.Sprintf(
@@ -171,7 +173,8 @@ func validateTotalResources(newPod, oldPod *api.Pod, path *field.Path) (allErrs 
 func sizeWithoutStatus(pod *api.Pod) (int, error) {
 	external := v1.Pod{ObjectMeta: pod.ObjectMeta}
 	// The generation and the resource version grow even if an update shrinks the pod.
-	external.Generation, external.ResourceVersion = 0, ""
+	external.Generation = 0
+	external.ResourceVersion = ""
 	err := apiv1.Convert_core_PodSpec_To_v1_PodSpec(&pod.Spec, &external.Spec, nil)
 	return external.Size() + imageVolumeStatusSize(pod), err
 }

@@ -93,7 +93,9 @@ func dropDisabledFieldsOfAddedContainers(newPod, oldPod *api.Pod) {
 		return
 	}
 	addedOnly := &api.Pod{ObjectMeta: *newPod.ObjectMeta.DeepCopy(), Spec: *newPod.Spec.DeepCopy()}
-	addedOnly.Spec.InitContainers, addedOnly.Spec.EphemeralContainers, addedOnly.Spec.Containers = nil, nil, nil
+	addedOnly.Spec.InitContainers = nil
+	addedOnly.Spec.EphemeralContainers = nil
+	addedOnly.Spec.Containers = nil
 	for _, i := range added {
 		addedOnly.Spec.Containers = append(addedOnly.Spec.Containers, *newPod.Spec.Containers[i].DeepCopy())
 	}

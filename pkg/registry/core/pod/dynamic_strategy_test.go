@@ -63,7 +63,9 @@ func TestDynamicStrategyPrepareForUpdate(t *testing.T) {
 		}
 		return api.ResourceRequirements{Requests: list}
 	}
-	ctrA, ctrB, ctrC := podtest.MakeContainer("a"), podtest.MakeContainer("b"), podtest.MakeContainer("c")
+	ctrA := podtest.MakeContainer("a")
+	ctrB := podtest.MakeContainer("b")
+	ctrC := podtest.MakeContainer("c")
 	setMetadata := func(value string) podtest.Tweak {
 		return func(pod *api.Pod) {
 			pod.Finalizers = []string{"example.com/" + value}
@@ -197,7 +199,8 @@ func TestDynamicStrategyPrepareForUpdate(t *testing.T) {
 				features.ContainerRestartRules:                false,
 			})
 			oldPod := dynamicTestPod(test.old...)
-			newPod, want := oldPod.DeepCopy(), oldPod.DeepCopy()
+			newPod := oldPod.DeepCopy()
+			want := oldPod.DeepCopy()
 			test.update(newPod)
 			test.want(want)
 			unchanged := oldPod.DeepCopy()
@@ -215,7 +218,9 @@ func TestDynamicStrategyPrepareForUpdate(t *testing.T) {
 }
 
 func TestDynamicStrategyValidateUpdate(t *testing.T) {
-	ctrA, ctrB, ctrC := podtest.MakeContainer("a"), podtest.MakeContainer("b"), podtest.MakeContainer("c")
+	ctrA := podtest.MakeContainer("a")
+	ctrB := podtest.MakeContainer("b")
+	ctrC := podtest.MakeContainer("c")
 	sysAdminWithoutEscalation := &api.SecurityContext{
 		AllowPrivilegeEscalation: ptr.To(false),
 		Capabilities:             &api.Capabilities{Add: []api.Capability{"CAP_SYS_ADMIN"}},

@@ -36,7 +36,8 @@ func TestDynamicVolumeLimits(t *testing.T) {
 	pod.Spec.Volumes = []api.Volume{{Name: "image", VolumeSource: api.VolumeSource{Image: &api.ImageVolumeSource{}}}}
 	assert.ErrorContains(t, validateDynamicLimits(pod, unmounting).ToAggregate(), "the pod would have 513 volumes")
 
-	pod.Status, pod.Spec.Containers = api.PodStatus{}, []api.Container{{}}
+	pod.Status = api.PodStatus{}
+	pod.Spec.Containers = []api.Container{{}}
 	assert.Empty(t, validateDynamicLimits(pod, &api.Pod{}))
 	for range 2000 {
 		pod.Spec.Containers[0].VolumeMounts = append(pod.Spec.Containers[0].VolumeMounts, api.VolumeMount{Name: "image"})

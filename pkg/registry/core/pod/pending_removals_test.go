@@ -31,11 +31,19 @@ func TestPendingRemovals(t *testing.T) {
 	featurestesting.SetDynamicContainersDuringTest(t, true)
 	type statuses = []api.ContainerStatus
 	resources := api.ResourceRequirements{Limits: api.ResourceList{api.ResourceCPU: resource.MustParse("1")}}
-	unallocated, creating := statuses{statusWaiting("w", v1.ContainerReasonUnallocated)}, statuses{statusWaiting("w", "ContainerCreating")}
-	running, pending, charged := statuses{statusRunning("w")}, statuses{statusWaiting("w", "RemovalPending")}, statuses{creating[0]}
-	pending[0].Image, pending[0].Started, pending[0].Resources, charged[0].Resources = "image", new(false), &resources, &resources
-	small, enlarged := statuses{statusRunning("w")}, statuses{statusRunning("w")}
-	small[0].Resources, enlarged[0].Resources = &api.ResourceRequirements{Limits: api.ResourceList{api.ResourceCPU: resource.MustParse("10m")}}, &resources
+	unallocated := statuses{statusWaiting("w", v1.ContainerReasonUnallocated)}
+	creating := statuses{statusWaiting("w", "ContainerCreating")}
+	running := statuses{statusRunning("w")}
+	pending := statuses{statusWaiting("w", "RemovalPending")}
+	charged := statuses{creating[0]}
+	pending[0].Image = "image"
+	pending[0].Started = new(false)
+	pending[0].Resources = &resources
+	charged[0].Resources = &resources
+	small := statuses{statusRunning("w")}
+	enlarged := statuses{statusRunning("w")}
+	small[0].Resources = &api.ResourceRequirements{Limits: api.ResourceList{api.ResourceCPU: resource.MustParse("10m")}}
+	enlarged[0].Resources = &resources
 
 	// Generation 2 adds or enlarges the container, and generation 3 removes it.
 	for name, tc := range map[string]struct {
@@ -60,11 +68,13 @@ func TestPendingRemovals(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			old := &api.Pod{Spec: api.PodSpec{Containers: []api.Container{{Name: "main"}, {Name: "w", Image: "image", Resources: resources}}}}
-			old.Generation, old.Status.ContainerStatuses = 2, tc.before
+			old.Generation = 2
+			old.Status.ContainerStatuses = tc.before
 			if tc.infeasibleIn != 0 {
 				old.Status.Conditions = []api.PodCondition{{Type: api.PodResizePending, Reason: v1.PodReasonInfeasible, ObservedGeneration: tc.infeasibleIn}}
 			}
-			pod, original := old.DeepCopy(), old.DeepCopy()
+			pod := old.DeepCopy()
+			original := old.DeepCopy()
 			pod.Spec.Containers = pod.Spec.Containers[:1]
 			DynamicStrategy.PrepareForUpdate(t.Context(), pod, old)
 			if diff := cmp.Diff([]any{tc.wantAfterRemoval, original}, []any{pod.Status.ContainerStatuses, old}); diff != "" {

@@ -48,10 +48,12 @@ func TestDynamicStrategyReadinessExemptions(t *testing.T) {
 			for _, name := range tc.containers {
 				containers = append(containers, podtest.MakeContainer(name))
 			}
-			old, pod := dynamicTestPod(podtest.SetAnnotations(tc.old)), dynamicTestPod(podtest.SetAnnotations(tc.new), podtest.SetContainers(containers...))
+			old := dynamicTestPod(podtest.SetAnnotations(tc.old))
+			pod := dynamicTestPod(podtest.SetAnnotations(tc.new), podtest.SetContainers(containers...))
 			DynamicStrategy.PrepareForUpdate(t.Context(), pod, old)
 			assert.Equal(t, tc.want, pod.Annotations)
-			errs, warnings := DynamicStrategy.ValidateUpdate(t.Context(), pod, old), DynamicStrategy.WarningsOnUpdate(t.Context(), pod, old)
+			errs := DynamicStrategy.ValidateUpdate(t.Context(), pod, old)
+			warnings := DynamicStrategy.WarningsOnUpdate(t.Context(), pod, old)
 			assert.Equal(t, tc.wantError, len(errs) > 0, "errors: %v", errs)
 			assert.Equal(t, tc.wantWarning, len(warnings) > 0, "warnings: %v", warnings)
 		})

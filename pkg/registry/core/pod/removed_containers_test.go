@@ -109,7 +109,8 @@ func TestLocationsOfRemovedContainers(t *testing.T) {
 		for _, enabled := range []bool{true, false} {
 			t.Run(name+map[bool]string{true: "/gate enabled", false: "/gate disabled"}[enabled], func(t *testing.T) {
 				featurestesting.SetDynamicContainersDuringTest(t, enabled)
-				getter, connInfo := &mockPodGetter{pod}, &mockConnectionInfoGetter{&client.ConnectionInfo{}}
+				getter := &mockPodGetter{pod}
+				connInfo := &mockConnectionInfoGetter{&client.ConnectionInfo{}}
 				ctx := genericapirequest.NewDefaultContext()
 
 				got := map[string]result{}

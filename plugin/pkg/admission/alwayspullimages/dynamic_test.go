@@ -31,7 +31,9 @@ func TestDynamicUpdate(t *testing.T) {
 	container := func(name, image string, policy api.PullPolicy) api.Container {
 		return api.Container{Name: name, Image: image, ImagePullPolicy: policy}
 	}
-	always, ifNotPresent, never := api.PullAlways, api.PullIfNotPresent, api.PullNever
+	always := api.PullAlways
+	ifNotPresent := api.PullIfNotPresent
+	never := api.PullNever
 
 	tests := map[string]struct {
 		old, new       containers

@@ -113,7 +113,8 @@ func validateChanged(a admission.Attributes, validate limitFunc) limitFunc {
 			pods.DiffContainers(pod.Spec.InitContainers, oldPod.Spec.InitContainers),
 		} {
 			for i := range changes.New {
-				container, old := singleContainerPod(&changes.New[i]), &api.Pod{}
+				container := singleContainerPod(&changes.New[i])
+				old := &api.Pod{}
 				if changes.Old[i] != nil {
 					old = singleContainerPod(changes.Old[i])
 				}
@@ -158,7 +159,8 @@ func resourceIncreases(name api.ResourceName, pod, oldPod *api.Pod) bool {
 func ratioGrows(name api.ResourceName, pod, oldPod *api.Pod) bool {
 	request, limit, _ := usageOf(name, pod)
 	oldRequest, oldLimit, _ := usageOf(name, oldPod)
-	left, right := limit.DeepCopy(), oldLimit.DeepCopy()
+	left := limit.DeepCopy()
+	right := oldLimit.DeepCopy()
 	left.AsDec().Mul(left.AsDec(), oldRequest.AsDec())
 	right.AsDec().Mul(right.AsDec(), request.AsDec())
 	return left.Cmp(right) > 0
@@ -194,7 +196,9 @@ func filterLimits(limitRange *corev1.LimitRange, limitType corev1.LimitType, enf
 	result.Spec.Limits = nil
 	for _, limit := range limitRange.Spec.Limits {
 		if limit.Type == limitType {
-			limit.Min, limit.Max, limit.MaxLimitRequestRatio = only(limit.Min, enforceMin), only(limit.Max, enforceMax), only(limit.MaxLimitRequestRatio, enforceRatio)
+			limit.Min = only(limit.Min, enforceMin)
+			limit.Max = only(limit.Max, enforceMax)
+			limit.MaxLimitRequestRatio = only(limit.MaxLimitRequestRatio, enforceRatio)
 			result.Spec.Limits = append(result.Spec.Limits, limit)
 		}
 	}

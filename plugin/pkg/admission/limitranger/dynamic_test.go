@@ -127,7 +127,8 @@ func TestDynamicUpdateWithDefaultsForOtherResources(t *testing.T) {
 	}
 	factory.Start(t.Context().Done())
 
-	main, w := api.Container{Name: "main"}, api.Container{Name: "w"}
+	main := api.Container{Name: "main"}
+	w := api.Container{Name: "w"}
 	withStorage := api.Container{Name: "w", Resources: getResourceRequirements(storage, storage)}
 	const want = `container "w" would get the default for ephemeral-storage of LimitRange "abc", but containers added to a running pod can only request cpu and memory`
 	for name, tc := range map[string]struct {

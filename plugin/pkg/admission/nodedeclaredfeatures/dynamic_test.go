@@ -100,7 +100,8 @@ func TestWarningAboutReadinessExemptions(t *testing.T) {
 			factory.WaitForCacheSync(t.Context().Done())
 			old := &core.Pod{Spec: core.PodSpec{NodeName: node.Name, Containers: []core.Container{{Name: "main"}}}}
 			pod := old.DeepCopy()
-			pod.Generation, pod.Annotations = 2, map[string]string{"readiness-exempt.dynamic-containers/" + tc.exempt: "true"}
+			pod.Generation = 2
+			pod.Annotations = map[string]string{"readiness-exempt.dynamic-containers/" + tc.exempt: "true"}
 			pod.Spec.Containers = append(pod.Spec.Containers, core.Container{Name: "added"})
 
 			var got warningCounter

@@ -70,7 +70,9 @@ func TestDynamicUpdateLimitsCredentials(t *testing.T) {
 		"token of a user who may create tokens": {added: sources{token("a", 7200)}, mayCreate: tokens},
 
 		"same certificate with other files": {existing: sources{plain}, added: sources{certificate(func(c *api.PodCertificateProjection) {
-			c.KeyPath, c.CertificateChainPath, c.User = "key", "chain", new(int64(1))
+			c.KeyPath = "key"
+			c.CertificateChainPath = "chain"
+			c.User = new(int64(1))
 		})}},
 		"certificate with the default lifetime": {existing: sources{plain}, added: sources{lasting(86400)}},
 		"shorter certificate":                   {existing: sources{lasting(7200)}, added: sources{lasting(3600)}},

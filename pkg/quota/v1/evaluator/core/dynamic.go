@@ -132,7 +132,8 @@ func chargeHeldMemory(pod *corev1.Pod, requests, limits corev1.ResourceList) {
 	if !HoldsUnallocatedMemory(pod) {
 		return
 	}
-	request, limit := pod.Status.Resources.Requests.Memory(), pod.Status.Resources.Limits.Memory()
+	request := pod.Status.Resources.Requests.Memory()
+	limit := pod.Status.Resources.Limits.Memory()
 	if request.Cmp(*requests.Memory()) > 0 {
 		requests[corev1.ResourceMemory] = *request
 	}

@@ -185,7 +185,8 @@ func TestExceededQuotaOnReplacement(t *testing.T) {
 	infeasible.Status.Conditions = []api.PodCondition{{Type: api.PodResizePending, Status: api.ConditionTrue, Reason: corev1.PodReasonInfeasible, ObservedGeneration: 2}}
 	infeasible.Status.ContainerStatuses = append(infeasible.Status.ContainerStatuses, unallocated("c"), unallocated("d"))
 	feasible := pod("a", "b", "d")
-	feasible.Generation, feasible.Status = 3, infeasible.Status
+	feasible.Generation = 3
+	feasible.Status = infeasible.Status
 
 	const exceeded = "exceeded quota: quota, requested: requests.cpu=1, used: requests.cpu=2, limited: requests.cpu=2"
 	for name, tc := range map[string]struct {
@@ -227,7 +228,8 @@ func TestPodUsageWithUnreleasedMemory(t *testing.T) {
 				Spec:   corev1.PodSpec{Containers: []corev1.Container{{Resources: corev1.ResourceRequirements{Requests: memory("16Mi"), Limits: memory("32Mi")}}}},
 				Status: corev1.PodStatus{AllocatedResources: memory(tc.allocated), Resources: &corev1.ResourceRequirements{Requests: memory(tc.request), Limits: memory(tc.limit)}},
 			}, clock.RealClock{})
-			request, limit := usage[corev1.ResourceRequestsMemory], usage[corev1.ResourceLimitsMemory]
+			request := usage[corev1.ResourceRequestsMemory]
+			limit := usage[corev1.ResourceLimitsMemory]
 			if err != nil || request.String() != tc.wantRequest || limit.String() != tc.wantLimit {
 				t.Errorf("got request %s, limit %s and error %v, want %s and %s", &request, &limit, err, tc.wantRequest, tc.wantLimit)
 			}

@@ -99,7 +99,8 @@ func (r *DynamicREST) Update(ctx context.Context, name string, objInfo rest.Upda
 // function moves them to the end of the list. The order is left unchanged if the patch removes the
 // first container or moves another existing container ahead of it.
 func keepFirstContainer(pod, oldPod *api.Pod) {
-	spec, old := &pod.Spec, oldPod.Spec.Containers
+	spec := &pod.Spec
+	old := oldPod.Spec.Containers
 	i := slices.IndexFunc(spec.Containers, func(c api.Container) bool { return pods.HasContainer(old, c.Name) })
 	if i > 0 && spec.Containers[i].Name == old[0].Name {
 		spec.Containers = slices.Concat(spec.Containers[i:], spec.Containers[:i])
@@ -112,7 +113,8 @@ func keepFirstContainer(pod, oldPod *api.Pod) {
 // the next "kubectl apply" of the pod's manifest would try to remove them and be rejected.
 func skipLastAppliedSync(_ context.Context, newObj, oldObj runtime.Object) (runtime.Object, error) {
 	const key = api.LastAppliedConfigAnnotation
-	annotations, old := newObj.(*api.Pod).Annotations, oldObj.(*api.Pod).Annotations
+	annotations := newObj.(*api.Pod).Annotations
+	old := oldObj.(*api.Pod).Annotations
 	if annotations[key] != "" && old[key] != "" {
 		annotations[key] = old[key]
 	}

@@ -48,7 +48,8 @@ func TestWriteQueue(t *testing.T) {
 				var queue writeQueue
 				ctx, cancel := context.WithTimeout(t.Context(), tc.timeout)
 				defer cancel()
-				start, starts := time.Now(), make([]time.Duration, len(tc.pods))
+				start := time.Now()
+				starts := make([]time.Duration, len(tc.pods))
 				for i, pod := range tc.pods {
 					go func() {
 						defer queue.acquire(ctx, types.NamespacedName{Name: pod})()
@@ -74,7 +75,8 @@ func TestDynamicUpdateWaitsForPreviousWrite(t *testing.T) {
 	storage, _, _, server := newStorage(t)
 	defer server.Terminate(t)
 	defer storage.Store.DestroyFunc()
-	dynamic, pod := newDynamicREST(*storage.Store), validNewPod()
+	dynamic := newDynamicREST(*storage.Store)
+	pod := validNewPod()
 	ctx := genericapirequest.WithNamespace(t.Context(), pod.Namespace)
 
 	start := time.Now()

@@ -217,7 +217,8 @@ func TestNodeAuthorizerDynamicContainers(t *testing.T) {
 				if s.desc == restarted {
 					g = NewGraph()
 					authz = NewAuthorizer(g, nodeidentifier.NewDefaultNodeIdentifier(), bootstrappolicy.NodeRules())
-					p, last = &graphPopulator{graph: g}, nil
+					p = &graphPopulator{graph: g}
+					last = nil
 				}
 				switch {
 				case s.pod == nil:

@@ -32,7 +32,8 @@ func TestRemovedVolumesLastWhileTheyAreListed(t *testing.T) {
 		Status:     corev1.PodStatus{VolumeStatuses: []corev1.PodVolumeStatus{{Name: "listed"}}},
 	}
 	removed := mounted.DeepCopy()
-	removed.Generation, removed.Spec.Volumes = 2, nil
+	removed.Generation = 2
+	removed.Spec.Volumes = nil
 	unmounted := removed.DeepCopy()
 	unmounted.Status.VolumeStatuses = nil
 
