@@ -40,6 +40,20 @@ func (w *workspace) printf(format string, args ...any) {
 	fmt.Fprintf(w.out, format, args...)
 }
 
+// withOverlay opens the tree as open does, reads the overlay, and calls f with both.
+func (w *workspace) withOverlay(allowEdits bool, f func(*tree, *overlay) error) error {
+	t, err := w.open(allowEdits)
+	if err != nil {
+		return err
+	}
+	defer t.close()
+	o, err := readOverlay(w.root, t.git)
+	if err != nil {
+		return err
+	}
+	return f(t, o)
+}
+
 // open locks the tree and imports the pinned upstream release if it has not been imported yet. If
 // allowEdits is false, open returns an error for a tree with unsaved edits.
 func (w *workspace) open(allowEdits bool) (_ *tree, err error) {

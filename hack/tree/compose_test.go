@@ -377,7 +377,7 @@ func TestComposeIgnoresUserGitConfig(t *testing.T) {
 	h.replace("pkg/numbers.go", "v10 = 10", "v10 = 1000")
 	h.replace("pkg/dos.txt", "stay", "not change")
 	h.must(h.save)
-	if got, want := h.read(h.repo("pkg/numbers.go.patch")), "@@ -13,3 +13,3 @@ var (\n \tv09 = 9\n-\tv10 = 10\n+\tv10 = 1000\n \tv11 = 11\n"; !strings.HasSuffix(got, want) {
+	if got, want := h.read(h.repo("pkg/numbers.go.patch")), "@@ -11,7 +11,7 @@ var (\n \tv07 = 7\n \tv08 = 8\n \tv09 = 9\n-\tv10 = 10\n+\tv10 = 1000\n \tv11 = 11\n \tv12 = 12\n \tv13 = 13\n"; !strings.HasSuffix(got, want) {
 		t.Errorf("unexpected patch:\n%s", got)
 	}
 	h.must(h.compose)

@@ -50,9 +50,6 @@ func lintPatch(p *patch, upstream []byte) []string {
 		problems = append(problems, "has conflict markers: resolve them in the tree, then 'make save'")
 	}
 	for _, h := range p.hunks {
-		if h.LeadingContext > 1 || h.TrailingContext > 1 {
-			problems = append(problems, strings.TrimSpace(h.Header())+" has more than one line of context")
-		}
 		if generated || p.deletes {
 			continue
 		}

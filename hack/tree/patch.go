@@ -162,7 +162,7 @@ func freshHeader(generated bool) string {
 // diffs returns the diffs between two commits or trees in patch file format, by path. Every option
 // that affects the output is explicit, so the result does not depend on git's defaults.
 func diffs(g git, from, to string) (map[string]string, error) {
-	out, err := g.run("diff-tree", "-r", "-p", "--unified=1", "--inter-hunk-context=0", "--full-index", "--binary",
+	out, err := g.run("diff-tree", "-r", "-p", "--unified=3", "--inter-hunk-context=0", "--full-index", "--binary",
 		"--no-renames", "--no-color", "--no-ext-diff", "--no-textconv", "--diff-algorithm=histogram", "--indent-heuristic",
 		"--src-prefix=a/", "--dst-prefix=b/", from, to)
 	if err != nil {

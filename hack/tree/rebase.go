@@ -87,23 +87,16 @@ func (p *rebased) isFile() bool {
 // conflict markers to resolve in the tree. The error lists the remaining manual work. Running
 // rebase again is safe, and changes only the patches that have not been rebased yet.
 func (w *workspace) rebase() error {
-	t, err := w.open(false)
-	if err != nil {
-		return err
-	}
-	defer t.close()
-	o, err := readOverlay(w.root, t.git)
-	if err != nil {
-		return err
-	}
-	patches, err := t.mergeAll(o)
-	if err != nil {
-		return err
-	}
-	if err := w.writeRebased(t, patches); err != nil {
-		return err
-	}
-	return w.report(t, patches)
+	return w.withOverlay(false, func(t *tree, o *overlay) error {
+		patches, err := t.mergeAll(o)
+		if err != nil {
+			return err
+		}
+		if err := w.writeRebased(t, patches); err != nil {
+			return err
+		}
+		return w.report(t, patches)
+	})
 }
 
 // mergeAll merges every patch into the pinned upstream release. It writes git objects but no files.
@@ -236,26 +229,21 @@ func (t *tree) addMoves(moves map[string]string, gone []*patch, release string, 
 	if err != nil {
 		return err
 	}
-	var index strings.Builder
+	files := map[string]blob{}
 	for _, p := range gone {
 		if old := before[p.path]; old.hash == p.pre {
-			index.WriteString(old.indexLine(p.path))
+			files[p.path] = old
 		}
 	}
-	if index.Len() == 0 {
+	if len(files) == 0 {
 		return nil // The patches are based on a different release.
 	}
 	for path := range upstream {
 		if _, ok := before[path]; !ok {
-			index.WriteString(noFile.indexLine(path))
+			files[path] = blob{}
 		}
 	}
-	from, err := t.makeTree(nil, func(g git) error {
-		if _, err := g.run("read-tree", t.upstream); err != nil {
-			return err
-		}
-		return g.updateIndex(index.String())
-	})
+	from, err := t.upstreamWith(files)
 	if err != nil {
 		return err
 	}
@@ -306,20 +294,11 @@ func (w *workspace) writeRebased(t *tree, patches []*rebased) error {
 		}
 	}
 	patches = slices.DeleteFunc(slices.Clone(patches), func(p *rebased) bool { return !p.rewrite })
-	result, err := t.makeTree(nil, func(g git) error {
-		if _, err := g.run("read-tree", t.upstream); err != nil {
-			return err
-		}
-		var index strings.Builder
-		for _, p := range patches {
-			file := p.result
-			if file == (blob{}) {
-				file = noFile
-			}
-			index.WriteString(file.indexLine(p.to))
-		}
-		return g.updateIndex(index.String())
-	})
+	files := map[string]blob{}
+	for _, p := range patches {
+		files[p.to] = p.result
+	}
+	result, err := t.upstreamWith(files)
 	if err != nil {
 		return err
 	}

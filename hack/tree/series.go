@@ -157,35 +157,30 @@ func (t *tree) buildSeries(root string, o *overlay, composed string) (string, er
 	}
 	last := t.upstream
 	for i := range s.parts {
-		id, err := t.makeTree(nil, func(g git) error {
-			if _, err := g.run("read-tree", t.upstream); err != nil {
-				return err
+		files := map[string]blob{}
+		for path, file := range o.files {
+			if s.owners[path] <= i {
+				files[path] = file
 			}
-			var lines strings.Builder
-			for path, file := range o.files {
-				if s.owners[path] <= i {
-					lines.WriteString(file.indexLine(path))
+		}
+		for path, p := range o.patches {
+			file := o.result(path, before[path])
+			switch {
+			case s.isSplit(path):
+				text := p.applySelected(string(contents[p.pre]), func(change string) bool { return s.owner(path, change) <= i })
+				hash, err := t.pipe(strings.NewReader(text), "hash-object", "-w", "--stdin")
+				if err != nil {
+					return "", err
 				}
+				file.hash = strings.TrimSpace(hash)
+			case s.owners[path+patchSuffix] > i:
+				continue
+			case p.deletes:
+				file = blob{}
 			}
-			for path, p := range o.patches {
-				file := o.result(path, before[path])
-				switch {
-				case s.isSplit(path):
-					text := p.applySelected(string(contents[p.pre]), func(change string) bool { return s.owner(path, change) <= i })
-					hash, err := g.pipe(strings.NewReader(text), "hash-object", "-w", "--stdin")
-					if err != nil {
-						return err
-					}
-					file.hash = strings.TrimSpace(hash)
-				case s.owners[path+patchSuffix] > i:
-					continue
-				case p.deletes:
-					file = noFile
-				}
-				lines.WriteString(file.indexLine(path))
-			}
-			return g.updateIndex(lines.String())
-		})
+			files[path] = file
+		}
+		id, err := t.upstreamWith(files)
 		if err != nil {
 			return "", err
 		}
@@ -208,45 +203,38 @@ const seriesDir = "_output/series"
 
 // series exports the overlay as one patch per commit, for 'git am' on an upstream checkout.
 func (w *workspace) series() error {
-	t, err := w.open(true)
-	if err != nil {
-		return err
-	}
-	defer t.close()
-	o, err := readOverlay(w.root, t.git)
-	if err != nil {
-		return err
-	}
-	composed, err := t.build(o)
-	if err != nil {
-		return err
-	}
-	contents, err := o.contents(t.git)
-	if err != nil {
-		return err
-	}
-	if problems := lintOverlay(o, contents); len(problems) > 0 {
-		return errors.New(strings.Join(problems, "\n"))
-	}
-	last, err := t.buildSeries(w.root, o, composed)
-	if err != nil {
-		return err
-	}
-	if _, err := t.run("update-ref", seriesTag, last); err != nil {
-		return err
-	}
-	dir := filepath.Join(w.root, seriesDir)
-	if err := os.RemoveAll(dir); err != nil {
-		return err
-	}
-	commits := t.upstream + ".." + last
-	if _, err := t.run("format-patch", "--quiet", "--full-index", "--binary", "--no-renames", "--output-directory="+dir, commits); err != nil {
-		return err
-	}
-	log, err := t.run("log", "--reverse", "--no-renames", "--shortstat", "--format=%s", commits)
-	if err != nil {
-		return err
-	}
-	w.printf("%s\nWrote these commits to %s. Apply them with 'git am' on Kubernetes %s.\n", log, seriesDir, t.release)
-	return nil
+	return w.withOverlay(true, func(t *tree, o *overlay) error {
+		composed, err := t.build(o)
+		if err != nil {
+			return err
+		}
+		contents, err := o.contents(t.git)
+		if err != nil {
+			return err
+		}
+		if problems := lintOverlay(o, contents); len(problems) > 0 {
+			return errors.New(strings.Join(problems, "\n"))
+		}
+		last, err := t.buildSeries(w.root, o, composed)
+		if err != nil {
+			return err
+		}
+		if _, err := t.run("update-ref", seriesTag, last); err != nil {
+			return err
+		}
+		dir := filepath.Join(w.root, seriesDir)
+		if err := os.RemoveAll(dir); err != nil {
+			return err
+		}
+		commits := t.upstream + ".." + last
+		if _, err := t.run("format-patch", "--quiet", "--full-index", "--binary", "--no-renames", "--output-directory="+dir, commits); err != nil {
+			return err
+		}
+		log, err := t.run("log", "--reverse", "--no-renames", "--shortstat", "--format=%s", commits)
+		if err != nil {
+			return err
+		}
+		w.printf("%s\nWrote these commits to %s. Apply them with 'git am' on Kubernetes %s.\n", log, seriesDir, t.release)
+		return nil
+	})
 }

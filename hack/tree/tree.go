@@ -18,6 +18,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -276,4 +277,19 @@ func (t *tree) finishMove() error {
 // file returns the path on disk of a file in the tree.
 func (t *tree) file(name string) string {
 	return filepath.Join(t.path, filepath.FromSlash(name))
+}
+
+// upstreamWith returns the tree object of upstream with the given files in place of its own. A zero
+// blob deletes the file.
+func (t *tree) upstreamWith(files map[string]blob) (string, error) {
+	return t.makeTree(nil, func(g git) error {
+		if _, err := g.run("read-tree", t.upstream); err != nil {
+			return err
+		}
+		var index strings.Builder
+		for path, file := range files {
+			index.WriteString(cmp.Or(file, noFile).indexLine(path))
+		}
+		return g.updateIndex(index.String())
+	})
 }

@@ -135,7 +135,6 @@ func TestLintPatch(t *testing.T) {
 		"reordered imports":               {path: "pkg/a.go", hunk: "@@ -1,2 +1,2 @@\n-\t\"b\"\n-\tc \"a\"\n+\tc \"a\"\n+\t\"b\"\n", want: []string{"@@ -1,2 +1,2 @@ changes only the order of imports"}},
 		"an import":                       {path: "pkg/a.go", hunk: "@@ -1,0 +1 @@\n+\t\"b\"\n"},
 		"the second hunk":                 {path: "pkg/a.go", hunk: "@@ -1,0 +1 @@\n+\tf()\n@@ -9,0 +9 @@\n+\t// Why.\n", want: []string{"@@ -9,0 +9,1 @@ changes only comments or whitespace"}},
-		"too much context":                {path: "pkg/a.go", hunk: "@@ -1,3 +1,4 @@\n a\n b\n+c\n d\n", want: []string{"@@ -1,3 +1,4 @@ has more than one line of context"}},
 		"two changes in one hunk":         {path: "pkg/a.go", hunk: "@@ -1,4 +1,6 @@\n a\n+c\n d\n e\n+f\n g\n"},
 		"conflict markers":                {path: "pkg/a.go", hunk: "@@ -1,0 +1 @@\n+<<<<<<< upstream\n", want: []string{"has conflict markers: resolve them in the tree, then 'make save'"}},
 		"generated, detected by name":     {path: "pkg/generated.pb.go", hunk: "@@ -1,0 +1 @@\n+x\n", want: []string{"changes a generated file: the header must contain 'Generated-by: <command>'"}},
