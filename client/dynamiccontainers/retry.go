@@ -18,7 +18,7 @@ package dynamiccontainers
 
 import (
 	"context"
-	"strings"
+	"regexp"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -53,11 +53,15 @@ func Retry(ctx context.Context, request func(context.Context) error) error {
 	}
 }
 
-// isTransientRejection returns true if a rejected request might succeed shortly. A Forbidden error
-// is transient only if it comes from authorization or from an admission plugin that is not ready.
+// transientForbidden matches the errors of authorization, and of an admission plugin that is not
+// ready. They have no reason or cause of their own, so TestErrorTextThatClientsMatch in
+// pkg/kubeapiserver/admission pins their text.
+var transientForbidden = regexp.MustCompile(`User ".*" cannot \w+ resource "|not yet ready to handle request`)
+
+// isTransientRejection returns true if a rejected request might succeed shortly.
 func isTransientRejection(err error) bool {
 	if apierrors.IsForbidden(err) {
-		return strings.Contains(err.Error(), " cannot ") || strings.Contains(err.Error(), "not yet ready")
+		return transientForbidden.MatchString(err.Error())
 	}
 	return apierrors.IsUnauthorized(err) || apierrors.IsTooManyRequests(err)
 }

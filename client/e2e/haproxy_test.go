@@ -95,7 +95,7 @@ func scaleShop(f *fixture, replicas int) []v1.Pod {
 }
 
 // TestHAProxy validates that the Service of client/examples/haproxy loses no request while
-// containers are added to its pods. It needs the images from hack/haproxy-images.sh.
+// containers are added to its pods. It needs the images from 'hack/build.sh haproxy'.
 func TestHAProxy(t *testing.T) {
 	upgrades := 20
 	runs := 50

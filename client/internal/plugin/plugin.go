@@ -17,6 +17,9 @@ limitations under the License.
 package plugin
 
 import (
+	"io"
+	"strings"
+
 	"github.com/spf13/cobra"
 
 	"k8s.io/cli-runtime/pkg/genericclioptions"
@@ -43,6 +46,19 @@ func NewPlugin(streams genericiooptions.IOStreams) *cobra.Command {
 	configFlags.AddFlags(command.PersistentFlags())
 	matchVersionFlags.AddFlags(command.PersistentFlags())
 	templates.ActsAsRootCommand(command, []string{"options"})
+	// kubectl's template ignores the display name in its hint about --help.
+	usage := command.UsageFunc()
+	command.SetUsageFunc(func(c *cobra.Command) error {
+		var text strings.Builder
+		out := c.OutOrStderr()
+		c.SetOut(&text)
+		defer c.SetOut(out)
+		if err := usage(c); err != nil {
+			return err
+		}
+		_, err := io.WriteString(out, strings.ReplaceAll(text.String(), command.Name(), command.DisplayName()))
+		return err
+	})
 	command.AddCommand(options.NewCmdOptions(streams.Out))
 
 	completion.SetFactoryForCompletion(f)

@@ -242,7 +242,7 @@ func (o *RunOptions) Run(ctx context.Context) error {
 		}
 		o.warn("%v; using the container's logs, which merge stderr into stdout and can alter or lose output", err)
 	}
-	return o.run(ctx, o.Container, o.streamLogs)
+	return o.run(ctx, o.Container, o.logStreamer)
 }
 
 // runExactly runs the container with exact streams. If that is impossible, the command does not
@@ -312,11 +312,11 @@ func (o *RunOptions) run(ctx context.Context, container *corev1.Container, strea
 	if pod, err = o.wait(ctx, pod, name, dynamiccontainers.Started); err != nil {
 		return withStartExitCode(err)
 	}
-	if pod, err = o.stream(ctx, pod, cmp.Or(added, container), stream); err != nil && !errors.Is(err, errSucceeded) {
+	if pod, err = o.stream(ctx, pod, cmp.Or(added, container), stream); err != nil {
 		return err
 	}
 	mayBeRunning = ptr.Deref(container.RestartPolicy, "") != corev1.ContainerRestartPolicyNever || len(container.RestartPolicyRules) > 0
-	if errors.Is(err, errSucceeded) {
+	if pod == nil {
 		return nil
 	}
 	if exit := dynamiccontainers.LastExit(dynamiccontainers.FindStatus(pod, name)); exit.ExitCode != 0 {

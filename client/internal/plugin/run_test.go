@@ -118,7 +118,7 @@ func TestRunRenewsExpiry(t *testing.T) {
 		defer run.Wait()
 		defer cancel()
 		run.Go(func() {
-			_ = o.run(ctx, o.Container, func(context.Context, string, <-chan struct{}) error { return nil })
+			_ = o.run(ctx, o.Container, func(context.Context, string, <-chan struct{}) (bool, error) { return false, nil })
 		})
 		time.Sleep(5 * expiryPeriod)
 		for _, tc := range []struct {

@@ -19,7 +19,6 @@ package plugin
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net/url"
@@ -42,11 +41,9 @@ import (
 const exitReportDelay = 5 * time.Second
 
 // streamer connects a running container to the command's streams, and returns after the end of its
-// output. exited is closed when the pod status reports the exit. If the streams show that the
-// command has succeeded, the streamer returns errSucceeded.
-type streamer func(ctx context.Context, name string, exited <-chan struct{}) error
-
-var errSucceeded = errors.New("the command has succeeded")
+// output. exited is closed when the pod status reports the exit. succeeded is true only if the
+// streams themselves show that the command has succeeded.
+type streamer func(ctx context.Context, name string, exited <-chan struct{}) (succeeded bool, err error)
 
 // exactStreamer returns the streamer for a held container, and can change that container.
 func (o *RunOptions) exactStreamer(held *corev1.Container) streamer {
@@ -60,14 +57,11 @@ func (o *RunOptions) exactStreamer(held *corev1.Container) streamer {
 		detector = stdio.DetectSuccess(held, o.ErrOut)
 		streams.ErrOut = detector
 	}
-	return func(ctx context.Context, name string, _ <-chan struct{}) error {
+	return func(ctx context.Context, name string, _ <-chan struct{}) (bool, error) {
 		if err := o.attach(ctx, name, streams, heldAttach{ctx}); err != nil || detector == nil {
-			return err
+			return false, err
 		}
-		if succeeded, err := detector.Finish(); err != nil || !succeeded {
-			return err
-		}
-		return errSucceeded
+		return detector.Finish()
 	}
 }
 
@@ -80,8 +74,13 @@ func (a heldAttach) Attach(url *url.URL, config *restclient.Config, stdin io.Rea
 	return stdio.Stream(a.ctx, config, url, remotecommand.StreamOptions{Stdin: stdin, Stdout: stdout, Stderr: stderr, Tty: tty, TerminalSizeQueue: sizes})
 }
 
-// streamLogs is the streamer for a container that is not held. The output comes from the logs,
-// because attaching would miss its beginning. Only a terminal receives its output through attach.
+// logStreamer is the streamer for a container that is not held.
+func (o *RunOptions) logStreamer(ctx context.Context, name string, exited <-chan struct{}) (bool, error) {
+	return false, o.streamLogs(ctx, name, exited)
+}
+
+// streamLogs copies the output from the logs, because attaching would miss its beginning. Only a
+// terminal receives its output through attach.
 func (o *RunOptions) streamLogs(ctx context.Context, name string, exited <-chan struct{}) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -164,7 +163,7 @@ func untilDone(ctx context.Context, f func() error) error {
 }
 
 // stream runs the streamer until the container has exited and its output is complete. It returns a
-// pod whose status shows the exit, or else errSucceeded.
+// pod whose status shows the exit, or nil if the streams show that the command has succeeded.
 func (o *RunOptions) stream(ctx context.Context, pod *corev1.Pod, added *corev1.Container, stream streamer) (*corev1.Pod, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -177,9 +176,13 @@ func (o *RunOptions) stream(ctx context.Context, pod *corev1.Pod, added *corev1.
 		}
 		close(exited)
 	}()
-	err := untilDone(ctx, func() error { return stream(ctx, added.Name, exited) })
+	var succeeded bool
+	err := untilDone(ctx, func() (err error) {
+		succeeded, err = stream(ctx, added.Name, exited)
+		return err
+	})
 	// A preStop hook can end the command without a signal. Only the pod shows that.
-	if err != nil && (!errors.Is(err, errSucceeded) || added.Lifecycle == nil) {
+	if err != nil || succeeded && added.Lifecycle == nil {
 		return nil, cmp.Or(context.Cause(ctx), err)
 	}
 	select {
