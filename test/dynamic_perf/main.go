@@ -94,7 +94,7 @@ func parseOptions(args []string) (options, error) {
 	flags.StringVar(&o.cgroupParent, "cgroup-parent", "", "Parent cgroup for the runtime baseline's sandboxes. Must not be managed by the kubelet. Removed after the run if it is empty. Defaults to the container runtime's default.")
 	flags.StringVar(&o.node, "node", "", "Name of the node that runs the benchmark. Required if the cluster has more than one node.")
 	flags.StringVar(&o.image, "image", imageutils.GetE2EImage(imageutils.BusyBox), "Image with a shell that supports EPOCHREALTIME. This image and agnhost, which the image change uses, must be present on the node.")
-	flags.StringVar(&o.outputDir, "output-dir", "", "Directory for the report in text, PerfData JSON and SVG formats. If unset, the report is only printed to standard output.")
+	flags.StringVar(&o.outputDir, "output-dir", "", "Directory for the report as text and as PerfData JSON. If unset, the report is only printed to standard output.")
 	flags.StringToIntVar(&o.pids, "pid", nil, "Processes to measure during churn, as name=pid. May be repeated. The process named kubelet is paused for a few seconds during each baseline sample. The removal baseline requires the kubelet's PID.")
 	flags.StringVar(&o.kubeletDir, "kubelet-dir", "", "Root directory of the kubelet. If set, the churn scenario counts pod checkpoint writes.")
 	flags.DurationVar(&o.timeout, "timeout", 5*time.Minute, "How long to wait for a single operation before the run fails.")

@@ -218,22 +218,6 @@ func (r *report) perfData() *perftype.PerfData {
 	return data
 }
 
-// chartBars returns two bars from the plain scenario: the addition and the baseline sample with the
-// median time to the first instruction.
-func (r *report) chartBars() []bar {
-	var bars []bar
-	for _, op := range []operation{opAdd, opBaseline} {
-		if res := r.find("plain", op); res != nil {
-			title := "Container added to a running pod"
-			if op == opBaseline {
-				title = "Runtime baseline: the container runtime alone"
-			}
-			bars = append(bars, newBar(fmt.Sprintf("%s (median of %d)", title, len(res.samples)), medianSample(res.samples, milestoneFirstInstruction)))
-		}
-	}
-	return bars
-}
-
 // write prints the report to standard output. If directory is not empty, it also writes the report
 // files there.
 func (r *report) write(directory string) error {
@@ -258,11 +242,6 @@ func (r *report) write(directory string) error {
 		return err
 	}
 	files := map[string]string{"dynamic_perf.txt": text.String(), "dynamic_perf.json": string(data) + "\n"}
-	if bars := r.chartBars(); len(bars) > 0 {
-		if files["dynamic_perf.svg"], err = drawSVG(bars); err != nil {
-			return err
-		}
-	}
 	for _, name := range slices.Sorted(maps.Keys(files)) {
 		path := filepath.Join(directory, name)
 		if err := os.WriteFile(path, []byte(files[name]), 0o644); err != nil {

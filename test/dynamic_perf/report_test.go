@@ -131,24 +131,6 @@ func TestPerfData(t *testing.T) {
 	}
 }
 
-func TestChartShowsMedianAdditionAndBaseline(t *testing.T) {
-	bars := testReport().chartBars()
-	if len(bars) != 2 {
-		t.Fatalf("got %d bars, want 2", len(bars))
-	}
-	var got []string
-	for _, s := range bars[0].segments {
-		got = append(got, s.label+" "+s.to.String())
-	}
-	want := []string{"accepted 11ms", "created 51ms", "started 71ms", "first instruction 82ms", "running in API 101ms"}
-	if diff := cmp.Diff(want, got); diff != "" {
-		t.Errorf("milestones of the addition (-want +got):\n%s", diff)
-	}
-	if !strings.Contains(bars[1].title, "baseline") {
-		t.Errorf("got second bar %q, want the baseline", bars[1].title)
-	}
-}
-
 func TestRemovalsUseRemovalBaseline(t *testing.T) {
 	r := testReport()
 	r.add("plain", opStopBaseline, sample{milestoneExited: 11 * time.Millisecond, milestoneStopReturned: 50 * time.Millisecond})

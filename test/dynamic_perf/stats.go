@@ -18,7 +18,6 @@ package main
 
 import (
 	"fmt"
-	"maps"
 	"math"
 	"slices"
 	"time"
@@ -154,23 +153,6 @@ func durations(samples []sample, milestone milestone) []time.Duration {
 		values = append(values, s[milestone])
 	}
 	return values
-}
-
-// medianSample returns the sample with the median time to the given milestone.
-func medianSample(samples []sample, milestone milestone) sample {
-	median := percentile(durations(samples, milestone), 50)
-	return samples[slices.IndexFunc(samples, func(s sample) bool { return s[milestone] == median })]
-}
-
-// byTime returns the milestones of a sample in chronological order. A container can execute its
-// first instruction before the runtime reports it as started.
-func (s sample) byTime() []milestone {
-	return slices.SortedStableFunc(maps.Keys(s), func(a, b milestone) int {
-		if s[a] != s[b] {
-			return int(s[a] - s[b])
-		}
-		return slices.Index(milestonesOf[opAdd], a) - slices.Index(milestonesOf[opAdd], b)
-	})
 }
 
 func milliseconds(d time.Duration) float64 {

@@ -114,25 +114,6 @@ func TestSlowest(t *testing.T) {
 	}
 }
 
-func TestMedianSampleReturnsMeasuredSample(t *testing.T) {
-	got := medianSample([]sample{
-		{milestoneFirstInstruction: 30, milestoneRunning: 31},
-		{milestoneFirstInstruction: 10, milestoneRunning: 99},
-		{milestoneFirstInstruction: 20, milestoneRunning: 77},
-	}, milestoneFirstInstruction)
-	if diff := cmp.Diff(sample{milestoneFirstInstruction: 20, milestoneRunning: 77}, got); diff != "" {
-		t.Errorf("medianSample (-want +got):\n%s", diff)
-	}
-}
-
-func TestByTime(t *testing.T) {
-	got := sample{milestoneRunning: 90, milestoneStarted: 60, milestoneFirstInstruction: 50, milestoneAccepted: 10, milestoneCreated: 10}.byTime()
-	want := []milestone{milestoneAccepted, milestoneCreated, milestoneFirstInstruction, milestoneStarted, milestoneRunning}
-	if diff := cmp.Diff(want, got); diff != "" {
-		t.Errorf("milestones (-want +got):\n%s", diff)
-	}
-}
-
 func TestUntilLastMeasuresFromFirstRequest(t *testing.T) {
 	got := untilLast([]sample{{milestoneAccepted: 1, milestoneFirstInstruction: 18}, {milestoneAccepted: 9, milestoneFirstInstruction: 20}}, []time.Time{time.Unix(1, 5), time.Unix(1, 0)})
 	if diff := cmp.Diff(sample{milestoneAccepted: 9, milestoneFirstInstruction: 23}, got); diff != "" {

@@ -1,4 +1,4 @@
-module k8s.io/kubernetes/hack/tools/addons
+module dynamic-containers/hack/tools/addons
 
 go 1.26.8
 

@@ -1,4 +1,4 @@
-module k8s.io/kubernetes/hack/tools/cni
+module dynamic-containers/hack/tools/cni
 
 go 1.26.8
 

@@ -1,4 +1,4 @@
-module k8s.io/kubernetes/hack/tools/containerd
+module dynamic-containers/hack/tools/containerd
 
 go 1.26.6
 

@@ -1,4 +1,4 @@
-module k8s.io/kubernetes/hack/tools/cri-tools
+module dynamic-containers/hack/tools/cri-tools
 
 go 1.26.6
 

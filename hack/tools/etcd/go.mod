@@ -1,4 +1,4 @@
-module k8s.io/kubernetes/hack/tools/etcd
+module dynamic-containers/hack/tools/etcd
 
 go 1.26.0
 

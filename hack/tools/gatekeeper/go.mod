@@ -1,4 +1,4 @@
-module k8s.io/kubernetes/hack/tools/gatekeeper
+module dynamic-containers/hack/tools/gatekeeper
 
 go 1.26.0
 

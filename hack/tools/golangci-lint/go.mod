@@ -1,4 +1,4 @@
-module k8s.io/kubernetes/hack/tools/golangci-lint
+module dynamic-containers/hack/tools/golangci-lint
 
 go 1.26.0
 

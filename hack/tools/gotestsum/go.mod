@@ -1,4 +1,4 @@
-module k8s.io/kubernetes/hack/tools/gotestsum
+module dynamic-containers/hack/tools/gotestsum
 
 go 1.26.0
 

@@ -1,4 +1,4 @@
-module k8s.io/kubernetes/hack/tools/govulncheck
+module dynamic-containers/hack/tools/govulncheck
 
 go 1.26.0
 

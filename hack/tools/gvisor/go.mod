@@ -1,4 +1,4 @@
-module k8s.io/kubernetes/hack/tools/gvisor
+module dynamic-containers/hack/tools/gvisor
 
 go 1.27.3
 

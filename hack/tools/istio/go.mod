@@ -1,4 +1,4 @@
-module k8s.io/kubernetes/hack/tools/istio
+module dynamic-containers/hack/tools/istio
 
 go 1.27.0
 

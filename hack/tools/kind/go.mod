@@ -1,4 +1,4 @@
-module k8s.io/kubernetes/hack/tools/kind
+module dynamic-containers/hack/tools/kind
 
 go 1.26.8
 

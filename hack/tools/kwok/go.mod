@@ -1,4 +1,4 @@
-module k8s.io/kubernetes/hack/tools/kwok
+module dynamic-containers/hack/tools/kwok
 
 go 1.26.0
 

@@ -1,4 +1,4 @@
-module k8s.io/kubernetes/hack/tools/kyverno-1.18
+module dynamic-containers/hack/tools/kyverno-1.18
 
 go 1.26.0
 

@@ -1,4 +1,4 @@
-module k8s.io/kubernetes/hack/tools/kyverno
+module dynamic-containers/hack/tools/kyverno
 
 go 1.26.6
 

@@ -1,4 +1,4 @@
-module k8s.io/kubernetes/hack/tools/metrics-server
+module dynamic-containers/hack/tools/metrics-server
 
 go 1.26.4
 

@@ -1,4 +1,4 @@
-module k8s.io/kubernetes/hack/tools/prometheus
+module dynamic-containers/hack/tools/prometheus
 
 go 1.26.7
 

@@ -1,4 +1,4 @@
-module k8s.io/kubernetes/hack/tools/runc
+module dynamic-containers/hack/tools/runc
 
 go 1.26.0
 

@@ -1,4 +1,4 @@
-module k8s.io/kubernetes/hack/tools/vale
+module dynamic-containers/hack/tools/vale
 
 go 1.26.0
 
