@@ -1,0 +1,25 @@
+name: Release
+
+on:
+  push:
+    tags: ['v*\+dynamic.*']
+
+permissions:
+  contents: write
+
+jobs:
+  publish:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 180
+    steps:
+    - uses: actions/checkout@v6
+    - uses: actions/setup-go@v6
+      with:
+        go-version: '1.26'
+        check-latest: true
+        cache: false
+    - run: sudo --preserve-env env "PATH=$PATH" make publish
+      env:
+        GH_TOKEN: ${{ github.token }}
+        KUBE_GIT_VERSION: ${{ github.ref_name }}
+        KUBE_BUILD_PLATFORMS: linux/amd64 darwin/arm64 windows/amd64
