@@ -35,10 +35,6 @@ save: ## Save edits from _output/tree to this repository
 series: tree ## Export the overlay as a series of upstream commits to _output/series
 	@$(TREE) series
 
-.PHONY: verify-series
-verify-series: tree ## Verify that each commit of the series applies and builds
-	@hack/verify-series.sh
-
 ##@ Binaries and cluster
 
 .PHONY: build
@@ -87,10 +83,6 @@ vm-up: build ## Start a cluster with a cgroup v2 VM as its node (_output/vm/clus
 vm-down: ## Delete the VM cluster
 	@hack/vm.sh down
 
-.PHONY: release
-release: tree ## Build release archives for KUBE_BUILD_PLATFORMS into _output/release
-	@hack/release.sh
-
 ##@ Tests
 
 .PHONY: test-quick
@@ -111,10 +103,6 @@ test-sim: tree ## Run the kubelet simulator (FLAGS='-duration=5m -seed=1')
 	@hack/build.sh gotestsum dynamic_sim
 	@hack/test-sim.sh $(FLAGS)
 
-.PHONY: test-sim-runtime
-test-sim-runtime: build ## Compare the simulator's container runtime with containerd
-	@hack/test-sim-runtime.sh
-
 .PHONY: test-integration
 test-integration: tree ## Run integration tests against etcd and kube-apiserver
 	@hack/build.sh gotestsum etcd
@@ -125,8 +113,8 @@ test-e2e: build ## Run e2e specs on the local cluster (FOCUS=<regexp>)
 	@hack/test-e2e.sh $(if $(FOCUS),'$(FOCUS)')
 
 .PHONY: test-e2e-kind
-test-e2e-kind: build ## Run e2e specs on a kind cluster (FOCUS=<regexp>)
-	@hack/test-e2e-kind.sh $(if $(FOCUS),'$(FOCUS)')
+test-e2e-kind: kind-image ## Run e2e specs on a kind cluster (FOCUS=<regexp>)
+	@LOCAL_UP_CLUSTER=hack/kind.sh hack/test-e2e.sh $(if $(FOCUS),'$(FOCUS)')
 
 .PHONY: test-client
 test-client: build ## Test the client library, the plugin and the examples on the local cluster (FLAGS=<flags>)
@@ -142,7 +130,7 @@ test-model: build ## Fuzz container and volume specs on the local cluster (FLAGS
 
 .PHONY: test-e2e-vm
 test-e2e-vm: build ## Run e2e specs on the VM cluster (FOCUS=<regexp>)
-	@hack/test-e2e-vm.sh $(if $(FOCUS),'$(FOCUS)')
+	@LOCAL_UP_CLUSTER=hack/vm.sh hack/test-e2e.sh $(if $(FOCUS),'$(FOCUS)')
 
 .PHONY: test-skew
 test-skew: build ## Test version skew between patched and unpatched components on kind
@@ -169,7 +157,7 @@ test-ray: tree ## Test the Ray plugin and its task page on a temporary cluster (
 	@hack/ray.sh test $(FLAGS)
 
 .PHONY: test-gvisor
-test-gvisor: build ## Build gVisor and test it on the local cluster (STEPS='page bench e2e')
+test-gvisor: build ## Build gVisor and test it on the local cluster (STEPS='page e2e')
 	@hack/build.sh gvisor
 	@hack/test-gvisor.sh $(STEPS)
 
@@ -181,47 +169,34 @@ test-conformance: build ## Compare conformance results of patched and unpatched 
 bench: build ## Benchmark adding and removing containers against the runtime baseline (FLAGS=<flags>)
 	@hack/bench.sh $(FLAGS)
 
+##@ Checks
+
 .PHONY: verify
-verify: ## Run the quick checks and print a summary
-	@hack/verify.sh
+verify: ## Run the quick checks, or the named ones (WHAT='prose lint'), and print a summary
+	@hack/verify.sh $(WHAT)
 
 .PHONY: verify-all
 verify-all: build ## Run all checks, including the slow ones
 	@hack/verify.sh all
 
-.PHONY: verify-prose
-verify-prose: ## Check the vocabulary and line length of docs, comments and messages
-	@hack/verify-prose.sh
+.PHONY: verify-series
+verify-series: tree ## Verify that each commit of the series applies and builds
+	@hack/verify-series.sh
 
-.PHONY: verify-lint
-verify-lint: tree ## Run golangci-lint with upstream's configuration on the added code
-	@hack/verify-lint.sh
-
-.PHONY: update-lint
-update-lint: tree ## Apply golangci-lint's automatic fixes and save them
-	@FIX=true hack/verify-lint.sh
+.PHONY: update
+update: build ## Update generated files and save them; WHAT=lint applies the linter's fixes instead
+	@FIX=true hack/verify.sh $(or $(WHAT),codegen)
 	@$(TREE) save
 
-.PHONY: verify-upstream
-verify-upstream: tree ## Run upstream's slow verify scripts
-	@hack/verify.sh upstream
+##@ Releases
 
-.PHONY: verify-codegen
-verify-codegen: build ## Verify that generated files are up to date
-	@hack/verify-codegen.sh
+.PHONY: release
+release: tree ## Build release archives for KUBE_BUILD_PLATFORMS into _output/release
+	@hack/release.sh
 
-.PHONY: update-codegen
-update-codegen: build ## Update generated files and save them
-	@FIX=true hack/verify-codegen.sh
-	@$(TREE) save
-
-.PHONY: verify-alerts
-verify-alerts: ## Test the alerting rules and dashboard queries with promtool
-	@hack/verify-alerts.sh
-
-.PHONY: verify-vulnerabilities
-verify-vulnerabilities: tree ## Scan the source for reachable vulnerabilities
-	@hack/verify-vulnerabilities.sh
+.PHONY: publish
+publish: kind-image ## Upload the release archives and the kind node image to GitHub, as a draft
+	@hack/release.sh publish
 
 ##@ Other
 

@@ -28,15 +28,12 @@
 
 set -o errexit -o nounset -o pipefail
 
-# shellcheck source=hack/lib/common.sh
 source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 
-GO_OUT=${GO_OUT:-${REPO_ROOT}/_output/bin}
+CLUSTER=${REPO_ROOT}/hack/local-up-cluster.sh
 OUT=${REPO_ROOT}/_output/bench/$(date +%Y%m%d-%H%M%S)
 
-if [[ ! -x ${GO_OUT}/dynamic_perf ]]; then
-  log::die "dynamic_perf not found in ${GO_OUT}; run: hack/build.sh dynamic_perf"
-fi
+deps::built dynamic_perf
 [[ " $* " != *" --help "* && " $* " != *" -h "* ]] || exec "${GO_OUT}/dynamic_perf" --help
 (( EUID == 0 )) || log::die "must run as root: the benchmark calls the container runtime directly and briefly suspends the kubelet"
 "${GO_OUT}/dynamic_perf" --check-flags "$@"
@@ -45,7 +42,7 @@ started_cluster='' cluster='{}' child_pid=''
 cleanup() {
   # The benchmark may have been killed while the kubelet was suspended.
   jq '.components[]? | select(.name == "kubelet").pid' <<<"${cluster}" | xargs --no-run-if-empty kill -CONT || true
-  [[ -z ${started_cluster} ]] || "${REPO_ROOT}/hack/local-up-cluster.sh" down
+  [[ -z ${started_cluster} ]] || "${CLUSTER}" down
 }
 # interrupt forwards the signal to the running command and waits for the command to clean up.
 interrupt() {
@@ -69,8 +66,8 @@ trap cleanup EXIT
 trap interrupt INT TERM
 # After a hangup, discard all output, because writes to the closed terminal would fail.
 trap 'exec >/dev/null 2>&1; interrupt' HUP
-cluster::exists "${REPO_ROOT}/hack/local-up-cluster.sh" || started_cluster=true
-if [[ -n ${started_cluster} ]]; then
+if ! cluster::exists; then
+  started_cluster=true
   export LOG_LEVEL=${LOG_LEVEL:-2}
 else
   for setting in RUNTIME LOG_LEVEL FEATURE_GATES RUNTIME_CONFIG KUBELET_FLAGS APISERVER_FLAGS CONTAINERD_FLAGS; do
@@ -78,8 +75,8 @@ else
   done
 fi
 # If the cluster is already running, this restarts components that were rebuilt.
-"${REPO_ROOT}/hack/local-up-cluster.sh" up
-cluster=$("${REPO_ROOT}/hack/local-up-cluster.sh" status -o json)
+"${CLUSTER}" up
+cluster=$("${CLUSTER}" status -o json)
 # Startup work during the first minute would skew the results.
 age=$(jq --raw-output '.components[].pid' <<<"${cluster}" | xargs ps -o etimes= -p | sort --numeric-sort | head --lines=1)
 if (( age < 60 )); then
@@ -95,8 +92,11 @@ mapfile -t flags < <(jq --raw-output '
 # The controlplane scenario looks up kwok in PATH.
 export PATH=${GO_OUT}:${PATH}
 run "${GO_OUT}/dynamic_perf" "${flags[@]}" --output-dir="${OUT}" "$@"
+if grep --quiet '^plain ' "${OUT}/dynamic_perf.txt"; then
+  go run -C "${REPO_ROOT}" ./hack/chart <"${OUT}/dynamic_perf.json" >"${OUT}/dynamic_perf.svg"
+fi
 if grep --quiet '^exit ' "${OUT}/dynamic_perf.txt"; then
   log::step "measuring the round trip of 'sleep 0.3', excluding its 300 ms"
-  CLIENT_KUBECONFIG=$(jq --raw-output .kubeconfig <<<"${cluster}") GO_OUT=$(realpath "${GO_OUT}") \
+  CLIENT_KUBECONFIG=$(jq --raw-output .kubeconfig <<<"${cluster}") GO_OUT=${GO_OUT} \
     run go test -C "${REPO_ROOT}/client" -vet=off -run='^$' -bench=RoundTrip -benchtime=20x ./e2e > >(tee "${OUT}/round_trip.txt")
 fi

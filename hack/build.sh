@@ -29,13 +29,9 @@
 #               metrics-server and the CNI plugins (hack/tools/<name>/go.mod pins
 #               the versions), and crun with RUNTIME=crun
 #   images      pause, busybox and agnhost as docker-archives
-#   haproxy     the images from hack/haproxy-images.sh
-#   gvisor      runsc and its containerd shim, for hack/test-gvisor.sh (optional)
-#   kind        for hack/kind.sh (optional)
-#   kwok        for the controlplane scenario of hack/bench.sh (optional)
-#   gatekeeper, kyverno, kyverno-1.18, istio   for hack/test-policy-engines.sh (optional)
-#   addons      coredns, kindnetd and local-path-provisioner, for building a node image
-#               without a registry (optional)
+#   haproxy     localhost/haproxy:2.6 and 3.0, for docs/tasks/upgrade-sidecar.md and its tests
+#
+# The other scripts build the remaining tools in hack/tools by name, when they need them.
 #
 # Environment:
 #   TREE         the composed tree (default: _output/tree)
@@ -49,16 +45,11 @@
 
 set -o errexit -o nounset -o pipefail
 
-# shellcheck source=hack/lib/common.sh
 source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
+source "${REPO_ROOT}/hack/lib/image.sh"
 
-# Use absolute paths because go runs in other directories.
-TREE=$(realpath -m "${TREE:-${REPO_ROOT}/_output/tree}")
-GO_OUT=$(realpath -m "${GO_OUT:-${REPO_ROOT}/_output/bin}")
-IMAGES_OUT=$(realpath -m "${IMAGES_OUT:-${REPO_ROOT}/_output/images}")
-
-CLUSTER=(kube-apiserver kubelet kube-controller-manager kube-scheduler kube-proxy kubectl kubectl-dynamic)
-KUBERNETES=("${CLUSTER[@]}" kubeadm)
+COMPONENTS=(kube-apiserver kubelet kube-controller-manager kube-scheduler kube-proxy kubectl kubectl-dynamic)
+KUBERNETES=("${COMPONENTS[@]}" kubeadm)
 E2E=(ginkgo e2e.test dynamic_perf dynamic_model dynamic_sim)
 CONTAINERD=(containerd containerd-shim-runc-v2 ctr)
 CLUSTER_TOOLS=(etcd "${CONTAINERD[@]}" runc crictl cni)
@@ -66,7 +57,7 @@ TOOLS=("${CLUSTER_TOOLS[@]}" gotestsum metrics-server)
 # Built after the tree, with build::tool_in_tree.
 TREE_TOOLS=(crictl metrics-server addons)
 # Built only when requested by name.
-OPTIONAL=(crun gvisor kind kwok addons gatekeeper kyverno kyverno-1.18 istio golangci-lint govulncheck promtool vale)
+OPTIONAL=(crun crun-systemd gvisor kind kwok addons gatekeeper kyverno kyverno-1.18 istio golangci-lint govulncheck promtool vale actionlint syft)
 
 # Disabling inlining cuts compile time by a quarter. Use these flags for large binaries whose
 # performance does not matter. The standard library keeps the usual flags to stay cached.
@@ -138,7 +129,7 @@ build::tool() {
 # the versions that the tool pins. Those libraries are already compiled, which saves minutes.
 build::tool_in_tree() {
   local workspace=${REPO_ROOT}/_output/workspaces/$1/go.work
-  build::require_tree
+  deps::tree
   mkdir -p "${workspace%/*}"
   rm -f "${workspace}"
   go list -C "${TREE}" -m -f '{{.Dir}}' |
@@ -168,6 +159,45 @@ build::gvisor() {
   build::tool gvisor "${repo}/runsc" "${GO_OUT}/runsc" -ldflags "${ldflags}"
 }
 
+# build::crun builds the binary $1 from a Debian source package, because the crun in Debian 12 is too
+# old for containerd 2. crun is static. crun-systemd supports the systemd cgroup driver, and runs only
+# on nodes whose libraries are compatible with the host's.
+build::crun() (
+  version=1.21 sha256=4bfb700e764a4804a4de3ecf07753f4c391005356d60356df65d80ae0914c486 flags=(--enable-embedded-yajl)
+  [[ $("${GO_OUT}/$1" --version 2>/dev/null) != "crun version ${version}"$'\n'* ]] || exit 0
+  log::step "building $1"
+  deps::require gcc libc6-dev make curl ca-certificates pkg-config python3 libcap-dev libseccomp-dev libsystemd-dev
+  work=${REPO_ROOT}/_output/$1
+  rm -rf "${work}" && mkdir -p "${work}" && cd "${work}"
+  curl -fsSL --retry 3 -o source.tar.gz "http://deb.debian.org/debian/pool/main/c/crun/crun_${version}.orig.tar.gz"
+  sha256sum --quiet -c <<<"${sha256}  source.tar.gz"
+  tar -xzf source.tar.gz --strip-components=1
+  # Debian's source archive omits this file.
+  echo "#define GIT_VERSION \"${version}\"" >git-version.h
+  [[ $1 != crun ]] || flags+=(--disable-systemd)
+  logged "${work}/build.log" ./configure "${flags[@]}"
+  logged "${work}/build.log" make -j"$(nproc)"
+  # The libraries must be built without -all-static, so relink only the binary with that flag.
+  [[ $1 != crun ]] || { rm crun && logged "${work}/build.log" make LDFLAGS=-all-static crun; }
+  install -s -m 755 crun "${GO_OUT}/$1"
+  rm -rf "${work}"
+)
+
+# build::haproxy builds the image of HAProxy $2 from Debian $1. To update it, delete the archive.
+build::haproxy() (
+  archive=${IMAGES_OUT}/haproxy-$2.tar work=${REPO_ROOT}/_output/haproxy
+  [[ ! -f ${archive} ]] || exit 0
+  log::step "downloading HAProxy $2 from Debian $1"
+  mkdir -p "${work}" && cd "${work}"
+  image::debian debian.tar extract "$1" base-files,haproxy
+  # Every cluster imports the image, so omit the documentation and the install scripts' interpreter.
+  tar --list --file=debian.tar | grep -E '^\./usr/share/|perl' | grep -v '/$' >unused
+  tar --delete --file=debian.tar --verbatim-files-from --files-from=unused
+  # As in the official image, the stop signal makes HAProxy drain its connections.
+  image::write "${archive}" "localhost/haproxy:$2" '{"Entrypoint": ["/usr/sbin/haproxy"], "StopSignal": "SIGUSR1"}' debian.tar
+  rm -rf "${work}"
+)
+
 build::tools() {
   local name repo
   for name in "$@"; do
@@ -184,9 +214,8 @@ build::tools() {
         # the binary also runs in images.
         CGO_ENABLED=1 build::tool runc github.com/opencontainers/runc "${GO_OUT}/runc" \
           -tags seccomp,netgo,osusergo -ldflags "-s -w -extldflags=-static" ;;
-      crun)
-        log::step "building crun"
-        "${REPO_ROOT}/hack/tools/crun/build.sh" "${GO_OUT}/crun" ;;
+      crun|crun-systemd)
+        build::crun "${name}" ;;
       gvisor)
         # gVisor requires a newer Go version than Kubernetes.
         GOTOOLCHAIN=go1.27.3 build::gvisor ;;
@@ -212,9 +241,14 @@ build::tools() {
         build::tool prometheus github.com/prometheus/prometheus/cmd/promtool "${GO_OUT}/promtool" "${FAST_COMPILE_FLAGS[@]}" -tags remove_all_sd -ldflags "-s -w" ;;
       vale)
         deps::require gcc g++ libc6-dev
-        # Vale links parsers that are written in C. hack/verify-prose.sh does not use them, so skip
+        # Vale links parsers that are written in C. The prose check does not use them, so skip
         # their slow optimization.
         CGO_ENABLED=1 CGO_CFLAGS=-O0 CGO_CXXFLAGS=-O0 build::tool vale github.com/vale-cli/vale/v3/cmd/vale "${GO_OUT}/vale" -ldflags "-s -w" ;;
+      actionlint)
+        build::tool actionlint github.com/rhysd/actionlint/cmd/actionlint "${GO_OUT}/actionlint" ;;
+      syft)
+        build::tool syft github.com/anchore/syft/cmd/syft "${GO_OUT}/syft" "${FAST_COMPILE_FLAGS[@]}" \
+          -ldflags "-s -w -X=main.version=$(build::version syft github.com/anchore/syft)" ;;
       kind)
         build::tool kind sigs.k8s.io/kind "${GO_OUT}/kind" -ldflags "-s -w" ;;
       kwok)
@@ -244,7 +278,7 @@ build::tools() {
 
 # build::test compiles the tests of package $2 in the tree into the binary $1.
 build::test() {
-  build::require_tree
+  deps::tree
   # With a cold cache, vetting the dependencies of upstream's specs takes minutes.
   build::go "$1" test "${TREE}" -vet=off -ldflags "all=$(build::ldflags)" -c -o "${GO_OUT}/$1" "$2"
 }
@@ -268,7 +302,7 @@ build::tree() {
   done
   # A single 'go build' compiles shared packages once and overlaps linking with compiling.
   if (( ${#packages[@]} > 0 )); then
-    build::require_tree
+    deps::tree
     build::go Kubernetes build "${TREE}" ${GOGCFLAGS:+"-gcflags=${GOGCFLAGS}"} -ldflags "all=$(build::ldflags)" -o "${GO_OUT}/" "${packages[@]}"
   fi
   for name in "$@"; do
@@ -280,12 +314,6 @@ build::tree() {
   done
 }
 
-build::require_tree() {
-  if [[ ! -f ${TREE}/go.work ]]; then
-    log::die "composed tree not found in ${TREE}; run: make tree"
-  fi
-}
-
 build::main() {
   local target kubernetes=() e2e=() tools=() early=() late=() images='' haproxy=''
   if (( $# == 0 )); then
@@ -293,7 +321,7 @@ build::main() {
   fi
   for target in "$@"; do
     case "${target}" in
-      cluster) kubernetes+=("${CLUSTER[@]}") tools+=("${CLUSTER_TOOLS[@]}") images=yes ;;
+      cluster) kubernetes+=("${COMPONENTS[@]}") tools+=("${CLUSTER_TOOLS[@]}") images=yes ;;
       kubernetes) kubernetes+=("${KUBERNETES[@]}") ;;
       e2e) e2e+=("${E2E[@]}") ;;
       tools) tools+=("${TOOLS[@]}") ;;
@@ -327,15 +355,15 @@ build::main() {
   build::tools "${late[@]}"
 
   if [[ -n ${images} ]]; then
-    build::require_tree
+    deps::tree
     deps::require gcc libc6-dev busybox-static
     local agnhost_version
     agnhost_version=$(<"${TREE}/test/images/agnhost/VERSION")
     build::go images build "${TREE}" -ldflags "-s -w -X=main.Version=${agnhost_version}" -o "${IMAGES_OUT}/agnhost" ./test/images/agnhost
-    go build -C "${REPO_ROOT}/build/images" -o "${IMAGES_OUT}/assemble" .
+    go build -C "${REPO_ROOT}" -o "${IMAGES_OUT}/assemble" ./build/images
     "${IMAGES_OUT}/assemble" -tree "${TREE}" -agnhost "${IMAGES_OUT}/agnhost" -out "${IMAGES_OUT}"
   fi
-  [[ -z ${haproxy} ]] || IMAGES_OUT=${IMAGES_OUT} "${REPO_ROOT}/hack/haproxy-images.sh"
+  [[ -z ${haproxy} ]] || { build::haproxy bookworm 2.6; build::haproxy trixie 3.0; }
   log::step "built into ${GO_OUT}"
 }
 

@@ -25,24 +25,14 @@
 
 set -o errexit -o nounset -o pipefail
 
-# shellcheck source=hack/lib/common.sh
 source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 
-export PATH="${GO_OUT:-${REPO_ROOT}/_output/bin}:${PATH}"
-LOCAL_UP_CLUSTER=${LOCAL_UP_CLUSTER:-${REPO_ROOT}/hack/local-up-cluster.sh}
-cluster=$("${LOCAL_UP_CLUSTER}" status -o json) || log::die "the cluster is not running; start it with: ${LOCAL_UP_CLUSTER} up"
-# Override the user's KUBECONFIG, which might point to another cluster.
-KUBECONFIG=$(jq --raw-output .kubeconfig <<<"${cluster}")
-export KUBECONFIG
-IMAGE=registry.k8s.io/e2e-test-images/busybox:1.37.0-2
+cluster::exists || log::die "the cluster is not running; start it with: ${CLUSTER} up"
+cluster::use >/dev/null
 
 # demo::run prints the command line $1 and runs it.
 demo::run() {
-  if [[ -t 1 ]]; then
-    printf '\033[1m$ %s\033[0m\n' "$1"
-  else
-    printf '$ %s\n' "$1"
-  fi
+  if [[ -t 1 ]]; then printf '\033[1m$ %s\033[0m\n' "$1"; else printf '$ %s\n' "$1"; fi
   eval "$1"
 }
 
@@ -60,11 +50,14 @@ kubectl delete pod demo --ignore-not-found --now >/dev/null 2>&1
 kubectl run demo --image="${IMAGE}" --overrides='{"spec": {"terminationGracePeriodSeconds": 1}}' -- sleep 3600 >/dev/null
 kubectl wait --for=condition=Ready pod/demo --timeout=60s >/dev/null
 before=$(demo::identity)
+# As process 1, httpd would ignore SIGTERM and be killed after the grace period.
+# shellcheck disable=SC2034 # Used by demo::run.
+SERVER='trap "exit 0" TERM; httpd -f -p 8080 -h /etc & wait'
 
 # shellcheck disable=SC2016 # demo::run expands the variable after it prints the command.
 {
   demo::say 'Add a web server to the running Pod "demo".'
-  demo::run 'kubectl dynamic add demo server --image=$IMAGE --readiness-exempt --wait -- httpd -f -p 8080 -h /etc'
+  demo::run 'kubectl dynamic add demo server --image=$IMAGE --readiness-exempt --wait -- sh -c "$SERVER"'
 
   demo::say "Run a one-off command in its own container, in the same Pod."
   demo::run 'kubectl dynamic run demo --image=$IMAGE -- wget -qO- localhost:8080/hostname'
@@ -86,7 +79,7 @@ cat <<END
 
 The cluster is still running. To use it, and then to delete it, run:
 
-  export KUBECONFIG=${KUBECONFIG} PATH=${GO_OUT:-${REPO_ROOT}/_output/bin}:\$PATH
+  export KUBECONFIG=${KUBECONFIG} PATH=${GO_OUT}:\$PATH
   kubectl get pods
-  ${LOCAL_UP_CLUSTER} down
+  ${CLUSTER} down
 END

@@ -27,14 +27,9 @@
 
 set -o errexit -o nounset -o pipefail
 
-# shellcheck source=hack/lib/common.sh
 source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
-# shellcheck source=hack/lib/kind.sh
 source "${REPO_ROOT}/hack/lib/kind.sh"
-# shellcheck source=hack/lib/iptables.sh
-source "${REPO_ROOT}/hack/lib/iptables.sh"
 
-IMAGES_OUT=${IMAGES_OUT:-${REPO_ROOT}/_output/images}
 # The packages from kind's images/base/Dockerfile, except those that only storage tests use. crun
 # needs dbus to talk to systemd.
 PACKAGES=(systemd systemd-sysv conntrack ipset iptables nftables iproute2 ethtool util-linux mount kmod libseccomp2
@@ -47,8 +42,7 @@ image::base() {
   pause=$(tar --extract --to-stdout --file="${IMAGES_OUT}/pause.tar" manifest.json | jq --raw-output '.[0].RepoTags[0]')
   tar --create --directory="${REPO_ROOT}/build/kind" Dockerfile --directory="${KIND_SOURCE}/images/base" files \
       --directory="${GO_OUT}" containerd containerd-shim-runc-v2 ctr crictl runc cni |
-    docker build --tag=kindest/base:dynamic --build-arg=PAUSE="${pause}" - >"${KIND_DIR}/base.log" 2>&1 ||
-    log::die "docker build failed, see ${KIND_DIR}/base.log: $(tail -n 1 "${KIND_DIR}/base.log")"
+    logged "${KIND_DIR}/base.log" docker build --tag=kindest/base:dynamic --build-arg=PAUSE="${pause}" -
 }
 
 # image::iptables prints a tar archive of kube-proxy's dependencies, taken from base image $1.
@@ -72,14 +66,14 @@ image::inputs() {
 # image::upstream builds unpatched Kubernetes from the first commit of the composed tree.
 image::upstream() {
   local tree=${KIND_DIR}/tree commit
-  commit=$(git -C "${REPO_ROOT}/_output/tree" rev-parse upstream)
+  commit=$(git -C "${TREE}" rev-parse upstream)
   if [[ -f ${KUBERNETES_OUT}/commit && $(<"${KUBERNETES_OUT}/commit") == "${commit}" ]]; then
     return 0
   fi
   log::step "building unpatched Kubernetes"
   rm -rf "${tree}" "${KUBERNETES_OUT}"
   mkdir -p "${tree}"
-  git -C "${REPO_ROOT}/_output/tree" archive upstream | tar --extract --directory="${tree}"
+  git -C "${TREE}" archive upstream | tar --extract --directory="${tree}"
   TREE=${tree} GO_OUT=${KUBERNETES_OUT} KUBE_GIT_COMMIT=${commit} \
     KUBE_GIT_VERSION=$(sed -n 's/^[[:space:]]*k8s\.io\/kubernetes //p' "${REPO_ROOT}/go.mod") "${REPO_ROOT}/hack/build.sh" \
     kube-apiserver kubelet kube-controller-manager kube-scheduler kube-proxy kubectl kubeadm
@@ -115,7 +109,7 @@ main() {
     base=kindest/base:dynamic
     targets+=(addons)
     addons=(-addons "${GO_OUT}/addons" -kind "${KIND_SOURCE}")
-    # Run concurrently with the Go build, because debootstrap mostly waits for I/O.
+    # Run concurrently with the Go build, because bootstrapping mostly waits for I/O.
     kind::debian kindest/base:debian "${PACKAGES[@]}" &
     debian=$!
   fi
@@ -128,9 +122,7 @@ main() {
     return 0
   fi
   old=$(docker image inspect --format='{{.Id}}' "${KIND_IMAGE}" kindest/base:dynamic 2>/dev/null || true)
-  if (( ${#addons[@]} > 0 )); then
-    image::base
-  fi
+  (( ${#addons[@]} == 0 )) || image::base
 
   log::step "building the control plane and kube-proxy images"
   rm -rf "${server}"
@@ -143,12 +135,10 @@ main() {
   # Remove the build container that an interrupted run may have left behind.
   sed -n 's/^Building in container: //p' "${KIND_DIR}/image.log" 2>/dev/null | xargs --no-run-if-empty docker rm --force --volumes >/dev/null 2>&1 || true
   # Set TMPDIR because kind does not delete the files that it extracts.
-  TMPDIR=${server} kind::run build node-image --type=file --base-image="${base}" --image="${KIND_IMAGE}" "${server}/server.tar.gz" >"${KIND_DIR}/image.log" 2>&1 ||
-    log::die "kind build node-image failed, see ${KIND_DIR}/image.log: $(tail -n 1 "${KIND_DIR}/image.log")"
+  TMPDIR=${server} logged "${KIND_DIR}/image.log" kind::run build node-image --type=file --base-image="${base}" --image="${KIND_IMAGE}" "${server}/server.tar.gz"
   rm -rf "${server}"
   echo "${inputs} $(image::id)" >"${KIND_DIR}/image"
-  # Remove the replaced images (about 1 GB each) unless a cluster still uses them.
-  docker images --quiet --no-trunc --filter=dangling=true | grep --fixed-strings "${old:-none}" | xargs --no-run-if-empty docker rmi >/dev/null 2>&1 || true
+  kind::remove_images "${old}"
   log::step "built ${KIND_IMAGE}"
 }
 

@@ -20,47 +20,28 @@
 
 set -o errexit -o nounset -o pipefail
 
-# shellcheck source=hack/lib/common.sh
 source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
-# Each component has a file that defines start::<name> and the readiness check ready::<name>. The
-# other files contain shared helpers.
-for file in "${REPO_ROOT}"/hack/lib/cluster/*.sh; do
-  # shellcheck source=/dev/null
-  source "${file}"
-done
+# Without GO_OUT in the environment, a running cluster uses the binaries that it started with.
+GO_OUT=$(printenv GO_OUT || true)
+source "${REPO_ROOT}/hack/lib/cluster/cgroup.sh"
+source "${REPO_ROOT}/hack/lib/cluster/commands.sh"
+source "${REPO_ROOT}/hack/lib/cluster/components.sh"
+source "${REPO_ROOT}/hack/lib/cluster/daemon.sh"
+source "${REPO_ROOT}/hack/lib/cluster/host.sh"
+source "${REPO_ROOT}/hack/lib/cluster/network.sh"
+source "${REPO_ROOT}/hack/lib/cluster/pki.sh"
+source "${REPO_ROOT}/hack/lib/cluster/settings.sh"
 
 usage() {
   cat <<END
-Usage: hack/local-up-cluster.sh [-o <dir with binaries>] [command]
+Without a command, the cluster runs in the foreground until you press Ctrl-C. As in upstream's
+script, ENABLE_DAEMON=true selects 'up' instead, and '-o <directory>' sets GO_OUT.
 
-Commands:
-  (none)                  start the cluster in the foreground, and stop it on Ctrl-C
-                          (with ENABLE_DAEMON=true, the same as 'up')
-  up                      start the cluster in the background; if it already exists, restart
-                          the components that have stopped or were rebuilt
-  down                    stop the cluster and revert its changes to the host
-  status [-o json]        show the status of each component, and fail if any is not running;
-                          JSON includes the kubeconfig, runtime and kubelet paths, and each
-                          component's name, state ("running" or "stopped"), pid (or null)
-                          and log
-  restart <component>...  restart components with the current binaries; environment
-                          variables (FEATURE_GATES, KUBELET_FLAGS, ...) override the values
-                          from 'up' until the component next starts
-  stop <component>...     stop components
-  kill <component>...     stop components with SIGKILL
-  start <component>...    start stopped components; after a host reboot, start all of them
-                          to resume the cluster
+'up' also restarts components that were rebuilt. After a reboot of the host, 'start' all components
+to resume the cluster. With 'start' and 'restart', environment variables override the values from
+'up' until the component next starts. hack/lib/cluster/settings.sh defines these variables:
 
-Components: ${COMPONENTS[*]}
-
-Environment variables have the same meaning as in upstream's script. For the full list, see
-hack/lib/cluster/settings.sh.
-  FEATURE_GATES RUNTIME_CONFIG LOG_LEVEL KUBELET_FLAGS CONTAINER_RUNTIME_ENDPOINT
-  API_SECURE_PORT SERVICE_CLUSTER_IP_RANGE ALLOW_PRIVILEGED ENABLE_ADMISSION_PLUGINS
-  KUBE_CONTROLLERS START_MODE ENABLE_DAEMON GO_OUT CERT_DIR LOG_DIR ...
-To pass additional flags to a component:
-  ETCD_FLAGS CONTAINERD_FLAGS APISERVER_FLAGS CONTROLLER_MANAGER_FLAGS SCHEDULER_FLAGS
-  KUBELET_FLAGS PROXY_FLAGS
+$(fmt --width=100 <<<"  ${SETTINGS[*]}")
 END
 }
 
@@ -69,14 +50,221 @@ cluster::lock() {
   flock -w 300 9 || log::die "another hack/local-up-cluster.sh process holds the lock on ${CLUSTER_DIR}"
 }
 
-cluster::require_up() {
-  [[ -f ${SETTINGS_FILE} ]] || log::die "the cluster is not running"
-  local name
-  (( $# > 0 )) || log::die "specify at least one component: ${COMPONENTS[*]}"
-  for name in "$@"; do
-    component_enabled "${name}" || log::die "component '${name}' is not part of this cluster; valid components: $(components | paste -sd ' ')"
+cluster::check_binaries() {
+  # shellcheck disable=SC2046 # Split into one argument per component.
+  deps::built kubectl $(components)
+  ! component_enabled containerd || deps::built ctr "${RUNTIME}" containerd-shim-runc-v2 cni/ptp
+}
+
+# cluster::check_ports fails early if a port is in use or a socket path is too long.
+cluster::check_ports() {
+  local entry name
+  for entry in etcd:{2379,2380} "kube-apiserver:${API_SECURE_PORT}" kube-controller-manager:10257 kube-scheduler:10259 kubelet:{10248,10250} kube-proxy:{10249,10256}; do
+    if component_enabled "${entry%:*}" && (exec 3<>"/dev/tcp/127.0.0.1/${entry#*:}") 2>/dev/null; then
+      log::die "port ${entry#*:}, which ${entry%:*} needs, is already in use; stop the other process, or use another network namespace"
+    fi
+  done
+  # sockaddr_un holds at most 107 characters.
+  for name in "${CONTAINERD_SOCKET}.ttrpc" "${KUBELET_DIR}/device-plugins/kubelet.sock"; do
+    if (( ${#name} > 107 )); then
+      log::die "socket path ${name} is too long; set CLUSTER_DIR to a shorter path"
+    fi
   done
 }
+
+# cluster::start starts the given components, unless they are already running, and waits for them to
+# become ready. etcd, the API server and containerd must be ready before the next component starts.
+# The kubelet exits if it cannot connect to containerd.
+cluster::start() {
+  local name started=()
+  for name in "$@"; do
+    daemon::pid "${name}" >/dev/null && continue
+    log::step "starting ${name}"
+    "start::${name}"
+    started+=("${name}")
+    if [[ ${name} == etcd || ${name} == kube-apiserver || ${name} == containerd ]]; then
+      daemon::wait "${name}" "${name}" "ready::${name}"
+    fi
+  done
+  for name in "${started[@]}"; do
+    daemon::wait "${name}" "${name}" "ready::${name}"
+  done
+}
+
+# cluster::objects lets the API server call the kubelet, and creates a RuntimeClass if gVisor is built.
+cluster::objects() {
+  {
+    "${KUBECTL[@]}" create clusterrolebinding kube-apiserver-kubelet-admin --clusterrole=system:kubelet-api-admin --user=kube-apiserver --dry-run=client -o json
+    ! containerd::has_gvisor || echo '{"apiVersion": "node.k8s.io/v1", "kind": "RuntimeClass", "metadata": {"name": "gvisor"}, "handler": "runsc"}'
+  } | logged "${LOG_DIR}/objects.log" "${KUBECTL[@]}" apply -f -
+}
+
+node_ready() {
+  [[ $("${KUBECTL[@]}" get node "${NODE_NAME}" \
+    -o jsonpath='{.status.conditions[?(@.type=="Ready")].status} {.spec.taints[*].key}') == "True " ]]
+}
+
+cluster::dead() {
+  local name
+  for name in $(components); do
+    daemon::pid "${name}" >/dev/null || echo "${name}"
+  done
+}
+
+# cluster::stale prints the running components whose binaries were rebuilt after they started.
+cluster::stale() {
+  local name pid
+  for name in $(components); do
+    if pid=$(daemon::pid "${name}") && ! cmp --silent "/proc/${pid}/exe" "${GO_OUT}/${name}"; then
+      echo "${name}"
+    fi
+  done
+}
+
+cluster::up() {
+  local dead stale
+  deps::require iptables iproute2 jq openssl mount util-linux procps
+  cluster::check_binaries
+  if [[ -f ${SETTINGS_FILE} ]]; then
+    dead=$(cluster::dead)
+    stale=$(cluster::stale)
+    if [[ $(wc -w <<<"${dead}") == $(components | wc -l) ]]; then
+      log::step "cleaning up a previous cluster"
+      cluster::remove
+      settings::load
+    elif [[ -n ${dead} ]]; then
+      log::step "components not running: ${dead//$'\n'/ }"
+    elif [[ -z ${stale} ]]; then
+      # An interrupted 'up' may have skipped these steps.
+      ! component_enabled containerd || images::import
+      [[ ${START_MODE} == kubeletonly ]] || cluster::objects
+      if (( ${#CHANGED_SETTINGS[@]} > 0 )); then
+        log::warn "the cluster was started with different values for ${CHANGED_SETTINGS[*]}; to apply the new values, run 'restart <component>', or 'down' and 'up'"
+      fi
+      log::step "the cluster is already running; export KUBECONFIG=${KUBECONFIG_FILE}"
+      return 0
+    fi
+    if [[ -n ${stale} ]]; then
+      log::step "restarting rebuilt components: ${stale//$'\n'/ }"
+      # shellcheck disable=SC2086 # Split into one argument per component.
+      daemon::stop ${stale}
+    fi
+  elif [[ -n $(host::leftovers) ]]; then
+    log::step "cleaning up a previous cluster"
+    cluster::remove
+  fi
+
+  if [[ ! -f ${SETTINGS_FILE} ]]; then
+    cluster::check_ports
+    # Delete old logs only inside CLUSTER_DIR, because LOG_DIR may be shared, such as /var/log.
+    [[ ${LOG_DIR} != "${CLUSTER_DIR}"/* ]] || rm -rf "${LOG_DIR}"
+    mkdir -p "${RUN_DIR}" "${LOG_DIR}"
+    chmod 700 "${RUN_DIR}"
+    host::save_state
+    settings::save
+    log::step "preparing the host: cgroup v$(host::cgroup_version), driver ${CGROUP_DRIVER}, feature gates ${FEATURE_GATES}"
+    host::prepare
+    pki::create
+  fi
+
+  # Start containerd first, so that the images are available before any pod starts.
+  if component_enabled containerd; then
+    cluster::start containerd
+    images::import
+  fi
+  # shellcheck disable=SC2046 # Split into one argument per component.
+  cluster::start $(components)
+  if [[ ${START_MODE} != kubeletonly ]]; then
+    cluster::objects
+    if component_enabled kubelet; then
+      daemon::wait kubelet "node ${NODE_NAME} to be Ready" node_ready
+      cluster::warn_pressure
+    fi
+  fi
+  dead=$(cluster::dead)
+  [[ -z ${dead} ]] || log::die "components exited shortly after starting: ${dead//$'\n'/ }; see ${LOG_DIR}"
+  cat <<END
+Local Kubernetes cluster is running (no cluster DNS; use IP addresses to reach services).
+
+  export KUBECONFIG=${KUBECONFIG_FILE}
+  ${GO_OUT}/kubectl get nodes
+
+Logs: ${LOG_DIR}/{$(components | paste -sd,)}.log
+END
+  log::step "up"
+}
+
+# cluster::warn_pressure warns if the node is Ready but rejects pods because of resource pressure.
+cluster::warn_pressure() {
+  local pressure
+  pressure=$("${KUBECTL[@]}" get node "${NODE_NAME}" \
+    -o jsonpath='{range .status.conditions[?(@.status=="True")]}{.type}{"\n"}{end}' | grep Pressure || true)
+  if [[ -n ${pressure} ]]; then
+    log::warn "the node has ${pressure//$'\n'/ } and rejects pods; free up resources or change EVICTION_HARD (currently ${EVICTION_HARD})"
+  fi
+}
+
+# cluster::remove stops all processes and deletes everything except the logs. It kills containers
+# instead of stopping them gracefully, because their state is deleted anyway. This also works if the
+# cluster is unhealthy.
+cluster::remove() {
+  ! host::is_foreign || log::die "another cluster is running in cgroup ${CGROUP_ROOT}; stop it first: CLUSTER_DIR='$(host::owner)' hack/local-up-cluster.sh down"
+  daemon::stop kube-proxy kubelet
+  # kube-apiserver hangs on shutdown if etcd is unavailable.
+  daemon::stop kube-scheduler kube-controller-manager kube-apiserver
+  daemon::stop containerd etcd
+  host::clean
+  local left
+  left=$(host::leftovers)
+  if [[ -n ${left} ]]; then
+    echo "${left}" >&2
+    log::die "failed to remove the cluster resources listed above"
+  fi
+  local keep=(! -path "${LOG_DIR}" ! -name lock)
+  [[ ${START_MODE} != kubeletonly ]] || keep+=(! -path "${CERT_DIR}")
+  find "${CLUSTER_DIR}" -mindepth 1 -maxdepth 1 "${keep[@]}" -exec rm -rf --one-file-system {} +
+}
+
+cluster::down() {
+  if [[ ! -d ${RUN_DIR} && -z $(host::leftovers) ]]; then
+    log::step "the cluster is not running"
+    return 0
+  fi
+  log::step "stopping the cluster"
+  cluster::remove
+  log::step "down; the logs are in ${LOG_DIR}"
+}
+
+cluster::status() {
+  local name pid result=0
+  [[ -f ${SETTINGS_FILE} ]] || { echo "the cluster is not running"; return 3; }
+  for name in $(components); do
+    if pid=$(daemon::pid "${name}"); then
+      printf '%-24s running, PID %s\n' "${name}" "${pid}"
+    else
+      printf '%-24s not running; log: %s\n' "${name}" "${LOG_DIR}/${name}.log"
+      result=3
+    fi
+  done
+  ! component_enabled kube-apiserver || "${KUBECTL[@]}" get nodes --request-timeout=5s || result=3
+  return "${result}"
+}
+
+# cluster::status_json does not query the API server, because tests need an immediate result even
+# while components are unresponsive.
+cluster::status_json() {
+  local name
+  # shellcheck disable=SC2016 # Expanded by jq.
+  for name in $(components); do
+    echo "${name} $(daemon::pid "${name}" || echo null) ${LOG_DIR}/${name}.log"
+  done | commands::status_json '{$up, nodes: 1, $kubeconfig, $runtimeEndpoint, $cgroupRoot, $kubeletDir, $podLogsDir}' \
+    --argjson up "$([[ -f ${SETTINGS_FILE} ]] && echo true || echo false)" --arg kubeconfig "${KUBECONFIG_FILE}" --arg cgroupRoot "${CGROUP_ROOT}" \
+    --arg runtimeEndpoint "unix://${CONTAINERD_SOCKET}" --arg kubeletDir "${KUBELET_DIR}" --arg podLogsDir "${POD_LOGS_DIR}"
+}
+
+cluster::stop() { daemon::stop "$@"; }
+cluster::kill() { daemon::kill "$@"; }
+cluster::restart() { daemon::stop "$@"; cluster::start "$@"; }
 
 # cluster::foreground starts the cluster, monitors it, and stops it on Ctrl-C.
 cluster::foreground() {
@@ -101,38 +289,23 @@ cluster::foreground() {
   done
 }
 
-main() {
-  local command option
-  [[ ${1:-} != --help ]] || set -- -h
-  while getopts "ho:" option; do
-    case "${option}" in
-      h) usage; exit 0 ;;
-      o) GO_OUT=${OPTARG} ;;
-      *) usage >&2; exit 2 ;;
-    esac
-  done
-  shift $((OPTIND - 1))
-  command=${1:-}
-  (( $# == 0 )) || shift
-  if (( EUID != 0 )); then
-    command -v sudo >/dev/null || log::die "must run as root to create containers, networks and cgroups"
-    exec sudo --preserve-env PATH="${PATH}" "${REPO_ROOT}/hack/local-up-cluster.sh" ${GO_OUT:+-o "${GO_OUT}"} ${command:+"${command}"} "$@"
-  fi
-  if [[ -z ${command} && ${ENABLE_DAEMON:-false} == true ]]; then
-    command=up
-  fi
-  settings::load
-  case "${command}" in
-    "") cluster::foreground ;;
-    up) cluster::lock; cluster::up ;;
-    down) cluster::lock; cluster::down ;;
-    status) cluster::status "$@" ;;
-    restart) cluster::require_up "$@"; cluster::lock; daemon::stop "$@"; cluster::start "$@" ;;
-    kill) cluster::require_up "$@"; cluster::lock; daemon::kill "$@" ;;
-    stop) cluster::require_up "$@"; cluster::lock; daemon::stop "$@" ;;
-    start) cluster::require_up "$@"; cluster::lock; host::prepare_after_reboot; cluster::start "$@" ;;
-    *) usage >&2; exit 2 ;;
-  esac
-}
-
-main "$@"
+if (( EUID != 0 )) && [[ ! ${1:-} =~ ^(-h|--help)$ ]]; then
+  command -v sudo >/dev/null || log::die "must run as root to create containers, networks and cgroups"
+  exec sudo --preserve-env PATH="${PATH}" "${REPO_ROOT}/hack/local-up-cluster.sh" "$@"
+fi
+if [[ ${1:-} == -o ]]; then
+  GO_OUT=${2:?"-o requires a directory"}
+  shift 2
+fi
+[[ $# != 0 || ${ENABLE_DAEMON:-} != true ]] || set -- up
+settings::load
+case "${1:-}" in
+  "") cluster::foreground ;;
+  up|down) cluster::lock ;;
+  start|stop|kill|restart)
+    [[ -f ${SETTINGS_FILE} ]] || log::die "the cluster is not running"
+    mapfile -t COMPONENTS < <(components)
+    cluster::lock
+    [[ $1 != start ]] || host::prepare_after_reboot ;;
+esac
+commands::run cluster "$@"

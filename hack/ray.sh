@@ -25,9 +25,7 @@
 
 set -o errexit -o nounset -o pipefail
 
-# shellcheck source=hack/lib/common.sh
 source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
-# shellcheck source=hack/lib/image.sh
 source "${REPO_ROOT}/hack/lib/image.sh"
 
 RAY_VERSION=${RAY_VERSION:-2.61.0}
@@ -57,7 +55,7 @@ ray::build() {
   [[ -x venv/bin/pytest ]] || { /usr/bin/python3 -m venv venv && venv/bin/pip install --quiet --no-compile "ray==${RAY_VERSION}" --editable="${EXAMPLE}[test]"; }
   if [[ ! -f debian.tar ]]; then
     log::step "downloading Python from Debian 12"
-    image::debian packages.tar bookworm base-files,bash,busybox-static,libstdc++6,python-is-python3
+    image::debian packages.tar extract bookworm base-files,bash,busybox-static,libstdc++6,python-is-python3
     rm -rf debian && mkdir -p debian/mnt && tar -xf packages.tar --exclude=./dev/* -C debian
     chroot debian /bin/busybox --install -s /bin
     echo 'ray:x:1000:1000::/tmp:/bin/bash' >debian/etc/passwd
@@ -110,7 +108,7 @@ ray::test() {
 if [[ ${1:-} != --isolated ]]; then
   [[ ${1:-} =~ ^(demo|shell|test)$ ]] || log::die "usage: hack/ray.sh demo | shell | test [pytest flag...]"
   (( EUID == 0 )) || log::die "must run as root, to start a cluster"
-  ! cluster::exists "${CLUSTER}" || log::die "the local cluster is running, but Ray needs one without a route out; run: make down"
+  ! cluster::exists || log::die "the local cluster is running, but Ray needs one without a route out; run: make down"
   mkdir -p "${OUT}"
   (cd "${OUT}"; umask 022; ray::build)
   exec unshare --net "$0" --isolated "$@"
@@ -119,14 +117,11 @@ shift
 
 [[ -z $(ip route) ]] || log::die "this network namespace has routes; omit --isolated"
 ip link set lo up
-trap '"${CLUSTER}" down' EXIT
-"${CLUSTER}" up
-status=$("${CLUSTER}" status -o json)
-KUBECONFIG=$(jq --raw-output .kubeconfig <<<"${status}")
-RAY_RUNTIME_ENDPOINT=$(jq --raw-output .runtimeEndpoint <<<"${status}")
-export PATH="${GO_OUT:-${REPO_ROOT}/_output/bin}:${PATH}" KUBECONFIG RAY_RUNTIME_ENDPOINT
+cluster::use
+RAY_RUNTIME_ENDPOINT=$(cluster::get .runtimeEndpoint)
+export RAY_RUNTIME_ENDPOINT
 log::step "importing the images"
 for archive in "${OUT}"/image-*.tar; do
-  CONTAINERD_SUPPRESS_DEPRECATION_WARNINGS=true ctr --address "${RAY_RUNTIME_ENDPOINT#unix://}" --namespace k8s.io images import "${archive}" >/dev/null
+  cluster::ctr images import "${archive}" >/dev/null
 done
 ("ray::$1" "${@:2}")

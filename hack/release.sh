@@ -21,7 +21,12 @@
 #   kubernetes-client-<platform>.tar.gz   kubectl, kubectl-convert and kubectl-dynamic
 #   kubernetes-<platform>.spdx.json       software bill of materials
 #   kubectl-dynamic-src.tar.gz            the client module
+#   kubectl-dynamic-<platform>.tar.gz     the plugin, and dynamic.yaml, its manifest for krew
 #   SHA256SUMS
+#
+# Usage: hack/release.sh [publish]
+#
+# 'publish' adds the kind node image, and uploads everything as a draft release with GitHub's gh.
 #
 # The output is reproducible for the same commit and the same versions of Go, pigz and (for the
 # kube-proxy image) the Debian packages.
@@ -31,17 +36,15 @@
 #                          Only the host platform's server archive includes images, because
 #                          iptables is copied from the host.
 #   GOTOOLCHAIN            for example, go1.26.10 (default: the Go version of the upstream release)
-#   KUBE_GIT_VERSION       must have an entry in docs/CHANGELOG.md (default: v1.37.3+dynamic.N)
+#   KUBE_GIT_VERSION       the version (default: v1.37.3+dynamic.N)
 
 set -o errexit -o nounset -o pipefail
 
-# shellcheck source=hack/lib/common.sh
 source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
-# shellcheck source=hack/lib/iptables.sh
-source "${REPO_ROOT}/hack/lib/iptables.sh"
+source "${REPO_ROOT}/hack/lib/image.sh"
 
-TREE=${TREE:-${REPO_ROOT}/_output/tree}
-RELEASE_OUT=${RELEASE_OUT:-${REPO_ROOT}/_output/release}
+RELEASE_OUT=${REPO_ROOT}/_output/release
+REPOSITORY=$(sed -n 's/^module //p' "${REPO_ROOT}/go.mod")
 WORK=${REPO_ROOT}/_output/release-work
 GOTOOLCHAIN=$(version::toolchain)
 export GOTOOLCHAIN
@@ -56,11 +59,11 @@ release::compress() {
   pigz --no-name --no-time --processes 2
 }
 
-# release::archive archives the directory $2/kubernetes as $1.tar.gz.
+# release::archive archives the contents of the directory $2 as $1.tar.gz.
 release::archive() {
   log::step "  $1.tar.gz"
   tar --create --sort=name --format=gnu --mtime="@${SOURCE_DATE_EPOCH}" --owner=0 --group=0 --numeric-owner --mode='u=rwX,go=rX' \
-    --directory="$2" kubernetes | release::compress >"${RELEASE_OUT}/$1.tar.gz"
+    --directory="$2" --files-from=<(ls "$2") | release::compress >"${RELEASE_OUT}/$1.tar.gz"
 }
 
 # release::source archives the sources as upstream does. 'git archive' writes tag and branch names
@@ -84,7 +87,7 @@ release::source() {
 release::images() {
   iptables::files | sed 's|^/||' | tar --create --sort=name --format=gnu --mtime=@0 --owner=0 --group=0 --numeric-owner --dereference \
     --directory=/ --files-from=- >"${WORK}/iptables.tar"
-  go build -C "${REPO_ROOT}/build/images" -o "${WORK}/assemble" .
+  go build -C "${REPO_ROOT}" -o "${WORK}/assemble" ./build/images
   # Point -out at an empty directory, because assemble bundles any e2e images in that directory with
   # the kube-proxy image.
   mkdir -p "${WORK}/none"
@@ -94,31 +97,58 @@ release::images() {
     echo "${KUBE_GIT_VERSION/+/_}" >"${image%.tar}.docker_tag"
   done
   iptables::licenses "$2/kubernetes/LICENSES/debian"
+  # List the image's Debian packages where syft looks for them.
+  iptables::packages | xargs dpkg-query --status | install -D /dev/stdin "$1/var/lib/dpkg/status"
+  install -D /etc/os-release "$1/etc/os-release"
+}
+
+# release::licenses copies the licenses of Go and of the modules in the binaries in $1 to $2.
+release::licenses() {
+  local module directory
+  install -D --mode=644 --target-directory="$2/vendor/golang.org/std" "$(go env GOROOT)"/{LICENSE,PATENTS}
+  go version -m "$1" | awk '$1 == "dep" && $3 ~ /^v/ { print $2 "@" $3 }' | sort -u | xargs go -C / mod download -json |
+    jq --raw-output '"\(.Path) \(.Dir)"' | while read -r module directory; do
+      find "${directory}" -maxdepth 1 -type f -iregex '.*/\(licen[cs]e\|copying\|notice\|copyright\|patents\)[^/]*' -print0 |
+        xargs -0 install -D --mode=644 --target-directory="$2/vendor/${module}" || log::die "${module} has no license file"
+    done
+  cp -r "${REPO_ROOT}/LICENSE" "${TREE}/LICENSES/third_party" "$2"
+}
+
+# release::sbom prints the SBOM of the directory $1 for platform $2. jq replaces the time and the random
+# ID, so that the document is reproducible, and gives the composed tree's modules a version.
+release::sbom() {
+  SYFT_CHECK_FOR_APP_UPDATE=false "${GO_OUT}/syft" scan "dir:$1" --quiet --source-name="kubernetes-$2" --source-version="${KUBE_GIT_VERSION}" --output=spdx-json |
+    jq --arg id "$2-$(cat "$1"/kube* | sha256sum | cut -c -32)" '.creationInfo.created = (env.SOURCE_DATE_EPOCH | tonumber | todate) |
+      .documentNamespace = "https://spdx.org/spdxdocs/dynamic-containers-\($id)" | (.packages[] | select(.versionInfo == "UNKNOWN")).versionInfo = env.KUBE_GIT_VERSION'
+}
+
+# release::krew archives the plugin in the directory $1, and adds platform $2 to the krew manifest.
+release::krew() {
+  local name=kubectl-dynamic-${2/\//-} url=file://${RELEASE_OUT} plugin=("$1"/kubectl-dynamic*)
+  [[ ${REPOSITORY} != */* ]] || url=https://${REPOSITORY}/releases/download/${KUBE_GIT_VERSION/+/%2B}
+  install -D --target-directory="${WORK}/${name}" "${plugin[0]}"
+  cp "${REPO_ROOT}/LICENSE" "${WORK}/${name}"
+  release::archive "${name}" "${WORK}/${name}"
+  cat >>"${RELEASE_OUT}/dynamic.yaml" <<END
+  - selector: {matchLabels: {os: ${2%/*}, arch: ${2#*/}}}
+    uri: ${url}/${name}.tar.gz
+    sha256: $(sha256sum <"${RELEASE_OUT}/${name}.tar.gz" | cut -d ' ' -f 1)
+    bin: ${plugin[0]##*/}
+END
 }
 
 # release::platform builds the archives for one platform, such as linux/arm64.
 release::platform() {
   local platform=$1 tag=${1/\//-}
-  local bin=${WORK}/bin/${tag} client=${WORK}/client/${tag} server=${WORK}/server/${tag} targets=(kubectl kubectl-convert kubectl-dynamic) binaries debian=''
-  if [[ ${platform} == linux/* ]]; then
-    targets+=(kubernetes)
-    if [[ ${platform} == "${HOST}" ]]; then
-      deps::require iptables nftables ipset kmod
-      # shellcheck disable=SC2016 # Expanded by dpkg-query.
-      debian=$(iptables::packages | xargs dpkg-query --show --showformat='${Package}=${Version} ')
-    fi
-  fi
+  local bin=${WORK}/bin/${tag} client=${WORK}/client/${tag} server=${WORK}/server/${tag} targets=(kubectl kubectl-convert kubectl-dynamic)
+  [[ ${platform} != linux/* ]] || targets+=(kubernetes)
   log::step "${platform}"
   GOTAGS=notest GOOS=${platform%/*} GOARCH=${platform#*/} GO_OUT=${bin} "${REPO_ROOT}/hack/build.sh" "${targets[@]}"
   mkdir -p "${client}/kubernetes/client/bin" "${server}/kubernetes/server/bin"
-  # Exclude the shell completion script, which is not a Go binary.
-  mapfile -t binaries < <(printf '%s\n' "${bin}"/kube* | grep --invert-match _complete-)
-  "${WORK}/sbom" -version "${KUBE_GIT_VERSION}" -epoch "${SOURCE_DATE_EPOCH}" -licenses "${client}/kubernetes/LICENSES/vendor" \
-    -debian "${debian}" "${binaries[@]}" >"${RELEASE_OUT}/kubernetes-${tag}.spdx.json"
-  cp "${REPO_ROOT}/LICENSE" "${client}/kubernetes/LICENSES/"
-  cp -r "${TREE}/LICENSES/third_party" "${client}/kubernetes/LICENSES/"
+  release::licenses "${bin}" "${client}/kubernetes/LICENSES"
   cp --link "${bin}"/kubectl* "${client}/kubernetes/client/bin/"
   release::archive "kubernetes-client-${tag}" "${client}"
+  release::krew "${bin}" "${platform}"
 
   if [[ ${platform} == linux/* ]]; then
     cp -r "${client}/kubernetes/LICENSES" "${server}/kubernetes/"
@@ -132,32 +162,33 @@ release::platform() {
     cp --link "${WORK}/kubernetes-src.tar.gz" "${server}/kubernetes/"
     release::archive "kubernetes-server-${tag}" "${server}"
   fi
+  release::sbom "${bin}" "${tag}" >"${RELEASE_OUT}/kubernetes-${tag}.spdx.json"
 }
 
-main() {
-  local platform platforms
-  read -ra platforms <<<"${KUBE_BUILD_PLATFORMS:-${HOST}}"
-  if ! grep --quiet --line-regexp --fixed-strings "## ${KUBE_GIT_VERSION}" "${REPO_ROOT}/docs/CHANGELOG.md"; then
-    log::die "docs/CHANGELOG.md has no entry '## ${KUBE_GIT_VERSION}'; add the release notes"
-  fi
-  if [[ -n $(git -C "${REPO_ROOT}" status --porcelain) ]]; then
-    log::warn "the working tree has uncommitted changes, so this release is not reproducible"
-  fi
-  deps::require pigz
-  log::step "building ${KUBE_GIT_VERSION} with $(go env GOVERSION)"
-  rm -rf "${RELEASE_OUT}" "${WORK}"
-  mkdir -p "${RELEASE_OUT}" "${WORK}"
-  go build -C "${REPO_ROOT}/build/sbom" -o "${WORK}/sbom" .
-  release::source
-  for platform in "${platforms[@]}"; do
-    release::platform "${platform}"
-  done
-  rm -rf "${WORK}"
-  cd "${RELEASE_OUT}"
-  sha256sum -- * >"${WORK}.sums"
-  mv "${WORK}.sums" SHA256SUMS
-  log::step "wrote ${KUBE_GIT_VERSION} to ${RELEASE_OUT}"
-  ls -l
-}
-
-main "$@"
+read -ra platforms <<<"${KUBE_BUILD_PLATFORMS:-${HOST}}"
+[[ $* =~ ^(publish)?$ ]] || log::die "usage: hack/release.sh [publish]"
+if [[ $* == publish ]]; then
+  [[ ${REPOSITORY} == */* ]] || log::die "the repository has no address; see: hack/set-repository.sh"
+  notes=$(awk -v heading="## ${KUBE_GIT_VERSION}" '/^## / { show = $0 == heading; next } show' "${REPO_ROOT}/docs/CHANGELOG.md")
+  [[ -n ${notes} ]] || log::die "docs/CHANGELOG.md has no entry '## ${KUBE_GIT_VERSION}'; add the release notes"
+fi
+[[ -z $(git -C "${REPO_ROOT}" status --porcelain) ]] || log::warn "the working tree has uncommitted changes, so this release is not reproducible"
+deps::require jq pigz iptables nftables ipset kmod
+log::step "building ${KUBE_GIT_VERSION} with $(go env GOVERSION)"
+"${REPO_ROOT}/hack/build.sh" syft
+rm -rf "${RELEASE_OUT}" "${WORK}"
+mkdir -p "${RELEASE_OUT}" "${WORK}"
+release::source
+# krew ignores build metadata after a plus sign, so it would never detect an upgrade.
+sed "s/VERSION/${KUBE_GIT_VERSION/+/-}/" "${REPO_ROOT}/build/krew.yaml" >"${RELEASE_OUT}/dynamic.yaml"
+for platform in "${platforms[@]}"; do
+  release::platform "${platform}"
+done
+rm -rf "${WORK}"
+cd "${RELEASE_OUT}"
+[[ $* != publish ]] || docker save kindest/node:dynamic | release::compress >"kind-node-${HOST/\//-}.tar.gz"
+sums=$(sha256sum -- *)
+echo "${sums}" >SHA256SUMS
+log::step "wrote ${KUBE_GIT_VERSION} to ${RELEASE_OUT}"
+ls -l
+[[ $* != publish ]] || gh release create "${KUBE_GIT_VERSION}" --repo="${REPOSITORY}" --draft --verify-tag --notes="${notes}" ./*

@@ -25,31 +25,66 @@
 
 set -o errexit -o nounset -o pipefail
 
-# shellcheck source=hack/lib/common.sh
 source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
-# shellcheck source=hack/lib/gotest.sh
-source "${REPO_ROOT}/hack/lib/gotest.sh"
+source "${REPO_ROOT}/hack/lib/image.sh"
+
+# slurm::image builds _output/slurm/image.tar from Debian's Slurm packages and client/examples/slurm.
+# To update the packages, delete that directory.
+slurm::image() (
+  out=${REPO_ROOT}/_output/slurm
+  work=${out}/work
+  rm -rf "${work}"
+  mkdir -p "${work}"
+  umask 022
+
+  if [[ ! -f ${out}/debian.tar ]]; then
+    # Debian 13 is the first release whose Slurm accepts an image name instead of a bundle directory.
+    log::step "downloading Slurm from Debian 13"
+    image::debian "${out}/debian.tar" extract trixie base-files,busybox-static,dash,munge,slurm-client,slurmctld,slurmd
+  fi
+
+  # The second layer has the hook, and the files that the packages' install scripts would create.
+  log::step "building the hook and the broker"
+  root=${work}/root
+  mkdir -p "${root}"/{etc,run/munge,usr/bin,usr/sbin,usr/local/bin,var/lib/slurm}
+  go build -C "${REPO_ROOT}/client" -ldflags='-s -w' -o "${root}/usr/bin/" ./examples/broker ./examples/slurm
+  mv "${root}"/usr/bin/slurm{,-dynamic}
+  tar -xOf "${out}/debian.tar" ./usr/bin/busybox >"${work}/busybox"
+  chmod +x "${work}/busybox"
+  for applet in $("${work}/busybox" --list | grep -vxE 'busybox|sh'); do
+    ln -s busybox "${root}/usr/bin/${applet}"
+  done
+  for daemon in slurmctld slurmd slurmstepd; do
+    ln -s "${daemon}-wlm" "${root}/usr/sbin/${daemon}"
+  done
+  for user in root:0 alice:1001 bob:1002 slurm:64030; do
+    echo "${user%:*}:x:${user#*:}:${user#*:}::/home/${user%:*}:/bin/sh" >>"${root}/etc/passwd"
+    echo "${user%:*}:x:${user#*:}:" >>"${root}/etc/group"
+  done
+  install /dev/stdin "${root}/usr/local/bin/run-as" <<'SCRIPT'
+#!/bin/sh
+# Usage: run-as USER COMMAND [ARG...]
+exec su -l -c 'exec "$0" "$@"' -- "$@"
+SCRIPT
+  tar=(tar --sort=name --mtime=@0 --numeric-owner -C "${root}")
+  "${tar[@]}" --owner=0 --group=0 --exclude=var/lib/slurm -cf "${work}/hook.tar" etc run usr var
+  "${tar[@]}" --owner=64030 --group=64030 --mode=700 -rf "${work}/hook.tar" var/lib/slurm
+
+  cd "${work}"
+  ln -s "${out}/debian.tar" .
+  image::write "${out}/image.tar" localhost/slurm:24.11 '{"Env": ["PATH=/usr/local/bin:/usr/sbin:/usr/bin"]}' debian.tar hook.tar
+)
 
 [[ ${1:-} == demo || ${1:-} == test ]] || log::die "usage: hack/slurm.sh demo | test [go test flag...]"
-LOCAL_UP_CLUSTER=$(realpath "${LOCAL_UP_CLUSTER:-${REPO_ROOT}/hack/local-up-cluster.sh}")
-"${REPO_ROOT}/hack/slurm-image.sh"
-if ! cluster::exists "${LOCAL_UP_CLUSTER}"; then
-  [[ $1 == test ]] || log::die "the local cluster is not running; run: make up"
-  trap '"${LOCAL_UP_CLUSTER}" down' EXIT
-  "${LOCAL_UP_CLUSTER}" up
-fi
-status=$("${LOCAL_UP_CLUSTER}" status -o json) || log::die "a cluster component is not running; run: make up"
-KUBECONFIG=$(jq --raw-output .kubeconfig <<<"${status}")
-endpoint=$(jq --raw-output .runtimeEndpoint <<<"${status}")
-export KUBECONFIG PATH="${GO_OUT}:${PATH}"
+[[ $1 == test ]] || cluster::exists || log::die "the local cluster is not running; run: make up"
+slurm::image
+cluster::use
 log::step "importing the image"
-CONTAINERD_SUPPRESS_DEPRECATION_WARNINGS=true \
-  ctr --address "${endpoint#unix://}" --namespace k8s.io images import "${REPO_ROOT}/_output/slurm/image.tar" >/dev/null
+cluster::ctr images import "${REPO_ROOT}/_output/slurm/image.tar" >/dev/null
 
 if [[ $1 == test ]]; then
-  cd "${REPO_ROOT}/client"
-  CLIENT_KUBECONFIG=${KUBECONFIG} SLURM_RUNTIME_ENDPOINT=${endpoint} GO_OUT=${GO_OUT} \
-    go test -count=1 -vet=off -timeout=30m -v -run=TestSlurm "${@:2}" ./e2e
+  CLIENT_KUBECONFIG=${KUBECONFIG} SLURM_RUNTIME_ENDPOINT=$(cluster::get .runtimeEndpoint) GO_OUT=${GO_OUT} \
+    go test -C "${REPO_ROOT}/client" -count=1 -vet=off -timeout=30m -v -run=TestSlurm "${@:2}" ./e2e
   exit
 fi
 
@@ -58,6 +93,6 @@ kubectl apply --namespace=slurm -f "${REPO_ROOT}/client/examples/slurm/slurm.yam
 kubectl wait --namespace=slurm --for=condition=Ready pod/slurm --timeout=3m
 set -o xtrace
 kubectl exec --namespace=slurm slurm -- run-as alice \
-  srun --container=registry.k8s.io/e2e-test-images/busybox:1.37.0-2 --mem=64M -c1 id
+  srun --container="${IMAGE}" --mem=64M -c1 id
 { set +o xtrace; } 2>/dev/null
 log::step "Slurm is running; see docs/tasks/run-slurm.md; to remove it, run: kubectl delete namespace slurm"

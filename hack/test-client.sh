@@ -23,29 +23,20 @@
 #
 # Environment:
 #   CLIENT_KUBECONFIG   use this cluster instead of the local cluster
-#   GO_OUT              directory with kubectl, kubectl-dynamic and gotestsum (default: _output/bin)
 
 set -o errexit -o nounset -o pipefail
 
-# shellcheck source=hack/lib/common.sh
 source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
-# shellcheck source=hack/lib/gotest.sh
-source "${REPO_ROOT}/hack/lib/gotest.sh"
+source "${REPO_ROOT}/hack/lib/test.sh"
 
-for binary in gotestsum kubectl kubectl-dynamic; do
-  [[ -x ${GO_OUT}/${binary} ]] || log::die "${binary} not found in ${GO_OUT}; run: make build"
-done
+deps::built gotestsum kubectl kubectl-dynamic
 if [[ -z ${CLIENT_KUBECONFIG:-} ]]; then
-  LOCAL_UP_CLUSTER=$(realpath "${LOCAL_UP_CLUSTER:-${REPO_ROOT}/hack/local-up-cluster.sh}")
-  cluster::exists "${LOCAL_UP_CLUSTER}" || trap '"${LOCAL_UP_CLUSTER}" down' EXIT
-  # If the cluster is already running, this restarts components that were rebuilt.
-  "${LOCAL_UP_CLUSTER}" up
-  CLIENT_KUBECONFIG=$("${LOCAL_UP_CLUSTER}" status -o json | jq --raw-output .kubeconfig)
+  cluster::use
+  CLIENT_KUBECONFIG=${KUBECONFIG}
 fi
 # The tests run in another directory.
 CLIENT_KUBECONFIG=$(realpath "${CLIENT_KUBECONFIG}")
 export CLIENT_KUBECONFIG GO_OUT
-mkdir -p "${TEST_OUT}"
 cd "${REPO_ROOT}/client"
 log::step "running the client tests"
 # Skip vet, which is slow with a cold cache. 'make verify' runs it. The e2e tests mostly wait, so

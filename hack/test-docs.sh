@@ -24,23 +24,16 @@
 
 set -o errexit -o nounset -o pipefail
 
-# shellcheck source=hack/lib/common.sh
 source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
-# shellcheck source=hack/lib/gotest.sh
-source "${REPO_ROOT}/hack/lib/gotest.sh"
+source "${REPO_ROOT}/hack/lib/test.sh"
 
-LOCAL_UP_CLUSTER=$(realpath "${LOCAL_UP_CLUSTER:-${REPO_ROOT}/hack/local-up-cluster.sh}")
-[[ -x ${GO_OUT}/gotestsum ]] || log::die "gotestsum not found in ${GO_OUT}; run: make build"
+deps::built gotestsum
 deps::require python3-kubernetes python3-venv
 /usr/bin/python3 -m venv "${REPO_ROOT}/_output/python"
 "${REPO_ROOT}/_output/python/bin/pip" install --quiet --no-compile kubernetes==37.0.3
-"${REPO_ROOT}/hack/verify-alerts.sh"
-cluster::exists "${LOCAL_UP_CLUSTER}" || trap '"${LOCAL_UP_CLUSTER}" down' EXIT
-# If the cluster is already running, this restarts components that were rebuilt.
-"${LOCAL_UP_CLUSTER}" up
-DOCS_KUBECONFIG=$("${LOCAL_UP_CLUSTER}" status -o json | jq --raw-output .kubeconfig)
-export DOCS_KUBECONFIG LOCAL_UP_CLUSTER PATH="${GO_OUT}:${PATH}"
-mkdir -p "${TEST_OUT}"
+"${REPO_ROOT}/hack/verify.sh" alerts
+cluster::use
+export DOCS_KUBECONFIG=${KUBECONFIG} LOCAL_UP_CLUSTER=${CLUSTER}
 cd "${REPO_ROOT}"
 log::step "running the commands in the documentation"
 "${GO_OUT}/gotestsum" --format=testname --junitfile="${TEST_OUT}/docs.xml" -- -count=1 "$@" ./hack/docs

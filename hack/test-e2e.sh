@@ -20,80 +20,72 @@
 # Usage: hack/test-e2e.sh [focus [ginkgo flag...]]
 #
 # The focus is a regular expression for spec names; '' selects the default focus. Without arguments,
-# the script skips [Slow] specs. It always skips the specs in hack/e2e-known-failures.txt and lists
-# them at the end.
+# the script skips [Slow] specs, and on kind also upstream's. It always skips the specs in
+# hack/e2e-known-failures.txt and lists them.
 #
 # Environment:
 #   LOCAL_UP_CLUSTER   the script that manages the cluster: hack/local-up-cluster.sh (default),
 #                      hack/kind.sh or hack/vm.sh. Specs also use it to stop node components.
 #   E2E_REPORT         the name of the JUnit report and the log in _output/test (default: e2e,
 #                      e2e-kind or e2e-vm)
+#   E2E_KUBECONFIG     the kubeconfig of the specs (default: that of the cluster's administrator)
 
 set -o errexit -o nounset -o pipefail
 
-# shellcheck source=hack/lib/common.sh
 source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
+source "${REPO_ROOT}/hack/lib/test.sh"
 
-GO_OUT=${GO_OUT:-${REPO_ROOT}/_output/bin}
-TEST_OUT=${TEST_OUT:-${REPO_ROOT}/_output/test}
-# Use an absolute path because the specs run in another directory.
-SCRIPT=$(realpath "${LOCAL_UP_CLUSTER:-${REPO_ROOT}/hack/local-up-cluster.sh}")
-export LOCAL_UP_CLUSTER=${SCRIPT}
-PROCESSES=4 TIMEOUT=3h
-case "${SCRIPT}" in
-  */kind.sh) CLUSTER=kind REPORT=e2e-kind ;;
-  */vm.sh) CLUSTER=vm REPORT=e2e-vm PROCESSES=2 TIMEOUT=5h ;;
-  *) CLUSTER=local REPORT=e2e ;;
+OWN='Dynamic Containers' RESIZE='Pod InPlace Resize' OTHERS='Ephemeral Containers|Pod Allocated Endpoint'
+ALL="\[sig-node\] (${OWN}|${RESIZE}|${OTHERS})"
+PROCESSES=4 status=0
+case "${CLUSTER}" in
+  # Add a worker for the test pods, because the control plane uses one CPU of a two-CPU host.
+  */kind.sh) TYPE=kind REPORT=e2e-kind; export NODES=${NODES:-2} ;;
+  */vm.sh) TYPE=vm REPORT=e2e-vm PROCESSES=2 ;;
+  *) TYPE=local REPORT=e2e ;;
 esac
 REPORT=${E2E_REPORT:-${REPORT}}
-FOCUS=${1:-'\[sig-node\] (Dynamic Containers|Pod InPlace Resize|Ephemeral Containers|Pod Allocated Endpoint)'}
 
-for binary in e2e.test ginkgo kubectl; do
-  if [[ ! -x ${GO_OUT}/${binary} ]]; then
-    log::die "${binary} not found in ${GO_OUT}; run: make build"
+# e2e::run runs the specs that match $2. $1 names the report. Remaining arguments go to ginkgo.
+e2e::run() {
+  local log=${TEST_OUT}/$1.log result=0
+  log::step "running e2e specs on the ${TYPE} cluster: $2"
+  ginkgo run --procs="${PROCESSES}" --timeout=5h --no-color --silence-skips --fail-on-empty --focus="$2" "${@:3}" "${known[@]/#/--skip=}" \
+    --output-dir="${TEST_OUT}" --junit-report="$1.xml" "${GO_OUT}/e2e.test" -- \
+    --kubeconfig="${E2E_KUBECONFIG:-${KUBECONFIG}}" --kubectl-path="${GO_OUT}/kubectl" --provider=local --num-nodes="${nodes}" \
+    --report-dir="${TEST_OUT}" --allowed-not-ready-nodes=0 --disable-log-dump &>"${log}" || result=$?
+  grep -E '^(Ran |FAIL!|SUCCESS!|  \[FAIL\]|\[FAIL\])' "${log}" | sort -u || tail -n 50 "${log}"
+  if (( result != 0 )); then
+    # Extract the failure messages, which are scattered throughout the log.
+    sed -n '/^  \[FAILED\]/,/^  In \[/p' "${log}" | cut -c 1-300 | sed -n 1,200p
+    log::warn "e2e specs failed; see ${log}"
+    status=1
   fi
-done
+}
 
-cluster::exists "${SCRIPT}" || trap '"${SCRIPT}" down' EXIT
-# If the cluster is already running, this restarts components that were rebuilt.
-"${SCRIPT}" up
+deps::built e2e.test ginkgo kubectl
+cluster::use
+nodes=$(cluster::get .nodes)
+export LOCAL_UP_CLUSTER=${CLUSTER}
+if (( nodes > 1 )) || [[ ${TYPE} == kind && ${EUID} != 0 ]]; then
+  log::warn "skipping specs that stop node components: they require root and a single worker node"
+  LOCAL_UP_CLUSTER=
+fi
+mapfile -t known < <(e2e::known_failures "${TYPE}" | cut --fields=1)
+echo "Skipping known failures (hack/e2e-known-failures.txt):"
+e2e::known_failures "${TYPE}" | sed 's/\t[^\t]*\t/\n      /; s/^/  /'
 
-status=$("${SCRIPT}" status -o json)
-# Ignore the user's KUBECONFIG, which may point to another cluster.
-KUBECONFIG=$(jq --raw-output .kubeconfig <<<"${status}")
-NODES=$(jq .nodes <<<"${status}")
-if (( NODES > 1 )); then
-  log::warn "skipping specs that stop node components: they require a single worker node, but the cluster has ${NODES}"
-  export LOCAL_UP_CLUSTER=
-elif [[ ${CLUSTER} == kind ]] && (( EUID != 0 )); then
-  log::warn "skipping specs that stop node components: they require root to access the node's processes and files"
-  export LOCAL_UP_CLUSTER=
-fi
-mkdir -p "${TEST_OUT}"
-skips=("${@:2}")
-if (( $# == 0 )); then
-  skips+=('--skip=\[Slow\]')
-fi
-known=$(e2e::known_failures "${CLUSTER}")
-while IFS=$'\t' read -r spec _; do
-  # An empty pattern would skip every spec.
-  [[ -z ${spec} ]] || skips+=("--skip=${spec}")
-done <<<"${known}"
-
-log::step "running e2e specs on the ${CLUSTER} cluster: ${FOCUS}"
-status=0
-"${GO_OUT}/ginkgo" run --procs="${PROCESSES}" --timeout="${TIMEOUT}" --no-color --silence-skips --fail-on-empty --focus="${FOCUS}" "${skips[@]}" \
-  --output-dir="${TEST_OUT}" --junit-report="${REPORT}.xml" "${GO_OUT}/e2e.test" -- \
-  --kubeconfig="${KUBECONFIG}" --kubectl-path="${GO_OUT}/kubectl" --provider=local --num-nodes="${NODES}" \
-  --report-dir="${TEST_OUT}" --allowed-not-ready-nodes=0 --disable-log-dump >"${TEST_OUT}/${REPORT}.log" 2>&1 || status=$?
-grep -E '^(Ran |FAIL!|SUCCESS!|  \[FAIL\]|\[FAIL\])' "${TEST_OUT}/${REPORT}.log" | sort -u || tail -n 50 "${TEST_OUT}/${REPORT}.log"
-
-if [[ -n ${known} ]]; then
-  echo "Skipped known failures (hack/e2e-known-failures.txt):"
-  sed 's/\t[^\t]*\t/\n      /; s/^/  /' <<<"${known}"
-fi
-if (( status != 0 )); then
-  # Extract the failure messages, which are scattered throughout the log.
-  sed -n '/^  \[FAILED\]/,/^  In \[/p' "${TEST_OUT}/${REPORT}.log" | cut -c 1-300 | head -n 200
-  log::die "e2e specs failed; see ${TEST_OUT}/${REPORT}.log"
-fi
+case "$#:${TYPE}" in
+  0:local) e2e::run "${REPORT}" "${ALL}" '--skip=\[Slow\]' ;;
+  0:kind) e2e::run "${REPORT}" "\[sig-node\] ${OWN}" '--skip=\[Slow\]' ;;
+  0:vm)
+    e2e::run "${REPORT}" "\[sig-node\] (${OWN}|${OTHERS})" '--skip=\[Slow\]'
+    # These specs request most of the node's CPU, which would defer the resizes of the others.
+    large="${RESIZE} Container \((resource-quota|limit-ranger)\)"
+    # Upstream's resize specs limit their containers to about 30m of CPU. Without KVM, each spec is
+    # then throttled for ten minutes while the node is mostly idle, so run many of them concurrently.
+    e2e::run "${REPORT}-resize" "\[sig-node\] ${RESIZE}" "--skip=\[Slow\]|${large}" --procs=12
+    e2e::run "${REPORT}-resize-large" "${large}" ;;
+  *) e2e::run "${REPORT}" "${1:-${ALL}}" "${@:2}" ;;
+esac
+exit "${status}"

@@ -23,21 +23,16 @@
 
 set -o errexit -o nounset -o pipefail
 
-# shellcheck source=hack/lib/common.sh
 source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
-# shellcheck source=hack/lib/gotest.sh
-source "${REPO_ROOT}/hack/lib/gotest.sh"
+source "${REPO_ROOT}/hack/lib/test.sh"
 
-if [[ ! -x ${GO_OUT}/etcd ]]; then
-  log::die "etcd not found in ${GO_OUT}; run: hack/build.sh etcd"
-fi
+deps::built etcd
 export PATH="${GO_OUT}:${PATH}" SAMPLE_POLICIES=${REPO_ROOT}/docs/operations/policies
 
 if (( $# > 0 )); then
   gotest::run integration "$@"
   exit
 fi
-trap 'exit 130' INT
 status=0
 gotest::run integration ./test/integration/pods || status=$?
 # Skip upstream's tests in these packages, which take many minutes.

@@ -33,44 +33,27 @@
 
 set -o errexit -o nounset -o pipefail
 
-# shellcheck source=hack/lib/common.sh
 source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
+source "${REPO_ROOT}/hack/lib/test.sh"
 
-# Use absolute paths because the test runs in another directory.
-GO_OUT=$(realpath "${GO_OUT:-${REPO_ROOT}/_output/bin}")
-TEST_OUT=$(realpath --canonicalize-missing "${TEST_OUT:-${REPO_ROOT}/_output/test}")
-LOCAL_UP_CLUSTER=$(realpath "${LOCAL_UP_CLUSTER:-${REPO_ROOT}/hack/local-up-cluster.sh}")
-export LOCAL_UP_CLUSTER
-
-for binary in dynamic_model.test gotestsum; do
-  [[ -x ${GO_OUT}/${binary} ]] || log::die "${binary} not found in ${GO_OUT}; run: make build"
-done
 flags=()
 for flag in "$@"; do
-  # Handle both '-replay=FILE' and '-replay FILE'.
-  case "${flags[*]: -1}:${flag}" in
-    *:-replay=*|*:--replay=*) flag=-replay=$(realpath "${flag#*=}") ;;
-    -replay:*|--replay:*) flag=$(realpath "${flag}") ;;
-  esac
+  # The test runs in another directory.
+  [[ ! ${flag} =~ ^--?replay=(.+)$ ]] || flag=-replay=$(realpath "${BASH_REMATCH[1]}")
   flags+=("${flag}")
 done
-if ! cluster::exists "${LOCAL_UP_CLUSTER}"; then
-  trap '"${LOCAL_UP_CLUSTER}" down' EXIT
-  # Without the other feature gates, the API server drops some of the generated fields.
-  gates=$(printf '%s=true,' DynamicContainers DynamicNodeLocalEphemeralVolumes AtomicWriteVolumeUserFields \
-    ContainerStopSignals EmptyDirVolumeMode GRPCContainerProbeTLS H2CContainerProbe VolumeBindMountOptions)
-  export FEATURE_GATES=${FEATURE_GATES:-${gates%,}}
-fi
-# If the cluster is already running, this restarts components that were rebuilt.
-"${LOCAL_UP_CLUSTER}" up
-MODEL_OUT=${TEST_OUT}/model
-mkdir -p "${MODEL_OUT}"
-cd "${MODEL_OUT}"
+# Without the other feature gates, the API server drops some of the generated fields.
+gates=$(printf '%s=true,' DynamicContainers DynamicNodeLocalEphemeralVolumes AtomicWriteVolumeUserFields \
+  ContainerStopSignals EmptyDirVolumeMode GRPCContainerProbeTLS H2CContainerProbe VolumeBindMountOptions)
+cluster::exists || export FEATURE_GATES=${FEATURE_GATES:-${gates%,}}
+deps::built dynamic_model.test gotestsum
+cluster::use
+mkdir -p "${TEST_OUT}/model"
+cd "${TEST_OUT}/model"
 log::step "adding and removing random containers and volumes"
-if ! "${GO_OUT}/gotestsum" --format=standard-verbose --junitfile="${TEST_OUT}/model.xml" --raw-command -- \
-  go tool test2json -t -p test/dynamic_model "${GO_OUT}/dynamic_model.test" -test.v=test2json -test.timeout=0 "${flags[@]}" >model.log 2>&1; then
-  "${LOCAL_UP_CLUSTER}" status -o json | jq --raw-output '.components[].log // empty' | xargs --no-run-if-empty --delimiter='\n' cp --target-directory=. || true
+if ! LOCAL_UP_CLUSTER=${CLUSTER} gotest::run_binary model dynamic_model -test.timeout=0 "${flags[@]}" &>model.log; then
+  cluster::get '.components[].log // empty' | xargs --no-run-if-empty --delimiter='\n' cp --target-directory=. || true
   grep -E '_test\.go:[0-9]+: ' model.log | awk '!seen[$0]++' | cut -c 1-1000 >&2 || tail -n 20 model.log >&2
-  log::die "the fuzzer failed; see its batch and the component logs in ${MODEL_OUT}"
+  log::die "the fuzzer failed; see its batch and the component logs in ${PWD}"
 fi
 grep -h ' containers accepted, ' model.log || true

@@ -25,17 +25,15 @@
 
 set -o errexit -o nounset -o pipefail
 
-# shellcheck source=hack/lib/common.sh
 source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 
 CLUSTER=${REPO_ROOT}/hack/local-up-cluster.sh
-OUT=${TEST_OUT:-${REPO_ROOT}/_output/test}/policy-engines
+OUT=${TEST_OUT}/policy-engines
 ENGINES=(gatekeeper kyverno kyverno-1.18 istio)
 ADDRESS=127.0.0.1 PORT=9443
 REGISTRY=${ADDRESS}:5000
-IMAGE=registry.k8s.io/e2e-test-images/busybox:1.37.0-2
 FORBIDDEN_IMAGE=127.0.0.1:1/forbidden:1
-export PATH="${GO_OUT:-${REPO_ROOT}/_output/bin}:${PATH}"
+export PATH="${GO_OUT}:${PATH}"
 
 # engine::create creates the objects on standard input. It omits the Deployments, whose images are
 # not available.
@@ -62,7 +60,7 @@ engine::redirect_webhooks() {
 registry::start() {
   crane registry serve --address="${REGISTRY}" &>>"${OUT}/registry.log" &
   REGISTRY_PID=$!
-  eventually crane push "${IMAGES_DIR:-${REPO_ROOT}/_output/images}/busybox.tar" "${REGISTRY}/busybox"
+  eventually crane push "${IMAGES_OUT}/busybox.tar" "${REGISTRY}/busybox"
 }
 
 gatekeeper::install() {
@@ -131,15 +129,6 @@ istio::start() {
   ENGINE_PID=$!
 }
 
-# eventually retries a command for two minutes, and prints its output only if it never succeeds.
-eventually() {
-  local output deadline=$((SECONDS + 120))
-  until output=$("$@" 2>&1); do
-    (( SECONDS < deadline )) || log::die "timed out: $*"$'\n'"${output}"$'\n'"The logs are in ${OUT}."
-    sleep 1
-  done
-}
-
 # fails_with succeeds if the command fails and its output contains $1.
 fails_with() {
   local output
@@ -200,21 +189,6 @@ is_mutated() {
   [[ $(kubectl run probe --dry-run=server --image="${IMAGE}" -o jsonpath='{.spec.containers[0].workingDir}') == /tmp ]]
 }
 
-# measure prints the API server's mean time for 100 dry-run additions.
-measure() {
-  local before added
-  totals() {
-    kubectl get --raw=/metrics | awk '/^apiserver_request_duration_seconds_(sum|count)\{.*dry_run="All".*subresource="dynamic"/ { printf "%s ", $2 }'
-  }
-  added=$(container measured CHOWN)
-  update "${added}" --dry-run=server >/dev/null
-  before=$(totals)
-  for _ in {1..100}; do
-    update "${added}" --dry-run=server >/dev/null
-  done
-  awk '{ printf "%.1f ms per request\n", ($3 - $1) / ($4 - $2) * 1000 }' <<<"${before} $(totals)"
-}
-
 # test::policies tests validation and mutation in both admission modes.
 test::policies() {
   local POD=web
@@ -234,7 +208,6 @@ test::policies() {
   check "an update to a forbidden image is denied" fails_with "only from registry.k8s.io" update "{\"name\": \"good\", \"image\": \"${FORBIDDEN_IMAGE}\"}"
   check "a removal is accepted" remove good
   check "'kubectl dynamic check' passes" eventually kubectl dynamic check
-  check "cost of an addition" measure
 
   log::step "fail-closed admission"
   # An engine can exit while the API server is down, and has no Deployment to restart it.
@@ -246,7 +219,6 @@ test::policies() {
   "${ENGINE}::cover_dynamic"
   check "a webhook that covers pods/dynamic lets SYS_ADMIN through" eventually update "$(container bad SYS_ADMIN)" --dry-run=server
   check "'kubectl dynamic check' warns about it" fails_with "belongs to a policy engine" kubectl dynamic check
-  check "cost of an addition" measure
 }
 
 # test::image_verification tests Kyverno's verifyImages rules with a static cosign key.
@@ -349,7 +321,7 @@ for ENGINE in "$@"; do
   [[ " ${ENGINES[*]} " == *" ${ENGINE} "* ]] || log::die "unknown engine '${ENGINE}'; valid engines: ${ENGINES[*]}"
   command -v "${ENGINE}" >/dev/null || log::die "${ENGINE} not found; run: hack/build.sh ${ENGINE}"
 done
-! cluster::exists "${CLUSTER}" || log::die "this test needs its own cluster; run: make down"
+! cluster::exists || log::die "this test needs its own cluster; run: make down"
 if [[ -z ${IN_NETWORK_NAMESPACE:-} ]]; then
   IN_NETWORK_NAMESPACE=true exec unshare --net "$0" "$@"
 fi
@@ -360,7 +332,7 @@ trap cleanup EXIT
 for ENGINE in "$@"; do
   log::step "starting a cluster for ${ENGINE}"
   APISERVER_FLAGS=--enable-create-equivalent-admission "${CLUSTER}" up &>>"${OUT}/cluster.log" || log::die "the cluster did not start; see ${OUT}/cluster.log"
-  KUBECONFIG=$("${CLUSTER}" status -o json | jq --raw-output .kubeconfig)
+  KUBECONFIG=$(cluster::get .kubeconfig)
   export KUBECONFIG
   engine::test
   cleanup

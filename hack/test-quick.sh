@@ -22,10 +22,8 @@
 
 set -o errexit -o nounset -o pipefail
 
-# shellcheck source=hack/lib/common.sh
 source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
-# shellcheck source=hack/lib/gotest.sh
-source "${REPO_ROOT}/hack/lib/gotest.sh"
+source "${REPO_ROOT}/hack/lib/test.sh"
 cd "${REPO_ROOT}"
 export GOGC=${COMPILER_GOGC}
 # Without these variables, the tests that need a cluster skip themselves.

@@ -14,14 +14,12 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# Runs the kubelet simulator in test/dynamic_sim. It needs neither a cluster nor root.
+# Runs the kubelet simulator in test/dynamic_sim. Only -runtime needs a cluster and root.
 
 set -o errexit -o nounset -o pipefail
 
-# shellcheck source=hack/lib/common.sh
 source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
-# shellcheck source=hack/lib/gotest.sh
-source "${REPO_ROOT}/hack/lib/gotest.sh"
+source "${REPO_ROOT}/hack/lib/test.sh"
 
 usage() {
   cat <<END
@@ -29,10 +27,21 @@ Usage:
   hack/test-sim.sh                                   run fixed seeds and the simulator's own tests
   hack/test-sim.sh [-duration=5m] [-seed=1]          run consecutive seeds for the duration
   hack/test-sim.sh -replay=FILE [-kubelet-v=LEVEL]   print a trace's timeline and the kubelet's log
+  hack/test-sim.sh -runtime                          compare the fake runtime with containerd
 
 The trace of each new violation is saved in _output/test/sim. See test/dynamic_sim/README.md.
 END
 }
+
+if [[ $* == -runtime ]]; then
+  ! cluster::exists || trap '"${CLUSTER}" start kubelet' EXIT
+  cluster::use
+  # The kubelet would delete the sandboxes of the tests.
+  "${CLUSTER}" stop kubelet
+  gotest::run_binary sim-runtime dynamic_sim -test.run=TestRuntimeContract \
+    -runtime-endpoint="$(cluster::get .runtimeEndpoint)" -cgroup-parent="$(cluster::get .cgroupRoot)"
+  exit
+fi
 
 flags=(-output-dir="${TEST_OUT}/sim")
 for flag in "$@"; do
@@ -49,7 +58,7 @@ for flag in "$@"; do
     log::die "invalid flag: ${flag}"
   fi
 done
-[[ -x ${GO_OUT}/dynamic_sim.test ]] || log::die "dynamic_sim.test not found in ${GO_OUT}; run: make build"
+deps::built dynamic_sim.test
 mkdir -p "${TEST_OUT}/sim"
 log::step "simulating the kubelet"
 cd "${TREE}/test/dynamic_sim"

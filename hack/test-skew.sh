@@ -23,26 +23,15 @@
 
 set -o errexit -o nounset -o pipefail
 
-# shellcheck source=hack/lib/common.sh
 source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
-# shellcheck source=hack/lib/kind.sh
 source "${REPO_ROOT}/hack/lib/kind.sh"
 
 UPSTREAM_OUT=${REPO_ROOT}/_output/upstream/bin
-OUT=${REPO_ROOT}/_output/test/skew
+OUT=${TEST_OUT}/skew
 export KUBECONFIG=${OUT}/kubeconfig PATH=${GO_OUT}:${PATH}
 CONTROL_PLANE=skew-control-plane
 GATES=DynamicContainers=true
-IMAGE=registry.k8s.io/e2e-test-images/busybox:1.37.0-2 OTHER_IMAGE=registry.k8s.io/e2e-test-images/agnhost:2.66.1
-
-# skew::until waits until a command succeeds, for up to two minutes.
-skew::until() {
-  local deadline=$((SECONDS + 120))
-  until "$@" >/dev/null 2>&1; do
-    (( SECONDS < deadline )) || log::die "timed out waiting for: $*"
-    sleep 0.5
-  done
-}
+OTHER_IMAGE=registry.k8s.io/e2e-test-images/agnhost:2.66.1
 
 # skew::tag prints the image tag for variant $1: upstream, off or on.
 skew::tag() {
@@ -62,7 +51,7 @@ skew::control_plane() {
       sed "s#image: .*#image: registry.k8s.io/${name}:$1#; /--feature-gates=/d; s#^    - kube-apiserver\$#&$2#" manifests/${name}.yaml >next
       mv next manifests/${name}.yaml
     done' bash "$(skew::tag "$1")" "$([[ $1 != on ]] || printf '%s' "\n    - --feature-gates=${GATES}")"
-  skew::until skew::control_plane_is "$1"
+  eventually skew::control_plane_is "$1"
   kubectl wait --for=condition=Ready node --all --timeout=120s >/dev/null
 }
 
@@ -90,7 +79,7 @@ skew::kubelet() {
     mv /usr/bin/next /usr/bin/kubelet
     sed -i "s/ *--feature-gates=[^ ]*//; s/\$/ $1/" /etc/default/kubelet
     systemctl start kubelet' bash "${gates}"
-  skew::until skew::kubelet_is "$1" "$2"
+  eventually skew::kubelet_is "$1" "$2"
   kubectl wait --for=condition=Ready "node/$1" --timeout=120s >/dev/null
 }
 
@@ -141,9 +130,9 @@ skew::use_upstream_features() {
   kubectl exec "$1" --container="$2" -- true
   kubectl logs "$1" --container="$2" --tail=1 | grep --quiet .
   kubectl patch pod "$1" --subresource=resize --patch "{\"spec\": {\"containers\": [{\"name\": \"$2\", \"resources\": {\"requests\": {\"cpu\": \"${cpu}\"}}}]}}" >/dev/null
-  skew::until skew::status_matches "$1" "$2" ".resources.requests.cpu == \"${cpu}\""
+  eventually skew::status_matches "$1" "$2" ".resources.requests.cpu == \"${cpu}\""
   kubectl patch pod "$1" --subresource=ephemeralcontainers --patch "{\"spec\": {\"ephemeralContainers\": [{\"name\": \"${debugger}\", \"image\": \"${IMAGE}\", \"command\": [\"true\"]}]}}" >/dev/null
-  skew::until skew::status_matches "$1" "${debugger}" .state.terminated
+  eventually skew::status_matches "$1" "${debugger}" .state.terminated
 }
 
 # skew::check tests pod operations on node $3. Adding a container must succeed only if both the
@@ -159,15 +148,15 @@ skew::check() {
   skew::pod new "$3"
   skew::use_upstream_features new main
   if message=$(skew::add new added 2>&1); then
-    skew::until skew::status_matches new added .state.running
+    eventually skew::status_matches new added .state.running
     skew::remove new added >/dev/null
-    skew::until skew::status_matches new added .state.terminated
+    eventually skew::status_matches new added .state.terminated
     message=yes
   fi
   [[ ${message} == *"${expected}" ]] || log::die "control plane $1, kubelet $2: adding a container: got '${message}', expected '${expected}'"
   skew::status_matches new main ".restartCount == 0" >/dev/null || log::die "control plane $1, kubelet $2: a container was restarted"
   kubectl set image pod/new "main=${OTHER_IMAGE}" >/dev/null
-  skew::until skew::status_matches new main ".image == \"${OTHER_IMAGE}\" and .state.running and .restartCount == 1"
+  eventually skew::status_matches new main ".image == \"${OTHER_IMAGE}\" and .state.running and .restartCount == 1"
   kubectl delete pod new --timeout=60s >/dev/null
   printf '| %s | %s | %s |\n' "$1" "$2" "${message#Error from server }" >>"${OUT}/table.md"
 }
@@ -175,10 +164,10 @@ skew::check() {
 skew::up() {
   local unpatched=$1 images
   FEATURE_GATES='' NODES=3 NODE_IMAGES="${KIND_IMAGE} ${KIND_IMAGE} ${KIND_UPSTREAM_IMAGE}" "${REPO_ROOT}/hack/kind.sh" up &
-  kind::wait_for_boot "${unpatched}"
+  eventually kind::has_booted "${unpatched}"
   # The kube-proxy DaemonSet uses the control plane's image tag. Give the unpatched node's
   # kube-proxy image that tag.
-  skew::until docker exec "${unpatched}" ctr --namespace=k8s.io images tag "registry.k8s.io/kube-proxy:$(skew::tag upstream)" "registry.k8s.io/kube-proxy:$(skew::tag on)"
+  eventually docker exec "${unpatched}" ctr --namespace=k8s.io images tag "registry.k8s.io/kube-proxy:$(skew::tag upstream)" "registry.k8s.io/kube-proxy:$(skew::tag on)"
   wait $! || exit 1
   images=$(printf "registry.k8s.io/%s:$(skew::tag upstream) " kube-apiserver kube-controller-manager kube-scheduler)
   # Without --local, the archive may be truncated.
@@ -218,14 +207,14 @@ main() {
       # For the remaining steps, the pod has an added container and a removed container.
       skew::add old added >/dev/null
       skew::add old removed >/dev/null
-      skew::until skew::status_matches old removed .state.running
+      eventually skew::status_matches old removed .state.running
       skew::remove old removed >/dev/null
-      skew::until skew::status_matches old removed .state.terminated
+      eventually skew::status_matches old removed .state.terminated
       containers=$(skew::containers old)
     fi
   done
   # After the feature is enabled again, the pod must report the removed container's status.
-  skew::until skew::status_matches old removed .state.terminated
+  eventually skew::status_matches old removed .state.terminated
   kubectl delete pod old --timeout=60s >/dev/null
   log::step "passed"
   cat "${OUT}/table.md"

@@ -23,10 +23,8 @@
 
 set -o errexit -o nounset -o pipefail
 
-# shellcheck source=hack/lib/common.sh
 source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
-# shellcheck source=hack/lib/gotest.sh
-source "${REPO_ROOT}/hack/lib/gotest.sh"
+source "${REPO_ROOT}/hack/lib/test.sh"
 
 # test::packages prints the packages that the overlay changes and that have tests.
 test::packages() {

@@ -25,93 +25,95 @@
 # Usage: hack/test-upstream.sh
 #
 # Environment:
-#   UPSTREAM_VERSION   the upstream release (default: v1.38.0-rc.0). The first run builds it with
-#                      hack/build-upstream.sh.
+#   UPSTREAM_VERSION   the upstream release (default: v1.38.0-rc.0). The first run builds it into
+#                      _output/upstream/<version>/bin, which takes about 20 minutes on 2 cores.
 #
 # Writes JUnit reports and logs to _output/test/upstream/<cluster>.
 
 set -o errexit -o nounset -o pipefail
 
-# shellcheck source=hack/lib/common.sh
 source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
+source "${REPO_ROOT}/hack/lib/test.sh"
 
-UPSTREAM_VERSION=${UPSTREAM_VERSION:-v1.38.0-rc.0}
-UPSTREAM_OUT=${REPO_ROOT}/_output/upstream/${UPSTREAM_VERSION}/bin
-PATCHED_OUT=$(realpath -m "${GO_OUT:-${REPO_ROOT}/_output/bin}")
-RESULTS=$(realpath -m "${TEST_OUT:-${REPO_ROOT}/_output/test}/upstream")
-export LOCAL_UP_CLUSTER=${REPO_ROOT}/hack/local-up-cluster.sh
+VERSION=${UPSTREAM_VERSION:-v1.38.0-rc.0}
+UPSTREAM=${REPO_ROOT}/_output/upstream/${VERSION}
+PATCHED_OUT=${GO_OUT}
+RESULTS=${TEST_OUT}/upstream
+CLUSTER=${REPO_ROOT}/hack/local-up-cluster.sh
+export LOCAL_UP_CLUSTER=${CLUSTER}
+# The client's report also has unit tests, which say nothing about compatibility.
+COUNTED="[contains(@classname, 'e2e')]"
 
-table=$(printf '%-10s %-8s %7s %7s %8s %7s' cluster tests passed failed skipped seconds)
-passed_total=0 failed_total=0
+# upstream::copy copies the module $1 (path@version) to the directory $2.
+upstream::copy() {
+  local module
+  module=$(go -C / mod download -json "$1") || log::die "cannot download $1: $(jq --raw-output .Error <<<"${module}")"
+  mkdir -p "$2"
+  cp --recursive --no-preserve=mode "$(jq --raw-output .Dir <<<"${module}")/." "$2"
+}
+
+# upstream::build builds the release from its Go modules, without this project's patches.
+upstream::build() {
+  local tree=${UPSTREAM}/tree module
+  local -x GOTOOLCHAIN=go1.27.3
+  log::step "downloading Kubernetes ${VERSION}"
+  rm -rf "${UPSTREAM}"
+  upstream::copy "k8s.io/kubernetes@${VERSION}" "${tree}"
+  rm -rf "${tree}/vendor"
+  # These two examples are not published for every release, and nothing imports them.
+  sed -i -E '/k8s\.io\/sample-(controller|cli-plugin)/d' "${tree}/go.mod" "${tree}/go.work"
+  sed -n 's|^\t\./staging/src/||p' "${tree}/go.work" | while read -r module; do
+    upstream::copy "${module}@v0${VERSION#v1}" "${tree}/staging/src/${module}"
+  done
+  TREE=${tree} GO_OUT=${UPSTREAM}/building KUBE_GIT_VERSION=${VERSION} KUBE_GIT_COMMIT=unknown "${REPO_ROOT}/hack/build.sh" \
+    kube-apiserver kube-controller-manager kube-scheduler kube-proxy kubelet kubectl ginkgo e2e.test
+  mv "${UPSTREAM}/building" "${UPSTREAM}/bin"
+  rm -rf "${tree}"
+}
 
 # run::e2e runs upstream's e2e specs.
 run::e2e() {
-  local ctr=("${GO_OUT}/ctr" --namespace=k8s.io) socket image
-  socket=$("${LOCAL_UP_CLUSTER}" status -o json | jq --raw-output .runtimeEndpoint)
-  ctr+=(--address="${socket#unix://}")
-  local -x CONTAINERD_SUPPRESS_DEPRECATION_WARNINGS=true
+  local tags
   # The specs use a newer agnhost image, and mount the kitten image as a volume. There may be no
   # registry to pull them from. Give the local agnhost image both tags.
-  image=$("${ctr[@]}" images list --quiet | grep /agnhost:)
-  "${GO_OUT}/e2e.test" --list-images | grep -E 'e2e-test-images/(agnhost|kitten):' | xargs "${ctr[@]}" images tag --force "${image}" >/dev/null &&
+  mapfile -t tags < <("${GO_OUT}/e2e.test" --list-images | grep -E 'e2e-test-images/(agnhost|kitten):')
+  cluster::ctr images tag --force "$(cluster::ctr images list --quiet | grep /agnhost:)" "${tags[@]}" >/dev/null &&
     "${REPO_ROOT}/hack/test-e2e.sh" '\[sig-node\] DynamicContainers|Dynamic Node-Local Ephemeral Volumes'
 }
 
 # run::client runs the tests of the client library and the kubectl plugin.
 run::client() {
-  CLIENT_KUBECONFIG=$("${LOCAL_UP_CLUSTER}" status -o json | jq --raw-output .kubeconfig) \
-    "${REPO_ROOT}/hack/test-client.sh" -short
+  "${REPO_ROOT}/hack/test-client.sh" -short
 }
 
-# group starts cluster $1, runs tests on it, and adds their results to the table. $2 lists the
-# binaries to take from the upstream release. The remaining arguments name the tests: e2e or client.
-group() {
-  local cluster=$1 binary tests up=true status started all fail skip pass
-  # The client's report also has unit tests, which say nothing about compatibility.
-  local on_cluster="[contains(@classname, 'e2e')]"
-  export TEST_OUT=${RESULTS}/${cluster} GO_OUT=${RESULTS}/${cluster}/bin LOG_DIR=${RESULTS}/${cluster}/logs
+# on_cluster starts cluster $1 and runs tests on it. $2 lists the binaries to take from the upstream
+# release. The remaining arguments name the tests: e2e or client.
+on_cluster() {
+  local binary tests
+  export TEST_OUT=${RESULTS}/$1 GO_OUT=${RESULTS}/$1/bin LOG_DIR=${RESULTS}/$1/logs
   mkdir -p "${GO_OUT}"
   ln -s "${PATCHED_OUT}"/* "${GO_OUT}"
   for binary in ginkgo e2e.test $2; do
-    ln -sf "${UPSTREAM_OUT}/${binary}" "${GO_OUT}"
+    ln -sf "${UPSTREAM}/bin/${binary}" "${GO_OUT}"
   done
-
-  log::step "starting the ${cluster} cluster: API server $("${GO_OUT}/kube-apiserver" --version), kubelet $("${GO_OUT}/kubelet" --version)"
-  "${LOCAL_UP_CLUSTER}" up || up=false
+  log::step "starting the $1 cluster: API server $("${GO_OUT}/kube-apiserver" --version), kubelet $("${GO_OUT}/kubelet" --version)"
+  test::group "$1/up" "${CLUSTER}" up
   for tests in "${@:3}"; do
-    started=${SECONDS} status=0
-    { ${up} && "run::${tests}"; } || status=$?
-    all=$(test::count "${on_cluster}" "${TEST_OUT}/${tests}.xml")
-    fail=$(test::count "${on_cluster}[failure or error]" "${TEST_OUT}/${tests}.xml")
-    skip=$(test::count "${on_cluster}[skipped]" "${TEST_OUT}/${tests}.xml")
-    pass=$((all - fail - skip))
-    if (( fail == 0 && (status != 0 || pass == 0) )); then
-      log::warn "the ${tests} tests did not run to completion on the ${cluster} cluster; counting one failure"
-      fail=1
-    fi
-    table+=$'\n'$(printf '%-10s %-8s %7d %7d %8d %7d' "${cluster}" "${tests}" "${pass}" "${fail}" "${skip}" $((SECONDS - started)))
-    passed_total=$((passed_total + pass)) failed_total=$((failed_total + fail))
+    test::group "$1/${tests}" "run::${tests}"
   done
-  "${LOCAL_UP_CLUSTER}" down
+  "${CLUSTER}" down
 }
 
 deps::require jq libxml2-utils
-[[ -x ${PATCHED_OUT}/kubelet ]] || log::die "kubelet not found in ${PATCHED_OUT}; run: make build"
-"${REPO_ROOT}/hack/build-upstream.sh" "${UPSTREAM_VERSION}"
-! cluster::exists "${LOCAL_UP_CLUSTER}" || log::die "the local cluster is running, but these tests start their own; run: make down"
-# Tests handle Ctrl-C themselves, so the script would otherwise continue with the next group.
-trap 'exit 130' INT
-trap '"${LOCAL_UP_CLUSTER}" down' EXIT
+deps::built kubelet
+! cluster::exists || log::die "the local cluster is running, but these tests start their own; run: make down"
+[[ -d ${UPSTREAM}/bin ]] || upstream::build
+trap '"${CLUSTER}" down' EXIT
 rm -rf "${RESULTS}"
 
 control_plane="kube-apiserver kube-controller-manager kube-scheduler kubectl"
-group patched "" e2e
-group upstream "${control_plane} kubelet kube-proxy" client
-group mixed "${control_plane}" e2e client
+on_cluster patched "" e2e
+on_cluster upstream "${control_plane} kubelet kube-proxy" client
+on_cluster mixed "${control_plane}" e2e client
 trap - EXIT
-
-echo
-echo "Upstream is Kubernetes ${UPSTREAM_VERSION}. The results are in ${RESULTS}."
-echo "${table}"
-echo "${passed_total} passed, ${failed_total} failed"
-(( failed_total == 0 ))
+test::summary "Upstream is Kubernetes ${VERSION}. The results are in ${RESULTS}."

@@ -35,62 +35,20 @@
 #   TEST_SKIP   space-separated groups to skip
 #   TEST_LONG   true runs this project's specs on both clusters, and all of upstream's specs for
 #               related features
-#   TEST_VM     true also runs the specs on the VM cluster (e2e-vm), which can take hours
 
 set -o errexit -o nounset -o pipefail
 
-# shellcheck source=hack/lib/common.sh
 source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
-# shellcheck source=hack/lib/kind.sh
 source "${REPO_ROOT}/hack/lib/kind.sh"
+source "${REPO_ROOT}/hack/lib/test.sh"
 cd "${REPO_ROOT}"
 
-TEST_OUT=$(realpath -m "${TEST_OUT:-_output/test}")
 export TEST_OUT
 CLUSTER=hack/local-up-cluster.sh
 ALL_GROUPS=(model sim-runtime e2e client docs verify e2e-disk unit integration e2e-kind sim)
 FEATURE_SPECS='\[sig-node\] Dynamic Containers'
 DISK_SPECS='Dynamic Containers under disk pressure'
-ROW='%-12s %-7s %7s %7s %8s %8s %7s'
-
-read -ra skipped_groups <<<"${TEST_SKIP:-}"
-failed=() failures='' background='' background_log='' own_cluster=''
-# shellcheck disable=SC2059 # ROW is a constant.
-table=$(printf "${ROW}" group result tests passed failed skipped seconds)
-passed_total=0 failed_total=0 skipped_total=0
-
-test::enabled() {
-  [[ " ${skipped_groups[*]} " != *" $1 "* ]]
-}
-
-# test::first_failure prints the start of the first failure message in the given JUnit reports.
-test::first_failure() {
-  local message
-  message=$(xmllint --huge --xpath 'string(//failure)' "$@" 2>/dev/null) || true
-  # The output of a Go test includes its log.
-  message=$(sed -n '/VIOLATION\|Error Trace:\|\[FAILED\]/,$p' <<<"${message}" | grep . || echo "${message}")
-  message=$(tr --squeeze-repeats '[:space:]' ' ' <<<"${message}")
-  echo "${message:0:700}"
-}
-
-# test::group runs a command as the group named $1, and adds the group's results to the summary.
-test::group() {
-  local group=$1 started=${SECONDS} result=ok reports=("${TEST_OUT}/$1.xml") all skip fail
-  shift
-  if ! test::enabled "${group}"; then
-    result=SKIPPED
-  elif ! "$@"; then
-    result=FAILED failed+=("${group}")
-  fi
-  [[ ${group} != integration ]] || reports+=("${TEST_OUT}/integration-controllers.xml")
-  [[ ${result} != FAILED ]] || failures+=$'\n'"${group}: $(test::first_failure "${reports[@]}")"
-  all=$(test::count "" "${reports[@]}")
-  skip=$(test::count "[skipped]" "${reports[@]}")
-  fail=$(test::count "[failure or error]" "${reports[@]}")
-  # shellcheck disable=SC2059 # ROW is a constant.
-  table+=$'\n'$(printf "${ROW}" "${group}" "${result}" "${all}" $((all - fail - skip)) "${fail}" "${skip}" $((SECONDS - started)))
-  passed_total=$((passed_total + all - fail - skip)) failed_total=$((failed_total + fail)) skipped_total=$((skipped_total + skip))
-}
+background='' background_log='' own_cluster=''
 
 # test::start_background runs a command that needs CPU time but has no deadline, at the lowest
 # priority. $1 names its log.
@@ -137,14 +95,14 @@ test::finish_background() {
 test::model() {
   local run=()
   # Run in an empty network namespace to simulate an offline host.
-  (( EUID != 0 )) || cluster::exists "${CLUSTER}" || run=(unshare --net sh -c 'ip link set lo up && exec "$@"' sh)
+  (( EUID != 0 )) || cluster::exists || run=(unshare --net sh -c 'ip link set lo up && exec "$@"' sh)
   "${run[@]}" hack/test-model.sh -seed=1 -duration=1m
 }
 
 # test::shared_cluster runs a command on the local cluster, and leaves the cluster running for the
 # next group.
 test::shared_cluster() {
-  cluster::exists "${CLUSTER}" || own_cluster=true
+  cluster::exists || own_cluster=true
   "${CLUSTER}" up && "$@"
 }
 
@@ -166,11 +124,9 @@ test::e2e() {
 }
 
 test::e2e_kind() {
-  if [[ ${TEST_LONG:-} == true ]]; then
-    hack/test-e2e-kind.sh
-  else
-    hack/test-e2e-kind.sh "${FEATURE_SPECS}" '--skip=\[Slow\]|\[Disruptive\]'
-  fi
+  local skip='--skip=\[Slow\]'
+  [[ ${TEST_LONG:-} == true ]] || skip+='|\[Disruptive\]'
+  hack/kind-image.sh && LOCAL_UP_CLUSTER=hack/kind.sh hack/test-e2e.sh "${FEATURE_SPECS}" "${skip}"
 }
 
 test::clean_up() {
@@ -178,7 +134,7 @@ test::clean_up() {
   test::delete_cluster
 }
 
-for group in "${skipped_groups[@]}"; do
+for group in ${TEST_SKIP:-}; do
   [[ " ${ALL_GROUPS[*]} " == *" ${group} "* ]] || log::die "TEST_SKIP has the unknown group '${group}'; valid groups: ${ALL_GROUPS[*]}"
 done
 # Check before the build, which can take a quarter of an hour.
@@ -186,19 +142,16 @@ if test::enabled e2e-kind && ! (kind::require_docker); then
   log::die "the group e2e-kind cannot run; fix the error above, or skip the group with: make test TEST_SKIP=e2e-kind"
 fi
 deps::require libxml2-utils iproute2 jq
-mkdir -p "${TEST_OUT}"
 # Preserve subdirectories: conformance/ holds hours of results, and model/ and sim/ hold traces.
 rm -f "${TEST_OUT}"/*.{xml,log}
-# Tests handle Ctrl-C themselves, so the script would otherwise continue with the next group.
-trap 'exit 130' INT
 trap test::clean_up EXIT
 
 test::group build hack/build.sh
-(( ${#failed[@]} == 0 )) || log::die "the build failed"
+[[ -z ${FAILURES} ]] || log::die "the build failed"
 
 test::start_background verify test::prepare_and_verify
 test::group model test::model
-test::group sim-runtime test::shared_cluster hack/test-sim-runtime.sh
+test::group sim-runtime test::shared_cluster hack/test-sim.sh -runtime
 test::group e2e test::shared_cluster test::e2e
 test::group client test::shared_cluster hack/test-client.sh -short
 test::group docs test::shared_cluster hack/test-docs.sh
@@ -206,18 +159,10 @@ test::group verify test::finish_background
 # The specs for disk pressure depend on the host's free space, which builds change.
 test::finish_background
 test::group e2e-disk test::shared_cluster env E2E_REPORT=e2e-disk hack/test-e2e.sh "${DISK_SPECS}"
-test::delete_cluster || failed+=("${CLUSTER} down")
+test::delete_cluster || FAILURES+=$'\n'"${CLUSTER} down"
 test::group unit hack/test-unit.sh
 test::group integration hack/test-integration.sh
 ! test::enabled sim || test::start_background sim hack/test-sim.sh
 test::group e2e-kind test::e2e_kind
 test::group sim test::finish_background
-[[ ${TEST_VM:-} != true ]] || test::group e2e-vm hack/test-e2e-vm.sh
-
-printf '\n%s\n' "${table}"
-echo "Total: $((SECONDS / 60)) minutes. For the suites that did not run, see docs/development/contributing.md#slow-suites."
-if (( ${#failed[@]} > 0 )); then
-  # CI may keep only the end of the output.
-  log::die "failed: ${failed[*]}; the results are in ${TEST_OUT}${failures}"
-fi
-echo "${passed_total} passed, ${failed_total} failed, ${skipped_total} skipped"
+test::summary "The results are in ${TEST_OUT}. For the suites that did not run, see docs/development/contributing.md#slow-suites."

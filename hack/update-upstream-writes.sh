@@ -19,14 +19,13 @@
 
 set -o errexit -o nounset -o pipefail
 
-# shellcheck source=hack/lib/common.sh
 source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 
 PACKAGE=pkg/controller
 
 tree=$(mktemp --directory "${REPO_ROOT}/_output/upstream-writes.XXXXXX")
 trap 'rm -rf "${tree}"' EXIT
-git -C "${REPO_ROOT}/_output/tree" archive upstream | tar --extract --directory="${tree}"
+git -C "${TREE}" archive upstream | tar --extract --directory="${tree}"
 mkdir -p "${tree}/${PACKAGE}/testdata"
 cp "${REPO_ROOT}/${PACKAGE}/writes_test.go" "${tree}/${PACKAGE}/"
 UPDATE_UPSTREAM_WRITES=true go test -C "${tree}" -vet=off -count=1 -run=TestControllerWritesMatchUpstream "./${PACKAGE}"

@@ -26,10 +26,8 @@
 
 set -o errexit -o nounset -o pipefail
 
-# shellcheck source=hack/lib/common.sh
 source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 
-TREE=${REPO_ROOT}/_output/tree
 SERIES=${REPO_ROOT}/_output/series
 CHECKOUT=${SERIES}/checkout
 # Ignore the user's git hooks and signing configuration.

@@ -14,42 +14,28 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# Runs a group of checks, even if one fails, and prints their durations and results.
+# Runs checks, even if one fails, and prints their durations and results.
 #
-# Usage: hack/verify.sh [quick|upstream|all]
+# Usage: hack/verify.sh [all | check...]
 #
-#   quick      checks that take less than a minute each (default)
-#   upstream   upstream's slow checks
-#   all        both groups, plus linters, generated files, alerts and vulnerabilities
+# The default is the checks in QUICK. 'all' adds those in SLOW. The check upstream-<name> runs
+# upstream's hack/verify-<name>.sh in the composed tree.
+#
+# Environment:
+#   FIX   true makes lint and codegen update the tree; run 'make save' afterward
 
 set -o errexit -o nounset -o pipefail
 
-# shellcheck source=hack/lib/common.sh
 source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 cd "${REPO_ROOT}"
 export GOGC=${COMPILER_GOGC}
 
-trap 'exit 130' INT
-failed=()
-table=$(printf '%7s  %-7s  %s' seconds result check)
+QUICK=(overlay tools client sysctls ownership shellcheck workflows boilerplate links prose platforms
+  upstream-{pkg-names,test-featuregates,non-mutating-validation,prerelease-lifecycle-tags,fieldname-docs})
+SLOW=(upstream-{import-aliases,import-boss,testing-import,test-code} lint client-platforms codegen alerts repository vulnerabilities)
 
-# check runs a command as the check named $1. Exit code 77 marks the check as skipped on this host.
-check() {
-  local name=$1 started=${SECONDS} result=ok status=0
-  shift
-  echo "+++ ${name}"
-  # Use a subshell, because deps::require exits if a package is missing.
-  ("$@") || status=$?
-  case "${status}" in
-    0) ;;
-    77) result=skipped ;;
-    *) result=FAILED failed+=("${name}") ;;
-  esac
-  table+=$'\n'$(printf '%7d  %-7s  %s' $((SECONDS - started)) "${result}" "${name}")
-}
-
-# verify::files prints the repository's files that match the patterns, separated by NUL.
-verify::files() {
+# files prints the repository's files that match the patterns, separated by NUL.
+files() {
   local file
   git ls-files -z --cached --others --exclude-standard -- "$@" |
     while IFS= read -r -d '' file; do
@@ -57,94 +43,222 @@ verify::files() {
     done
 }
 
-# verify::go vets and tests this project's Go tools. The modules in hack/tools are third-party
-# tools, except hack/tools/links.
-verify::go() {
-  local module
-  for module in go.mod build/*/go.mod hack/tools/links/go.mod; do
-    go -C "./${module%go.mod}" vet ./... && go -C "./${module%go.mod}" test ./... || return 1
-  done
+# use_host_go stops upstream's scripts from downloading Go and from using a separate build cache.
+use_host_go() {
+  GOCACHE=$(go env GOCACHE) GOMODCACHE=$(go env GOMODCACHE) GOTOOLCHAIN=$(go env GOVERSION)
+  export GOCACHE GOMODCACHE GOTOOLCHAIN FORCE_HOST_GO=1
 }
 
-verify::shellcheck() {
-  deps::require shellcheck
-  verify::files .ci/run '*.sh' | xargs -0 --no-run-if-empty shellcheck --shell=bash --external-sources
+run_upstream() {
+  deps::require jq
+  use_host_go
+  cd "${TREE}"
+  # Download the modules first. Upstream assumes a vendor directory and builds with GOPROXY=off.
+  go list -deps ./cmd/... >/dev/null
+  "hack/verify-$1.sh"
 }
 
-verify::links() {
-  verify::files '*.md' | xargs -0 go run -C hack/tools/links . "${REPO_ROOT}"
+# verify::overlay checks the patches, their headers, and that composing and saving round-trip.
+verify::overlay() {
+  go run ./hack/tree verify
+  go run ./hack/tree compose
 }
 
-# verify::boilerplate checks license headers with upstream's boilerplate.py.
-verify::boilerplate() {
-  local wrong
-  deps::require python3
-  wrong=$(verify::files '*.go' '*.sh' Makefile '*Dockerfile' |
-    xargs -0 python3 _output/tree/hack/boilerplate/boilerplate.py --rootdir="${REPO_ROOT}" --boilerplate-dir=_output/tree/hack/boilerplate) || return 1
-  if [[ -n ${wrong} ]]; then
-    echo "these files have a missing or incorrect license header:"
-    echo "${wrong}"
-    return 1
-  fi
-}
-
-verify::upstream() {
-  local name
-  for name in "$@"; do
-    check "upstream's ${name}" hack/verify-upstream.sh "${name}"
-  done
-}
-
-verify::quick() {
-  check "patches, patch headers and compose/save round trip" go run ./hack/tree verify
-  check "the composed tree is up to date" go run ./hack/tree compose
-  check "Go tools: go vet, go test" verify::go
-  check "client: gofmt, go mod tidy, go vet" verify::client
-  check "sysctl restoration with concurrent clusters" hack/lib/sysctls_test.sh
-  check "local cluster resource ownership" hack/lib/foreign_test.sh
-  check "shellcheck" verify::shellcheck
-  check "license headers" verify::boilerplate
-  check "documentation links" verify::links
-  check "vocabulary and line length" hack/verify-prose.sh
-  check "type check for Windows and macOS" verify::platforms
-  verify::upstream pkg-names test-featuregates non-mutating-validation prerelease-lifecycle-tags fieldname-docs
-}
-
-# verify::platforms type-checks the packages that upstream also builds for Windows and macOS.
-verify::platforms() {
-  go run -C _output/tree ./test/typecheck --platform=windows/amd64,darwin/arm64 ./cmd/kubelet ./cmd/kubectl ./pkg/kubelet/kuberuntime ./test/e2e
+verify::tools() {
+  go vet ./...
+  go test ./...
 }
 
 verify::client() {
   ! gofmt -l client | grep . && go -C client mod tidy -diff && go -C client vet ./...
 }
 
-# verify::client_platforms builds the client module for Windows and macOS, which takes minutes with
+verify::sysctls() { hack/lib/sysctls_test.sh; }
+verify::ownership() { hack/lib/foreign_test.sh; }
+
+verify::shellcheck() {
+  deps::require shellcheck
+  files .ci/run '*.sh' | xargs -0 shellcheck
+}
+
+verify::workflows() {
+  hack/build.sh actionlint
+  "${GO_OUT}/actionlint"
+}
+
+# verify::boilerplate prints the files whose license header upstream's boilerplate.py rejects.
+verify::boilerplate() {
+  local wrong
+  deps::require python3
+  wrong=$(files '*.go' '*.sh' Makefile '*Dockerfile' |
+    xargs -0 python3 "${TREE}/hack/boilerplate/boilerplate.py" --rootdir="${REPO_ROOT}" --boilerplate-dir="${TREE}/hack/boilerplate")
+  [[ -z ${wrong} ]] || log::die "these files have a missing or incorrect license header:"$'\n'"${wrong}"
+}
+
+verify::links() {
+  files '*.md' | xargs -0 go run ./hack/links "${REPO_ROOT}"
+}
+
+# verify::prose checks vocabulary and line length. It skips generated files, which have upstream's text.
+verify::prose() {
+  hack/build.sh vale
+  files '*.md' '*.go' '*.sh' '*.yaml' '*.json' '*.patch' '*Dockerfile' 'hack/*.txt' Makefile |
+    xargs -0 grep --null --files-without-match -e '^Generated-by:' -e '^// Code generated ' |
+    xargs -0 "${GO_OUT}/vale" --no-global --config=hack/tools/vale/.vale.ini --output=line
+}
+
+# verify::platforms type-checks the packages that upstream also builds for Windows and macOS.
+verify::platforms() {
+  go run -C "${TREE}" ./test/typecheck --platform=windows/amd64,darwin/arm64 ./cmd/kubelet ./cmd/kubectl ./pkg/kubelet/kuberuntime ./test/e2e
+}
+
+# verify::client-platforms builds the client module for Windows and macOS, which takes minutes with
 # a cold cache. Upstream's faster typecheck does not work here, because it ignores errors in a
 # package whose import path has no dot.
-verify::client_platforms() {
+verify::client-platforms() {
   GOOS=windows GOARCH=amd64 go -C client build ./... && GOOS=darwin GOARCH=arm64 go -C client build ./...
 }
 
-SLOW=(import-aliases import-boss testing-import test-code)
+# verify::lint runs golangci-lint with upstream's configuration on the lines that the overlay adds.
+# The linters kubeapilinter and sorted are disabled, because they are not available as Go modules.
+verify::lint() {
+  local config=${REPO_ROOT}/_output/golangci.yaml
+  hack/build.sh golangci-lint
+  cd "${TREE}"
+  # Upstream loads its custom linters as Go plugins. This build has logcheck compiled in instead.
+  sed -e '/^      sorted:$/,/^    depguard:$/{/^    depguard:$/!d}' -e '/^    - sorted$/d; /^    - kubeapilinter$/d' \
+    -e 's|^        path: _output/local/bin/logcheck.so$|        type: module|' hack/golangci.yaml >"${config}"
+  git diff --name-only --diff-filter=d upstream -- '*.go' | xargs dirname | sort -u | sed 's|^|./|' |
+    xargs "${GO_OUT}/golangci-lint" run --config="${config}" --new-from-rev=upstream ${FIX:+--fix}
+}
 
-case "${1:-quick}" in
-  quick) verify::quick ;;
-  upstream) verify::upstream "${SLOW[@]}" ;;
-  all)
-    verify::quick
-    verify::upstream "${SLOW[@]}"
-    check "golangci-lint" hack/verify-lint.sh
-    check "client: Windows and macOS" verify::client_platforms
-    check "generated files" hack/verify-codegen.sh
-    check "alerts" hack/verify-alerts.sh
-    check "vulnerabilities" hack/verify-vulnerabilities.sh ;;
-  *) log::die "unknown group '$1'; valid groups: quick upstream all" ;;
+# verify::codegen runs upstream's generators on a copy of the tree. The protobuf generator runs only
+# for core/v1, and with Debian's protoc. That is enough, because protoc only parses the messages.
+verify::codegen() {
+  local COPY=${REPO_ROOT}/_output/codegen
+  [[ -z $(git -C "${TREE}" status --porcelain) ]] || log::die "the composed tree has unsaved edits; run: make save"
+  deps::require jq curl openssl protobuf-compiler
+
+  rm -rf "${COPY}"
+  git clone --quiet "${TREE}" "${COPY}"
+  cd "${COPY}"
+
+  # Upstream's scripts expect a hack/tools module for goimports, in-tree binaries and network access.
+  # Work around all three.
+  mkdir -p hack/tools
+  sed -i '/kube::protoc::install/d' hack/update-codegen.sh
+  sed -i '/^make -C/d; /kube::etcd::install/d' hack/update-openapi-spec.sh
+  sed -i '/kube::protoc::check_protoc/d' hack/_update-generated-protobuf-dockerized.sh
+  git update-index --assume-unchanged hack/update-codegen.sh hack/update-openapi-spec.sh \
+    hack/_update-generated-protobuf-dockerized.sh
+  use_host_go
+
+  # Download the modules first, because upstream builds its generators with GOPROXY=off.
+  logged "${COPY}.log" go list -deps k8s.io/code-generator/... k8s.io/kube-openapi/cmd/... ./cmd/...
+  logged "${COPY}.log" hack/update-codegen.sh deepcopy conversions validation swagger openapi applyconfigs client
+  # Upstream imports gogo.proto from its vendor directory, which the composed tree does not have.
+  mkdir -p third_party/protobuf/github.com/gogo
+  ln -s "$(go list -m -f '{{.Dir}}' github.com/gogo/protobuf)" third_party/protobuf/github.com/gogo/protobuf
+  echo /third_party/protobuf/github.com >>.git/info/exclude
+  logged "${COPY}.log" hack/_update-generated-protobuf-dockerized.sh k8s.io/api/core/v1
+  logged "${COPY}.log" hack/update-featuregates.sh
+  ETCD_PORT=23790 PATH=${GO_OUT}:${PATH} logged "${COPY}.log" hack/update-openapi-spec.sh
+
+  # The go command prunes checksums that the generators do not need.
+  git checkout --quiet go.work.sum
+
+  if [[ ${FIX:-} == true ]]; then
+    git add --all
+    git diff --cached --binary | git -C "${TREE}" apply --allow-empty --stat --apply
+  elif [[ -n $(git status --porcelain) ]]; then
+    git --no-pager diff | head -n 100
+    git status --short
+    log::die "generated files are out of date; run: make update"
+  fi
+  rm -rf "${COPY}" "${COPY}.log"
+}
+
+# verify::alerts tests the alerting rules, and validates the dashboard's queries.
+verify::alerts() {
+  deps::require jq
+  "${REPO_ROOT}/hack/build.sh" promtool
+  cd "${REPO_ROOT}/docs/operations/monitoring"
+  "${GO_OUT}/promtool" check rules --lint-fatal alerts.yaml
+  "${GO_OUT}/promtool" test rules alerts_test.yaml
+  # promtool cannot check dashboards, so convert each query into a recording rule.
+  jq '{groups: [{name: "dashboard", rules: [.panels[].targets[].expr | gsub("\\$__rate_interval"; "5m")] | to_entries | map({record: "query\(.key)", expr: .value})}]}' \
+    dashboard.json | "${GO_OUT}/promtool" check rules --lint-fatal
+}
+
+# verify::repository runs hack/set-repository.sh in a copy, and installs the plugin from the result.
+verify::repository() {
+  local copy=${REPO_ROOT}/_output/repository address=github.com/example/project cache
+  cache=$(go env GOMODCACHE)/cache/download,$(go env GOPROXY)
+  rm -rf "${copy}" && mkdir -p "${copy}/source"
+  files | xargs -0 cp --parents --target-directory="${copy}/source"
+  cd "${copy}/source"
+  git init --quiet && git add --all
+  hack/set-repository.sh "${address}" security@example.com alice bob
+  git -c user.name=test -c user.email=test@example.com commit --quiet --all --message=test
+  grep --quiet alice OWNERS
+  grep --quiet security@example.com SECURITY.md
+  go vet ./hack/tree
+  # Run the README's command. Git fetches the copy, as it would fetch from GitHub.
+  GIT_CONFIG_COUNT=1 GIT_CONFIG_KEY_0=url.file://${PWD}.insteadOf GIT_CONFIG_VALUE_0=https://${address} GOPRIVATE=${address} \
+    GOPROXY=file://${cache} GOMODCACHE=${copy}/modules GOFLAGS="${GOFLAGS} -modcacherw" GOBIN=${copy} sh -ec "$(grep '^go install ' README.md)"
+  go version -m "${copy}/kubectl-dynamic" | grep -E "mod\s+${address}/client\s+v0"
+  rm -rf "${copy}"
+}
+
+# verify::vulnerabilities lists the reachable vulnerabilities of the release binaries and the client,
+# and fails if one has a fixed version. It uses the latest database, so it can start failing without
+# any change. govulncheck skips the Kubernetes modules, which have no version in the composed tree.
+verify::vulnerabilities() {
+  local database found fixable
+  deps::require jq
+  hack/build.sh govulncheck
+  database=$(GOFLAGS='' go -C / mod download -json golang.org/x/vulndb@latest | jq --raw-output .Dir)
+  log::step "vulnerability database version: ${database##*@}"
+  # Use the release toolchain, because the standard library is scanned too.
+  scan() { GOTOOLCHAIN=$(version::toolchain) "${GO_OUT}/govulncheck" -C "$1" -db="file://${database}/data/osv" -format=json "${@:2}"; }
+  found=$(
+    { scan "${TREE}" ./cmd/kube{-apiserver,-controller-manager,-scheduler,-proxy,let,adm,ctl,ctl-convert} && scan "${REPO_ROOT}/client" ./...; } |
+      jq --raw-output --slurp '
+        (map(.osv // empty | {key: .id, value: .summary}) | from_entries) as $summaries |
+        map(.finding // empty | select(.trace[0].function)) | unique_by(.osv, .trace[0].module)[] |
+        "\(.osv) \(.trace[0].module)@\(.trace[0].version), fixed in \(.fixed_version // "none"): \($summaries[.osv])"'
+  )
+  [[ -z ${found} ]] || echo "${found}"
+  fixable=$(grep --count ', fixed in v' <<<"${found}" || true)
+  log::step "$(grep --count . <<<"${found}" || true) reachable vulnerabilities, ${fixable} with a fixed version"
+  (( fixable == 0 )) || log::die "upgrade the modules above; see \"Override a dependency\" in docs/development/bump.md"
+}
+
+case "$*" in
+  "") set -- "${QUICK[@]}" ;;
+  all) set -- "${QUICK[@]}" "${SLOW[@]}" ;;
 esac
-
-printf '\n%s\n' "${table}"
-if (( ${#failed[@]} > 0 )); then
-  echo
-  printf 'failed: %s\n' "${failed[@]}" >&2
-  exit 1
-fi
+for check in "$@"; do
+  [[ ${check} == upstream-* ]] || declare -F "verify::${check}" >/dev/null || log::die "unknown check '${check}'; valid checks: ${QUICK[*]} ${SLOW[*]}"
+done
+trap 'exit 130' INT
+rows=() failed=()
+# Do not run a check as the condition of 'if' or '||', because that would disable errexit in it.
+set +o errexit
+for check in "$@"; do
+  echo "+++ ${check}"
+  started=${SECONDS}
+  (
+    set -o errexit
+    if [[ ${check} == upstream-* ]]; then run_upstream "${check#upstream-}"; else "verify::${check}"; fi
+  )
+  case $? in
+    0) result=ok ;;
+    77) result=skipped ;; # The check cannot run on this host.
+    *) result=FAILED failed+=("${check}") ;;
+  esac
+  rows+=($((SECONDS - started)) "${result}" "${check}")
+done
+echo
+printf '%7s  %-7s  %s\n' seconds result check "${rows[@]}"
+(( ${#failed[@]} == 0 )) || log::die "to repeat the checks that failed, run: make verify WHAT='${failed[*]}'"

@@ -20,11 +20,15 @@
 
 set -o errexit -o nounset -o pipefail
 
-# shellcheck source=hack/lib/common.sh
 source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
-# shellcheck source=hack/lib/vm.sh
-source "${REPO_ROOT}/hack/lib/vm.sh"
+source "${REPO_ROOT}/hack/lib/image.sh"
+source "${REPO_ROOT}/hack/lib/cluster/commands.sh"
 
+VM_DIR=${REPO_ROOT}/_output/vm
+VM_IMAGE=${VM_DIR}/debian.img
+# Copy-on-write layer that receives the VM's writes. VM_IMAGE is never modified.
+VM_DISK_LAYER=${VM_DIR}/written.qcow2
+VM_KEY=${VM_DIR}/key
 VM_SSH_PORT=${VM_SSH_PORT:-10022}
 VM_MEMORY=${VM_MEMORY:-4096}
 KUBECONFIG_FILE=${VM_DIR}/cluster/kubeconfig
@@ -37,33 +41,16 @@ CONTROL_PLANE=(etcd kube-apiserver kube-controller-manager kube-scheduler)
 NODE=(containerd kubelet)
 COMPONENTS=("${CONTROL_PLANE[@]}" "${NODE[@]}" machine)
 # The hack/local-up-cluster.sh variables that are forwarded to the VM.
-VARIABLES=(RUNTIME FEATURE_GATES LOG_LEVEL KUBELET_FLAGS CPUMANAGER_POLICY EVICTION_HARD EVICTION_SOFT LIMITED_SWAP)
+VARIABLES=(RUNTIME FEATURE_GATES LOG_LEVEL KUBELET_FLAGS CPUMANAGER_POLICY EVICTION_HARD LIMITED_SWAP)
 SSH=(ssh -F none -i "${VM_KEY}" -p "${VM_SSH_PORT}" -o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null -o LogLevel=ERROR
   -o ConnectTimeout=10 -o ControlMaster=auto -o ControlPath="${VM_DIR}/ssh" -o ControlPersist=yes -o StreamLocalBindUnlink=yes root@127.0.0.1)
 
 usage() {
   cat <<END
-Usage: hack/vm.sh <command>
+'exec [command...]' runs a command in the VM, or opens a shell. The paths in the status are those
+in the VM. 'start' and 'restart' apply these variables of hack/local-up-cluster.sh:
+  ${VARIABLES[*]:1}
 
-Commands:
-  up                      start the cluster, or its stopped components
-  down                    stop the cluster and delete its data
-  status [-o json]        show the status of each component, and fail if any is not running;
-                          the JSON format is the same as for hack/local-up-cluster.sh, but
-                          has paths inside the VM and a command prefix (nodeCommand) for
-                          running commands there
-  start <component>...    start components
-  stop <component>...     stop components
-  kill <component>...     stop components with SIGKILL
-  restart <component>...  stop and start components
-  exec [command...]       run a command in the VM, or open a shell
-
-'start' and 'restart' apply the following hack/local-up-cluster.sh variables until the component
-next starts:
-  ${VARIABLES[*]:1:4}
-  ${VARIABLES[*]:5}
-
-Components: ${COMPONENTS[*]}
 The component 'machine' is the VM. Killing it simulates a power loss: unflushed data is lost.
 
 Environment:
@@ -75,6 +62,36 @@ Environment:
 The control plane accepts all hack/local-up-cluster.sh variables and uses the same ports as the
 local cluster. To run both clusters, give one its own network namespace and CGROUP_ROOT.
 END
+}
+
+# vm::image builds the disk image: Debian with a kernel, systemd and the dependencies of
+# hack/local-up-cluster.sh. To rebuild the image, run 'make vm-down' and delete _output/vm.
+vm::image() {
+  local root=${VM_DIR}/root
+  [[ $(uname -m) == x86_64 ]] || log::die "the VM requires an x86_64 host, but this host is $(uname -m)"
+  (( EUID == 0 )) || log::die "building the VM disk image requires root; rerun as root"
+  deps::require e2fsprogs openssh-client
+  log::step "building the VM disk image"
+  mkdir -p "${VM_DIR}"
+  rm -rf --one-file-system "${root}" "${VM_KEY}" "${VM_IMAGE}.next"
+  image::debian "${root}" minbase bookworm \
+    linux-image-amd64,systemd,systemd-sysv,dbus,openssh-server,kmod,iptables,nftables,conntrack,iproute2,ethtool,procps,socat,ca-certificates,jq,openssl
+  echo dynamic >"${root}/etc/hostname"
+  echo "127.0.0.1 localhost dynamic" >"${root}/etc/hosts"
+  printf '%s\n' '/dev/vda / ext4 defaults 0 1' '/dev/vdb none swap defaults 0 0' >"${root}/etc/fstab"
+  # Use QEMU's user network addresses. Without a default route, the VM can reach only the host.
+  printf '%s\n' '[Match]' 'Name=en* eth*' '[Network]' 'Address=10.0.2.15/24' 'LinkLocalAddressing=no' >"${root}/etc/systemd/network/user.network"
+  systemctl --quiet --root="${root}" enable systemd-networkd
+  systemctl --quiet --root="${root}" mask apt-daily.timer apt-daily-upgrade.timer e2scrub_all.timer e2scrub_reap.service \
+    systemd-networkd-wait-online.service
+  ssh-keygen -q -t ed25519 -N '' -C dynamic -f "${VM_KEY}"
+  install -D -m 600 "${VM_KEY}.pub" "${root}/root/.ssh/authorized_keys"
+  cp "${root}"/boot/vmlinuz-* "${VM_DIR}/vmlinuz"
+  cp "${root}"/boot/initrd.img-* "${VM_DIR}/initrd"
+  # The image is a sparse file, so it uses only as much space as its contents.
+  logged "${VM_DIR}/mke2fs.log" mke2fs -t ext4 -d "${root}" "${VM_IMAGE}.next" 16G
+  mv "${VM_IMAGE}.next" "${VM_IMAGE}"
+  rm -rf --one-file-system "${root}"
 }
 
 # vm::pid prints the PID of the VM. It fails if the VM is not running.
@@ -152,11 +169,7 @@ vm::wait() {
 
 # vm::exec runs a command in the VM. It quotes the arguments because ssh passes them to a shell.
 vm::exec() {
-  if (( $# > 0 )); then
-    "${SSH[@]}" "$(printf '%q ' "$@")"
-  else
-    "${SSH[@]}"
-  fi
+  "${SSH[@]}" "${@@Q}"
 }
 
 # vm::copy copies changed scripts, binaries and images into the VM.
@@ -192,7 +205,7 @@ vm::control_plane() {
 
 # vm::node runs hack/local-up-cluster.sh in the VM.
 vm::node() {
-  local name variables=(START_MODE=kubeletonly REUSE_CERTS=true CGROUP_DRIVER=systemd KUBELET_HOST=0.0.0.0 START_TIMEOUT=600)
+  local name variables=(START_MODE=kubeletonly CGROUP_DRIVER=systemd KUBELET_HOST=0.0.0.0)
   for name in "${VARIABLES[@]}"; do
     [[ -z ${!name:-} ]] || variables+=("${name}=${!name}")
   done
@@ -218,9 +231,8 @@ vm::each() {
 vm::up() {
   local condition
   { command -v qemu-system-x86_64 && command -v qemu-img; } >/dev/null || deps::require qemu-system-x86 qemu-utils
-  command -v qemu-system-x86_64 >/dev/null || log::die "qemu-system-x86_64 not found in PATH; install QEMU: https://www.qemu.org/download/"
-  [[ -x ${GO_OUT}/kubelet ]] || log::die "kubelet not found in ${GO_OUT}; run: make build"
-  "${REPO_ROOT}/hack/vm-image.sh"
+  deps::built kubelet
+  [[ -f ${VM_IMAGE} ]] || vm::image
   log::step "starting the control plane"
   vm::control_plane up | grep --line-buffered '^\['
   if ! vm::pid >/dev/null; then
@@ -237,8 +249,8 @@ vm::up() {
   log::step "starting the node"
   vm::copy
   if [[ ${RUNTIME:-} == crun ]]; then
-    "${REPO_ROOT}/hack/tools/crun/build.sh" "${VM_DIR}/crun" systemd
-    "${SSH[@]}" "install -m 755 /dev/stdin ${VM_ROOT}/_output/bin/crun && sync" <"${VM_DIR}/crun"
+    "${REPO_ROOT}/hack/build.sh" crun-systemd
+    "${SSH[@]}" "install -m 755 /dev/stdin ${VM_ROOT}/_output/bin/crun && sync" <"${GO_OUT}/crun-systemd"
   fi
   # If the control plane was recreated, its CA has changed and the node must be reset.
   vm::exec sh -c "! test -e ${VM_ROOT}/_output/cluster/pki || cmp --quiet - ${VM_ROOT}/_output/cluster/pki/ca.crt" <"${VM_DIR}/cluster/pki/ca.crt" ||
@@ -277,15 +289,10 @@ vm::down() {
 
 vm::status() {
   local result=0
-  case "$*" in
-    "")
-      vm::control_plane status || result=3
-      vm::require_running
-      vm::node status || result=3
-      return "${result}" ;;
-    "-o json") vm::status_json ;;
-    *) log::die "invalid arguments '$*'; usage: status [-o json]" ;;
-  esac
+  vm::control_plane status || result=3
+  vm::require_running
+  vm::node status || result=3
+  return "${result}"
 }
 
 vm::status_json() {
@@ -345,23 +352,10 @@ vm::restart() {
   fi
 }
 
-main() {
-  local command=${1:-} name
-  (( $# == 0 )) || shift
-  case "${command}" in
-    start|stop|kill|restart)
-      (( $# > 0 )) || log::die "specify at least one component: ${COMPONENTS[*]}"
-      for name in "$@"; do
-        [[ " ${COMPONENTS[*]} " == *" ${name} "* ]] || log::die "unknown component '${name}'; valid components: ${COMPONENTS[*]}"
-      done ;;&
-    up|down)
-      (( $# == 0 )) || log::die "'${command}' takes no arguments, got '$*'" ;;&
-    # Redirect stdin so that ssh does not consume the caller's input.
-    up|down|status|start|stop|kill|restart) "vm::${command}" "$@" </dev/null ;;
-    exec) vm::require_running; vm::exec "$@" ;;
-    -h|--help) usage ;;
-    *) usage >&2; exit 2 ;;
-  esac
-}
-
-main "$@"
+if [[ ${1:-} == exec ]]; then
+  vm::require_running
+  vm::exec "${@:2}"
+else
+  # Redirect stdin so that ssh does not consume the caller's input.
+  commands::run vm "$@" </dev/null
+fi

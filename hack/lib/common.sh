@@ -14,10 +14,22 @@
 
 # Common helpers for the scripts in hack/.
 
+# shellcheck disable=SC2034 # The scripts that source this file use its variables.
+
 # If CDPATH is set, cd may print the new directory.
 unset CDPATH
-# shellcheck disable=SC2034 # Used by the scripts that source this file.
 REPO_ROOT=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd -P)
+
+# The environment can override these paths. They are absolute, because tests change directories.
+TREE=$(realpath -m "${TREE:-${REPO_ROOT}/_output/tree}")
+GO_OUT=$(realpath -m "${GO_OUT:-${REPO_ROOT}/_output/bin}")
+IMAGES_OUT=$(realpath -m "${IMAGES_OUT:-${REPO_ROOT}/_output/images}")
+TEST_OUT=$(realpath -m "${TEST_OUT:-${REPO_ROOT}/_output/test}")
+# The script that manages the cluster: hack/local-up-cluster.sh, hack/kind.sh or hack/vm.sh.
+CLUSTER=$(realpath -m "${LOCAL_UP_CLUSTER:-${REPO_ROOT}/hack/local-up-cluster.sh}")
+
+# Every cluster has this image.
+IMAGE=registry.k8s.io/e2e-test-images/busybox:1.37.0-2
 
 # All scripts share these flags because they are part of Go's build cache key. A single extra tag
 # would recompile Kubernetes. The tags match upstream's, except that only release builds add
@@ -30,7 +42,6 @@ if [[ -z ${GOGCFLAGS:-} ]]; then
 fi
 # Collecting garbage less often cuts compile time by a fifth. GOGC is not exported here, because the
 # components of the local cluster would inherit it.
-# shellcheck disable=SC2034 # Used by the scripts that source this file.
 COMPILER_GOGC=${GOGC:-400}
 
 # log::step prints a message, prefixed with the seconds since the script started.
@@ -61,34 +72,62 @@ version::toolchain() {
   if [[ ${GOTOOLCHAIN:-} == go* ]]; then
     echo "${GOTOOLCHAIN}"
   else
-    echo "go$(<"${TREE:-${REPO_ROOT}/_output/tree}/.go-version")"
+    echo "go$(<"${TREE}/.go-version")"
   fi
 }
 
-# cluster::exists succeeds if the cluster managed by script $1 exists, even if some components are
-# stopped. Callers must not delete a cluster that they did not create.
-cluster::exists() {
-  [[ $("$1" status -o json 2>/dev/null | jq .up) == true ]]
-}
-
-# e2e::known_failures prints the lines of hack/e2e-known-failures.txt that apply to cluster type $1.
-e2e::known_failures() {
-  awk -F '\t' -v cluster="$1" '!/^(#|$)/ && ($2 == "any" || index("," $2 ",", "," cluster ","))' "${REPO_ROOT}/hack/e2e-known-failures.txt"
-}
-
-# test::count prints the number of tests that match the XPath predicate $1 in the given JUnit files.
-# It ignores two kinds of e2e entries: unselected specs, which are reported as skipped with zero
-# duration, and suite setup and teardown nodes, unless they failed.
-test::count() {
-  local tests="//testcase[not(@status='skipped' and @time='0')]"
-  tests+="[not(starts-with(@name, '[')) or starts-with(@name, '[It]') or failure or error]"
-  local report total=0
-  for report in "${@:2}"; do
-    if [[ -f ${report} ]]; then
-      total=$((total + $(xmllint --huge --xpath "count(${tests}$1)" "${report}" || echo 0)))
-    fi
+# eventually retries a command for two minutes, and prints its output only if it never succeeds.
+eventually() {
+  local output deadline=$((SECONDS + 120))
+  until output=$("$@" 2>&1); do
+    (( SECONDS < deadline )) || log::die "timed out: $*"$'\n'"${output}"
+    sleep 0.5
   done
-  echo "${total}"
+}
+
+# logged runs a command and writes its output to the file $1. If the command fails, the script exits
+# with the end of that output.
+logged() {
+  "${@:2}" &>"$1" || log::die "$2 failed; see $1, which ends with:"$'\n'"$(tail -n 20 "$1")"
+}
+
+# cluster::get prints the result of the jq filter $1 for the cluster's status.
+cluster::get() {
+  { "${CLUSTER}" status -o json || true; } | jq --raw-output "$1"
+}
+
+# cluster::exists succeeds if the cluster exists, even if some components are stopped.
+cluster::exists() {
+  [[ $(cluster::get .up 2>/dev/null) == true ]]
+}
+
+# cluster::use starts the cluster, or restarts its rebuilt components, and points kubectl at it. If
+# the cluster did not exist, it is deleted when the script exits.
+cluster::use() {
+  cluster::exists || trap '"${CLUSTER}" down' EXIT
+  "${CLUSTER}" up
+  # Override the user's KUBECONFIG, which may point to another cluster.
+  KUBECONFIG=$(cluster::get .kubeconfig)
+  export KUBECONFIG PATH=${GO_OUT}:${PATH}
+}
+
+# cluster::ctr runs ctr against the cluster's containerd.
+cluster::ctr() {
+  CONTAINERD_SUPPRESS_DEPRECATION_WARNINGS=true "${GO_OUT}/ctr" --namespace=k8s.io \
+    --address="$(cluster::get '.runtimeEndpoint | ltrimstr("unix://")')" "$@"
+}
+
+# deps::built exits unless the named binaries are in GO_OUT.
+deps::built() {
+  local binary
+  for binary in "$@"; do
+    [[ -x ${GO_OUT}/${binary} ]] || log::die "${binary} not found in ${GO_OUT}; run: make build${RUNTIME:+ RUNTIME=${RUNTIME}}"
+  done
+}
+
+# deps::tree exits unless the tree has been composed.
+deps::tree() {
+  [[ -f ${TREE}/go.work ]] || log::die "composed tree not found in ${TREE}; run: make tree"
 }
 
 # deps::require ensures that the named Debian packages are installed. As root, it installs missing

@@ -19,7 +19,6 @@
 
 set -o errexit -o nounset -o pipefail
 
-# shellcheck source=hack/lib/common.sh
 source "$(dirname "${BASH_SOURCE[0]}")/common.sh"
 for file in cgroup host settings; do
   # shellcheck source=/dev/null

@@ -14,12 +14,16 @@
 
 # Builds images from Debian's packages, without a registry or a container engine.
 
-# image::debian writes a layer to the file $1. It has the comma-separated packages $3 of the Debian
-# release $2, and their dependencies. The packages' install scripts do not run.
+# image::debian writes a Debian system to $1, which is a directory unless it ends with .tar. The
+# system has the comma-separated packages $4 of the release $3, and their dependencies. If the variant
+# $2 is 'extract', no install script runs. If it is 'minbase', the system is complete.
 image::debian() {
+  local next=${1%.tar}.next
   deps::require debian-archive-keyring mmdebstrap
-  mmdebstrap --quiet --variant=extract --format=tar --include="$3" "$2" "$1.next" http://deb.debian.org/debian
-  mv "$1.next" "$1"
+  [[ $1 != *.tar ]] || next+=.tar
+  rm -rf --one-file-system "${next}"
+  logged "${1%.tar}.log" mmdebstrap --variant="$2" --include="$4" "$3" "${next}" http://deb.debian.org/debian
+  mv "${next}" "$1"
 }
 
 # image::write writes the docker-archive $1. $2 is the image's name, and $3 is its configuration as
@@ -32,4 +36,32 @@ image::write() {
   tar --dereference -cf "$1.next" manifest.json config.json "${@:4}"
   mv "$1.next" "$1"
   log::step "wrote $1"
+}
+
+# iptables::files lists the host's copies of the binaries that kube-proxy runs, and their libraries:
+# iptables, nft, and (for IPVS mode) ipset and modprobe.
+iptables::files() {
+  local binaries=(/usr/sbin/{ip,ip6}tables{,-save,-restore} /usr/sbin/{nft,ipset,modprobe} /usr/lib/*/xtables/*.so)
+  { printf '%s\n' "${binaries[@]}"; ldd "${binaries[@]}" | grep -o '/[^ :]*'; } | sort -u
+}
+
+# iptables::packages lists the Debian packages that provide the files from iptables::files.
+iptables::packages() {
+  local file files=()
+  while IFS= read -r file; do
+    # A package may list a file under its path from before or after the /usr merge.
+    files+=("${file}" "$(readlink --canonicalize "${file}")" "${file#/usr}")
+  done < <(iptables::files)
+  { dpkg-query --search "${files[@]}" 2>/dev/null || true; } | sed 's/[:,].*//' | sort -u
+}
+
+# iptables::licenses copies the packages' copyright files, and the licenses that they reference, to
+# directory $1.
+iptables::licenses() {
+  local package
+  for package in $(iptables::packages); do
+    mkdir -p "$1/${package}"
+    cp --dereference "/usr/share/doc/${package}/copyright" "$1/${package}/"
+  done
+  cp --recursive --dereference /usr/share/common-licenses "$1/"
 }

@@ -14,14 +14,9 @@
 
 # Helpers for the scripts that use kind. Source common.sh first.
 
-# shellcheck source=hack/lib/cluster/host.sh
 source "${REPO_ROOT}/hack/lib/cluster/host.sh"
-# shellcheck source=hack/lib/cluster/cgroup.sh
-source "${REPO_ROOT}/hack/lib/cluster/cgroup.sh"
-# shellcheck source=hack/lib/cluster/sysctls.sh
-source "${REPO_ROOT}/hack/lib/cluster/sysctls.sh"
+source "${REPO_ROOT}/hack/lib/image.sh"
 
-GO_OUT=${GO_OUT:-${REPO_ROOT}/_output/bin}
 KIND_DIR=${KIND_DIR:-${REPO_ROOT}/_output/kind}
 # shellcheck disable=SC2034 # Used by the scripts that source this file.
 KIND_IMAGE=kindest/node:dynamic KIND_UPSTREAM_IMAGE=kindest/node:upstream
@@ -81,40 +76,31 @@ kind::run() {
   PATH=${path} KIND_EXPERIMENTAL_PROVIDER='' "${GO_OUT}/kind" "$@"
 }
 
-# kind::wait_for_boot waits until systemd has started in node $1, as kind does. Running 'docker
-# exec' any earlier fails or breaks the node's cgroup v2 setup.
-kind::wait_for_boot() {
-  local since deadline=$((SECONDS + 120))
-  until since=$(docker inspect --format='{{.State.StartedAt}}' "$1" 2>/dev/null) &&
-    docker logs --since="${since}" "$1" 2>&1 | grep 'Reached target.*Multi-User' >/dev/null; do
-    (( SECONDS < deadline )) || log::die "timed out waiting for node $1 to boot; see: docker logs $1"
-    sleep 0.2
-  done
+# kind::has_booted succeeds if systemd has started in node $1. Running 'docker exec' any earlier fails
+# or breaks the node's cgroup v2 setup.
+kind::has_booted() {
+  docker logs --since="$(docker inspect --format='{{.State.StartedAt}}' "$1")" "$1" 2>&1 | grep 'Reached target.*Multi-User'
 }
 
 # kind::debian builds a Debian image named $1. The remaining arguments are packages to install.
 kind::debian() {
-  local image=$1 root packages lock
-  shift
+  local packages lock
+  packages=$(IFS=,; echo "${*:2}")
   # Take a lock, because a background build may outlive the script that started it.
   mkdir -p "${KIND_DIR}"
   exec {lock}>"${KIND_DIR}/debian.lock"
   flock "${lock}"
+  [[ $(docker image inspect --format='{{.Config.Labels.packages}}' "$1" 2>/dev/null) != "${packages}" ]] || return 0
+  (( EUID == 0 )) || log::die "the registry is unreachable, and building $1 locally requires root; rerun as root"
+  log::step "  bootstrapping Debian for $1"
   # Use Debian 12 (bookworm), because systemd in Debian 13 does not boot with cgroup v1.
-  packages="bookworm $*"
-  if [[ $(docker image inspect --format='{{.Config.Labels.packages}}' "${image}" 2>/dev/null) == "${packages}" ]]; then
-    return 0
-  fi
-  (( EUID == 0 )) || log::die "the registry is unreachable, and building ${image} locally requires root; rerun as root"
-  deps::require debootstrap
-  command -v debootstrap >/dev/null || log::die "the registry is unreachable, and building ${image} locally requires debootstrap; install debootstrap"
-  log::step "  bootstrapping Debian for ${image}"
-  root=${KIND_DIR}/debian
-  rm -rf --one-file-system "${root}"
-  debootstrap --variant=minbase --include="$(IFS=,; echo "$*")" "${packages%% *}" "${root}" >"${KIND_DIR}/debootstrap.log" 2>&1 ||
-    log::die "debootstrap failed, see ${KIND_DIR}/debootstrap.log: $(tail -n 1 "${KIND_DIR}/debootstrap.log")"
-  tar --create --directory="${root}" --exclude='./usr/share/doc/*' --exclude='./usr/share/man/*' --exclude='./usr/share/locale/*' \
-    --exclude='./var/cache/apt/*' --exclude='./var/lib/apt/lists/*' . |
-    docker import --change="LABEL packages='${packages}'" - "${image}" >/dev/null
-  rm -rf --one-file-system "${root}"
+  image::debian "${KIND_DIR}/debian.tar" minbase bookworm "${packages}"
+  docker import --change="LABEL packages='${packages}'" "${KIND_DIR}/debian.tar" "$1" >/dev/null
+  rm "${KIND_DIR}/debian.tar"
+}
+
+# kind::remove_images removes the images with the IDs in $1 if a later build has left them untagged,
+# and no cluster uses them. Each has about 1 GB.
+kind::remove_images() {
+  docker images --quiet --no-trunc --filter=dangling=true | grep --fixed-strings "${1:-none}" | xargs --no-run-if-empty docker rmi &>/dev/null || true
 }

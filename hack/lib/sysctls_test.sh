@@ -27,10 +27,8 @@ if [[ ${1:-} != inside ]]; then
   exec unshare --user --map-root-user --net "$0" inside
 fi
 
-# shellcheck source=hack/lib/common.sh
 source "$(dirname "${BASH_SOURCE[0]}")/common.sh"
-# shellcheck source=hack/lib/cluster/sysctls.sh
-source "${REPO_ROOT}/hack/lib/cluster/sysctls.sh"
+source "${REPO_ROOT}/hack/lib/cluster/host.sh"
 
 SYSCTLS_DIR=$(mktemp --directory)/sysctls
 trap 'rm -rf "$(dirname "${SYSCTLS_DIR}")"' EXIT

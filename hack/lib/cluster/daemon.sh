@@ -99,13 +99,13 @@ daemon::kill() {
   done
 }
 
-# daemon::wait polls a command until it succeeds. If the daemon exits or the timeout expires, it
+# daemon::wait polls a command until it succeeds. If the daemon exits or ten minutes pass, it
 # prints the end of the daemon's log and exits the script.
 #
-# Usage: daemon::wait <daemon> <timeout in seconds> <description> <command...>
+# Usage: daemon::wait <daemon> <description> <command...>
 daemon::wait() {
-  local name=$1 limit=$2 description=$3 start=${SECONDS} shown=${SECONDS} pause=0.1 reason=
-  shift 3
+  local name=$1 limit=600 description=$2 start=${SECONDS} shown=${SECONDS} pause=0.1 reason=
+  shift 2
   # Use a subshell, because a connection reset during a read or write silently kills the shell.
   until ("$@") >/dev/null 2>&1; do
     if ! daemon::pid "${name}" >/dev/null; then

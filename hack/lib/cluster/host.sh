@@ -21,7 +21,7 @@
 
 # Paths that the kubelet, libcni and containerd use regardless of their configuration.
 HOST_PATHS=(/var/lib/kubelet /var/log/containers /var/log/pods /var/lib/cni /var/run/netns)
-# Sysctls of the current network namespace. See sysctls.sh for host-wide sysctls.
+# Sysctls of the current network namespace. MACHINE_SYSCTLS has the host-wide sysctls.
 HOST_SYSCTLS=(
   net/ipv4/ip_forward net/ipv4/conf/all/route_localnet net/netfilter/nf_conntrack_tcp_be_liberal
 )
@@ -159,4 +159,40 @@ host::leftovers() {
       echo "path ${path}"
     fi
   done < <(host::absent)
+}
+
+# The kubelet sets these host-wide sysctls. Clusters can run concurrently and stop in any order, so
+# the first cluster saves the values and the last cluster restores them.
+MACHINE_SYSCTLS=(
+  vm/overcommit_memory vm/panic_on_oom kernel/panic kernel/panic_on_oops
+  kernel/keys/root_maxkeys kernel/keys/root_maxbytes
+)
+# A reboot clears this directory and also resets the sysctls.
+SYSCTLS_DIR=/run/dynamic-containers-sysctls
+
+# sysctls::save must be called before a cluster starts. $1 is a unique name for the cluster, such as
+# its directory.
+sysctls::save() {
+  local name
+  mkdir -p "${SYSCTLS_DIR}/clusters"
+  if [[ ! -f ${SYSCTLS_DIR}/before ]]; then
+    for name in "${MACHINE_SYSCTLS[@]}"; do
+      echo "${name} $(<"/proc/sys/${name}")"
+    done >"${SYSCTLS_DIR}/before"
+  fi
+  touch "${SYSCTLS_DIR}/clusters/${1//\//_}"
+}
+
+# sysctls::restore must be called after cluster $1 has stopped.
+sysctls::restore() {
+  local name value
+  rm -f "${SYSCTLS_DIR}/clusters/${1//\//_}"
+  # rmdir fails while another cluster is still registered.
+  rmdir "${SYSCTLS_DIR}/clusters" 2>/dev/null || return 0
+  while read -r name value; do
+    if [[ $(<"/proc/sys/${name}") != "${value}" ]]; then
+      echo "${value}" >"/proc/sys/${name}" || true
+    fi
+  done <"${SYSCTLS_DIR}/before"
+  rm -rf "${SYSCTLS_DIR}"
 }

@@ -45,7 +45,7 @@ current-context: local
 clusters:
 - name: local
   cluster:
-    server: https://${API_HOST_IP}:${API_SECURE_PORT}
+    server: https://127.0.0.1:${API_SECURE_PORT}
     certificate-authority-data: $(base64 -w0 "${CERT_DIR}/ca.crt")
 users:
 - name: $1
@@ -62,23 +62,22 @@ END
 
 pki::create() {
   mkdir -p "${CERT_DIR}"
-  if [[ ${REUSE_CERTS} != true || ! -f ${CERT_DIR}/ca.crt ]]; then
+  # A node without a control plane uses the certificates that it was given.
+  if [[ ${START_MODE} != kubeletonly || ! -f ${CERT_DIR}/ca.crt ]]; then
     pki::ca ca
     pki::ca front-proxy-ca
     pki::cert ca kube-apiserver /CN=kube-apiserver DNS:localhost DNS:kubernetes DNS:kubernetes.default \
-      DNS:kubernetes.default.svc "DNS:kubernetes.default.svc.${KUBE_DNS_NAME}" "DNS:${EXTERNAL_HOSTNAME}" \
-      IP:127.0.0.1 "IP:${API_HOST_IP}" "IP:$(host::first_address "${SERVICE_CLUSTER_IP_RANGE}")"
-    pki::cert ca kubelet-serving "/O=system:nodes/CN=system:node:${HOSTNAME_OVERRIDE}" DNS:localhost IP:127.0.0.1 "IP:${KUBELET_HOST}"
+      DNS:kubernetes.default.svc DNS:kubernetes.default.svc.cluster.local \
+      IP:127.0.0.1 "IP:$(host::first_address "${SERVICE_CLUSTER_IP_RANGE}")"
+    pki::cert ca kubelet-serving "/O=system:nodes/CN=system:node:${NODE_NAME}" DNS:localhost IP:127.0.0.1 "IP:${KUBELET_HOST}"
     pki::cert ca kube-apiserver-kubelet-client /CN=kube-apiserver
     pki::cert ca admin /O=system:masters/CN=system:admin
     pki::cert ca kube-controller-manager /CN=system:kube-controller-manager
     pki::cert ca kube-scheduler /CN=system:kube-scheduler
     pki::cert ca kube-proxy /CN=system:kube-proxy
-    pki::cert ca kubelet "/O=system:nodes/CN=system:node:${HOSTNAME_OVERRIDE}"
+    pki::cert ca kubelet "/O=system:nodes/CN=system:node:${NODE_NAME}"
     pki::cert front-proxy-ca front-proxy-client /CN=system:auth-proxy
-  fi
-  if [[ ! -f ${SERVICE_ACCOUNT_KEY} ]]; then
-    openssl genrsa -out "${SERVICE_ACCOUNT_KEY}" 2048 2>/dev/null
+    openssl genrsa -out "${CERT_DIR}/service-account.key" 2048 2>/dev/null
   fi
   local name
   for name in kube-controller-manager kube-scheduler kube-proxy kubelet; do

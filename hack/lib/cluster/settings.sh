@@ -30,6 +30,7 @@ fi
 
 RUN_DIR=${CLUSTER_DIR}/run
 BEFORE_DIR=${RUN_DIR}/before
+CERT_DIR=${CLUSTER_DIR}/pki
 KUBELET_DIR=${CLUSTER_DIR}/kubelet
 POD_LOGS_DIR=${CLUSTER_DIR}/pod-logs
 CNI_DIR=${CLUSTER_DIR}/cni
@@ -42,9 +43,8 @@ export KUBECACHEDIR=${CLUSTER_DIR}/kubectl
 SETTINGS_FILE=${RUN_DIR}/settings
 RUNTIME_MOUNTS=${RUN_DIR}/namespaces/containerd
 NETWORK_NAME=dynamic-containers
+NODE_NAME=127.0.0.1
 
-SETTINGS=()
-CHANGED_SETTINGS=()
 declare -A SAVED_SETTINGS=()
 
 # setting defines variable $1 from the environment, the saved settings or the default $2, in that
@@ -68,91 +68,33 @@ settings::load() {
   fi
 
   setting GO_OUT "${REPO_ROOT}/_output/bin"
-  setting IMAGES_DIR "${REPO_ROOT}/_output/images"
   setting LOG_DIR "${CLUSTER_DIR}/logs"
   setting LOG_LEVEL 3
-  setting LOG_SPEC ""
-  # Seconds to wait for a component to become ready. Increase this on slow hosts.
-  setting START_TIMEOUT 600
   # all, kubeletonly, nokubelet, nokubeproxy or nokubelet,nokubeproxy
   setting START_MODE all
-
   setting FEATURE_GATES DynamicContainers=true,DynamicNodeLocalEphemeralVolumes=true
-  setting RUNTIME_CONFIG ""
-  setting EMULATED_VERSION ""
 
-  # All listeners are on loopback.
-  setting API_BIND_ADDR 127.0.0.1
-  setting API_HOST_IP 127.0.0.1
   setting API_SECURE_PORT 6443
-  setting ADVERTISE_ADDRESS ""
-  setting EXTERNAL_HOSTNAME localhost
-  setting ETCD_HOST 127.0.0.1
-  setting ETCD_PORT 2379
-  setting ETCD_PEER_PORT 2380
-  setting ETCD_DIR "${CLUSTER_DIR}/etcd"
-  setting PRESERVE_ETCD false
-  setting KCM_SECURE_PORT 10257
-  setting SCHEDULER_SECURE_PORT 10259
-  setting KUBELET_HOST 127.0.0.1
-  setting KUBELET_PORT 10250
-  setting KUBELET_HEALTHZ_PORT 10248
-  setting KUBELET_READ_ONLY_PORT 0
-  setting PROXY_HEALTHZ_PORT 10256
-  setting PROXY_METRICS_PORT 10249
-
-  setting CLUSTER_CIDR 10.1.0.0/16
-  setting SERVICE_CLUSTER_IP_RANGE 10.0.0.0/24
-  setting NODE_PORT_RANGE ""
-
-  setting CERT_DIR "${CLUSTER_DIR}/pki"
-  setting REUSE_CERTS false
-  setting SERVICE_ACCOUNT_KEY "${CERT_DIR}/service-account.key"
-  setting AUTHORIZATION_MODE Node,RBAC
-  setting AUTHORIZATION_CONFIG ""
+  setting RUNTIME_CONFIG ""
   setting AUDIT_POLICY_FILE ""
   setting ENABLE_ADMISSION_PLUGINS NodeRestriction
-  setting DISABLE_ADMISSION_PLUGINS ""
-  setting ADMISSION_CONTROL_CONFIG_FILE ""
-  setting ALLOW_PRIVILEGED true
-  setting KUBE_DEFAULT_STORAGE_CLASS true
-  setting ENABLE_HOSTPATH_PROVISIONER false
-  setting KUBE_CONTROLLERS "*"
-  setting LEADER_ELECT false
+  setting CLUSTER_CIDR 10.1.0.0/16
+  setting SERVICE_CLUSTER_IP_RANGE 10.0.0.0/24
 
-  setting HOSTNAME_OVERRIDE 127.0.0.1
   # The OCI runtime that containerd uses: runc or crun.
   setting RUNTIME runc
-  setting CONTAINER_RUNTIME_ENDPOINT "unix://${CONTAINERD_SOCKET}"
-  setting IMAGE_SERVICE_ENDPOINT ""
-  setting RUNTIME_REQUEST_TIMEOUT 2m
-  setting POD_MANIFEST_PATH "${CLUSTER_DIR}/static-pods"
-  setting KUBELET_RESOLV_CONF /etc/resolv.conf
-  setting KUBE_DNS_SERVER_IP ""
-  setting KUBE_DNS_NAME cluster.local
+  setting KUBELET_HOST 127.0.0.1
   setting CGROUP_DRIVER cgroupfs
   setting CGROUP_ROOT /dynamic-containers
-  setting CPU_CFS_QUOTA true
-  setting FAIL_SWAP_ON false
-  setting LIMITED_SWAP ""
+  setting CPUMANAGER_POLICY none
+  setting LIMITED_SWAP false
   # Use absolute thresholds, because 10% of a large disk is plenty of free space.
   setting EVICTION_HARD "imagefs.available<2Gi,memory.available<100Mi,nodefs.available<2Gi,nodefs.inodesFree<5%"
-  setting EVICTION_SOFT ""
-  setting EVICTION_PRESSURE_TRANSITION_PERIOD 1m
-  setting TOPOLOGY_MANAGER_POLICY ""
-  setting MEMORY_MANAGER_POLICY ""
-  setting CPUMANAGER_POLICY ""
-  setting CPUMANAGER_RECONCILE_PERIOD ""
-  setting CPUMANAGER_POLICY_OPTIONS ""
-  setting KUBE_PROXY_MODE ""
 
-  setting ETCD_FLAGS ""
-  setting CONTAINERD_FLAGS ""
-  setting APISERVER_FLAGS ""
-  setting CONTROLLER_MANAGER_FLAGS ""
-  setting SCHEDULER_FLAGS ""
-  setting KUBELET_FLAGS ""
-  setting PROXY_FLAGS ""
+  # Additional flags. They override the flags and the configuration that the script sets.
+  for name in ETCD CONTAINERD APISERVER CONTROLLER_MANAGER SCHEDULER KUBELET PROXY; do
+    setting "${name}_FLAGS" ""
+  done
 
   LOG_DIR=$(realpath -m "${LOG_DIR}")
   GO_OUT=$(realpath -m "${GO_OUT}")
@@ -169,12 +111,7 @@ settings::save() {
   done >"${SETTINGS_FILE}"
 }
 
-uses_local_runtime() {
-  [[ ${CONTAINER_RUNTIME_ENDPOINT} == "unix://${CONTAINERD_SOCKET}" ]]
-}
-
-# components prints the components that START_MODE and CONTAINER_RUNTIME_ENDPOINT select, in startup
-# order.
+# components prints the components that START_MODE selects, in startup order.
 components() {
   local name
   for name in "${COMPONENTS[@]}"; do
@@ -183,9 +120,6 @@ components() {
       kubeletonly:*) continue ;;
       *nokubelet*:containerd|*nokubelet*:kubelet|*nokubeproxy*:kube-proxy) continue ;;
     esac
-    if [[ ${name} == containerd ]] && ! uses_local_runtime; then
-      continue
-    fi
     echo "${name}"
   done
 }
@@ -193,23 +127,4 @@ components() {
 component_enabled() {
   # 'grep -q' could exit before the writer finishes, which would fail the pipeline.
   components | grep -x "$1" >/dev/null
-}
-
-# yaml_map converts the list $2 ("a=1,b=2") into a YAML map named $1. $3 is the key-value separator
-# (default: "="), and $4 is an optional quote character for the values.
-yaml_map() {
-  local item items separator=${3:-=}
-  [[ -n $2 ]] || return 0
-  echo "$1:"
-  IFS=, read -ra items <<<"$2"
-  for item in "${items[@]}"; do
-    echo "  ${item%%"${separator}"*}: ${4:-}${item#*"${separator}"}${4:-}"
-  done
-}
-
-# yaml_value prints "$1: $2" unless $2 is empty.
-yaml_value() {
-  if [[ -n $2 ]]; then
-    echo "$1: \"$2\""
-  fi
 }
