@@ -88,7 +88,7 @@ func reportPendingStarts(pod *v1.Pod, podStatus *kubecontainer.PodStatus, status
 // updateDynamicPodPhase adjusts the phase that getPhase computed from the allocated containers.
 func (kl *Kubelet) updateDynamicPodPhase(logger klog.Logger, pod *v1.Pod, podStatus *kubecontainer.PodStatus, oldPodStatus, s *v1.PodStatus, podIsTerminal bool) {
 	if podStatus.Dynamic {
-		s.Phase = dynamicPodPhase(logger, pod, podStatus, oldPodStatus, s, podIsTerminal)
+		s.Phase = dynamicPodPhase(logger, pod, podStatus, oldPodStatus, s, podIsTerminal || kl.hasCompleted(pod))
 	}
 	desired, ok := kl.podManager.GetPodByUID(pod.UID)
 	switch {
