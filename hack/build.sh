@@ -159,9 +159,9 @@ build::gvisor() {
   build::tool gvisor "${repo}/runsc" "${GO_OUT}/runsc" -ldflags "${ldflags}"
 }
 
-# build::crun builds the binary $1 from a Debian source package, because the crun in Debian 12 is too
-# old for containerd 2. crun is static. crun-systemd supports the systemd cgroup driver, and runs only
-# on nodes whose libraries are compatible with the host's.
+# build::crun builds the binary $1 from a Debian source package, because the crun in Debian 12 is
+# too old for containerd 2. crun is static. crun-systemd supports the systemd cgroup driver, and
+# runs only on nodes whose libraries are compatible with the host's.
 build::crun() (
   version=1.21 sha256=4bfb700e764a4804a4de3ecf07753f4c391005356d60356df65d80ae0914c486 flags=(--enable-embedded-yajl)
   [[ $("${GO_OUT}/$1" --version 2>/dev/null) != "crun version ${version}"$'\n'* ]] || exit 0

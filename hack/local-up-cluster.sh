@@ -91,7 +91,8 @@ cluster::start() {
   done
 }
 
-# cluster::objects lets the API server call the kubelet, and creates a RuntimeClass if gVisor is built.
+# cluster::objects lets the API server call the kubelet, and creates a RuntimeClass if gVisor is
+# built.
 cluster::objects() {
   {
     "${KUBECTL[@]}" create clusterrolebinding kube-apiserver-kubelet-admin --clusterrole=system:kubelet-api-admin --user=kube-apiserver --dry-run=client -o json

@@ -28,8 +28,8 @@ set -o errexit -o nounset -o pipefail
 source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 source "${REPO_ROOT}/hack/lib/image.sh"
 
-# slurm::image builds _output/slurm/image.tar from Debian's Slurm packages and client/examples/slurm.
-# To update the packages, delete that directory.
+# slurm::image builds _output/slurm/image.tar from Debian's Slurm packages and
+# client/examples/slurm. To update the packages, delete that directory.
 slurm::image() (
   out=${REPO_ROOT}/_output/slurm
   work=${out}/work
@@ -38,7 +38,8 @@ slurm::image() (
   umask 022
 
   if [[ ! -f ${out}/debian.tar ]]; then
-    # Debian 13 is the first release whose Slurm accepts an image name instead of a bundle directory.
+    # Debian 13 is the first release whose Slurm accepts an image name instead of a bundle
+    # directory.
     log::step "downloading Slurm from Debian 13"
     image::debian "${out}/debian.tar" extract trixie base-files,busybox-static,dash,munge,slurm-client,slurmctld,slurmd
   fi

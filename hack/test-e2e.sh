@@ -83,7 +83,8 @@ case "$#:${TYPE}" in
     # These specs request most of the node's CPU, which would defer the resizes of the others.
     large="${RESIZE} Container \((resource-quota|limit-ranger)\)"
     # Upstream's resize specs limit their containers to about 30m of CPU. Without KVM, each spec is
-    # then throttled for ten minutes while the node is mostly idle, so run many of them concurrently.
+    # then throttled for ten minutes while the node is mostly idle, so run many of them
+    # concurrently.
     e2e::run "${REPORT}-resize" "\[sig-node\] ${RESIZE}" "--skip=\[Slow\]|${large}" --procs=12
     e2e::run "${REPORT}-resize-large" "${large}" ;;
   *) e2e::run "${REPORT}" "${1:-${ALL}}" "${@:2}" ;;

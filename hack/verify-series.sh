@@ -19,10 +19,6 @@
 # their tests. Takes several minutes.
 #
 # Usage: hack/verify-series.sh
-#
-# Environment:
-#   TEST   true also runs the tests of the changed packages (30 minutes on 2 cores, with the
-#          build cache from 'make test')
 
 set -o errexit -o nounset -o pipefail
 
@@ -57,12 +53,6 @@ for patch in "${SERIES}"/*.patch; do
   mapfile -t packages < <(series::packages)
   log::step "${name}: ${#packages[@]} packages"
   go run -C "${CHECKOUT}" ./test/typecheck --platform=linux/amd64 ./cmd/kube-apiserver ./cmd/kubelet "${packages[@]}" || failed+=("${name}")
-  # Integration and e2e tests need binaries, so they run only on the complete series. See
-  # hack/test-integration.sh and hack/test-e2e.sh.
-  mapfile -t packages < <(printf '%s\n' "${packages[@]}" | grep --invert-match --extended-regexp '^(\./test/(integration|e2e)|$)')
-  if [[ ${TEST:-} == true && ${#packages[@]} -gt 0 ]]; then
-    go test -C "${CHECKOUT}" -vet=off -timeout=30m "${packages[@]}" || failed+=("${name} (tests)")
-  fi
 done
 git -C "${CHECKOUT}" diff --exit-code --stat composed HEAD ||
   log::die "the result of applying the series differs from the composed tree"

@@ -73,8 +73,8 @@ verify::client() {
   ! gofmt -l client | grep . && go -C client mod tidy -diff && go -C client vet ./...
 }
 
-verify::sysctls() { hack/lib/sysctls_test.sh; }
-verify::ownership() { hack/lib/foreign_test.sh; }
+verify::sysctls() { hack/lib/cluster/host_test.sh sysctls; }
+verify::ownership() { hack/lib/cluster/host_test.sh ownership; }
 
 verify::shellcheck() {
   deps::require shellcheck
@@ -99,7 +99,8 @@ verify::links() {
   files '*.md' | xargs -0 go run ./hack/links "${REPO_ROOT}"
 }
 
-# verify::prose checks vocabulary and line length. It skips generated files, which have upstream's text.
+# verify::prose checks vocabulary and line length. It skips generated files, which have upstream's
+# text.
 verify::prose() {
   hack/build.sh vale
   files '*.md' '*.go' '*.sh' '*.yaml' '*.json' '*.patch' '*Dockerfile' 'hack/*.txt' Makefile |
@@ -143,8 +144,8 @@ verify::codegen() {
   git clone --quiet "${TREE}" "${COPY}"
   cd "${COPY}"
 
-  # Upstream's scripts expect a hack/tools module for goimports, in-tree binaries and network access.
-  # Work around all three.
+  # Upstream's scripts expect a hack/tools module for goimports, in-tree binaries and network
+  # access. Work around all three.
   mkdir -p hack/tools
   sed -i '/kube::protoc::install/d' hack/update-codegen.sh
   sed -i '/^make -C/d; /kube::etcd::install/d' hack/update-openapi-spec.sh
@@ -210,9 +211,10 @@ verify::repository() {
   rm -rf "${copy}"
 }
 
-# verify::vulnerabilities lists the reachable vulnerabilities of the release binaries and the client,
-# and fails if one has a fixed version. It uses the latest database, so it can start failing without
-# any change. govulncheck skips the Kubernetes modules, which have no version in the composed tree.
+# verify::vulnerabilities lists the reachable vulnerabilities of the release binaries and the
+# client, and fails if one has a fixed version. It uses the latest database, so it can start failing
+# without any change. govulncheck skips the Kubernetes modules, which have no version in the
+# composed tree.
 verify::vulnerabilities() {
   local database found fixable
   deps::require jq

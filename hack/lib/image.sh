@@ -15,8 +15,8 @@
 # Builds images from Debian's packages, without a registry or a container engine.
 
 # image::debian writes a Debian system to $1, which is a directory unless it ends with .tar. The
-# system has the comma-separated packages $4 of the release $3, and their dependencies. If the variant
-# $2 is 'extract', no install script runs. If it is 'minbase', the system is complete.
+# system has the comma-separated packages $4 of the release $3, and their dependencies. If the
+# variant $2 is 'extract', no install script runs. If it is 'minbase', the system is complete.
 image::debian() {
   local next=${1%.tar}.next
   deps::require debian-archive-keyring mmdebstrap

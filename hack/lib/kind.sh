@@ -76,8 +76,8 @@ kind::run() {
   PATH=${path} KIND_EXPERIMENTAL_PROVIDER='' "${GO_OUT}/kind" "$@"
 }
 
-# kind::has_booted succeeds if systemd has started in node $1. Running 'docker exec' any earlier fails
-# or breaks the node's cgroup v2 setup.
+# kind::has_booted succeeds if systemd has started in node $1. Running 'docker exec' any earlier
+# fails or breaks the node's cgroup v2 setup.
 kind::has_booted() {
   docker logs --since="$(docker inspect --format='{{.State.StartedAt}}' "$1")" "$1" 2>&1 | grep 'Reached target.*Multi-User'
 }

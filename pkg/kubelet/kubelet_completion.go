@@ -44,7 +44,8 @@ func (kl *Kubelet) checkpointCompletion(logger klog.Logger, pod *v1.Pod, wasKill
 	}
 }
 
-// hasCompleted returns true if this kubelet or an earlier one has checkpointed the pod's completion.
+// hasCompleted returns true if this kubelet or an earlier one has checkpointed the pod's
+// completion.
 func (kl *Kubelet) hasCompleted(pod *v1.Pod) bool {
 	_, err := os.Stat(filepath.Join(kl.getPodDir(pod.UID), completedFileName))
 	return err == nil

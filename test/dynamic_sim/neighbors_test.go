@@ -61,9 +61,9 @@ type observation struct {
 	SidecarTimeout int
 }
 
-// matches returns true if both runs have made the same call, or reached the same status. In any pod,
-// the kubelet subtracts a sidecar's wait for the other containers from its timeout in whole seconds.
-// One millisecond of latency can therefore change that timeout by one second.
+// matches returns true if both runs have made the same call, or reached the same status. In any
+// pod, the kubelet subtracts a sidecar's wait for the other containers from its timeout in whole
+// seconds. One millisecond of latency can therefore change that timeout by one second.
 func (o observation) matches(other observation) bool {
 	return o.Detail == other.Detail && max(o.SidecarTimeout-other.SidecarTimeout, other.SidecarTimeout-o.SidecarTimeout) <= 1
 }

@@ -12,8 +12,8 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# The command line that hack/local-up-cluster.sh, hack/kind.sh and hack/vm.sh have in common. The e2e
-# specs use it to manage any type of cluster. Each script defines COMPONENTS and usage.
+# The command line that hack/local-up-cluster.sh, hack/kind.sh and hack/vm.sh have in common. The
+# e2e specs use it to manage any type of cluster. Each script defines COMPONENTS and usage.
 
 commands::usage() {
   cat <<END

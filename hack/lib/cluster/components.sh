@@ -12,8 +12,8 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# Defines start::<name> and the readiness check ready::<name> for each component of the local cluster.
-# All components listen on loopback, on their default ports.
+# Defines start::<name> and the readiness check ready::<name> for each component of the local
+# cluster. All components listen on loopback, on their default ports.
 
 # shellcheck disable=SC2086 # User-provided flags need word splitting.
 
@@ -30,8 +30,8 @@ start::kube-apiserver() {
   local flags=()
   [[ -z ${AUDIT_POLICY_FILE} ]] || flags=(--audit-policy-file="${AUDIT_POLICY_FILE}" --audit-log-path="${LOG_DIR}/kube-apiserver-audit.log")
   # A loopback address cannot be an endpoint of the "kubernetes" service, so host::network forwards
-  # that service's traffic instead. Set an advertise address anyway. Otherwise, the API server derives
-  # one from the default route and exits if there is no such route.
+  # that service's traffic instead. Set an advertise address anyway. Otherwise, the API server
+  # derives one from the default route and exits if there is no such route.
   daemon::start kube-apiserver "${GO_OUT}/kube-apiserver" --v="${LOG_LEVEL}" --etcd-servers=http://127.0.0.1:2379 \
     --bind-address=127.0.0.1 --secure-port="${API_SECURE_PORT}" --external-hostname=localhost \
     --tls-cert-file="${CERT_DIR}/kube-apiserver.crt" --tls-private-key-file="${CERT_DIR}/kube-apiserver.key" --cert-dir="${CERT_DIR}" \
