@@ -172,7 +172,7 @@ bench: build ## Benchmark adding and removing containers against the runtime bas
 ##@ Checks
 
 .PHONY: verify
-verify: ## Run the quick checks, or the named ones (WHAT='prose lint'), and print a summary
+verify: tree ## Run the quick checks, or the named ones (WHAT='prose lint'), and print a summary
 	@hack/verify.sh $(WHAT)
 
 .PHONY: verify-all

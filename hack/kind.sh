@@ -130,9 +130,12 @@ kind::up() {
   kind::lock
   mapfile -t nodes < <(kind::nodes)
   if ! docker cp "${KIND_CLUSTER_NAME}-control-plane:/kind/complete" - &>/dev/null; then
-    # An interrupted run may have left a partially created cluster.
+    # Delete only a cluster that an interrupted run has left.
+    [[ ${#nodes[@]} == 0 || -f ${KIND_DIR}/creating ]] || log::die "the cluster ${KIND_CLUSTER_NAME} is incomplete or has another owner; to delete it, run: make kind-down"
     kind::delete
+    touch "${KIND_DIR}/creating"
     kind::create
+    rm "${KIND_DIR}/creating"
   else
     [[ ${NODES:-${#nodes[@]}} == "${#nodes[@]}" ]] || log::warn "the cluster has ${#nodes[@]} node(s), not ${NODES}; to change the number, first run: make kind-down"
     docker start "${nodes[@]}" >/dev/null
@@ -185,7 +188,7 @@ kind::delete() {
   if [[ -f ${KIND_DIR}/network && -z $(docker ps --all --quiet --filter=network=kind) ]]; then
     docker network rm kind >/dev/null 2>&1 || true
   fi
-  rm -f "${KUBECONFIG_FILE}" "${KIND_DIR}/network"
+  rm -f "${KUBECONFIG_FILE}" "${KIND_DIR}"/{network,creating}
   (( EUID != 0 )) || sysctls::restore "kind/${KIND_CLUSTER_NAME}"
 }
 

@@ -139,6 +139,7 @@ verify::codegen() {
   local COPY=${REPO_ROOT}/_output/codegen
   [[ -z $(git -C "${TREE}" status --porcelain) ]] || log::die "the composed tree has unsaved edits; run: make save"
   deps::require jq curl openssl protobuf-compiler
+  hack/build.sh etcd
 
   rm -rf "${COPY}"
   git clone --quiet "${TREE}" "${COPY}"

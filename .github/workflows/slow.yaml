@@ -21,7 +21,7 @@ jobs:
         - test-client
         - test-conformance
         - test-e2e FOCUS='Dynamic.Containers.*Slow'
-        - test-e2e-vm RUNTIME=crun
+        - test-e2e-vm
         - test-gvisor
         - test-model FLAGS="-duration=30m -seed=${GITHUB_RUN_NUMBER}000"
         - test-policy-engines

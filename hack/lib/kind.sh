@@ -83,7 +83,7 @@ kind::has_booted() {
 }
 
 # kind::debian builds a Debian image named $1. The remaining arguments are packages to install.
-kind::debian() {
+kind::debian() (
   local packages lock
   packages=$(IFS=,; echo "${*:2}")
   # Take a lock, because a background build may outlive the script that started it.
@@ -97,7 +97,7 @@ kind::debian() {
   image::debian "${KIND_DIR}/debian.tar" minbase bookworm "${packages}"
   docker import --change="LABEL packages='${packages}'" "${KIND_DIR}/debian.tar" "$1" >/dev/null
   rm "${KIND_DIR}/debian.tar"
-}
+)
 
 # kind::remove_images removes the images with the IDs in $1 if a later build has left them untagged,
 # and no cluster uses them. Each has about 1 GB.

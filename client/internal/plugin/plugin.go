@@ -56,7 +56,7 @@ func NewPlugin(streams genericiooptions.IOStreams) *cobra.Command {
 		if err := usage(c); err != nil {
 			return err
 		}
-		_, err := io.WriteString(out, strings.ReplaceAll(text.String(), command.Name(), command.DisplayName()))
+		_, err := io.WriteString(out, strings.ReplaceAll(text.String(), `Use "`+command.Name(), `Use "`+command.DisplayName()))
 		return err
 	})
 	command.AddCommand(options.NewCmdOptions(streams.Out))

@@ -32,7 +32,8 @@ func TestHelpUsesOneName(t *testing.T) {
 		if err := command.Execute(); err != nil {
 			t.Fatal(err)
 		}
-		if got := help.String(); strings.Contains(got, "kubectl-dynamic") || !strings.Contains(got, "Usage:\n  kubectl dynamic ") {
+		// The default field manager really has a hyphen.
+		if got := strings.ReplaceAll(help.String(), "--field-manager='kubectl-dynamic'", ""); strings.Contains(got, "kubectl-dynamic") || !strings.Contains(got, "Usage:\n  kubectl dynamic ") {
 			t.Errorf("%v: want only the name \"kubectl dynamic\", got:\n%s", args, got)
 		}
 	}
