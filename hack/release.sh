@@ -119,7 +119,8 @@ release::licenses() {
 release::sbom() {
   SYFT_CHECK_FOR_APP_UPDATE=false "${GO_OUT}/syft" scan "dir:$1" --quiet --source-name="kubernetes-$2" --source-version="${KUBE_GIT_VERSION}" --output=spdx-json |
     jq --arg id "$2-$(cat "$1"/kube* | sha256sum | cut -c -32)" '.creationInfo.created = (env.SOURCE_DATE_EPOCH | tonumber | todate) |
-      .documentNamespace = "https://spdx.org/spdxdocs/dynamic-containers-\($id)" | (.packages[] | select(.versionInfo == "UNKNOWN")).versionInfo = env.KUBE_GIT_VERSION'
+      .documentNamespace = "https://spdx.org/spdxdocs/dynamic-containers-\($id)" | (.packages[] | select(.versionInfo == "UNKNOWN")) |=
+        (.versionInfo = env.KUBE_GIT_VERSION | (.externalRefs[]? | select(.referenceType == "purl")).referenceLocator += "@\(env.KUBE_GIT_VERSION | @uri)")'
 }
 
 # release::krew archives the plugin in the directory $1, and adds platform $2 to the krew manifest.

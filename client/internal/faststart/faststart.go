@@ -15,6 +15,7 @@ limitations under the License.
 */
 
 // Package faststart shortens the startup of the plugin. Import it for its side effects.
+// Without it, "kubectl dynamic run" costs about twice as much as "kubectl exec".
 //
 // Go initializes packages in the order of their import paths, as soon as their imports are
 // initialized. This package therefore runs before the packages of kubectl that it affects.
