@@ -47,6 +47,7 @@ class Node:
 
     def __init__(self, namespace, name, change=lambda spec: None):
         self.namespace, self.name = namespace, name
+        self.second = None
         objects = list(yaml.safe_load_all((EXAMPLE / "ray.yaml").read_text()))
         account, role, binding, pod = objects
         role["metadata"]["name"] = binding["metadata"]["name"] = binding["roleRef"]["name"] = name
@@ -81,15 +82,20 @@ class Node:
     def shell(self, script, container="ray"):
         return self.kubectl("exec", self.name, "-c", container, "--", "bash", "-ec", script)
 
+    def prelude(self):
+        return f"{PRELUDE}SECOND = {{{self.second!r}: 1}}\n"
+
     def run(self, program, init="ray.init()"):
         """Runs a driver that must succeed, and returns its output."""
-        program = f"{PRELUDE}{init}\n{textwrap.dedent(program)}"
+        program = f"{self.prelude()}{init}\n{textwrap.dedent(program)}"
         return self.kubectl("exec", "-i", self.name, "--", "python", "-u", "-", input=program)
 
     def start(self, program):
         """Starts a driver, and returns it with its process ID after the program has run."""
         command = ["kubectl", f"--namespace={self.namespace}", "exec", self.name, "--", "python"]
-        program = f"{PRELUDE}ray.init()\n{textwrap.dedent(program)}\nprint('pid', os.getpid())"
+        program = (
+            f"{self.prelude()}ray.init()\n{textwrap.dedent(program)}\nprint('pid', os.getpid())"
+        )
         driver = subprocess.Popen(
             [*command, "-uc", program + "\ntime.sleep(600)"], stdout=subprocess.PIPE, text=True
         )
@@ -155,15 +161,17 @@ def node(head):
 
 @pytest.fixture
 def join(head):
-    """Returns a function that adds a Ray node with the custom resource "second"."""
+    """Returns a function that adds a Ray node. Drivers select it with the resources SECOND."""
     nodes = []
+    # Ray can still schedule on an earlier test's node after its Pod is gone, so use a new name.
+    head.second = "second-" + secrets.token_hex(3)
 
     def add(change=lambda spec: None):
         def as_second_node(spec):
             ray = spec["containers"][0]
             ray["command"].remove("--head")
             address = head.pod()["status"]["podIP"] + ":6379"
-            ray["command"] += [f"--address={address}", '--resources={"second": 100}']
+            ray["command"] += [f"--address={address}", f'--resources={{"{head.second}": 100}}']
             # This node has the token in a variable.
             source = {"secretKeyRef": {"name": "ray-token", "key": "token"}}
             ray["env"][-1] = {"name": "RAY_AUTH_TOKEN", "valueFrom": source}

@@ -164,7 +164,7 @@ def test_without_limits_a_task_takes_memory_from_others(join, head):
     join()
     print(
         head.run("""
-        options = dict(resources={"second": 1}, num_cpus=0)
+        options = dict(resources=SECOND, num_cpus=0)
         @ray.remote(**options)
         class Holder:
             def allocate(self, mebibytes):
@@ -256,7 +256,7 @@ def test_errors(node, runtime_env, want):
 )
 def test_misconfigured_node(head, join, change, want):
     join(change)
-    assert want in setup_error(head, "runtime_env=LIMITED, resources={'second': 1}")
+    assert want in setup_error(head, "runtime_env=LIMITED, resources=SECOND")
 
 
 def test_thirty_crashes(node):
@@ -323,7 +323,7 @@ def test_killed_daemon(head, join, process, container):
     program = (
         ACTORS
         + """
-actors = [Actor.options(resources={"second": 1}).remote() for _ in range(2)]
+actors = [Actor.options(resources=SECOND).remote() for _ in range(2)]
 ray.get([actor.pid.remote() for actor in actors])
 """
     )
@@ -361,7 +361,7 @@ def test_two_nodes_pass_objects(node, join):
             import humanize
             return data + ray.util.get_node_ip_address().encode() + b" "
         data = ray.put(b" " * (20 << 20))
-        for resources in here, {"second": 1}, here:
+        for resources in here, SECOND, here:
             data = append.options(resources=resources).remote(data)
         result = ray.get(data)
         first, middle, last = result.split()
