@@ -187,8 +187,8 @@ cluster::up() {
   cat <<END
 Local Kubernetes cluster is running (no cluster DNS; use IP addresses to reach services).
 
-  export KUBECONFIG=${KUBECONFIG_FILE}
-  ${GO_OUT}/kubectl get nodes
+  export KUBECONFIG=${KUBECONFIG_FILE} PATH=${GO_OUT}:\$PATH
+  kubectl get nodes
 
 Logs: ${LOG_DIR}/{$(components | paste -sd,)}.log
 END

@@ -102,10 +102,7 @@ done
 if (( ${#in_tree[@]} > 0 )); then
   quick::check "${TREE}" "${in_tree[@]}"
   mapfile -t unit < <(printf '%s\n' "${in_tree[@]}" | grep -vE '^\./test/(e2e|integration|dynamic_sim)')
-  if (( ${#unit[@]} > 0 )); then
-    hack/build.sh gotestsum
-    hack/test-unit.sh "${unit[@]}"
-  fi
+  (( ${#unit[@]} == 0 )) || hack/test-unit.sh "${unit[@]}"
   if grep --quiet -E ' \./(pkg/kubelet|pkg/volume|test/dynamic_sim)' <<<" ${in_tree[*]}"; then
     hack/build.sh dynamic_sim
     hack/test-sim.sh -duration=10s

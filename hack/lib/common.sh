@@ -44,18 +44,20 @@ fi
 # components of the local cluster would inherit it.
 COMPILER_GOGC=${GOGC:-400}
 
-# log::step prints a message, prefixed with the seconds since the script started.
+export LOG_START=${LOG_START:-${EPOCHSECONDS}}
+
+# log::step prints a message, prefixed with the seconds since the outermost script started.
 log::step() {
-  printf '[%4ds] %s\n' "${SECONDS}" "$*"
+  printf '[%4ds] %s\n' $((EPOCHSECONDS - LOG_START)) "$*"
 }
 
 log::warn() {
-  printf '[%4ds] WARNING: %s\n' "${SECONDS}" "$*" >&2
+  printf '[%4ds] WARNING: %s\n' $((EPOCHSECONDS - LOG_START)) "$*" >&2
 }
 
 # log::die prints an error and exits the script. The message should say how to fix the error.
 log::die() {
-  printf '[%4ds] ERROR: %s\n' "${SECONDS}" "$*" >&2
+  printf '[%4ds] ERROR: %s\n' $((EPOCHSECONDS - LOG_START)) "$*" >&2
   exit 1
 }
 

@@ -23,7 +23,7 @@ trap 'exit 130' INT
 gotest::run() {
   local group=$1
   shift
-  deps::built gotestsum
+  [[ -x ${GO_OUT}/gotestsum ]] || "${REPO_ROOT}/hack/build.sh" gotestsum
   deps::tree
   if [[ ${COMPILE_ONLY:-} == true ]]; then
     log::step "compiling ${group} tests"
