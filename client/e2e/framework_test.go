@@ -105,6 +105,17 @@ func (f *fixture) eventually(what string, condition func() bool) {
 	}
 }
 
+// exemptionWarning returns the line that the plugin prints if it exempts a container on Kubernetes
+// 1.38. With this project's API server, it returns "".
+func (f *fixture) exemptionWarning() string {
+	info, err := f.client.Discovery().ServerVersion()
+	f.must(err)
+	if strings.Contains(info.GitVersion, "+dynamic") {
+		return ""
+	}
+	return "warning: Kubernetes " + info.GitVersion + " cannot exempt containers from pod readiness, so a pod leaves its Services while an added container is not ready\n"
+}
+
 // sleeper returns a container that idles and exits on SIGTERM.
 func sleeper(name string) v1.Container {
 	return v1.Container{Name: name, Image: busybox, Command: []string{"sh", "-c", "trap 'exit 0' TERM; sleep 86400 & wait"}}

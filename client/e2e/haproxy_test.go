@@ -106,6 +106,9 @@ func TestHAProxy(t *testing.T) {
 		replicas = 2
 	}
 	cluster := newFixture(t)
+	if !strings.Contains(cluster.kubectl("get", "nodes", "-o=jsonpath={..kubeletVersion}"), "+dynamic") {
+		t.Skip("requires the patched kubelet; with that of Kubernetes 1.38, an addition takes the pod out of its Service")
+	}
 	cluster.kubectl("apply", "-f", haproxyExample+"policy.yaml")
 	defer cluster.kubectl("delete", "-f", haproxyExample+"policy.yaml")
 	deploy := func(t *testing.T, replicas int) (*fixture, []v1.Pod) {
@@ -134,7 +137,7 @@ func TestHAProxy(t *testing.T) {
 		}
 		f.expectPlugin(125, "ErrImagePull|ImagePullBackOff", "run", pod.Name, "--image="+missingImage, "--", "true")
 
-		f.expectPlugin(0, "^pod/.* added\n$", "add", pod.Name, "crashing", "--image="+busybox, "--readiness-exempt", "--", "false")
+		f.expectPlugin(0, "^pod/.* added\n"+regexp.QuoteMeta(f.exemptionWarning())+"$", "add", pod.Name, "crashing", "--image="+busybox, "--readiness-exempt", "--", "false")
 		f.eventually("a restart", func() bool {
 			status := dynamiccontainers.FindStatus(f.get(pod), "crashing")
 			return status != nil && status.RestartCount > 0 && !status.Ready

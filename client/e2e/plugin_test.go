@@ -63,6 +63,7 @@ func TestRun(t *testing.T) {
 			f := *f
 			f.t = t
 			stdout, stderr, exitCode := f.plugin(tc.stdin, append([]string{"run", pod.Name, "--timeout=" + timeout.String()}, tc.args...)...)
+			stderr = strings.TrimPrefix(stderr, f.exemptionWarning())
 			// The plugin reports its progress if the node is slow.
 			stderr = regexp.MustCompile(`(?m)^waiting for container \S+ (Unallocated|ContainerCreating)\n`).ReplaceAllString(stderr, "")
 			if stdout != tc.wantOutput || exitCode != tc.wantExitCode || !regexp.MustCompile(tc.wantError).MatchString(stderr) {

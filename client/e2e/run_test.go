@@ -65,6 +65,7 @@ func TestRunStreamsLargeOutputExactly(t *testing.T) {
 		command := f.command("kubectl-dynamic", "run", pod.Name, "-i", imageFlag, "--", "sh", "-c", "mkfifo /tmp/copy; tr a b </tmp/copy >&2 & tee /tmp/copy; wait")
 		wantOut := sha256.New()
 		wantErrOut := sha256.New()
+		wantErrOut.Write([]byte(f.exemptionWarning()))
 		out := sha256.New()
 		errOut := sha256.New()
 		command.Stdin = io.TeeReader(io.LimitReader(rand.Reader, size), io.MultiWriter(wantOut, replacingWriter{wantErrOut}))
