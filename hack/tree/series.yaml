@@ -12,7 +12,8 @@
     replacing it. If the update drops a container or an init container, the sync loop panics.
   files:
   - pkg/kubelet/kubelet_resize_operations_test.go
-  - staging/src/k8s.io/component-helpers/nodedeclaredfeatures/features/inplacepodresize/
+  - staging/src/k8s.io/component-helpers/nodedeclaredfeatures/features/inplacepodresize/dropped_initcontainers_test.go
+  - staging/src/k8s.io/component-helpers/nodedeclaredfeatures/features/inplacepodresize/nonsidecar_initcontainers_resize.go.patch
   changes:
     pkg/kubelet/kubelet.go:
     - newContainer == nil
