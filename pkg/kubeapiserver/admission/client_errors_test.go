@@ -41,7 +41,7 @@ func TestErrorTextThatClientsMatch(t *testing.T) {
 		plugin, err := lifecycle.NewLifecycle(nil)
 		require.NoError(t, err)
 		plugin.SetReadyFunc(func() bool { return false })
-		update := admission.NewAttributesRecord(nil, nil, schema.GroupVersionKind{}, "ns", "pod", schema.GroupVersionResource{Resource: "pods"}, "dynamic", admission.Update, nil, false, nil)
-		require.ErrorContains(t, plugin.Admit(t.Context(), update, nil), "not yet ready to handle request")
+		create := admission.NewAttributesRecord(nil, nil, schema.GroupVersionKind{}, "ns", "pod", schema.GroupVersionResource{Resource: "pods"}, "", admission.Create, nil, false, nil)
+		require.ErrorContains(t, plugin.Admit(t.Context(), create, nil), "not yet ready to handle request")
 	})
 }
