@@ -121,3 +121,28 @@ func TestUpdateHeldResources(t *testing.T) {
 	want := []v1.Container{{Name: "restarting", Resources: resources}, {Name: "running", Resources: resources}, {Name: "terminating", Resources: resources}}
 	assert.Equal(t, want, m.GetHeldResources(pod).Containers)
 }
+
+func TestDiffersFromAllocation(t *testing.T) {
+	requests := func(cpu string) v1.ResourceRequirements {
+		return v1.ResourceRequirements{Requests: v1.ResourceList{v1.ResourceCPU: resource.MustParse(cpu)}}
+	}
+	for name, tc := range map[string]struct {
+		state kubecontainer.State
+		held  string
+		want  bool
+	}{
+		"resized":               {state: kubecontainer.ContainerStateRunning, held: "2"},
+		"not yet resized":       {state: kubecontainer.ContainerStateRunning, held: "1", want: true},
+		"waiting for a restart": {state: kubecontainer.ContainerStateExited, held: "1"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			tCtx := ktesting.Init(t)
+			_, _, m, err := createTestRuntimeManager(tCtx)
+			require.NoError(t, err)
+			pod := makeTestPod("pod", "ns", "uid", []v1.Container{{Name: "a", Resources: requests("2")}})
+			require.NoError(t, m.actuatedState.SetContainerResources(tCtx.Logger(), pod.UID, "a", requests(tc.held)))
+			status := &kubecontainer.PodStatus{ContainerStatuses: []*kubecontainer.Status{{Name: "a", State: tc.state}}}
+			assert.Equal(t, tc.want, m.differsFromAllocation(tCtx.Logger(), pod, status))
+		})
+	}
+}
