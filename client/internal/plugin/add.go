@@ -125,14 +125,14 @@ func (o *AddOptions) Complete(f cmdutil.Factory, cmd *cobra.Command, args []stri
 
 // Run adds the container.
 func (o *AddOptions) Run(ctx context.Context) error {
+	pod, err := o.replace(ctx, nil, *o.Container)
+	if err != nil {
+		return err
+	}
 	if o.Client.ReadinessExempt {
 		o.warnIfExemptionsAreIgnored()
 	} else if podutils.IsPodReady(o.Pod) && o.DryRunStrategy == cmdutil.DryRunNone {
 		o.warn("pod %s will not be ready while container %s is not ready; to prevent that, use --readiness-exempt", o.Pod.Name, o.Container.Name)
-	}
-	pod, err := o.replace(ctx, nil, *o.Container)
-	if err != nil {
-		return err
 	}
 	if o.Wait {
 		if pod, err = o.wait(ctx, pod, o.Container.Name, dynamiccontainers.Started); err != nil {
