@@ -157,6 +157,9 @@ func (i interceptor) check(mode enforcement) []Result {
 	switch {
 	case mode == createEquivalent && len(covered)+len(uncovered) > 0:
 		message := "applies to pods/dynamic through create-equivalent admission"
+		if len(uncovered) > 0 {
+			message += "; Kubernetes 1.38 would bypass it"
+		}
 		return []Result{{Status: OK, Object: i.name, Message: message, Scope: append(scope, nameScope(covered.Union(uncovered), pods)...)}}
 	case len(uncovered) > 0:
 		message, fix := advice(mode, strings.Join(sets.List(missing), " and to "))

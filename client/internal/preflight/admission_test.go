@@ -146,5 +146,9 @@ func TestCheckAdmissionPolicyEngines(t *testing.T) {
 		"Warning" + kyverno + "belongs to a policy engine and matches pods/dynamic; added containers BYPASS its policies that skip UPDATE or name only pods",
 		"Info" + other + matches,
 	}, checkAdmission(t.Context(), client, failClosed))
-	expectResults(t, []string{"OK" + gatekeeper + applies, "OK" + kyverno + applies, "OK" + other + applies}, checkAdmission(t.Context(), client, createEquivalent))
+	expectResults(t, []string{
+		"OK" + gatekeeper + applies + "; Kubernetes 1.38 would bypass it",
+		"OK" + kyverno + applies,
+		"OK" + other + applies,
+	}, checkAdmission(t.Context(), client, createEquivalent))
 }
