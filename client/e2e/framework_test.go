@@ -113,7 +113,7 @@ func (f *fixture) exemptionWarning() string {
 	if strings.Contains(info.GitVersion, "+dynamic") {
 		return ""
 	}
-	return "warning: Kubernetes " + info.GitVersion + " cannot exempt containers from pod readiness, so a pod leaves its Services while an added container is not ready\n"
+	return "warning: Kubernetes " + info.GitVersion + " cannot exempt containers from pod readiness; on a node with that version, a pod leaves its Services while an added container is not ready\n"
 }
 
 // sleeper returns a container that idles and exits on SIGTERM.

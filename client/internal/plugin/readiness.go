@@ -34,6 +34,6 @@ func (o *updateOptions) warnIfExemptionsAreIgnored() {
 		return
 	}
 	if v, err := version.ParseGeneric(info.GitVersion); err == nil && v.AtLeast(version.MajorMinor(1, 38)) {
-		o.warn("Kubernetes %s cannot exempt containers from pod readiness, so a pod leaves its Services while an added container is not ready", info.GitVersion)
+		o.warn("Kubernetes %s cannot exempt containers from pod readiness; on a node with that version, a pod leaves its Services while an added container is not ready", info.GitVersion)
 	}
 }
