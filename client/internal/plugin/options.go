@@ -295,7 +295,8 @@ func findContainer(pod *corev1.Pod, name string) (*corev1.Container, error) {
 // splitCommand returns the arguments before and after "--".
 func splitCommand(cmd *cobra.Command, args []string) ([]string, []string) {
 	if dash := cmd.ArgsLenAtDash(); dash >= 0 {
-		return args[:dash], args[dash:]
+		// Limit the capacity, so that adding a name cannot overwrite the command.
+		return args[:dash:dash], args[dash:]
 	}
 	return args, nil
 }

@@ -27,6 +27,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/spf13/cobra"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -259,5 +260,20 @@ func TestProbeWindow(t *testing.T) {
 		if got := probeWindow(pod, &container); got != want {
 			t.Errorf("got %v, want %v", got, want)
 		}
+	}
+}
+
+func TestSwapWithSelectorPreservesCommand(t *testing.T) {
+	cmd := &cobra.Command{}
+	if err := cmd.ParseFlags([]string{"old", "new", "--", "sleep", "1"}); err != nil {
+		t.Fatal(err)
+	}
+	// The invalid MaxConcurrency ends Complete before it needs a cluster.
+	o := &SwapOptions{Selector: "app=web"}
+	if err := o.Complete(nil, cmd, cmd.Flags().Args()); err == nil {
+		t.Fatal("got no error")
+	}
+	if got := strings.Join(o.Command, " "); got != "sleep 1" {
+		t.Errorf("got the command %q, want %q", got, "sleep 1")
 	}
 }
