@@ -53,6 +53,12 @@ var _ = SIGDescribe("Dynamic Containers with dynamic volumes", framework.WithFea
 		_, err := f.ClientSet.CoreV1().ConfigMaps(f.Namespace.Name).Create(ctx, &v1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: name}, Data: map[string]string{"key": name}}, metav1.CreateOptions{})
 		framework.ExpectNoError(err)
 	}
+	// A removed slowToStopContainer must run until the spec lets it exit, even on a slow node.
+	createPodWithLongGracePeriod := func(ctx context.Context) *v1.Pod {
+		pod := dynamicPod("main")
+		pod.Spec.TerminationGracePeriodSeconds = new(int64(600))
+		return podClient.CreateSync(ctx, pod)
+	}
 	run := func(pod *v1.Pod, container, script string) string {
 		return e2epod.ExecCommandInContainer(f, pod.Name, container, "sh", "-c", script)
 	}
@@ -80,7 +86,7 @@ var _ = SIGDescribe("Dynamic Containers with dynamic volumes", framework.WithFea
 	})
 
 	ginkgo.It("should keep a volume until its last container has terminated, and not leak its data", func(ctx context.Context) {
-		pod := podClient.CreateSync(ctx, dynamicPod("main"))
+		pod := createPodWithLongGracePeriod(ctx)
 		scratch := emptyDirVolume("scratch")
 		patchDynamic(ctx, f, pod.Name, patchToAddWithVolumes(sleepingContainer("first"), scratch))
 		waitForContainer(ctx, f, pod.Name, "first", isRunning)
@@ -138,7 +144,7 @@ var _ = SIGDescribe("Dynamic Containers with dynamic volumes", framework.WithFea
 	f.It("should keep the data of volumes that are in the spec or in use while the kubelet restarts", f.WithDisruptive(), f.WithSerial(), func(ctx context.Context) {
 		kubelet := newLocalDaemon("kubelet")
 		ginkgo.DeferCleanup(kubelet.start)
-		pod := podClient.CreateSync(ctx, dynamicPod("main"))
+		pod := createPodWithLongGracePeriod(ctx)
 		createSecret(ctx, "secret")
 		unused := emptyDirVolume("unused")
 		removed := []v1.Volume{emptyDirVolume("scratch"), secretVolume("secret")}
