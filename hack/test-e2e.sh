@@ -56,8 +56,8 @@ e2e::run() {
     --report-dir="${TEST_OUT}" --allowed-not-ready-nodes=0 --disable-log-dump &>"${log}" || result=$?
   grep -E '^(Ran |FAIL!|SUCCESS!|  \[FAIL\]|\[FAIL\])' "${log}" | sort -u || tail -n 50 "${log}"
   if (( result != 0 )); then
-    # Extract the failure messages, which are scattered throughout the log.
-    sed -n '/^  \[FAILED\]/,/^  In \[/p' "${log}" | cut -c 1-300 | sed -n 1,200p
+    # Extract the failure messages, which are scattered throughout the log, without the timelines.
+    sed -n '/^  \[FAILED\] in \[/d; /^  \[FAILED\]/,/^  In \[/p' "${log}" | cut -c 1-300 | sed -n 1,200p
     log::warn "e2e specs failed; see ${log}"
     status=1
   fi
