@@ -103,6 +103,12 @@ func TestSwapResumes(t *testing.T) {
 	// Both containers run and are removed, so their retained statuses reserve both names.
 	f.expectPlugin(1, "0 of 3 pods have container new", append(swap, "--in-place", "--timeout=10s", "--", "false")...)
 	expect("old-swap-.....", "old", "old")
+	// The rollback does not wait for the removal. Until that completes, the container can restart, and
+	// a 1.38 API server then briefly has no status for it.
+	f.waitFor(f.get(pods[0]), "new", func(pod *v1.Pod, name string) (bool, error) {
+		removed, err := dynamiccontainers.Removed(pod, name)
+		return removed && dynamiccontainers.FindStatus(pod, name) != nil, err
+	})
 
 	killed := f.command("kubectl-dynamic", swap...)
 	f.must(killed.Start())
