@@ -32,7 +32,7 @@ func TestDraw(t *testing.T) {
 	if got := svg.String(); strings.Count(got, "Added container") != 1 || !strings.Contains(got, "(82 ms)") {
 		t.Errorf("want one bar of 82 ms, got:\n%s", got)
 	}
-	if err := draw(strings.NewReader("{}"), io.Discard); err == nil {
-		t.Error("want an error for an empty report")
+	if err := draw(strings.NewReader("{}"), io.Discard); err == nil || !strings.Contains(err.Error(), "no results") {
+		t.Errorf("want an error that the report has no results, got: %v", err)
 	}
 }
