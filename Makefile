@@ -195,7 +195,7 @@ release: tree ## Build release archives for KUBE_BUILD_PLATFORMS into _output/re
 	@hack/release.sh
 
 .PHONY: publish
-publish: kind-image ## Upload the release archives and the kind node image to GitHub, as a draft
+publish: tree ## Upload the release archives and the kind node image to GitHub, as a draft
 	@hack/release.sh publish
 
 ##@ Other

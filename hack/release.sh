@@ -173,6 +173,7 @@ if [[ $* == publish ]]; then
   notes=$(awk -v heading="## ${KUBE_GIT_VERSION}" '/^## / { show = $0 == heading; next } show' "${REPO_ROOT}/docs/CHANGELOG.md")
   [[ -n ${notes} ]] || log::die "docs/CHANGELOG.md has no entry '## ${KUBE_GIT_VERSION}'; add the release notes"
   deps::require gh
+  make -C "${REPO_ROOT}" kind-image # Runs here to use the same GOTOOLCHAIN as the archives.
 fi
 [[ -z $(git -C "${REPO_ROOT}" status --porcelain) ]] || log::warn "the working tree has uncommitted changes, so this release is not reproducible"
 deps::require jq pigz iptables nftables ipset kmod
