@@ -137,7 +137,7 @@ vm::boot() {
     # mitigations for CPU bugs. With fixed addresses, QEMU can also reuse its translated code.
     cpu=Nehalem kernel_args+=' tsc=reliable mitigations=off norandmaps'
     # If the host preempts QEMU while the kernel measures its timers, the kernel panics, and might
-    # miscalibrate its clock. Skip both measurements. The VM reads the host's TSC, at BogoMIPS/2 MHz.
+    # miscalibrate its clock. Skip both measurements. The VM reads the host's TSC (BogoMIPS/2 MHz).
     kernel_args+=" no_timer_check tsc_early_khz=$(awk '/^bogomips/ { print int($3 * 500); exit }' /proc/cpuinfo)"
   fi
   # QEMU persists the qcow2 metadata for new data only on a flush. Killing QEMU therefore loses
