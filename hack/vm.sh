@@ -133,6 +133,11 @@ vm::boot() {
   log::step "booting the VM with ${accel}"
   if [[ ${accel} != kvm ]]; then
     log::warn "KVM is not available; the VM will run about ten times slower"
+    # Debian 12's QEMU 7.2 can miss that the kernel has patched its own code, which hangs the VM.
+    if [[ $(qemu-system-x86_64 --version) == *+deb12u* ]]; then
+      grep -rqs '^[^#]*bookworm-backports' /etc/apt/sources.list* || echo 'deb http://deb.debian.org/debian bookworm-backports main' >/etc/apt/sources.list.d/backports.list
+      logged "${VM_DIR}/apt.log" sh -c 'apt-get update && apt-get install --yes --no-install-recommends --target-release=bookworm-backports qemu-system-x86'
+    fi
     # Avoid what is slow to emulate: AVX, five-level paging, the HPET as a clock, and the
     # mitigations for CPU bugs. With fixed addresses, QEMU can also reuse its translated code.
     cpu=Nehalem kernel_args+=' tsc=reliable mitigations=off norandmaps'
@@ -152,8 +157,7 @@ vm::boot() {
     -display none -no-reboot -serial "file:${CONSOLE}" -pidfile "${PID_FILE}" -daemonize || log::die "QEMU did not start"
 }
 
-# vm::wait waits until the VM accepts SSH connections and sets up forwarding. It is safe to call
-# after an earlier 'up' timed out.
+# vm::wait waits until the VM accepts SSH connections and sets up forwarding. It is idempotent.
 vm::wait() {
   local deadline=$((SECONDS + 600)) port
   until "${SSH[@]}" true 2>/dev/null; do
@@ -242,8 +246,7 @@ vm::up() {
     if [[ ! -f ${VM_DISK_LAYER} ]]; then
       qemu-img create -q -f qcow2 -F raw -b "${VM_IMAGE}" "${VM_DISK_LAYER}"
       truncate --size=1G "${VM_DIR}/swap.img"
-      # Suppress mkswap's warning that the file is sparse. Holes matter for a swap file but not for
-      # a virtual disk.
+      # Suppress mkswap's warning about holes, which do not matter in a virtual disk.
       mkswap "${VM_DIR}/swap.img" >/dev/null 2>&1
     fi
     vm::boot
