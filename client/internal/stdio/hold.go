@@ -23,6 +23,10 @@ limitations under the License.
 //  1. Stream sends empty lines until the shell's answer, ACK, has arrived on each output stream.
 //  2. Stream sends a line that is not empty.
 //  3. The shell writes STX to each output stream, and starts the command.
+//
+// If the command has no input, the shell first waits for the end of stdin. A short command could
+// otherwise exit before that frame arrives. The runtime would then reset the connection, and the
+// proxies would discard the output that they have not forwarded yet.
 package stdio
 
 import (
@@ -63,7 +67,8 @@ var comments = regexp.MustCompile(`(?m)^ *(#.*\n|\n)?`)
 // returns an error if the container cannot be held.
 //
 // The command is a child of the container's main process, which forwards stop signals to it. Its
-// environment, file descriptors and signal handling are those of a plain process.
+// environment, file descriptors and signal handling are those of a plain process. If the container
+// has no Stdin, the input that is passed to Stream must be nil or empty.
 func Hold(container *v1.Container) (*v1.Container, error) {
 	if len(container.Command) == 0 {
 		return nil, errors.New("no command was specified")

@@ -60,7 +60,7 @@ _signals='HUP INT QUIT TERM USR1 USR2 WINCH'
       _write() { printf %b "$1" && { [ -t 1 ] || printf %b "$1" >&2; }; }
       while read -r _line || exit 125; [ -z "$_line" ]; do _write '\006'; done
       _write '\002'
-      [ "$_stdin" ] || exec </dev/null
+      [ "$_stdin" ] || { read -r _line; exec </dev/null; }
       exec "$_env" -u _ -u PWD -u OLDPWD -u SHLVL -- "$@"
     )
     echo $? >&3

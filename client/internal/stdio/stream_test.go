@@ -19,12 +19,14 @@ package stdio
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"io"
 	"net/http"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -144,6 +146,35 @@ func testStream(t *testing.T, shell []string) {
 			err = stream(t.Context(), executor, remotecommand.StreamOptions{Stdin: tc.stdin, Stdout: tc.out, Stderr: &errOut})
 			if !errors.Is(err, tc.wantErr) || out.String() != tc.wantOut || errOut.String() != tc.wantErrOut {
 				t.Errorf("got %q, %q and error %v, want %q, %q and %v", &out, &errOut, err, tc.wantOut, tc.wantErrOut, tc.wantErr)
+			}
+		})
+	}
+}
+
+// lateEOF is an empty input that creates a file just before it ends.
+type lateEOF struct {
+	path string
+}
+
+func (r lateEOF) Read([]byte) (int, error) {
+	time.Sleep(300 * time.Millisecond)
+	return 0, cmp.Or(os.WriteFile(r.path, nil, 0o600), io.EOF)
+}
+
+// If the end of stdin arrives after the command has exited, the runtime resets the connection.
+func TestCommandWithoutInputStartsAfterEndOfStdin(t *testing.T) {
+	for _, shell := range []string{"dash", "bash --posix", "busybox sh"} {
+		t.Run(shell, func(t *testing.T) {
+			path := filepath.Join(t.TempDir(), "eof")
+			held, err := Hold(&v1.Container{Command: []string{"ls", path}})
+			if err != nil {
+				t.Fatal(err)
+			}
+			var out, errOut bytes.Buffer
+			executor := localExecutor{container: held, shell: strings.Fields(shell)}
+			err = stream(t.Context(), executor, remotecommand.StreamOptions{Stdin: lateEOF{path}, Stdout: &out, Stderr: &errOut})
+			if err != nil || out.String() != path+"\n" {
+				t.Errorf("got %q, %q and error %v, want the command to find %s", &out, &errOut, err, path)
 			}
 		})
 	}
