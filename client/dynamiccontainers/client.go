@@ -42,8 +42,10 @@ import (
 	v1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/rand"
+	"k8s.io/apimachinery/pkg/util/strategicpatch"
 	"k8s.io/apimachinery/pkg/util/validation"
 	"k8s.io/apimachinery/pkg/util/wait"
 	corev1ac "k8s.io/client-go/applyconfigurations/core/v1"
@@ -250,6 +252,31 @@ func (c Client) replace(ctx context.Context, pod *v1.Pod, names []string, contai
 		}
 	}
 	return nil, err
+}
+
+// Update writes the differences between the pod and a modified copy of it. Unless DryRun is set, it
+// returns a Conflict error if the pod is stale. Unlike a PUT, Update preserves the fields that this
+// client does not know. It does not wait for a status on Kubernetes 1.38.
+func (c Client) Update(ctx context.Context, pod, modified *v1.Pod) (*v1.Pod, error) {
+	// A field that the original lacks becomes part of the patch, and so a precondition.
+	original := pod.DeepCopy()
+	original.UID = ""
+	if !c.DryRun {
+		original.ResourceVersion = ""
+	}
+	before, err := runtime.DefaultUnstructuredConverter.ToUnstructured(original)
+	if err != nil {
+		return nil, err
+	}
+	after, err := runtime.DefaultUnstructuredConverter.ToUnstructured(modified)
+	if err != nil {
+		return nil, err
+	}
+	patch, err := strategicpatch.CreateTwoWayMergeMapPatch(before, after, v1.Pod{})
+	if err != nil {
+		return nil, err
+	}
+	return c.patch(ctx, pod, types.StrategicMergePatchType, patch)
 }
 
 // jsonPatchOperation is one element of a JSON patch (RFC 6902).

@@ -31,15 +31,15 @@ import (
 // time, in RFC 3339 format, after which Prune removes that container. Only clients interpret it.
 const ExpiryAnnotationPrefix = "expiry.dynamic-containers/"
 
-// expiryMarker is in the environment of each container that can expire. Unlike the annotation, it
+// ExpiryMarker is in the environment of each container that can expire. Unlike the annotation, it
 // is immutable, so a stale or forged annotation cannot cause the removal of another container.
-var expiryMarker = v1.EnvVar{Name: "DYNAMIC_CONTAINER_EXPIRES", Value: "true"}
+var ExpiryMarker = v1.EnvVar{Name: "DYNAMIC_CONTAINER_EXPIRES", Value: "true"}
 
 // AddUntil is like Add for one container, and sets its expiry in the same update. Use it with
 // Renew, so that Prune can clean up if your process is killed. The container gets the environment
 // variable DYNAMIC_CONTAINER_EXPIRES.
 func (c Client) AddUntil(ctx context.Context, pod *v1.Pod, expiry time.Time, container v1.Container) (*v1.Pod, error) {
-	container.Env = append(slices.Clip(container.Env), expiryMarker)
+	container.Env = append(slices.Clip(container.Env), ExpiryMarker)
 	return c.replace(ctx, pod, nil, []v1.Container{container}, &expiry)
 }
 
@@ -87,7 +87,7 @@ func expired(pod *v1.Pod, now time.Time) (annotated, containers []string) {
 		}
 	}
 	for _, c := range pod.Spec.Containers {
-		if isExpired[c.Name] && slices.Contains(c.Env, expiryMarker) {
+		if isExpired[c.Name] && slices.Contains(c.Env, ExpiryMarker) {
 			containers = append(containers, c.Name)
 		}
 	}
