@@ -43,6 +43,8 @@ import (
 
 const (
 	busybox = "registry.k8s.io/e2e-test-images/busybox:1.37.0-2"
+	// agnhost has the same shell as busybox.
+	agnhost = "registry.k8s.io/e2e-test-images/agnhost:2.66.1"
 	// pause has no shell.
 	pause = "registry.k8s.io/pause:3.10.2"
 	// missingImage fails to pull without any traffic leaving the node.

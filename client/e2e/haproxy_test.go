@@ -33,7 +33,7 @@ import (
 const (
 	haproxyExample = "../examples/haproxy/"
 	// notHAProxy exits before it binds a port, because it does not know HAProxy's flags.
-	notHAProxy = "registry.k8s.io/e2e-test-images/agnhost:2.66.1"
+	notHAProxy = agnhost
 )
 
 // kubectl runs kubectl, and returns its output. The test fails if the command fails.
@@ -126,7 +126,7 @@ func TestHAProxy(t *testing.T) {
 		f, pods := deploy(t, 1)
 		pod := &pods[0]
 		f.kubectl("create", "poddisruptionbudget", "shop", "--selector=app=shop", "--min-available=1")
-		defer startLoad(f, "shop", 1)()
+		defer startLoad(f, "shop", 1).expectNoFailure(1)
 		last := upgrades + 1
 		for version := 2; version <= last; version++ {
 			f.expectPlugin(0, "replaced by", swap(f, version)...)
@@ -162,7 +162,7 @@ func TestHAProxy(t *testing.T) {
 
 	t.Run("several replicas", func(t *testing.T) {
 		f, pods := deploy(t, replicas)
-		defer startLoad(f, "shop", replicas)()
+		defer startLoad(f, "shop", replicas).expectNoFailure(replicas)
 		f.expectPlugin(0, fmt.Sprintf("pod %d of %d", replicas, replicas), swap(f, 2, "--max-concurrency=2")...)
 		applySidecar(f, 2)
 		for _, pod := range scaleShop(f, replicas+1) {
@@ -177,7 +177,7 @@ func TestHAProxy(t *testing.T) {
 	t.Run("rollback after the removal", func(t *testing.T) {
 		f, pods := deploy(t, 1)
 		applySidecar(f, 2)
-		f.expectPlugin(1, "was added as a copy of proxy-1", swap(f, 2, "--in-place", "--image="+missingImage)...)
+		f.expectPlugin(1, "rolled back to container proxy-1-swap-", swap(f, 2, "--in-place", "--image="+notHAProxy)...)
 		f.expectPlugin(0, "container proxy-1-swap-..... replaced by proxy-2", swap(f, 2)...)
 		f.expectUntouched(&pods[0], "app")
 	})

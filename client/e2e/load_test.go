@@ -97,10 +97,20 @@ func (c *echoClient) echo(method, message string) (err error) {
 	return nil
 }
 
-// startLoad sends GETs and POSTs, on new and on keep-alive connections, through the Service's node
-// port until stop is called. The test fails if a request fails, or if the Service ever has fewer
-// ready endpoints than replicas.
-func startLoad(f *fixture, serviceName string, replicas int) (stop func()) {
+// load is traffic to a Service.
+type load struct {
+	f     *fixture
+	began time.Time
+	// stop waits until no request is in progress.
+	stop               func()
+	requests, failures atomic.Int64
+	// minReady is the lowest number of ready endpoints so far.
+	minReady int
+}
+
+// startLoad waits until the Service has the replicas. It then sends GETs and POSTs, on new and on
+// keep-alive connections, through the Service's node port.
+func startLoad(f *fixture, serviceName string, replicas int) *load {
 	f.t.Helper()
 	service, err := f.client.CoreV1().Services(f.namespace).Get(f.t.Context(), serviceName, metav1.GetOptions{})
 	f.must(err)
@@ -126,11 +136,11 @@ func startLoad(f *fixture, serviceName string, replicas int) (stop func()) {
 
 	ctx, cancel := context.WithCancel(f.t.Context())
 	var wg sync.WaitGroup
-	var requests, failures, outages atomic.Int64
+	l := &load{f: f, began: time.Now(), minReady: replicas}
 	wg.Go(func() {
 		for event := range watcher.ResultChan() {
-			if slice, ok := event.Object.(*discoveryv1.EndpointSlice); ok && readyEndpoints(slice) < replicas {
-				outages.Add(1)
+			if slice, ok := event.Object.(*discoveryv1.EndpointSlice); ok {
+				l.minReady = min(l.minReady, readyEndpoints(slice))
 			}
 		}
 		if ctx.Err() == nil {
@@ -144,26 +154,32 @@ func startLoad(f *fixture, serviceName string, replicas int) (stop func()) {
 			defer client.close()
 			time.Sleep(time.Duration(i) * loadInterval / loadClients)
 			for tick := time.Tick(loadInterval); ctx.Err() == nil; <-tick {
-				if err := client.echo(method, fmt.Sprint(requests.Add(1))); err != nil && failures.Add(1) <= 5 {
+				if err := client.echo(method, fmt.Sprint(l.requests.Add(1))); err != nil && l.failures.Add(1) <= 5 {
 					f.t.Logf("%s: %s with keepAlive=%t: %v", time.Now().Format(time.StampMilli), method, client.keepAlive, err)
 				}
 			}
 		})
 	}
-	began := time.Now()
-	return func() {
-		rate := float64(requests.Load()) / time.Since(began).Seconds()
+	l.stop = func() {
 		cancel()
 		watcher.Stop()
 		wg.Wait()
-		f.t.Logf("%d requests (%.0f per second), %d failed; %d EndpointSlice updates with an unready endpoint", requests.Load(), rate, failures.Load(), outages.Load())
-		if failures.Load() > 0 || outages.Load() > 0 {
-			f.t.Error("the Service was disrupted")
-		}
-		// The short tests share the machine with builds.
-		if rate < minLoadRate && !testing.Short() {
-			f.t.Errorf("the load was less than %d requests per second", minLoadRate)
-		}
+		f.t.Logf("%d requests, %d failed; at least %d ready endpoints", l.requests.Load(), l.failures.Load(), l.minReady)
+	}
+	return l
+}
+
+// expectNoFailure stops the load. The test fails if a request has failed, or if the Service ever
+// had fewer ready endpoints than minReady.
+func (l *load) expectNoFailure(minReady int) {
+	rate := float64(l.requests.Load()) / time.Since(l.began).Seconds()
+	l.stop()
+	if l.failures.Load() > 0 || l.minReady < minReady {
+		l.f.t.Error("the Service was disrupted")
+	}
+	// The short tests share the machine with builds.
+	if rate < minLoadRate && !testing.Short() {
+		l.f.t.Errorf("the load was %.0f requests per second, want at least %d", rate, minLoadRate)
 	}
 }
 

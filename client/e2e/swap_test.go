@@ -18,12 +18,12 @@ package e2e
 
 import (
 	"bufio"
+	"fmt"
 	"os"
-	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
 	v1 "k8s.io/api/core/v1"
@@ -77,58 +77,140 @@ func TestSwapWorkloads(t *testing.T) {
 	}
 }
 
-// TestSwapResumes validates that swap stops at the first failure, and continues from the states
-// that a failed or killed swap leaves.
-func TestSwapResumes(t *testing.T) {
+// A custom resource names its pods in its scale subresource.
+func TestSwapCustomWorkload(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
-	var pods []*v1.Pod
-	for _, name := range []string{"a", "b", "c"} {
-		pod := newPod("main", "old")
-		pod.Name = name
-		pod.Labels = map[string]string{"app": "web"}
-		pods = append(pods, f.start(pod))
+	group := f.namespace + ".example.com"
+	f.apply(`
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata: {name: pools.` + group + `}
+spec:
+  group: ` + group + `
+  scope: Namespaced
+  names: {plural: pools, kind: Pool}
+  versions:
+  - name: v1
+    served: true
+    storage: true
+    schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}
+    subresources: {scale: {specReplicasPath: .spec.size, statusReplicasPath: .status.size, labelSelectorPath: .status.pods}}`)
+	defer f.kubectl("delete", "crd/pools."+group, "--wait=false")
+	f.kubectl("wait", "--for=condition=Established", "crd/pools."+group)
+	for name, selector := range map[string]string{"web": "app=web", "unknown": ""} {
+		f.apply(fmt.Sprintf(`{apiVersion: %s/v1, kind: Pool, metadata: {name: %s}, spec: {size: 1}, status: {pods: %q}}`, group, name, selector))
 	}
-	names := func(pod *v1.Pod) string { return strings.Join(containerNames(f.get(pod)), " ") }
-	expect := func(want ...string) {
-		t.Helper()
-		for i, pod := range pods {
-			if got := names(pod); !regexp.MustCompile("^main " + want[i] + "$").MatchString(got) {
-				t.Fatalf("pod %s has the containers %s, want main %s", pod.Name, got, want[i])
+	pod := newPod("main", "old")
+	pod.Labels = map[string]string{"app": "web"}
+	pod = f.start(pod)
+
+	f.expectPlugin(1, "use --selector", "swap", "pools."+group+"/unknown", "old", imageFlag)
+	f.expectPlugin(0, "restarted with image", "swap", "pools."+group+"/web", "old", "--image="+agnhost)
+	f.expectUntouched(pod, "main")
+}
+
+// TestSwapIsKilled kills the command after each of its updates, as the generated cases of the
+// planner do.
+func TestSwapIsKilled(t *testing.T) {
+	t.Parallel()
+	for name, tc := range map[string]struct {
+		args      []string
+		wantImage string
+		isSlow    bool
+	}{
+		"Restart":             {args: []string{"--image=" + agnhost}, wantImage: agnhost, isSlow: true},
+		"Restart, bad image":  {args: []string{"--image=" + pause}, wantImage: busybox, isSlow: true},
+		"Overlap":             {args: []string{"new", "--image=" + agnhost, "--volume=emptydir:/scratch"}, wantImage: agnhost, isSlow: true},
+		"Overlap, late crash": {args: []string{"new", "--image=" + agnhost, "--min-ready=20s", "--", "sleep", "10"}, wantImage: busybox, isSlow: true},
+		"Replace":             {args: []string{"new", "--in-place", "--image=" + agnhost, "--volume=emptydir:/scratch"}, wantImage: agnhost, isSlow: true},
+		"Replace, bad image":  {args: []string{"new", "--in-place", "--image=" + pause, "--volume=emptydir:/scratch"}, wantImage: busybox},
+	} {
+		t.Run(name, func(t *testing.T) {
+			if tc.isSlow && testing.Short() {
+				t.Skip("slow")
 			}
-		}
+			t.Parallel()
+			f := newFixture(t)
+			pods := f.deploy(2, newPod("main", "old"), nil)
+			f.kubectl("expose", "deployment/web", "--port=80")
+			generations := func() (sum int64) {
+				unready := 0
+				for _, pod := range f.list("app=web") {
+					if sum += pod.Generation; !isReady(&pod) {
+						unready++
+					}
+				}
+				if unready > 1 {
+					t.Errorf("%d pods are not Ready", unready)
+				}
+				return sum
+			}
+			kills, exitCode := -1, -1
+			for ; exitCode < 0; kills++ {
+				before := generations()
+				command := f.command("kubectl-dynamic", append([]string{"swap", "deployment/web", "--drain-delay=1s", "old"}, tc.args...)...)
+				command.Stderr = t.Output()
+				f.must(command.Start())
+				exited := make(chan error, 1)
+				go func() { exited <- command.Wait() }()
+				f.eventually("an update", func() bool { return len(exited) > 0 || generations() > before })
+				_ = command.Process.Kill()
+				<-exited
+				exitCode = command.ProcessState.ExitCode()
+				// After a rollback, the same command would try again.
+				if tc.wantImage == busybox && !slices.ContainsFunc(f.list("app=web"), func(pod v1.Pod) bool { return len(pod.Annotations) > 0 }) {
+					exitCode = max(exitCode, 0)
+				}
+			}
+			if kills < 2 || tc.wantImage != busybox && exitCode != 0 {
+				t.Errorf("got exit code %d after %d kills", exitCode, kills)
+			}
+			for _, pod := range pods {
+				f.expectSwapped(&pod, tc.wantImage)
+				wantVolumes := len(pod.Spec.Volumes)
+				if tc.wantImage == agnhost && len(tc.args) > 1 {
+					wantVolumes++
+				}
+				if got := f.get(&pod).Spec.Volumes; len(got) != wantVolumes {
+					t.Errorf("pod %s has the volumes %v", pod.Name, got)
+				}
+			}
+		})
 	}
-	swap := []string{"swap", "--selector=app=web", "old", "new"}
+}
 
-	// Both containers run and are removed, so their retained statuses reserve both names.
-	f.expectPlugin(1, "0 of 3 pods have container new", append(swap, "--in-place", "--timeout=10s", "--", "false")...)
-	expect("old-swap-.....", "old", "old")
-	// The rollback does not wait for the removal. Until that completes, the container can restart, and
-	// a 1.38 API server then briefly has no status for it.
-	f.waitFor(f.get(pods[0]), "new", func(pod *v1.Pod, name string) (bool, error) {
-		removed, err := dynamiccontainers.Removed(pod, name)
-		return removed && dynamiccontainers.FindStatus(pod, name) != nil, err
-	})
+// prune must return a pod to its Services, but must leave the only way to restore a container.
+func TestSwapAndPrune(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for an expiry")
+	}
+	t.Parallel()
+	for placeholder, isPruned := range map[string]bool{"swap-drain-": true, "swap-stop-": false} {
+		t.Run(placeholder, func(t *testing.T) {
+			t.Parallel()
+			f := newFixture(t)
+			template := newPod("main", "old")
+			template.Spec.Containers[1].Command = []string{"sleep", "3600"}
+			template.Spec.TerminationGracePeriodSeconds = new(int64(5))
+			pods := f.deploy(2, template, nil)
+			f.kubectl("expose", "deployment/web", "--port=80")
+			hasPlaceholder := func() bool { return strings.Contains(fmt.Sprint(containerNames(f.get(&pods[0]))), placeholder) }
+			swap := []string{"swap", "deployment/web", "old", "new", "--in-place", "--image=" + agnhost}
+			command := f.command("kubectl-dynamic", swap...)
+			f.must(command.Start())
+			f.eventually("the placeholder", hasPlaceholder)
+			f.must(command.Process.Kill())
+			_ = command.Wait()
+			time.Sleep(32 * time.Second)
 
-	killed := f.command("kubectl-dynamic", swap...)
-	f.must(killed.Start())
-	f.eventually("the second pod to have both containers", func() bool { return names(pods[1]) == "main old new" })
-	f.must(killed.Process.Kill())
-	_ = killed.Wait()
-	expect("new-swap-.....", "old new", "old")
-
-	f.expectPlugin(1, "pod b already has a different container new", append(swap, "--", "sleep", "1")...)
-	f.expectPlugin(1, "pod b already has a different container new", append(swap, "--env=A=b")...)
-	f.expectPlugin(0, "^pod/a already has container new-swap-.....\npod/b container old replaced by new\npod/c container old replaced by new\n", swap...)
-	expect("new-swap-.....", "new", "new")
-
-	f.expectPlugin(0, "", "swap", "--selector=app=web", "new", "next", "--max-concurrency=3", "--volume=emptydir:/scratch")
-	expect("next", "next", "next")
-	for _, pod := range pods {
-		f.expectUntouched(pod, "main")
-		if current := f.get(pod); len(current.Spec.Volumes) != len(pod.Spec.Volumes)+1 || len(current.Annotations) > 0 {
-			t.Errorf("pod %s has the volumes %v and the annotations %v, want one more volume and no annotation", pod.Name, current.Spec.Volumes, current.Annotations)
-		}
+			f.expectPlugin(0, "", "prune")
+			if hasPlaceholder() == isPruned {
+				t.Errorf("got the containers %v", containerNames(f.get(&pods[0])))
+			}
+			f.expectPlugin(0, "2 upgraded", swap...)
+			f.expectSwapped(&pods[0], agnhost)
+		})
 	}
 }
 
@@ -152,33 +234,71 @@ func TestSwapKeepsOnlyEffectiveExemptions(t *testing.T) {
 	}
 }
 
-// An interruption must not replace a healthy container, and the next run must complete the check.
-func TestSwapIsInterruptedWhileVerifying(t *testing.T) {
+// After an interrupt, the command completes the pod in progress and begins no other.
+func TestSwapIsInterrupted(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
-	pod := newPod("main", "old")
-	pod.Spec.Containers[1].Command = []string{"httpd", "-f", "-p", "9001", "-h", "/etc"}
-	pod = f.start(pod)
-	// Only the old container answers this probe. The API server defaults its failure threshold.
-	definition := filepath.Join(t.TempDir(), "new.yaml")
-	f.must(os.WriteFile(definition, []byte("readinessProbe: {periodSeconds: 4, httpGet: {path: /passwd, port: 9001}}"), 0o600))
-	swap := []string{"swap", pod.Name, "old", "new", "-f", definition, imageFlag, "--", "sleep", "3600"}
-
-	command := f.command("kubectl-dynamic", swap...)
+	pods := f.deploy(2, newPod("main", "old"), nil)
+	command := f.command("kubectl-dynamic", "swap", "deployment/web", "old", "--image="+agnhost)
 	stderr, err := command.StderrPipe()
 	f.must(err)
 	f.must(command.Start())
 	lines := bufio.NewScanner(stderr)
-	for lines.Scan() && !strings.HasPrefix(lines.Text(), "verifying") {
-	}
-	if want := "stays ready for 16s"; !strings.Contains(lines.Text(), want) {
-		t.Errorf("got %q, want %q", lines.Text(), want)
+	for lines.Scan() && !strings.Contains(lines.Text(), "verifying") {
 	}
 	f.must(command.Process.Signal(os.Interrupt))
+	for lines.Scan() {
+	}
 	if err := command.Wait(); command.ProcessState.ExitCode() != 130 {
 		t.Errorf("got %v, want exit code 130", err)
 	}
-	f.expectContainers(pod, "main", "new")
+	f.expectSwapped(&pods[0], agnhost)
+	f.expectUntouched(&pods[1], "main", "old")
+}
 
-	f.expectPlugin(1, "did not stay ready|timed out", slices.Insert(swap, 1, "--timeout=20s")...)
+// apply applies a manifest in the test's namespace.
+func (f *fixture) apply(manifest string) {
+	f.t.Helper()
+	command := f.command("kubectl", "apply", "-f", "-")
+	command.Stdin = strings.NewReader("# Not JSON.\n" + manifest)
+	if output, err := command.CombinedOutput(); err != nil {
+		f.t.Fatalf("%v\n%s", err, output)
+	}
+}
+
+// deploy creates the Deployment web, and returns its pods by name after they are available. modify
+// can be nil.
+func (f *fixture) deploy(replicas int32, pod *v1.Pod, modify func(*appsv1.DeploymentSpec)) []v1.Pod {
+	f.t.Helper()
+	labels := map[string]string{"app": "web"}
+	deployment := &appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Name: "web"}, Spec: appsv1.DeploymentSpec{
+		Replicas: &replicas, Selector: &metav1.LabelSelector{MatchLabels: labels},
+		Template: v1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: labels}, Spec: pod.Spec},
+	}}
+	if modify != nil {
+		modify(&deployment.Spec)
+	}
+	_, err := f.client.AppsV1().Deployments(f.namespace).Create(f.t.Context(), deployment, metav1.CreateOptions{})
+	f.must(err)
+	f.kubectl("rollout", "status", "deployment/web", "--timeout=3m")
+	return f.list("app=web")
+}
+
+// expectSwapped checks that the pod is Ready with the image in the only container other than main,
+// that main has kept running, and that swap has left nothing behind.
+func (f *fixture) expectSwapped(before *v1.Pod, image string) {
+	f.t.Helper()
+	f.eventually("pod "+before.Name+" to be Ready", func() bool { return isReady(f.get(before)) })
+	pod := f.get(before)
+	var images []string
+	for _, c := range slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers) {
+		if c.Name == "main" {
+			f.expectUntouched(before, c.Name)
+		} else {
+			images = append(images, c.Image)
+		}
+	}
+	if !slices.Equal(images, []string{image}) || len(pod.Annotations) != len(before.Annotations) || pod.UID != before.UID {
+		f.t.Errorf("pod %s has the images %v and the annotations %v, want only %s", pod.Name, images, pod.Annotations, image)
+	}
 }

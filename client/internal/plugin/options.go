@@ -31,7 +31,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/cli-runtime/pkg/genericclioptions"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 	"k8s.io/client-go/kubernetes"
@@ -46,23 +45,18 @@ import (
 // getPodTimeout is how long to wait for a workload that is specified as TYPE/NAME to have a pod.
 const getPodTimeout = 20 * time.Second
 
-// getObject returns the named pod, or the object that is specified as TYPE/NAME.
-func getObject(f cmdutil.Factory, name string) (runtime.Object, error) {
+// getPod returns the named pod, or one of the pods of a workload that is specified as TYPE/NAME. In
+// the latter case, it prints the pod's name to errOut.
+func getPod(f cmdutil.Factory, name string, errOut io.Writer) (*corev1.Pod, error) {
 	namespace, _, err := f.ToRawKubeConfigLoader().Namespace()
 	if err != nil {
 		return nil, err
 	}
-	return f.NewBuilder().
+	object, err := f.NewBuilder().
 		WithScheme(scheme.Scheme, scheme.Scheme.PrioritizedVersionsAllGroups()...).
 		NamespaceParam(namespace).DefaultNamespace().
 		ResourceNames("pods", name).
 		Do().Object()
-}
-
-// getPod returns the named pod, or one of the pods of a workload that is specified as TYPE/NAME. In
-// the latter case, it prints the pod's name to errOut.
-func getPod(f cmdutil.Factory, name string, errOut io.Writer) (*corev1.Pod, error) {
-	object, err := getObject(f, name)
 	if err != nil {
 		return nil, err
 	}
@@ -278,6 +272,11 @@ func removalAdvice(err error, pod *corev1.Pod, name string) string {
 // isTerminating returns true if the pod's containers can never be changed again.
 func isTerminating(pod *corev1.Pod) bool {
 	return pod.DeletionTimestamp != nil || pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodFailed
+}
+
+// hasContainer returns true if the pod spec has a regular container with the given name.
+func hasContainer(pod *corev1.Pod, name string) bool {
+	return dynamiccontainers.FindContainer(pod.Spec.Containers, name) != nil
 }
 
 // findContainer returns the named regular container, or an error that lists the valid names.

@@ -40,26 +40,14 @@ func TestLostResponse(t *testing.T) {
 		o.Container = &corev1.Container{Name: "new", Image: "image"}
 		return o.Run(t.Context())
 	}
-	swap := func(inPlace bool) func(*testing.T, updateOptions) error {
-		return func(t *testing.T, options updateOptions) error {
-			o := &podSwap{updateOptions: options, InPlace: inPlace, OldName: "old"}
-			o.Old = &o.Pod.Spec.Containers[1]
-			o.New = &corev1.Container{Name: "new", Image: "image"}
-			_, err := o.run(t.Context())
-			return err
-		}
-	}
 	for name, tc := range map[string]struct {
 		containers []string
 		command    func(*testing.T, updateOptions) error
 		persisted  bool
 		want       string // A regular expression.
 	}{
-		"run":                                 {containers: []string{"main"}, command: run, persisted: true, want: "main"},
-		"run with an existing name":           {containers: []string{"main", "new"}, command: run, want: "main new"},
-		"swap":                                {containers: []string{"main", "old"}, command: swap(false), persisted: true, want: "main old"},
-		"swap in place":                       {containers: []string{"main", "old"}, command: swap(true), persisted: true, want: "main old-swap-....."},
-		"swap in place, update not persisted": {containers: []string{"main", "old"}, command: swap(true), want: "main old"},
+		"run":                       {containers: []string{"main"}, command: run, persisted: true, want: "main"},
+		"run with an existing name": {containers: []string{"main", "new"}, command: run, want: "main new"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			node := newFakeNode(t, newPod(tc.containers...))

@@ -40,8 +40,8 @@ var (
 	pruneLong = templates.LongDesc(i18n.T(`
 		Remove expired containers from running pods.
 
-		A container of "kubectl dynamic run" expires 30 seconds after that command was killed or lost its connection. Until
-		it is removed, an exited container keeps its pod from being ready.`))
+		The container of "kubectl dynamic run" and the placeholders of "kubectl dynamic swap" expire 30 seconds after that
+		command was killed or lost its connection. Until it is removed, a placeholder can keep its pod from being ready.`))
 
 	pruneExample = templates.Examples(i18n.T(`
 		# Remove the expired containers of the pod web

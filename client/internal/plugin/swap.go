@@ -18,8 +18,9 @@ package plugin
 
 import (
 	"context"
+	"errors"
 	"fmt"
-	"io"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -27,82 +28,60 @@ import (
 	"github.com/spf13/cobra"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/apimachinery/pkg/util/validation"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
+	"k8s.io/cli-runtime/pkg/printers"
 	cmdutil "k8s.io/kubectl/pkg/cmd/util"
 	"k8s.io/kubectl/pkg/util/i18n"
 	"k8s.io/kubectl/pkg/util/templates"
 
-	"dynamic-containers/client/dynamiccontainers"
+	"dynamic-containers/client/internal/swap"
 )
 
 var (
 	swapLong = templates.LongDesc(i18n.T(`
-		Replace a container in a running pod, or in all pods of a workload or a selector.
+		Upgrade a container in a running pod, or in all pods of a workload or a selector. The arguments choose the method:
 
-		The new container is a copy of the old container, or the container in the file, with a new name and the changes that
-		the flags specify. By default, this command adds the new container as exempt from pod readiness. After the new
-		container is ready, one update removes the old container and ends the exemption, so the pod stays ready. If the new
-		container fails or does not become ready in time, the command removes it, and the old container keeps running.
+		* Restart (NAME --image=IMAGE) changes the image. It also works for native sidecars, host ports and privileged containers.
+		* Overlap (OLD NEW) starts the new container before it removes the old one. The software must be able to run twice.
+		* Replace (OLD NEW --in-place) starts the new container after the old one has terminated.
 
-		The containers in a pod share their ports. If the new container has an HTTP, TCP or gRPC probe, use -f to give that
-		probe a port that the old container does not use.
+		The container NEW is a copy of OLD, or the container in the file, with the changes that the flags specify.
 
-		With --in-place, a single update removes the old container and adds the new one, so the pod does not need capacity for
-		both. The pod is not ready until the new container is ready. The new container can start while the old container is
-		terminating. If it exits because its port is still in use, the kubelet restarts it according to its restart policy.
+		Restart and Replace first pull the image and take the pod out of its Services, using temporary placeholder
+		containers. They wait while too many pods are unavailable, or while a PodDisruptionBudget allows no disruption.
 
-		The old container can answer the probes of the new container. The command therefore waits until the old container
-		has terminated and the probes had time to fail. If the new container does not stay ready, the command rolls back to
-		a copy of the old container.
-
-		The command stops at the first pod that fails. To resume, run it again. If a name cannot be reused yet, the container
-		gets the suffix -swap-xxxxx. OLD and NEW also match a container with that suffix.
-
-		In a pod that uses the host network, an added container can listen on ports but cannot declare them. In such a pod,
-		you cannot replace a container that has a named port.`))
+		If a pod does not stay healthy, the command rolls it back and upgrades no further pods. After an interruption, run the
+		same command again.`))
 
 	swapExample = templates.Examples(i18n.T(`
-		# Add the container proxy-v2 to the pod web, and remove proxy after proxy-v2 is ready
-		kubectl dynamic swap web proxy proxy-v2 --image=proxy:v2
+		# Restart the sidecar proxy with a new image in all pods of a deployment
+		kubectl dynamic swap deployment/web proxy --image=proxy:v2
 
-		# Replace the container in all pods of a deployment, two at a time, with the container in a file
-		kubectl dynamic swap deployment/web proxy proxy-v2 -f proxy.yaml --max-concurrency=2
+		# Add the container proxy-v2 from a file to the pod web, and remove proxy after proxy-v2 is ready
+		kubectl dynamic swap web proxy proxy-v2 -f proxy.yaml
 
-		# Replace the container in the pods with a label, in a single update each
-		kubectl dynamic swap -l app=web proxy proxy-v2 --image=proxy:v2 --in-place`))
+		# Print the plan for changing a variable in the pods with a label, two at a time
+		kubectl dynamic swap -l app=web proxy proxy-v2 --in-place --env=LOG=debug --max-concurrency=2 --dry-run=server`))
 )
 
 // SwapOptions holds the options for "kubectl dynamic swap".
 type SwapOptions struct {
 	updateOptions
 	containerFlags
-	InPlace        bool
-	Selector       string
-	MaxConcurrency int
+	InPlace bool
 
-	OldName, NewName string
-	Command          []string
-	// Definition is the container from the file, or nil.
-	Definition *corev1.Container
-	// Namespace, Selector and Workload select the pods if Pod is nil. Workload can be nil.
-	Namespace string
-	Workload  runtime.Object
-}
-
-// NewSwapOptions returns SwapOptions with default values.
-func NewSwapOptions(streams genericiooptions.IOStreams) *SwapOptions {
-	return &SwapOptions{updateOptions: newUpdateOptions(streams, 5*time.Minute), MaxConcurrency: 1}
+	Request swap.Request
+	Cluster swap.Cluster
 }
 
 // NewCmdSwap returns the "kubectl dynamic swap" command.
 func NewCmdSwap(f cmdutil.Factory, streams genericiooptions.IOStreams) *cobra.Command {
-	o := NewSwapOptions(streams)
+	o := &SwapOptions{updateOptions: newUpdateOptions(streams, 5*time.Minute)}
 	cmd := &cobra.Command{
-		Use:                   "swap (POD | TYPE/NAME | -l SELECTOR) OLD NEW [--image=IMAGE | -f FILE] [--in-place] [-- COMMAND [args...]]",
+		Use:                   "swap (POD | TYPE/NAME | -l SELECTOR) (NAME --image=IMAGE | OLD NEW [--in-place] [--image=IMAGE | -f FILE] [-- COMMAND [args...]])",
 		DisableFlagsInUseLine: true,
-		Short:                 i18n.T("Replace a container in running pods"),
+		Short:                 i18n.T("Upgrade a container in running pods"),
 		Long:                  swapLong,
 		Example:               swapExample,
 		ValidArgsFunction:     podAndContainersCompletionFunc(f, 1),
@@ -112,175 +91,148 @@ func NewCmdSwap(f cmdutil.Factory, streams genericiooptions.IOStreams) *cobra.Co
 		},
 	}
 	o.containerFlags.addFlags(cmd)
-	cmd.Flags().BoolVar(&o.InPlace, "in-place", o.InPlace, i18n.T("If true, remove the old container and add the new container in a single update."))
-	cmd.Flags().IntVar(&o.MaxConcurrency, "max-concurrency", o.MaxConcurrency, i18n.T("The number of pods to update at a time."))
-	cmdutil.AddLabelSelectorFlagVar(cmd, &o.Selector)
-	o.updateOptions.addFlags(cmd, "The length of time to wait for the new container to become ready in each pod.")
+	flags, r := cmd.Flags(), &o.Request
+	flags.BoolVar(&o.InPlace, "in-place", false, i18n.T("If true, stop the old container before starting the new container."))
+	flags.IntVar(&r.MaxConcurrency, "max-concurrency", 1, i18n.T("The number of pods to upgrade at a time. No pod is taken out of service while this many are unavailable."))
+	flags.DurationVar(&r.MinReady, "min-ready", 0, i18n.T("The length of time that an upgraded pod must stay healthy. Its probes and the workload's minReadySeconds can require more."))
+	flags.DurationVar(&r.DrainDelay, "drain-delay", 5*time.Second, i18n.T("The length of time that proxies and load balancers need to stop using a pod."))
+	flags.StringVar(&r.PlaceholderImage, "placeholder-image", "registry.k8s.io/pause:3.10.2", i18n.T("The image of placeholder containers. It must idle until SIGTERM."))
+	flags.StringSliceVar(&r.SkipPlaceholders, "skip-placeholders", nil, i18n.T("The placeholder containers to proceed without: ")+strings.Join(swap.Placeholders, ", ")+".")
+	flags.BoolVar(&r.AllowPreemption, "allow-preemption", false, i18n.T("If true, raise the requests of a critical pod, although the kubelet can then evict other pods."))
+	cmdutil.AddLabelSelectorFlagVar(cmd, &o.Cluster.Selector.LabelSelector)
+	o.updateOptions.addFlags(cmd, "The length of time to wait for each step in each pod.")
 	o.updateOptions.addOutputFlags(cmd)
 	return cmd
 }
 
 // Complete parses the arguments, and gets the pod or the workload.
-func (o *SwapOptions) Complete(f cmdutil.Factory, cmd *cobra.Command, args []string) (err error) {
-	var names []string
-	if names, o.Command = splitCommand(cmd, args); o.Selector != "" {
+func (o *SwapOptions) Complete(f cmdutil.Factory, cmd *cobra.Command, args []string) error {
+	names, command := splitCommand(cmd, args)
+	if o.Cluster.Selector.LabelSelector != "" {
 		names = slices.Insert(names, 0, "")
 	}
-	if len(names) != 3 {
-		return cmdutil.UsageErrorf(cmd, "expected either a pod, a workload or --selector, followed by the old and the new container name")
+	if len(names) != 2 && len(names) != 3 {
+		return cmdutil.UsageErrorf(cmd, "expected either a pod, a workload or --selector, followed by one container name, or by the old and the new name")
 	}
-	if o.MaxConcurrency < 1 {
-		return cmdutil.UsageErrorf(cmd, "invalid --max-concurrency %d: must be at least 1", o.MaxConcurrency)
-	}
-	if o.OldName, o.NewName = names[1], names[2]; o.OldName == o.NewName {
-		target := names[0]
-		if o.Selector != "" {
-			target = fmt.Sprintf("pods -l %q", o.Selector)
-		} else if !strings.Contains(target, "/") {
-			target = "pod/" + target
-		}
-		return fmt.Errorf("the new container must have a different name; to change only the image, run: kubectl set image %s %s=IMAGE", target, o.OldName)
-	}
-	if o.Filename != "" {
-		if o.Definition, err = o.containerFlags.container(o.In, o.Command); err != nil {
-			return err
-		}
-		o.Definition.Name = o.NewName
+	if err := o.completeRequest(names[1:], command); err != nil {
+		return cmdutil.UsageErrorf(cmd, "%v", err)
 	}
 	if err := o.completeOutput(cmd); err != nil {
 		return err
 	}
-	if o.Selector != "" || strings.Contains(names[0], "/") {
-		err = o.completeWorkload(f, names[0])
-	} else {
-		err = o.complete(f, names[0])
+	o.Request.Timeout, o.Request.DryRun = o.Timeout, o.DryRunStrategy != cmdutil.DryRunNone
+	return o.completeCluster(f, names[0])
+}
+
+func (o *SwapOptions) completeRequest(names, command []string) error {
+	r := &o.Request
+	r.Method, r.Old, r.New = swap.Overlap, names[0], names[len(names)-1]
+	onlyImage := len(command) == 0 && reflect.DeepEqual(o.containerFlags, containerFlags{Image: o.Image})
+	switch {
+	case r.MaxConcurrency < 1:
+		return fmt.Errorf("invalid --max-concurrency %d: must be at least 1", r.MaxConcurrency)
+	case slices.ContainsFunc(r.SkipPlaceholders, func(role string) bool { return !slices.Contains(swap.Placeholders, role) }):
+		return fmt.Errorf("invalid --skip-placeholders %v: valid values are %s", r.SkipPlaceholders, strings.Join(swap.Placeholders, ", "))
+	case len(names) == 1 && (o.Image == "" || !onlyImage || o.InPlace):
+		return errors.New("with one container name, specify --image and no other change; for other changes, add a new name and --in-place")
+	case len(names) == 1:
+		r.Method = swap.Restart
+	case r.Old == r.New:
+		return errors.New("the new container must have a different name; to change only the image, omit the new name")
+	case o.InPlace:
+		r.Method = swap.Replace
 	}
-	if err == nil && !o.InPlace {
-		o.warnIfExemptionsAreIgnored()
+	if onlyImage && o.Image == "" {
+		return nil
+	}
+
+	var file *corev1.Container
+	flags := &corev1.Container{}
+	err := errors.Join(o.applyTo(flags, command), o.mountVolumes(flags, o.Volumes))
+	if err == nil && o.Filename != "" {
+		file, err = o.container(o.In, command)
+	}
+	r.Volumes = o.newVolumes
+	r.Define = func(c *corev1.Container) {
+		if file != nil {
+			file.DeepCopyInto(c)
+			c.Name = r.New
+		} else {
+			_ = o.applyTo(c, command) // The flags are valid.
+		}
+		// A mount from a flag replaces the mount at the same path.
+		for _, mount := range flags.VolumeMounts {
+			c.VolumeMounts = append(slices.DeleteFunc(c.VolumeMounts, func(m corev1.VolumeMount) bool { return m.MountPath == mount.MountPath }), mount)
+		}
 	}
 	return err
 }
 
-// Run replaces the container in the selected pods.
+// Run upgrades the selected pods, and prints their progress and a summary.
 func (o *SwapOptions) Run(ctx context.Context) error {
-	if o.Pod == nil {
-		return o.rollOut(ctx)
-	}
-	pod, result, err := o.swapPod(ctx, o.Pod, o.ErrOut)
-	if err != nil {
-		return err
-	}
-	return o.print(pod, "%s", result)
-}
-
-// swapPod continues the replacement from the state that the pod is in. It returns the updated pod
-// and a description of the result. swapPod is safe for concurrent use.
-func (o *SwapOptions) swapPod(ctx context.Context, pod *corev1.Pod, errOut io.Writer) (_ *corev1.Pod, result string, err error) {
-	s := &podSwap{updateOptions: o.updateOptions, InPlace: o.InPlace, OldName: o.OldName, Old: findSwapped(pod, o.OldName, nil)}
-	s.Pod = pod
-	s.ErrOut = errOut
-	existing := findSwapped(pod, o.NewName, s.Old)
-	if s.Old == nil && existing == nil {
-		_, err := findContainer(pod, o.OldName)
-		return nil, "", err
-	}
-	if s.Old == nil {
-		return s.confirm(ctx, existing, o.requestedImage())
-	}
-	if err := o.buildNew(s); err != nil {
-		return nil, "", err
-	}
-	s.OldIsExempt = s.isExempt(ctx, s.Old.Name)
-	if existing != nil {
-		if isLeftover, err := s.isLeftover(ctx, existing); err != nil {
-			return nil, "", err
-		} else if !isLeftover {
-			return nil, "", fmt.Errorf("pod %s already has a different container %s; use another name%s", pod.Name, existing.Name, removalAdvice(nil, pod, existing.Name))
+	var status swap.Status
+	var printErr error
+	shown := map[types.UID]swap.Progress{}
+	position, printed, interrupted := map[types.UID]int{}, 0, false
+	err := o.Cluster.Run(ctx, &o.Request, func(current swap.Status) {
+		if status = current; ctx.Err() != nil && !interrupted {
+			interrupted = true
+			o.warn("completing or withdrawing the upgrades in progress; to exit now, interrupt again")
 		}
-		s.New = existing
-		s.newVolumes = nil
+		for _, p := range status.Pods {
+			if last := shown[p.Pod.UID]; last.State == p.State && last.Message == p.Message {
+				continue
+			}
+			shown[p.Pod.UID] = p
+			if p.State == swap.Upgraded || p.State == swap.Unchanged {
+				printErr = errors.Join(printErr, o.printResult(&p, printed))
+				printed++
+			} else if p.Message != "" && (p.State == swap.Waiting || p.State == swap.Upgrading) {
+				if position[p.Pod.UID] == 0 && p.State == swap.Upgrading {
+					position[p.Pod.UID] = len(position) + 1
+					o.report(&p, fmt.Sprintf(": pod %d of %d", len(position), len(status.Pods)), "")
+				}
+				o.report(&p, ": ", p.Message)
+			}
+		}
+	})
+	if status.Done && len(status.Pods) == 0 {
+		return fmt.Errorf("no running pods in namespace %s match %s%s", o.Cluster.Namespace, o.Cluster.Selector.LabelSelector, o.Cluster.Selector.FieldSelector)
 	}
-	if err := s.validate(); err != nil {
-		return nil, "", err
-	}
-	if err := s.checkRollback(ctx); err != nil {
-		return nil, "", err
-	}
-	pod, err = s.run(ctx)
-	return pod, fmt.Sprintf("container %s replaced by %s", s.Old.Name, s.New.Name), err
+	o.printSummary(status)
+	return errors.Join(withHint(err, nil), printErr)
 }
 
-// requestedImage returns the image of the new container, or "" if it is that of the old container.
-func (o *SwapOptions) requestedImage() string {
-	if o.Definition != nil {
-		return o.Definition.Image
+func (o *SwapOptions) printResult(p *swap.Progress, printed int) error {
+	if printed > 0 && *o.PrintFlags.OutputFormat == "yaml" {
+		fmt.Fprintln(o.Out, "---") //nolint:errcheck
 	}
-	return o.Image
+	pod := p.Pod
+	if p.Preview != nil {
+		pod = p.Preview
+	}
+	return o.print(pod.DeepCopy(), "%s", printers.EscapeTerminal(p.Message))
 }
 
-// buildNew sets the new container and its volumes.
-func (o *SwapOptions) buildNew(s *podSwap) error {
-	name := o.NewName
-	if dynamiccontainers.FindStatus(s.Pod, name) != nil {
-		name = generateSwapName(s.Pod, name)
-	}
-	if o.Definition != nil {
-		s.New = copyAs(name, o.Definition)
-	} else {
-		s.New = copyAs(name, s.Old)
-		if err := o.containerFlags.applyTo(s.New, o.Command); err != nil {
-			return err
+// printSummary lists the pods that were skipped or have failed, and counts the pods in each state.
+func (o *SwapOptions) printSummary(status swap.Status) {
+	var counts []string
+	for _, state := range []swap.State{swap.Upgraded, swap.Unchanged, swap.Waiting, swap.Upgrading, swap.Skipped, swap.Failed} {
+		pods := slices.DeleteFunc(slices.Clone(status.Pods), func(p swap.Progress) bool { return p.State != state })
+		for _, p := range pods {
+			if state == swap.Skipped || state == swap.Failed {
+				o.report(&p, fmt.Sprintf(" %s: ", state), p.Message)
+			}
+		}
+		if len(pods) > 0 {
+			counts = append(counts, fmt.Sprintf("%d %s", len(pods), state))
 		}
 	}
-	if err := s.mountVolumes(s.New, o.Volumes); err != nil {
-		return err
+	if len(status.Pods) > 1 {
+		fmt.Fprintf(o.ErrOut, "%d pods: %s\n", len(status.Pods), strings.Join(counts, ", ")) //nolint:errcheck
 	}
-	// A mount from a flag replaces the copied mount at the same path.
-	mounts := s.New.VolumeMounts
-	s.New.VolumeMounts = nil
-	for i, mount := range mounts {
-		if !slices.ContainsFunc(mounts[i+1:], func(later corev1.VolumeMount) bool { return later.MountPath == mount.MountPath }) {
-			s.New.VolumeMounts = append(s.New.VolumeMounts, mount)
-		}
-	}
-	return nil
 }
 
-// swapNamePrefix returns the start of the names that stand in for the given name. The result leaves
-// space for the five characters of GenerateName.
-func swapNamePrefix(name string) string {
-	const infix = "-swap-"
-	return name[:min(len(name), validation.DNS1123LabelMaxLength-5-len(infix))] + infix
-}
-
-// generateSwapName returns an unused name that stands in for the given name. A retained status
-// reserves the name of a removed container.
-func generateSwapName(pod *corev1.Pod, name string) string {
-	return dynamiccontainers.GenerateName(pod, swapNamePrefix(name))
-}
-
-// findSwapped returns the container with the name or with a name from generateSwapName, or nil. It
-// never returns except.
-func findSwapped(pod *corev1.Pod, name string, except *corev1.Container) *corev1.Container {
-	if c := dynamiccontainers.FindContainer(pod.Spec.Containers, name); c != nil && c != except {
-		return c
-	}
-	for i := range pod.Spec.Containers {
-		if c := &pod.Spec.Containers[i]; c != except && strings.HasPrefix(c.Name, swapNamePrefix(name)) {
-			return c
-		}
-	}
-	return nil
-}
-
-// copyAs returns a copy of the container that can be added to the same pod with the given name.
-func copyAs(name string, container *corev1.Container) *corev1.Container {
-	result := container.DeepCopy()
-	result.Name = name
-	for _, env := range result.Env {
-		if env.ValueFrom != nil && env.ValueFrom.ResourceFieldRef != nil && env.ValueFrom.ResourceFieldRef.ContainerName == container.Name {
-			env.ValueFrom.ResourceFieldRef.ContainerName = name
-		}
-	}
-	return result
+func (o *SwapOptions) report(p *swap.Progress, prefix, message string) {
+	fmt.Fprintf(o.ErrOut, "pod/%s%s%s\n", p.Pod.Name, prefix, printers.EscapeTerminal(message)) //nolint:errcheck
 }

@@ -1,0 +1,190 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package e2e
+
+// Each test in this file has a workload that a careless upgrade would harm.
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+
+	appsv1 "k8s.io/api/apps/v1"
+	batchv1 "k8s.io/api/batch/v1"
+	v1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"dynamic-containers/client/dynamiccontainers"
+)
+
+// server returns a container that serves port 8080, and keeps it for some seconds after SIGTERM.
+func server(name string, stopSeconds int) v1.Container {
+	c := sleeper(name)
+	c.Command = []string{"sh", "-c", fmt.Sprintf("trap 'sleep %d; exit 0' TERM; httpd -f -p 8080 -h /etc & wait $!", stopSeconds)}
+	return c
+}
+
+func execProbe(command ...string) *v1.Probe {
+	return &v1.Probe{PeriodSeconds: 1, TimeoutSeconds: 2, FailureThreshold: 2, ProbeHandler: v1.ProbeHandler{Exec: &v1.ExecAction{Command: command}}}
+}
+
+// shortened returns the first value in a short run, and the second one otherwise.
+func shortened(short, long int) int {
+	if testing.Short() {
+		return short
+	}
+	return long
+}
+
+func TestSwapWatchesTheApplication(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	template := newPod("main")
+	template.Spec.Containers[0].ReadinessProbe = execProbe("wget", "-qO/dev/null", "127.0.0.1:8080/passwd")
+	template.Spec.Containers = append(template.Spec.Containers, server("old", 0))
+	pods := f.deploy(3, template, nil)
+
+	f.expectPlugin(1, "container main did not stay ready; rolled back", "swap", "deployment/web", "old", "new", "--image="+agnhost, "--", "sleep", "3600")
+
+	f.expectSwapped(&pods[0], busybox)
+	f.expectUntouched(&pods[1], "main", "old")
+	f.expectUntouched(&pods[2], "main", "old")
+}
+
+func TestSwapHonorsMinReadySeconds(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	pods := f.deploy(2, newPod("main", "old"), func(spec *appsv1.DeploymentSpec) { spec.MinReadySeconds = int32(shortened(12, 60)) })
+
+	f.expectPlugin(1, "container new did not stay ready", "swap", "deployment/web", "old", "new", "--image="+agnhost, "--", "sleep", fmt.Sprint(shortened(10, 40)))
+
+	f.expectSwapped(&pods[0], busybox)
+	f.expectUntouched(&pods[1], "main", "old")
+}
+
+func TestSwapHonorsDisruptionBudget(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	template := newPod("main", "old")
+	template.Spec.Containers[0].ReadinessProbe = execProbe("test", "!", "-e", "/tmp/down")
+	pods := f.deploy(3, template, nil)
+	f.kubectl("create", "poddisruptionbudget", "web", "--selector=app=web", "--min-available=2")
+	f.kubectl("exec", pods[2].Name, "--container=main", "--", "touch", "/tmp/down")
+	f.kubectl("wait", "--for=condition=Ready=false", "pod/"+pods[2].Name)
+
+	f.expectPlugin(1, "PodDisruptionBudget web allows no disruption", "swap", "deployment/web", "old", "new", "--in-place", "--max-concurrency=2", "--timeout=15s")
+
+	f.expectUntouched(&pods[0], "main", "old")
+	f.expectUntouched(&pods[1], "main", "old")
+	f.expectContainers(&pods[2], "main", "new")
+}
+
+func TestSwapWaitsForThePort(t *testing.T) {
+	t.Parallel()
+	for _, policy := range []v1.RestartPolicy{v1.RestartPolicyAlways, v1.RestartPolicyNever} {
+		t.Run(string(policy), func(t *testing.T) {
+			t.Parallel()
+			f := newFixture(t)
+			pod := newPod("main")
+			pod.Spec.Containers = append(pod.Spec.Containers, server("old", shortened(5, 20)))
+			pod.Spec.RestartPolicy, pod.Spec.TerminationGracePeriodSeconds = policy, new(int64(25))
+			if policy == v1.RestartPolicyAlways {
+				pod = f.start(pod)
+			} else {
+				_, err := f.client.BatchV1().Jobs(f.namespace).Create(t.Context(), &batchv1.Job{
+					ObjectMeta: metav1.ObjectMeta{Name: "job"}, Spec: batchv1.JobSpec{Template: v1.PodTemplateSpec{Spec: pod.Spec}},
+				}, metav1.CreateOptions{})
+				f.must(err)
+				f.kubectl("wait", "--for=jsonpath={.status.ready}=1", "job/job", "--timeout=3m")
+				pod = &f.list("")[0]
+			}
+
+			f.expectPlugin(0, "replaced by new", "swap", pod.Name, "old", "new", "--in-place", "--image="+agnhost, "--timeout=40s")
+
+			f.expectSwapped(pod, agnhost)
+			if status := dynamiccontainers.FindStatus(f.get(pod), "new"); status.RestartCount > 0 {
+				t.Errorf("the new container has restarted %d times", status.RestartCount)
+			}
+		})
+	}
+}
+
+func TestSwapSkipsPods(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	pending, unrelated, pod := newPod("main", "old"), newPod("main"), newPod("main", "old")
+	pending.Spec.NodeSelector = map[string]string{"no": "node"}
+	for name, pod := range map[string]*v1.Pod{"a": pending, "b": unrelated, "c": pod} {
+		pod.Name, pod.Labels = name, map[string]string{"app": "web"}
+	}
+	_, err := f.pods.Create(t.Context(), pending, metav1.CreateOptions{})
+	f.must(err)
+	f.start(unrelated)
+	f.start(pod)
+	// Without exemptions, the unavailable pod would block the upgrade.
+	swap := []string{"swap", "--selector=app=web", "old", "new", "--max-concurrency=2", "--timeout=20s"}
+
+	f.expectPlugin(1, `pod/a skipped: the pod is Pending\npod/b skipped: the pod has no container "old".*\n3 pods: 1 upgraded, 2 skipped\nerror: [^\n]*upgraded\n$`, swap...)
+	f.expectContainers(pod, "main", "new")
+
+	f.kubectl("label", "pod/b", "app-")
+	f.expectPlugin(0, "pod/a skipped: the pod is Pending\n2 pods: 1 unchanged, 1 skipped\n$", swap...)
+}
+
+func TestSwapRejectsWrongNames(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	pod := f.start(newPod("main", "proxy"))
+	file := filepath.Join(t.TempDir(), "proxy.yaml")
+	f.must(os.WriteFile(file, []byte(fmt.Sprintf("{image: %q, command: [sleep, '3600']}", busybox)), 0o600))
+	for _, flags := range [][]string{nil, {"--env=A=B"}, {"--image=" + agnhost}, {"-f", file}} {
+		f.expectPlugin(1, `no container "proxy-2", and container proxy is not the requested one`, append([]string{"swap", pod.Name, "proxy-2", "proxy"}, flags...)...)
+	}
+	f.expectUntouched(pod, "main", "proxy")
+
+	// The stored container has defaults and a token that the file lacks.
+	f.expectPlugin(0, "replaced by proxy-2", "swap", pod.Name, "proxy", "proxy-2", "-f", file)
+	f.expectPlugin(0, "container proxy-2 unchanged", "swap", pod.Name, "proxy", "proxy-2", "-f", file)
+}
+
+func TestSwapUpdatesTheDefaultContainer(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	pod := newPod("main", "old")
+	pod.Annotations = map[string]string{"kubectl.kubernetes.io/default-container": "old"}
+	pod = f.start(pod)
+
+	f.expectPlugin(0, "replaced by new", "swap", pod.Name, "old", "new", "--env=VERSION=2")
+
+	f.kubectl("exec", pod.Name, "--", "printenv", "VERSION")
+}
+
+func TestSwapNamesTheMethodThatWorks(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	pod := newPod("main")
+	pod.Spec.InitContainers = []v1.Container{sleeper("istio-proxy")}
+	pod.Spec.InitContainers[0].RestartPolicy = new(v1.ContainerRestartPolicyAlways)
+	pod = f.start(pod)
+
+	f.expectPlugin(1, "native sidecar, .* omit the new name", "swap", pod.Name, "istio-proxy", "new", "--image="+agnhost)
+	f.expectPlugin(0, `\(Restart: pull the image; change the image; verify\) \(server dry run\)`, "swap", pod.Name, "istio-proxy", "--image="+agnhost, "--dry-run=server")
+	f.expectSwapped(pod, busybox)
+	f.expectPlugin(0, "container istio-proxy restarted", "swap", pod.Name, "istio-proxy", "--image="+agnhost)
+	f.expectSwapped(pod, agnhost)
+}

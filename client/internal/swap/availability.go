@@ -1,0 +1,126 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package swap
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	v1 "k8s.io/api/core/v1"
+	discoveryv1 "k8s.io/api/discovery/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/kubectl/pkg/util/podutils"
+	"k8s.io/utils/ptr"
+)
+
+// isDisruptive returns true if the upgrade takes the pod out of service.
+func (u *upgrade) isDisruptive() bool {
+	if u.record != nil {
+		return u.record.Disruptive
+	}
+	return u.Method != Overlap || !u.checked.hasExemptions
+}
+
+// blocker returns why the upgrade must not take the pod out of service now, or "" (U2).
+func (u *upgrade) blocker() string {
+	if u.isDisruptive() && !isObserved(u.Pod) {
+		return "the kubelet has not reported the pod's last update"
+	}
+	// The upgrade of an unready pod may be its fix.
+	if !u.isDisruptive() || !podutils.IsPodReady(u.Pod) {
+		return ""
+	}
+	var unavailable []*upgrade
+	var causes []string
+	for _, other := range u.upgrades {
+		// The record of another pod reserves a disruption before that pod's status shows it.
+		if other != u && other.record != nil && other.record.Disruptive || !u.isAvailable(other.Pod) {
+			unavailable = append(unavailable, other)
+			causes = append(causes, "pod "+other.Pod.Name)
+		}
+	}
+	missing := max(u.workload.Replicas-len(u.upgrades), 0)
+	if missing > 0 {
+		causes = append(causes, fmt.Sprintf("%d missing replicas", missing))
+	}
+	if len(unavailable)+missing >= u.MaxConcurrency {
+		return fmt.Sprintf("--max-concurrency=%d allows no further unavailable pod besides %s", u.MaxConcurrency, strings.Join(causes, ", "))
+	}
+	for _, budget := range u.budgets {
+		selector, err := metav1.LabelSelectorAsSelector(budget.Spec.Selector)
+		if err != nil || !selector.Matches(labels.Set(u.Pod.Labels)) {
+			continue
+		}
+		// The budget's status lags behind the pods, so also count what it may not show yet.
+		allowed, spare := budget.Status.DisruptionsAllowed, budget.Status.ExpectedPods-budget.Status.DesiredHealthy
+		for _, other := range unavailable {
+			if selector.Matches(labels.Set(other.Pod.Labels)) {
+				spare--
+				if podutils.IsPodReady(other.Pod) {
+					allowed--
+				}
+			}
+		}
+		if min(allowed, spare) <= 0 || budget.Status.ObservedGeneration < budget.Generation {
+			return fmt.Sprintf("PodDisruptionBudget %s allows no disruption", budget.Name)
+		}
+	}
+	return ""
+}
+
+// isAvailable returns true if the workload counts the pod as available, and its Services use it.
+func (r *rollout) isAvailable(pod *v1.Pod) bool {
+	return pod.DeletionTimestamp == nil && isObserved(pod) && !r.isListed(pod, false) &&
+		podutils.IsPodAvailable(pod, int32(r.workload.MinReady.Seconds()), metav1.NewTime(r.now))
+}
+
+// isListed returns true if an EndpointSlice lists the pod with that value of the condition serving.
+// Unlike the condition ready, serving ignores publishNotReadyAddresses.
+func (r *rollout) isListed(pod *v1.Pod, serving bool) bool {
+	return slices.ContainsFunc(r.endpoints[pod.UID], func(e endpoint) bool { return e.serving == serving })
+}
+
+// sharesService returns true if one of the pod's Services has another endpoint. Otherwise, draining
+// would only prolong the outage.
+func (r *rollout) sharesService(pod *v1.Pod) bool {
+	return slices.ContainsFunc(r.endpoints[pod.UID], func(own endpoint) bool {
+		for uid, endpoints := range r.endpoints {
+			if uid != pod.UID && slices.ContainsFunc(endpoints, func(e endpoint) bool { return e.service == own.service }) {
+				return true
+			}
+		}
+		return false
+	})
+}
+
+// endpoint is the membership of a pod in a Service.
+type endpoint struct {
+	service string
+	serving bool
+}
+
+func (r *rollout) indexEndpoints() {
+	for _, slice := range r.slices {
+		for _, e := range slice.Endpoints {
+			if e.TargetRef != nil {
+				r.endpoints[e.TargetRef.UID] = append(r.endpoints[e.TargetRef.UID], endpoint{slice.Labels[discoveryv1.LabelServiceName], ptr.Deref(e.Conditions.Serving, true)})
+			}
+		}
+	}
+}

@@ -1,0 +1,449 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package swap
+
+// This file models a cluster: an API server, kubelets, a workload, a Service and a budget. The
+// model advances in steps of one second. It never reads the planner's record.
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	v1 "k8s.io/api/core/v1"
+	discoveryv1 "k8s.io/api/discovery/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
+	"k8s.io/apimachinery/pkg/api/resource"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/kubectl/pkg/util/podutils"
+	"k8s.io/kubectl/pkg/util/qos"
+
+	"dynamic-containers/client/dynamiccontainers"
+)
+
+// The name of an image says how its software behaves.
+const (
+	oldImage     = "old"
+	goodImage    = "good"
+	retagImage   = "retag" // Another tag of the old image.
+	missingImage = "missing"
+	configImage  = "config-error"
+	crashImage   = "crash"
+	unreadyImage = "never-ready"
+	silentImage  = "does-not-serve" // Runs, and passes its own probe.
+	lateImage    = "crash-later"
+	pauseImage   = "pause"
+)
+
+const (
+	// probeSeconds is the time that a probe of the model needs to fail.
+	probeSeconds = 2
+	// proxySeconds is the delay from a pod's status to the proxies.
+	proxySeconds = 3
+)
+
+var epoch = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+
+// process is a container as the kubelet knows it.
+type process struct {
+	spec v1.Container
+	// image is that of the latest attempt, which began at startedAt. attempts counts them.
+	image                        string
+	attempts                     int
+	running, exempt, removed     bool
+	startedAt, stopsAt, startsAt int
+	waiting                      string
+	exitCode                     int32
+	ready                        bool
+	failedProbes                 int
+}
+
+// node is a pod with its kubelet.
+type node struct {
+	pod       *v1.Pod
+	processes []*process
+	// images has the time at which each image is on the node.
+	images              map[string]int
+	allocated, observed int64
+	allocatedCPU        int64
+	// The kubelet does nothing before syncsAt, and a pending pod does not start before startsAt.
+	syncsAt, startsAt int
+	// statuses are on their way to the API server.
+	statuses []v1.PodStatus
+	// served has the readiness of the pod in the last seconds.
+	served []bool
+	// broken keeps the application from being ready.
+	broken bool
+}
+
+type cluster struct {
+	*scenario
+	rand    *rand.Rand
+	seconds int
+	version int
+	nodes   []*node
+	created int
+	budgets []*policyv1.PodDisruptionBudget
+	slices  []*discoveryv1.EndpointSlice
+	// violations has the guarantees that were broken.
+	violations []string
+}
+
+func (c *cluster) now() time.Time {
+	return epoch.Add(time.Duration(c.seconds) * time.Second)
+}
+
+func (c *cluster) violate(format string, args ...any) {
+	c.violations = append(c.violations, fmt.Sprintf("%ds: ", c.seconds)+fmt.Sprintf(format, args...))
+}
+
+func (c *cluster) store(n *node, pod *v1.Pod) {
+	c.version++
+	pod.ResourceVersion = strconv.Itoa(c.version)
+	n.pod = pod
+}
+
+// createPod creates a pod from the workload's template.
+func (c *cluster) createPod(startsAt int) *node {
+	name := fmt.Sprint("web-", c.created)
+	pod := &v1.Pod{ObjectMeta: metav1.ObjectMeta{
+		Name: name, UID: types.UID(name), Generation: 1,
+		Labels:      map[string]string{"apps.kubernetes.io/pod-index": fmt.Sprint(c.created)},
+		Annotations: map[string]string{defaultContainer: "proxy"},
+	}}
+	c.created++
+	probe := &v1.Probe{PeriodSeconds: 1, TimeoutSeconds: 1, FailureThreshold: probeSeconds, ProbeHandler: v1.ProbeHandler{Exec: &v1.ExecAction{}}}
+	app, proxy := v1.Container{Name: "app", Image: "app", ReadinessProbe: probe}, v1.Container{Name: "proxy", Image: oldImage}
+	if c.hasProbe {
+		proxy.ReadinessProbe = probe
+	}
+	if c.guaranteed {
+		size := v1.ResourceList{v1.ResourceCPU: resource.MustParse("100m"), v1.ResourceMemory: resource.MustParse("1Gi")}
+		app.Resources = v1.ResourceRequirements{Requests: size, Limits: size}
+		proxy.Resources = app.Resources
+	}
+	pod.Spec = v1.PodSpec{Containers: []v1.Container{proxy, app}, RestartPolicy: v1.RestartPolicyAlways, TerminationGracePeriodSeconds: new(int64(c.stopSeconds + 1))}
+	switch {
+	case c.native:
+		proxy.RestartPolicy = new(v1.ContainerRestartPolicyAlways)
+		pod.Spec.InitContainers, pod.Spec.Containers = []v1.Container{proxy}, []v1.Container{app}
+	case c.alone:
+		pod.Spec.Containers = []v1.Container{proxy}
+	}
+	if c.neverRestarts {
+		pod.Spec.RestartPolicy = v1.RestartPolicyNever
+	}
+	pod.Status = v1.PodStatus{Phase: v1.PodPending, QOSClass: qos.ComputePodQOS(pod)}
+	n := &node{startsAt: startsAt, images: map[string]int{"app": 0, oldImage: 0, pauseImage: 0}, allocatedCPU: cpuOf(pod)}
+	c.store(n, pod)
+	c.nodes = append(c.nodes, n)
+	return n
+}
+
+func cpuOf(pod *v1.Pod) (total int64) {
+	for _, container := range containersOf(pod) {
+		total += container.Resources.Requests.Cpu().MilliValue()
+	}
+	return total
+}
+
+func containersOf(pod *v1.Pod) []v1.Container {
+	return slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers)
+}
+
+// isProxy returns true for each version of the container under upgrade.
+func isProxy(c v1.Container) bool {
+	return strings.HasPrefix(c.Name, "proxy")
+}
+
+// admit returns the error of the API server for an update.
+func (c *cluster) admit(pod, updated *v1.Pod) error {
+	if pod.DeletionTimestamp != nil || pod.Status.Phase != v1.PodRunning {
+		return errors.New("the pod does not accept updates")
+	}
+	if len(updated.Spec.Containers) == 0 || qos.ComputePodQOS(updated) != pod.Status.QOSClass {
+		c.violate("invalid update of pod %s", pod.Name)
+	}
+	for _, container := range containersOf(updated) {
+		existing := dynamiccontainers.FindContainer(containersOf(pod), container.Name)
+		if (existing == nil || existing.Image != container.Image) && container.Image == c.deniedImage {
+			return fmt.Errorf("image %s is denied", container.Image)
+		}
+		if existing == nil && dynamiccontainers.FindStatus(pod, container.Name) != nil {
+			c.violate("the name %s is reserved", container.Name)
+		}
+		if existing != nil {
+			if existing.Image = container.Image; !equality.Semantic.DeepEqual(*existing, container) {
+				c.violate("container %s is immutable", container.Name)
+			}
+		}
+	}
+	for _, container := range pod.Spec.Containers {
+		if c.upstream && dynamiccontainers.FindContainer(updated.Spec.Containers, container.Name) == nil && dynamiccontainers.FindStatus(pod, container.Name) == nil {
+			return fmt.Errorf("container %s has no status", container.Name)
+		}
+	}
+	return nil
+}
+
+func (c *cluster) write(n *node, updated *v1.Pod) {
+	updated = updated.DeepCopy()
+	if !equality.Semantic.DeepEqual(n.pod.Spec, updated.Spec) {
+		updated.Generation++
+		n.syncsAt = max(n.syncsAt, c.seconds+c.rand.IntN(c.lag+1))
+	}
+	c.store(n, updated)
+}
+
+// advance lets one second pass.
+func (c *cluster) advance() {
+	c.seconds++
+	c.runControllers()
+	for _, n := range c.nodes {
+		if c.seconds < n.startsAt || n.pod.Status.Phase == v1.PodFailed {
+			continue
+		}
+		if c.seconds >= n.syncsAt {
+			c.allocate(n)
+		}
+		for _, p := range n.processes {
+			c.syncProcess(n, p)
+		}
+		// A removed container that never ran leaves no status.
+		n.processes = slices.DeleteFunc(n.processes, func(p *process) bool { return p.removed && (p.attempts == 0 || p.exitCode == 128) })
+		n.statuses = append(n.statuses, c.statusOf(n))
+		if len(n.statuses) > min(c.lag, 1) {
+			c.publish(n, n.statuses[0])
+			n.statuses = n.statuses[1:]
+		}
+	}
+}
+
+// runControllers acts on the pods of the previous second, so its results lag behind.
+func (c *cluster) runControllers() {
+	c.nodes = slices.DeleteFunc(c.nodes, func(n *node) bool {
+		return n.pod.DeletionTimestamp != nil && !c.now().Before(n.pod.DeletionTimestamp.Time)
+	})
+	if len(c.nodes) < c.replicas && c.rand.IntN(3) == 0 {
+		c.createPod(c.seconds + 4)
+	}
+	slice := &discoveryv1.EndpointSlice{}
+	healthy := 0
+	for _, n := range c.nodes {
+		ready := podutils.IsPodReady(n.pod) && n.pod.DeletionTimestamp == nil
+		n.served = append(n.served[max(len(n.served)-proxySeconds+1, 0):], ready)
+		if ready {
+			healthy++
+		}
+		if n.pod.Status.Phase == v1.PodRunning && c.hasService {
+			slice.Endpoints = append(slice.Endpoints, discoveryv1.Endpoint{TargetRef: &v1.ObjectReference{UID: n.pod.UID}, Conditions: discoveryv1.EndpointConditions{Serving: &ready}})
+		}
+	}
+	c.slices = []*discoveryv1.EndpointSlice{slice}
+	if c.minAvailable > 0 {
+		c.budgets = []*policyv1.PodDisruptionBudget{{
+			ObjectMeta: metav1.ObjectMeta{Name: "budget"},
+			Spec:       policyv1.PodDisruptionBudgetSpec{Selector: &metav1.LabelSelector{}},
+			Status:     policyv1.PodDisruptionBudgetStatus{ExpectedPods: int32(len(c.nodes)), DesiredHealthy: int32(c.minAvailable), DisruptionsAllowed: int32(max(healthy-c.minAvailable, 0))},
+		}}
+	}
+}
+
+func (c *cluster) allocate(n *node) {
+	if n.observed = n.pod.Generation; n.allocated == n.observed || c.fullNode && cpuOf(n.pod) > n.allocatedCPU {
+		return
+	}
+	n.allocated = n.observed
+	containers := containersOf(n.pod)
+	for _, container := range containers {
+		exempt := !c.upstream && dynamiccontainers.HasReadinessExemption(n.pod, container.Name)
+		if p := n.process(container.Name); p == nil {
+			n.processes = append(n.processes, &process{spec: container, exempt: exempt, waiting: "ContainerCreating"})
+		} else if p.exempt = p.exempt && exempt; p.spec.Image != container.Image {
+			p.spec, p.startsAt = container, 0
+			c.terminate(n, p)
+		}
+	}
+	for _, p := range n.processes {
+		if !p.removed && dynamiccontainers.FindContainer(containers, p.spec.Name) == nil {
+			p.removed = true
+			c.terminate(n, p)
+		}
+	}
+}
+
+func (n *node) process(name string) *process {
+	if i := slices.IndexFunc(n.processes, func(p *process) bool { return p.spec.Name == name }); i >= 0 {
+		return n.processes[i]
+	}
+	return nil
+}
+
+func (c *cluster) terminate(n *node, p *process) {
+	if !p.running || p.stopsAt > 0 {
+		return
+	}
+	if p.stopsAt = c.seconds; isProxy(p.spec) {
+		p.stopsAt += c.stopSeconds
+		c.checkStop(n, p)
+	}
+}
+
+// syncProcess runs the container for a second.
+func (c *cluster) syncProcess(n *node, p *process) {
+	age := c.seconds - p.startedAt
+	crashes := p.image == crashImage && age >= 1 || p.image == lateImage && age >= c.crashSeconds || p.image == oldImage && c.oldCrashes && age >= 2
+	switch {
+	case p.running && p.stopsAt > 0 && c.seconds >= p.stopsAt:
+		p.running, p.stopsAt, p.exitCode, p.waiting = false, 0, 0, ""
+	case p.running && crashes:
+		p.running, p.stopsAt, p.exitCode, p.waiting = false, 0, 1, ""
+		if p.image == p.spec.Image {
+			p.startsAt = c.seconds + 1 + min(p.attempts-1, 3)*3
+		}
+	}
+	restarts := restartPolicy(n.pod, &p.spec) == v1.ContainerRestartPolicyAlways
+	if !p.running && !p.removed && (p.attempts == 0 || restarts) {
+		c.start(n, p)
+	}
+	passes := p.image != unreadyImage && age >= 1 && p.image != pauseImage
+	if p.spec.Name == "app" {
+		passes = !n.broken && (!c.dependsOnProxy || n.serves())
+	} else if isProxy(p.spec) && c.sharedProbe {
+		passes = passes || n.serves()
+	}
+	if p.failedProbes++; passes || p.spec.ReadinessProbe == nil {
+		p.failedProbes, p.ready = 0, true
+	}
+	p.ready = p.ready && p.running && !p.removed && p.failedProbes < probeSeconds
+}
+
+func (c *cluster) start(n *node, p *process) {
+	image := p.spec.Image
+	if _, ok := n.images[image]; !ok {
+		n.images[image] = c.seconds + c.pullSeconds
+	}
+	switch {
+	case c.seconds < p.startsAt:
+		p.waiting = "CrashLoopBackOff"
+	case c.seconds < n.images[image]:
+	case image == missingImage:
+		p.waiting = "ErrImagePull"
+	case image == configImage:
+		p.waiting = "CreateContainerConfigError"
+	case len(p.spec.Command) > 0:
+		p.attempts, p.image, p.exitCode, p.waiting = p.attempts+1, image, 128, ""
+	default:
+		if isProxy(p.spec) {
+			c.checkStart(n)
+		}
+		p.attempts, p.image, p.running, p.startedAt, p.ready, p.waiting = p.attempts+1, image, true, c.seconds, false, ""
+	}
+}
+
+// serves returns true if a proxy in the pod answers requests.
+func (n *node) serves() bool {
+	return slices.ContainsFunc(n.processes, func(p *process) bool {
+		return isProxy(p.spec) && p.running && !slices.Contains([]string{crashImage, unreadyImage, silentImage}, p.image)
+	})
+}
+
+func (c *cluster) statusOf(n *node) v1.PodStatus {
+	status := v1.PodStatus{Phase: v1.PodFailed, QOSClass: n.pod.Status.QOSClass, ObservedGeneration: n.observed}
+	ready, counted := true, false
+	for _, p := range n.processes {
+		s := v1.ContainerStatus{Name: p.spec.Name, Ready: p.ready, RestartCount: int32(max(p.attempts-1, 0))}
+		exit := &v1.ContainerStateTerminated{ExitCode: p.exitCode, Reason: map[int32]string{0: "Completed", 1: "Error", 128: "StartError"}[p.exitCode]}
+		if p.attempts > 0 {
+			s.ContainerID, s.ImageID = fmt.Sprint(p.spec.Name, "/", p.attempts), strings.Replace(p.image, retagImage, oldImage, 1)
+		}
+		switch {
+		case p.running:
+			s.State.Running = &v1.ContainerStateRunning{StartedAt: metav1.NewTime(epoch.Add(time.Duration(p.startedAt) * time.Second))}
+		case p.waiting != "" && !p.removed:
+			s.State.Waiting = &v1.ContainerStateWaiting{Reason: p.waiting}
+		default:
+			s.State.Terminated = exit
+		}
+		if s.State.Terminated == nil && (p.attempts > 1 || p.attempts == 1 && !p.running) {
+			s.LastTerminationState.Terminated = exit
+		}
+		if !p.removed && !p.exempt {
+			ready, counted = ready && p.ready, true
+		}
+		if !p.removed && (s.State.Terminated == nil || restartPolicy(n.pod, &p.spec) == v1.ContainerRestartPolicyAlways) {
+			status.Phase = v1.PodRunning
+		}
+		if c.native && isProxy(p.spec) {
+			status.InitContainerStatuses = append(status.InitContainerStatuses, s)
+		} else {
+			status.ContainerStatuses = append(status.ContainerStatuses, s)
+		}
+	}
+	status.Conditions = []v1.PodCondition{{Type: v1.PodReady, Status: map[bool]v1.ConditionStatus{true: v1.ConditionTrue, false: v1.ConditionFalse}[ready && counted]}}
+	if n.allocated < n.observed && n.observed == n.pod.Generation {
+		status.Conditions = append(status.Conditions, v1.PodCondition{Type: v1.PodResizePending, Reason: v1.PodReasonDeferred, ObservedGeneration: n.observed})
+		for _, container := range n.pod.Spec.Containers {
+			if n.process(container.Name) == nil {
+				status.ContainerStatuses = append(status.ContainerStatuses, v1.ContainerStatus{Name: container.Name, State: v1.ContainerState{Waiting: &v1.ContainerStateWaiting{Reason: dynamiccontainers.ReasonUnallocated}}})
+			}
+		}
+	}
+	return status
+}
+
+func (c *cluster) publish(n *node, status v1.PodStatus) {
+	status.Conditions[0].LastTransitionTime = metav1.NewTime(c.now())
+	if before := n.pod.Status.Conditions; len(before) > 0 && before[0].Status == status.Conditions[0].Status {
+		status.Conditions[0].LastTransitionTime = before[0].LastTransitionTime
+	}
+	if before := &n.pod.Status; status.Phase != before.Phase || status.ObservedGeneration != before.ObservedGeneration || !slices.Equal(status.Conditions, before.Conditions) || !sameStatuses(&status, before) {
+		pod := *n.pod
+		pod.Status = status
+		c.store(n, &pod)
+	}
+}
+
+// sameStatuses is much faster than a deep comparison, which would dominate the test's duration.
+func sameStatuses(a, b *v1.PodStatus) bool {
+	same := func(a, b v1.ContainerStatus) bool {
+		return a.Name == b.Name && a.Ready == b.Ready && a.ContainerID == b.ContainerID && (a.State.Running == nil) == (b.State.Running == nil) &&
+			(a.State.Waiting == nil) == (b.State.Waiting == nil) && (a.State.Waiting == nil || *a.State.Waiting == *b.State.Waiting)
+	}
+	return slices.EqualFunc(a.ContainerStatuses, b.ContainerStatuses, same) && slices.EqualFunc(a.InitContainerStatuses, b.InitContainerStatuses, same)
+}
+
+// prune does what the documentation of "kubectl dynamic prune" says.
+func (c *cluster) prune(n *node) {
+	pod := n.pod.DeepCopy()
+	pod.Spec.Containers = slices.DeleteFunc(pod.Spec.Containers, func(container v1.Container) bool {
+		expiry, err := time.Parse(time.RFC3339, pod.Annotations[dynamiccontainers.ExpiryAnnotationPrefix+container.Name])
+		if err != nil || !expiry.Before(c.now()) || !slices.Contains(container.Env, dynamiccontainers.ExpiryMarker) {
+			return false
+		}
+		maps.DeleteFunc(pod.Annotations, func(key, _ string) bool { return strings.HasSuffix(key, "/"+container.Name) })
+		return true
+	})
+	c.write(n, pod)
+}

@@ -1,0 +1,560 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package swap
+
+import (
+	"errors"
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	v1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/kubectl/pkg/util/podutils"
+
+	"dynamic-containers/client/dynamiccontainers"
+)
+
+var (
+	cases = flag.Int("cases", 10000, "the number of generated cases; -short runs a tenth")
+	seed  = flag.Int("seed", -1, "run only this case, and log its steps")
+)
+
+const defaultContainer = "kubectl.kubernetes.io/default-container"
+
+// warmUpSeconds is when the first command begins.
+const warmUpSeconds = 20
+
+// scenario is a generated case.
+type scenario struct {
+	method                                      Method
+	image, deniedImage                          string
+	replicas, maxConcurrency, minAvailable      int
+	minReadySeconds, crashSeconds               int
+	stopSeconds, pullSeconds, lag               int
+	native, alone, neverRestarts                bool
+	hasProbe, sharedProbe, dependsOnProxy       bool
+	hasService, guaranteed, fullNode, upstream  bool
+	oldCrashes, pending, lacksContainer, broken bool
+	// These events happen at that second, if it is not 0.
+	deleteAt, scaleAt, breakAt, interruptAt int
+	// kills has the points at which the command is killed: 2n is before request n, and 2n+1 is after
+	// it. After downtime seconds and maybe a prune, the command runs again.
+	kills    []int
+	downtime int
+	prunes   bool
+	// changesMind makes the runs after a kill request the good image.
+	changesMind   bool
+	lostResponses bool
+}
+
+func generate(r *rand.Rand) *scenario {
+	oneIn := func(n int) bool { return r.IntN(n) == 0 }
+	sometime := func(n int) int {
+		if oneIn(n) {
+			return warmUpSeconds + 1 + r.IntN(40)
+		}
+		return 0
+	}
+	s := &scenario{
+		method:   []Method{Restart, Overlap, Replace}[r.IntN(3)],
+		image:    []string{goodImage, goodImage, goodImage, goodImage, retagImage, missingImage, configImage, crashImage, unreadyImage, silentImage, lateImage, lateImage}[r.IntN(12)],
+		replicas: 1 + r.IntN(4), maxConcurrency: 1 + r.IntN(3)/2, crashSeconds: 2 + r.IntN(25),
+		minReadySeconds: []int{0, 0, 15}[r.IntN(3)], stopSeconds: []int{0, 1, 12}[r.IntN(3)], pullSeconds: r.IntN(4), lag: r.IntN(3),
+		hasProbe: oneIn(2), dependsOnProxy: oneIn(2), hasService: !oneIn(4), guaranteed: oneIn(3), upstream: oneIn(4),
+		pending: oneIn(10), lacksContainer: oneIn(12), broken: oneIn(10),
+		deleteAt: sometime(6), scaleAt: sometime(6), breakAt: sometime(8), interruptAt: sometime(10),
+		downtime: []int{0, 5, 40}[r.IntN(3)], prunes: oneIn(2), changesMind: oneIn(5), lostResponses: oneIn(3),
+	}
+	s.native = s.method == Restart && oneIn(2)
+	s.alone = !s.native && oneIn(5)
+	s.neverRestarts = (s.native || s.method != Restart) && oneIn(5)
+	s.oldCrashes = !s.neverRestarts && s.image != retagImage && oneIn(15)
+	s.sharedProbe = s.method == Overlap && oneIn(2)
+	s.fullNode = s.guaranteed && oneIn(6)
+	s.hasProbe = s.hasProbe || s.image == unreadyImage
+	if s.image == silentImage {
+		s.dependsOnProxy, s.alone = true, false
+	}
+	if oneIn(3) {
+		s.minAvailable = max(s.replicas-r.IntN(3), 0)
+	}
+	if oneIn(10) {
+		s.deniedImage = []string{oldImage, pauseImage, s.image}[r.IntN(3)]
+	}
+	for range r.IntN(3) {
+		s.kills = append(s.kills, r.IntN(12*s.replicas))
+	}
+	return s
+}
+
+// judge runs commands against the model, and checks the guarantees after every step.
+type judge struct {
+	*cluster
+	t        *testing.T
+	requests int
+	// modifyRequest can be nil.
+	modifyRequest func(*Request)
+	// taken has the pods that an update has taken out of service, until they are Ready again.
+	taken map[*node]bool
+	// readyBefore has the containers that were ready at a pod's first update.
+	readyBefore map[*node][]string
+	// healthySeconds says for how long the API has shown a pod as healthy with the new version.
+	healthySeconds map[*node]int
+	attempts       map[*node]string
+	// shortage is the result of describeShortage when the current request was sent.
+	shortage string
+	// disturbed is true if something other than the command has affected the pods' health.
+	disturbed bool
+}
+
+func newJudge(t *testing.T, s *scenario, r *rand.Rand) *judge {
+	j := &judge{
+		cluster: &cluster{scenario: s, rand: r}, t: t,
+		taken: map[*node]bool{}, readyBefore: map[*node][]string{}, healthySeconds: map[*node]int{}, attempts: map[*node]string{},
+	}
+	for range s.replicas {
+		j.createPod(0)
+	}
+	if s.pending {
+		j.nodes[r.IntN(s.replicas)].startsAt = 1 << 30
+	}
+	if n := j.nodes[r.IntN(s.replicas)]; s.lacksContainer {
+		n.pod.Spec.InitContainers, n.pod.Spec.Containers = nil, []v1.Container{{Name: "other", Image: "app"}}
+	}
+	j.nodes[r.IntN(s.replicas)].broken = s.broken
+	for j.seconds < warmUpSeconds {
+		j.advance()
+	}
+	return j
+}
+
+func (j *judge) logf(format string, args ...any) {
+	if *seed >= 0 {
+		j.t.Logf("%3ds: "+format, append([]any{j.seconds}, args...)...)
+	}
+}
+
+func (j *judge) request() *Request {
+	image := j.image
+	r := &Request{
+		Method: j.method, Old: "proxy", New: "proxy2", Define: func(c *v1.Container) { c.Image = image },
+		MaxConcurrency: j.maxConcurrency, Timeout: 25 * time.Second, DrainDelay: proxySeconds * time.Second, PlaceholderImage: pauseImage,
+	}
+	if j.method == Restart {
+		r.New = r.Old
+	}
+	if j.modifyRequest != nil {
+		j.modifyRequest(r)
+	}
+	return r
+}
+
+// wait lets a second pass, with the scenario's events.
+func (j *judge) wait() {
+	j.advance()
+	if len(j.nodes) > 0 {
+		switch n := j.nodes[j.rand.IntN(len(j.nodes))]; j.seconds {
+		case j.deleteAt:
+			pod := n.pod.DeepCopy()
+			pod.DeletionTimestamp = new(metav1.NewTime(j.now().Add(3 * time.Second)))
+			j.store(n, pod)
+			j.logf("deleted %s", pod.Name)
+		case j.scaleAt:
+			j.replicas++
+		case j.breakAt:
+			n.broken = true
+			j.logf("broke %s", n.pod.Name)
+		}
+	}
+	for _, n := range j.nodes {
+		if n.pod.Status.Phase == v1.PodFailed && j.image != lateImage && !j.disturbed {
+			j.violate("U1: pod %s has failed", n.pod.Name)
+		}
+		if isObserved(n.pod) && podutils.IsPodReady(n.pod) && len(placeholdersOf(n.pod)) == 0 {
+			delete(j.taken, n)
+		}
+		healthy, ids := j.hasNew(n.pod), ""
+		for _, c := range containersOf(n.pod) {
+			if status := statusOf(n.pod, c.Name); isProxy(c) || slices.Contains(j.readyBefore[n], c.Name) {
+				healthy, ids = healthy && status.Ready, ids+status.ContainerID
+			}
+		}
+		if j.healthySeconds[n]++; !healthy || ids != j.attempts[n] {
+			j.healthySeconds[n], j.attempts[n] = 0, ids
+		}
+	}
+}
+
+func placeholdersOf(pod *v1.Pod) []v1.Container {
+	return slices.DeleteFunc(slices.Clone(pod.Spec.Containers), func(c v1.Container) bool { return !strings.HasPrefix(c.Name, "swap-") })
+}
+
+func proxiesOf(pod *v1.Pod) []v1.Container {
+	return slices.DeleteFunc(containersOf(pod), func(c v1.Container) bool { return !isProxy(c) })
+}
+
+func (j *judge) hasNew(pod *v1.Pod) bool {
+	proxies := proxiesOf(pod)
+	return len(proxies) == 1 && proxies[0].Image == j.image && strings.HasPrefix(proxies[0].Name, j.request().New)
+}
+
+// run runs the command. The status is not Done if the command was killed.
+func (j *judge) run() (status Status) {
+	request, observed := j.request(), &observation{}
+	done, halted := map[*node]bool{}, false
+	for start, steps := j.seconds, 0; j.seconds < start+300*j.replicas && len(j.violations) == 0; steps++ {
+		observed.now, observed.budgets, observed.slices, observed.pods = j.now(), j.budgets, j.slices, nil
+		observed.workload = Workload{Replicas: j.replicas, MinReady: time.Duration(j.minReadySeconds) * time.Second}
+		if j.interruptAt > start && j.seconds >= j.interruptAt {
+			observed.interruption, halted = errors.New("interrupted"), true
+		}
+		for _, n := range j.nodes {
+			observed.pods = append(observed.pods, n.pod)
+			halted = halted || done[n] && j.healthySeconds[n] == 0 && n.pod.DeletionTimestamp == nil
+		}
+		last := status
+		var next *step
+		status, next = plan(request, last, observed)
+		for _, p := range status.Pods {
+			n := j.nodeOf(p.Pod)
+			if i := slices.IndexFunc(last.Pods, func(l Progress) bool { return l.Pod.UID == p.Pod.UID }); i < 0 || last.Pods[i].Message != p.Message {
+				j.logf("%s: %s: %s", p.Pod.Name, p.State, p.Message)
+			}
+			if p.State == Upgraded && !done[n] {
+				done[n] = true
+				j.checkDone(n)
+			}
+		}
+		if observed.result = nil; status.Done {
+			j.checkExit(status)
+			return status
+		}
+		if steps > 1000+2*(j.seconds-start)+20*j.replicas {
+			j.violate("the planner does not wait")
+		}
+		if next == nil {
+			j.wait()
+			continue
+		}
+		if j.isKilled() {
+			return status
+		}
+		j.shortage = j.describeShortage()
+		if j.rand.IntN(8) == 0 {
+			// The request is slow, so the pod can change meanwhile.
+			j.wait()
+		}
+		observed.result = j.perform(next, halted)
+		if j.isKilled() {
+			return status
+		}
+	}
+	if len(j.violations) == 0 {
+		j.violate("the command hangs")
+	}
+	return status
+}
+
+func (j *judge) isKilled() bool {
+	j.requests++
+	return slices.Contains(j.kills, j.requests-1)
+}
+
+func (j *judge) nodeOf(pod *v1.Pod) *node {
+	if i := slices.IndexFunc(j.nodes, func(n *node) bool { return n.pod.UID == pod.UID }); i >= 0 {
+		return j.nodes[i]
+	}
+	return nil
+}
+
+// perform does what Cluster.perform does.
+func (j *judge) perform(next *step, halted bool) *result {
+	n := j.nodeOf(next.pod)
+	if n == nil || n.pod.ResourceVersion != next.pod.ResourceVersion {
+		return nil
+	}
+	r := &result{step: next, hasExemptions: !j.upstream}
+	for _, check := range next.checks {
+		if r.err = j.admit(n.pod, check.pod); r.err != nil {
+			break
+		}
+		r.admitted = append(r.admitted, check.pod)
+	}
+	if next.checks != nil {
+		return r
+	}
+	if r.err = j.admit(n.pod, next.updated); r.err != nil {
+		j.logf("%s: rejected: %v", n.pod.Name, r.err)
+		j.wait()
+		return r
+	}
+	var names []string
+	for _, c := range containersOf(next.updated) {
+		names = append(names, c.Name+"="+c.Image)
+	}
+	j.logf("%s: update to %v", n.pod.Name, names)
+	j.checkUpdate(n, next.updated, halted)
+	j.write(n, next.updated)
+	if j.lostResponses && j.rand.IntN(3) == 0 {
+		return nil
+	}
+	return r
+}
+
+// describeShortage returns "" if U2 allows taking another pod out of service.
+func (j *judge) describeShortage() string {
+	unavailable, healthy := max(j.replicas-len(j.nodes), 0), 0
+	for _, n := range j.nodes {
+		if podutils.IsPodReady(n.pod) && n.pod.DeletionTimestamp == nil && !j.taken[n] {
+			healthy++
+		} else {
+			unavailable++
+		}
+	}
+	if unavailable >= j.maxConcurrency || j.minAvailable > 0 && healthy <= j.minAvailable {
+		return fmt.Sprintf("%d healthy and %d unavailable pods", healthy, unavailable)
+	}
+	return ""
+}
+
+// checkUpdate checks U1, U2, and that U3 stops the rollout.
+func (j *judge) checkUpdate(n *node, updated *v1.Pod, halted bool) {
+	pod := n.pod
+	for _, c := range containersOf(pod) {
+		if after := dynamiccontainers.FindContainer(containersOf(updated), c.Name); !isProxy(c) && !strings.HasPrefix(c.Name, "swap-") && (after == nil || !equality.Semantic.DeepEqual(c, *after)) {
+			j.violate("U1: an update changes container %s", c.Name)
+		}
+	}
+	isFirst := len(pod.Annotations) <= 1 && len(updated.Annotations) > 1
+	if isFirst {
+		j.readyBefore[n] = nil
+		for _, c := range containersOf(pod) {
+			if !isProxy(c) && statusOf(pod, c.Name).Ready {
+				j.readyBefore[n] = append(j.readyBefore[n], c.Name)
+			}
+		}
+	}
+	if isFirst && halted {
+		j.violate("U3: the upgrade of pod %s begins after a failure or an interruption", pod.Name)
+	}
+	if isFirst && j.deniedImage == oldImage {
+		j.violate("pod %s is changed although its rollback is denied", pod.Name)
+	}
+
+	disrupts := slices.ContainsFunc(containersOf(updated), func(c v1.Container) bool {
+		if existing := dynamiccontainers.FindContainer(containersOf(pod), c.Name); existing != nil {
+			return existing.Image != c.Image
+		}
+		return j.upstream || !dynamiccontainers.HasReadinessExemption(updated, c.Name)
+	})
+	isRollback := !slices.ContainsFunc(proxiesOf(pod), func(c v1.Container) bool { return c.Image == oldImage }) && !isFirst
+	if disrupts && !j.taken[n] && podutils.IsPodReady(pod) && !isRollback && j.shortage != "" {
+		j.violate("U2: pod %s is taken out of service with %s", pod.Name, j.shortage)
+	}
+	j.taken[n] = j.taken[n] || disrupts
+}
+
+// checkStop checks U6, and that the next image is on the node, when the old version is stopped.
+func (c *cluster) checkStop(n *node, p *process) {
+	if p.image != oldImage || c.oldCrashes {
+		return
+	}
+	if pulledAt, ok := n.images[c.image]; !c.changesMind && (!ok || pulledAt > c.seconds || c.image == missingImage) {
+		c.violate("pod %s stops the old version before it has the new image", n.pod.Name)
+	}
+	// prune ends a drain, and a new replica can come too late for one.
+	hasPeer := slices.ContainsFunc(c.nodes, func(other *node) bool {
+		return other != n && other.startsAt == 0 && !slices.Contains(other.served, false)
+	})
+	if c.hasService && hasPeer && c.method != Overlap && slices.Contains(n.served, true) {
+		c.violate("U6: pod %s gets requests while its proxy stops", n.pod.Name)
+	}
+}
+
+// checkStart checks that only Overlap runs two versions concurrently.
+func (c *cluster) checkStart(n *node) {
+	if c.method != Overlap && slices.ContainsFunc(n.processes, func(p *process) bool { return isProxy(p.spec) && p.running }) {
+		c.violate("pod %s starts a proxy while another has the port", n.pod.Name)
+	}
+}
+
+// checkDone checks U3 for a pod that is reported as upgraded.
+func (j *judge) checkDone(n *node) {
+	required := max(3, j.minReadySeconds)
+	if j.hasProbe || len(j.readyBefore[n]) > 0 {
+		required = max(required, probeSeconds+1)
+	}
+	if j.healthySeconds[n] < required {
+		j.violate("U3: pod %s is done after it was healthy for %ds, want %ds", n.pod.Name, j.healthySeconds[n], required)
+	}
+	if slices.ContainsFunc(n.processes, func(p *process) bool { return p.running && p.image == oldImage }) {
+		j.violate("U3: pod %s is done while the old version runs", n.pod.Name)
+	}
+	if j.image == unreadyImage || j.image == silentImage && len(j.readyBefore[n]) > 0 {
+		j.violate("U3: pod %s is done with a version that does not serve", n.pod.Name)
+	}
+}
+
+// checkExit checks U4, and that the command has left nothing behind (U5).
+func (j *judge) checkExit(status Status) {
+	j.logf("exit: %v", status.Err)
+	for _, p := range status.Pods {
+		pod := p.Pod
+		if status.Err == nil && !j.hasNew(pod) && (dynamiccontainers.AcceptsUpdates(pod) || p.State != Skipped || p.Message == "") {
+			j.violate("U4: the command succeeds, but pod %s is %s and has %v", pod.Name, p.State, proxiesOf(pod))
+		}
+		// Another command is in charge of a pod that is still waiting.
+		if !dynamiccontainers.AcceptsUpdates(pod) || pod.Spec.Containers[0].Name == "other" || j.changesMind && p.State == Waiting {
+			continue
+		}
+		proxies := proxiesOf(pod)
+		if len(placeholdersOf(pod)) > 0 || len(proxies) != 1 || len(pod.Annotations) != 1 {
+			j.violate("U5: pod %s is left with the containers %v and the annotations %v", pod.Name, pod.Spec.Containers, pod.Annotations)
+		} else if name := proxies[0].Name; pod.Annotations[defaultContainer] != name || containersOf(pod)[0].Name != name {
+			j.violate("container %s of pod %s is no longer the first and the default container", name, pod.Name)
+		} else if isRolledBack := p.State == Failed && proxies[0].Image == oldImage; isRolledBack && j.isHealthy() && !podutils.IsPodReady(pod) {
+			j.violate("U3: the command exits before pod %s is restored", pod.Name)
+		} else if j.failsAtOnce() && j.hasNew(pod) && !j.disturbed {
+			j.violate("U3: pod %s keeps a version that fails", pod.Name)
+		}
+	}
+}
+
+// isHealthy returns true if only the new version can make a pod unready.
+func (s *scenario) isHealthy() bool {
+	return !s.oldCrashes && !s.broken && s.breakAt == 0
+}
+
+func (s *scenario) failsAtOnce() bool {
+	return slices.Contains([]string{missingImage, configImage, crashImage, unreadyImage}, s.image) || s.image == lateImage && s.crashSeconds+2 < s.minReadySeconds
+}
+
+// mustSucceed returns true if nothing justifies a failure of the last run.
+func (s *scenario) mustSucceed(replicas int) bool {
+	runningPods := replicas - min(s.deleteAt, 1)
+	if s.pending {
+		runningPods--
+	}
+	isBlocked := s.pending || s.minAvailable >= replicas
+	return (s.image == goodImage || s.image == retagImage) && s.isHealthy() && !s.lacksContainer && !s.fullNode && s.deniedImage == "" &&
+		(!isBlocked || s.method == Overlap && !s.upstream) && runningPods > 0
+}
+
+// complete runs the command until a run is neither killed nor interrupted, and returns its status.
+func (j *judge) complete() Status {
+	replicas := j.replicas
+	for len(j.violations) == 0 {
+		status := j.run()
+		if isInterrupted := status.Err != nil && status.Err.Error() == "interrupted"; status.Done && !isInterrupted {
+			if status.Err != nil && j.mustSucceed(replicas) && !j.disturbed {
+				j.violate("U5: the command fails without a cause: %v", status.Err)
+			}
+			return status
+		}
+		j.logf("killed")
+		for range j.downtime {
+			j.wait()
+		}
+		for _, n := range j.nodes {
+			if j.prunes && dynamiccontainers.AcceptsUpdates(n.pod) {
+				j.checkPrune(n)
+			}
+		}
+		if j.changesMind && j.image != goodImage {
+			// The names of the first command can be in use.
+			j.disturbed = j.method != Restart || j.image == lateImage || j.image == silentImage
+			j.image = goodImage
+		}
+	}
+	return Status{}
+}
+
+// checkPrune checks that prune removes the expired placeholders, unless the pod has no proxy.
+func (j *judge) checkPrune(n *node) {
+	before := len(placeholdersOf(n.pod))
+	j.prune(n)
+	after, hasProxy := len(placeholdersOf(n.pod)), len(proxiesOf(n.pod)) > 0
+	if hasProxy && after > 0 && j.downtime > 31 || !hasProxy && after != before {
+		j.violate("U5: prune leaves %d of %d placeholders in pod %s", after, before, n.pod.Name)
+	}
+	// Without its placeholder, a pod whose only container fails is not protected.
+	j.disturbed = j.disturbed || j.neverRestarts && after < before
+}
+
+// TestGeneratedCases checks the guarantees on random cases. To debug one, pass -seed and -v.
+func TestGeneratedCases(t *testing.T) {
+	first, count := 0, *cases
+	if *seed >= 0 {
+		first, count = *seed, 1
+	} else if testing.Short() {
+		count /= 10
+	}
+	failures, states := 0, map[State]int{}
+	for i := first; i < first+count && failures < 5; i++ {
+		r := rand.New(rand.NewPCG(uint64(i), 0))
+		j := newJudge(t, generate(r), r)
+		description := fmt.Sprintf("%+v", *j.scenario)
+		for _, p := range j.complete().Pods {
+			states[p.State]++
+		}
+		if len(j.violations) > 0 {
+			failures++
+			t.Errorf("-seed=%d: %.300s\n%s", i, j.violations[0], description)
+		}
+	}
+	t.Logf("%d cases, with the final states %v", count, states)
+}
+
+// TestEveryInterruption kills each method before and after each of its requests.
+func TestEveryInterruption(t *testing.T) {
+	for _, method := range []Method{Restart, Overlap, Replace} {
+		for _, image := range []string{goodImage, missingImage, silentImage} {
+			for _, downtime := range []int{0, 40} {
+				for kill, killed := 0, true; killed; kill++ {
+					j := newJudge(t, &scenario{
+						method: method, image: image, replicas: 2, maxConcurrency: 1, stopSeconds: 2, lag: 1, hasService: true, dependsOnProxy: true,
+						kills: []int{kill}, downtime: downtime, prunes: true,
+					}, rand.New(rand.NewPCG(0, 0)))
+					status := j.complete()
+					if len(j.violations) > 0 || (status.Err == nil) != (image == goodImage) {
+						t.Fatalf("%+v: got the error %v and the violations %.300q", *j.scenario, status.Err, j.violations)
+					}
+					killed = kill < j.requests
+				}
+			}
+		}
+	}
+}
+
+func TestRequestsGrowLinearly(t *testing.T) {
+	perPod := func(replicas int) float64 {
+		j := newJudge(t, &scenario{method: Restart, image: goodImage, replicas: replicas, maxConcurrency: replicas / 10, hasService: true}, rand.New(rand.NewPCG(0, 0)))
+		if status := j.complete(); status.Err != nil || len(j.violations) > 0 {
+			t.Fatal(status.Err, j.violations)
+		}
+		return float64(j.requests) / 2 / float64(replicas)
+	}
+	if small, large := perPod(20), perPod(200); large > 1.5*small {
+		t.Errorf("got %.1f steps per pod for 200 pods, and %.1f for 20", large, small)
+	}
+}

@@ -1,0 +1,203 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package swap
+
+import (
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	v1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/validation"
+
+	"dynamic-containers/client/dynamiccontainers"
+)
+
+const (
+	// recordAnnotation holds a record as JSON.
+	recordAnnotation = "swap.dynamic-containers/record"
+	// markerVariable is in the environment of each container that an upgrade adds. See record.marker.
+	markerVariable = "DYNAMIC_CONTAINER_REPLACES"
+	// suffixLength is the length of the generated part of a container name.
+	suffixLength = 5
+)
+
+// phase is a part of the upgrade of a pod. A rollback repeats the last two.
+type phase string
+
+const (
+	// preparing waits for the image pull or, in an Overlap, for the new container.
+	preparing phase = "Preparing"
+	// draining waits until the Services have stopped sending traffic to the pod.
+	draining phase = "Draining"
+	// stopping waits until the container has terminated. A placeholder holds its resources.
+	stopping phase = "Stopping"
+	// verifying waits until the pod has stayed healthy.
+	verifying phase = "Verifying"
+)
+
+// record is the state of an upgrade that must survive an interruption.
+type record struct {
+	Method Method `json:"method"`
+	// Old is the container to restore. For Restart, it has only a name and an image.
+	Old v1.Container `json:"old"`
+	// Exempt is true if Old was exempt from pod readiness.
+	Exempt bool `json:"exempt,omitempty"`
+	// Request identifies the new container, so that only the same command continues the upgrade.
+	Request string `json:"request"`
+	// Ready lists the containers that were ready before the upgrade.
+	Ready    []string `json:"ready,omitempty"`
+	PodReady bool     `json:"podReady,omitempty"`
+
+	Phase phase `json:"phase"`
+	// Volumes lists the volumes that were added with the new container.
+	Volumes []string `json:"volumes,omitempty"`
+	// Disruptive is true after the upgrade was allowed to take the pod out of service.
+	Disruptive bool `json:"disruptive,omitempty"`
+	// Stopped, RestartCount and ImageID identify the attempt that was stopped last.
+	Stopped      string `json:"stopped,omitempty"`
+	RestartCount int32  `json:"restartCount,omitempty"`
+	ImageID      string `json:"imageID,omitempty"`
+	// Failure is the cause of the rollback that is in progress.
+	Failure string `json:"failure,omitempty"`
+	// Expiry is when another command may take over, and when prune may remove the placeholders.
+	Expiry time.Time `json:"expiry"`
+}
+
+// readRecord returns the pod's record, or nil if it has no authentic one.
+func readRecord(pod *v1.Pod) *record {
+	r := &record{}
+	if value, ok := pod.Annotations[recordAnnotation]; !ok || json.Unmarshal([]byte(value), r) != nil {
+		return nil
+	}
+	// A record for Restart can only change an image, which its writer could do directly.
+	if r.Method == Restart && r.Phase != stopping || slices.ContainsFunc(pod.Spec.Containers, r.hasAdded) {
+		return r
+	}
+	return nil
+}
+
+// marker returns the variable that authenticates the record. A user who can patch pods can forge an
+// annotation, but only pods/dynamic can write the environment of a container.
+func (r *record) marker() v1.EnvVar {
+	return v1.EnvVar{Name: markerVariable, Value: r.Old.Name + ":" + digest(r.Method, r.Old, r.Exempt)}
+}
+
+// hasAdded returns true if this upgrade has added the container.
+func (r *record) hasAdded(c v1.Container) bool {
+	i := slices.IndexFunc(c.Env, isMarker)
+	return i >= 0 && c.Env[i] == r.marker()
+}
+
+// current returns the container that has taken the place of Old, or nil. For Restart, that is the
+// same container.
+func (r *record) current(pod *v1.Pod) *v1.Container {
+	if r.Method == Restart {
+		return find(pod, r.Old.Name)
+	}
+	return findFunc(pod, func(c v1.Container) bool { return !isPlaceholder(c) && r.hasAdded(c) })
+}
+
+// isEarly returns true if the old container is still untouched.
+func (r *record) isEarly() bool {
+	return r.Phase == preparing || r.Phase == draining
+}
+
+func isMarker(variable v1.EnvVar) bool {
+	return variable.Name == markerVariable
+}
+
+func digest(values ...any) string {
+	data, _ := json.Marshal(values) // API types always have an encoding.
+	return fmt.Sprintf("%x", sha256.Sum256(data))[:32]
+}
+
+// definition returns a digest of the container that ignores its marker and all generated names.
+func definition(c *v1.Container, volumes []v1.Volume) string {
+	c = copyAs("", c)
+	for i, mount := range c.VolumeMounts {
+		for _, volume := range volumes {
+			if volume.Name == mount.Name && strings.HasPrefix(volume.Name, dynamiccontainers.ContainerVolumePrefix) {
+				c.VolumeMounts[i].Name = digest(volume.VolumeSource)
+			}
+		}
+	}
+	return digest(c)
+}
+
+// copyAs returns a copy of the container with another name and without a marker.
+func copyAs(name string, c *v1.Container) *v1.Container {
+	result := c.DeepCopy()
+	result.Name = name
+	result.Env = slices.DeleteFunc(result.Env, isMarker)
+	for _, env := range result.Env {
+		if env.ValueFrom != nil && env.ValueFrom.ResourceFieldRef != nil && env.ValueFrom.ResourceFieldRef.ContainerName == c.Name {
+			env.ValueFrom.ResourceFieldRef.ContainerName = name
+		}
+	}
+	return result
+}
+
+// generateName returns a name that no earlier generation of the pod has used.
+func generateName(pod *v1.Pod, prefix string) string {
+	return prefix + digest(pod.UID, pod.Generation)[:suffixLength]
+}
+
+// aliasPrefix returns the start of the names that stand in for a name that a retained status
+// reserves.
+func aliasPrefix(name string) string {
+	const infix = "-swap-"
+	if i := len(name) - suffixLength - len(infix); i > 0 && strings.HasPrefix(name[i:], infix) {
+		name = name[:i]
+	}
+	return name[:min(len(name), validation.DNS1123LabelMaxLength-suffixLength-len(infix))] + infix
+}
+
+// isNamed returns true if actual is the name, or an alias of it.
+func isNamed(actual, name string) bool {
+	return actual == name || strings.HasPrefix(actual, aliasPrefix(name))
+}
+
+// find returns the regular or init container with the name, or else with an alias of it, or nil.
+func find(pod *v1.Pod, name string) *v1.Container {
+	for _, containers := range [][]v1.Container{pod.Spec.Containers, pod.Spec.InitContainers} {
+		if c := dynamiccontainers.FindContainer(containers, name); c != nil {
+			return c
+		}
+	}
+	return findFunc(pod, func(c v1.Container) bool { return isNamed(c.Name, name) })
+}
+
+func findFunc(pod *v1.Pod, matches func(v1.Container) bool) *v1.Container {
+	if i := slices.IndexFunc(pod.Spec.Containers, matches); i >= 0 {
+		return &pod.Spec.Containers[i]
+	}
+	return nil
+}
+
+// statusOf returns the status of a regular or init container. It is empty if there is none.
+func statusOf(pod *v1.Pod, name string) v1.ContainerStatus {
+	for _, status := range slices.Concat(pod.Status.ContainerStatuses, pod.Status.InitContainerStatuses) {
+		if status.Name == name {
+			return status
+		}
+	}
+	return v1.ContainerStatus{Name: name}
+}

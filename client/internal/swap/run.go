@@ -1,0 +1,240 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package swap
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	v1 "k8s.io/api/core/v1"
+	discoveryv1 "k8s.io/api/discovery/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/util/resourceversion"
+	"k8s.io/client-go/kubernetes"
+	"k8s.io/client-go/rest"
+	"k8s.io/client-go/tools/cache"
+
+	"dynamic-containers/client/dynamiccontainers"
+)
+
+const (
+	// tick is the resolution of the planner's timers.
+	tick = 250 * time.Millisecond
+	// workloadInterval is how often Run gets the workload, which can be scaled at any time.
+	workloadInterval = 5 * time.Second
+	// outageTimeout is how long Run tolerates an API server that does not answer.
+	outageTimeout = time.Minute
+)
+
+// Cluster is where an upgrade runs.
+type Cluster struct {
+	Clientset kubernetes.Interface
+	Client    dynamiccontainers.Client
+	// Offline skips the dry runs, for a client-side dry run.
+	Offline bool
+	// Now returns the API server's time.
+	Now func() time.Time
+
+	// Namespace, Selector and Selects choose the pods.
+	Namespace string
+	Selector  metav1.ListOptions
+	Selects   func(*v1.Pod) bool
+	// Workload gets the pods' controller.
+	Workload func() (Workload, error)
+
+	// isPatched is true if the API server is that of this project.
+	isPatched bool
+}
+
+// Run performs the upgrade, and calls report with each new status. If the context is canceled, Run
+// first completes or withdraws the upgrades in progress. It returns the Err of the last status, or
+// the error that kept it from reaching the API server.
+func (c *Cluster) Run(interrupt context.Context, request *Request, report func(Status)) error {
+	ctx, cancel := context.WithCancel(context.WithoutCancel(interrupt))
+	defer cancel()
+	version, err := c.Clientset.Discovery().ServerVersion()
+	if err != nil {
+		return err
+	}
+	c.isPatched = strings.Contains(version.GitVersion, "+dynamic")
+	changed := make(chan struct{}, 1)
+	pods, err := inform[*v1.Pod](ctx, c.Clientset.CoreV1().RESTClient(), "pods", c.Namespace, c.Selector, changed)
+	if err != nil {
+		return err
+	}
+	budgets, endpoints := func() []*policyv1.PodDisruptionBudget { return nil }, func() []*discoveryv1.EndpointSlice { return nil }
+	if request.Method != Overlap || !c.isPatched {
+		var budgetsErr error
+		managed := metav1.ListOptions{LabelSelector: discoveryv1.LabelManagedBy + "=endpointslice-controller.k8s.io"}
+		budgets, budgetsErr = inform[*policyv1.PodDisruptionBudget](ctx, c.Clientset.PolicyV1().RESTClient(), "poddisruptionbudgets", c.Namespace, metav1.ListOptions{}, changed)
+		endpoints, err = inform[*discoveryv1.EndpointSlice](ctx, c.Clientset.DiscoveryV1().RESTClient(), "endpointslices", c.Namespace, managed, changed)
+		if err := errors.Join(budgetsErr, err); err != nil {
+			return fmt.Errorf("cannot tell when a pod may leave its Services: %w", err)
+		}
+	}
+
+	var status Status
+	var observed observation
+	var workloadTime time.Time
+	// latest has the pods that requests have returned, which can be newer than those of the watch.
+	latest := map[string]*v1.Pod{}
+	for {
+		if time.Since(workloadTime) > workloadInterval {
+			if workload, err := c.Workload(); err == nil {
+				observed.workload = workload
+			} else if workloadTime.IsZero() {
+				return err
+			}
+			workloadTime = time.Now()
+		}
+		observed.pods = slices.DeleteFunc(pods(), func(pod *v1.Pod) bool { return !c.Selects(pod) })
+		for i, pod := range observed.pods {
+			if other := latest[pod.Name]; other != nil {
+				if order, _ := resourceversion.CompareResourceVersion(other.ResourceVersion, pod.ResourceVersion); order > 0 {
+					observed.pods[i] = other
+				}
+			}
+		}
+		observed.now, observed.budgets, observed.slices, observed.interruption = c.Now(), budgets(), endpoints(), context.Cause(interrupt)
+		var next *step
+		status, next = plan(request, status, &observed)
+		report(status)
+		observed.result = nil
+		if status.Done {
+			return status.Err
+		}
+		if next == nil {
+			select {
+			case <-changed:
+			case <-time.After(tick):
+			}
+			continue
+		}
+		if observed.result, latest[next.pod.Name], err = c.perform(ctx, request, next); err != nil {
+			return err
+		}
+	}
+}
+
+// perform makes the requests of a step. It returns the result, which is nil if the pod has changed,
+// and the current pod, which is nil if the pod was deleted.
+func (c *Cluster) perform(ctx context.Context, request *Request, next *step) (_ *result, pod *v1.Pod, _ error) {
+	ctx, cancel := context.WithTimeout(ctx, outageTimeout)
+	defer cancel()
+	r := &result{step: next}
+	// The resource version keeps a retry from repeating an update whose response was lost.
+	err := dynamiccontainers.Retry(ctx, func(ctx context.Context) (err error) {
+		if next.checks == nil {
+			pod, r.err = c.Client.Update(ctx, next.pod, next.updated)
+		} else if pod, r.err = next.pod, c.check(ctx, request, r); apierrors.IsForbidden(r.err) {
+			// Report a missing permission at once.
+			return nil
+		}
+		return r.err
+	})
+	if r.err == nil {
+		return r, pod, nil
+	}
+	if errors.Is(r.err, dynamiccontainers.ErrNotServed) || strings.Contains(r.err.Error(), `cannot patch resource "pods/dynamic"`) {
+		return nil, nil, r.err
+	}
+	if dynamiccontainers.IsRejected(r.err) {
+		err = dynamiccontainers.Retry(ctx, func(ctx context.Context) (err error) {
+			pod, err = c.Clientset.CoreV1().Pods(c.Namespace).Get(ctx, next.pod.Name, metav1.GetOptions{})
+			return err
+		})
+	}
+	switch {
+	case apierrors.IsNotFound(err):
+		time.Sleep(tick)
+		return nil, nil, nil
+	case err != nil:
+		return nil, nil, fmt.Errorf("pod %s: %w; to resume, run the command again", next.pod.Name, err)
+	case pod.ResourceVersion != next.pod.ResourceVersion:
+		return nil, pod, nil
+	case next.checks == nil:
+		time.Sleep(time.Second)
+	}
+	return r, pod, nil
+}
+
+// check performs the dry runs of a step, and looks up the exemptions from pod readiness.
+func (c *Cluster) check(ctx context.Context, request *Request, r *result) (err error) {
+	client, pod := c.Client, r.step.pod
+	client.DryRun = true
+	r.admitted = nil
+	for _, check := range r.step.checks {
+		admitted := check.pod
+		if !c.Offline {
+			if admitted, err = client.Update(ctx, pod, check.pod); err != nil {
+				return err
+			}
+		}
+		r.admitted = append(r.admitted, admitted)
+	}
+	if r.hasExemptions = c.isPatched; !c.isPatched {
+		node, err := c.Clientset.CoreV1().Nodes().Get(ctx, pod.Spec.NodeName, metav1.GetOptions{})
+		r.hasExemptions = err == nil && slices.Contains(node.Status.DeclaredFeatures, "DynamicContainersReadinessExemption")
+	}
+	// The annotation alone proves nothing, because the kubelet ignores one that was set later.
+	if old := find(pod, request.Old); old != nil && dynamiccontainers.HasReadinessExemption(pod, old.Name) {
+		allocated := &v1.Pod{}
+		err := c.Clientset.CoreV1().RESTClient().Get().Namespace(pod.Namespace).Resource("pods").Name(pod.Name).SubResource("allocated").Do(ctx).Into(allocated)
+		r.isExempt = err == nil && dynamiccontainers.HasReadinessExemption(allocated, old.Name)
+	}
+	return nil
+}
+
+// inform caches the selected objects until the context is done, and returns a function that lists
+// them. It signals each change.
+func inform[T runtime.Object](ctx context.Context, client rest.Interface, resource, namespace string, selector metav1.ListOptions, changed chan<- struct{}) (func() []T, error) {
+	source := cache.NewFilteredListWatchFromClient(client, resource, namespace, func(options *metav1.ListOptions) {
+		options.LabelSelector, options.FieldSelector = selector.LabelSelector, selector.FieldSelector
+	})
+	// The informer would retry a missing permission forever.
+	if _, err := source.ListWithContext(ctx, metav1.ListOptions{Limit: 1}); err != nil {
+		return nil, err
+	}
+	watcher, err := source.WatchWithContext(ctx, metav1.ListOptions{})
+	if err != nil {
+		return nil, err
+	}
+	watcher.Stop()
+	signal := func(any) {
+		select {
+		case changed <- struct{}{}:
+		default:
+		}
+	}
+	handler := cache.ResourceEventHandlerFuncs{AddFunc: signal, UpdateFunc: func(_, object any) { signal(object) }, DeleteFunc: signal}
+	store, controller := cache.NewInformerWithOptions(cache.InformerOptions{ListerWatcher: source, ObjectType: *new(T), Handler: handler})
+	go controller.RunWithContext(ctx)
+	<-controller.HasSyncedChecker().Done()
+	return func() (objects []T) {
+		for _, object := range store.List() {
+			objects = append(objects, object.(T))
+		}
+		return objects
+	}, nil
+}
