@@ -120,6 +120,10 @@ test-e2e-kind: kind-image ## Run e2e specs on a kind cluster (FOCUS=<regexp>)
 test-client: build ## Test the client library, the plugin and the examples on the local cluster (FLAGS=<flags>)
 	@hack/test-client.sh $(FLAGS)
 
+.PHONY: test-swap
+test-swap: kind-image ## Test sidecar and daemon upgrades under load on a temporary kind cluster
+	@hack/test-swap.sh
+
 .PHONY: test-docs
 test-docs: build ## Run the commands in the documentation on the local cluster
 	@hack/test-docs.sh

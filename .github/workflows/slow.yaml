@@ -29,6 +29,7 @@ jobs:
         - test-sim FLAGS="-duration=30m -seed=${GITHUB_RUN_NUMBER}00000"
         - test-skew
         - test-slurm
+        - test-swap
         - test-upstream
     steps:
     - uses: actions/checkout@v6

@@ -1,0 +1,70 @@
+#!/usr/bin/env bash
+
+# Copyright The Kubernetes Authors.
+#
+# Licensed under the Apache License, Version 2.0 (the "License");
+# you may not use this file except in compliance with the License.
+# You may obtain a copy of the License at
+#
+#     http://www.apache.org/licenses/LICENSE-2.0
+#
+# Unless required by applicable law or agreed to in writing, software
+# distributed under the License is distributed on an "AS IS" BASIS,
+# WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+# See the License for the specific language governing permissions and
+# limitations under the License.
+# Tests 'kubectl dynamic swap' on a temporary kind cluster with two workers: HAProxy under load in
+# both admission modes, and Debian's node exporter as a DaemonSet.
+#
+# Usage: hack/test-swap.sh
+#
+# Writes JUnit reports to _output/test/swap.
+
+set -o errexit -o nounset -o pipefail
+
+source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
+source "${REPO_ROOT}/hack/lib/kind.sh"
+source "${REPO_ROOT}/hack/lib/test.sh"
+
+export DYNAMIC_CLUSTER_NAME=swap KIND_DIR=${REPO_ROOT}/_output/kind-swap NODES=3
+export CLIENT_KUBECONFIG=${KIND_DIR}/kubeconfig KUBECONFIG=${KIND_DIR}/kubeconfig NODE_EXPORTER=true
+RESULTS=${TEST_OUT}/swap
+
+# load_node_exporter gives the nodes the image of the node exporter from the Debian release $1.
+load_node_exporter() (
+  cd "${KIND_DIR}"
+  if [[ ! -f node-exporter-$1.tar ]]; then
+    image::debian debian.tar extract "$1" base-files,prometheus-node-exporter
+    image::write "node-exporter-$1.tar" "localhost/node-exporter:$1" '{"Entrypoint": ["/usr/bin/prometheus-node-exporter"]}' debian.tar
+  fi
+  kind::run load image-archive --name="${DYNAMIC_CLUSTER_NAME}" "node-exporter-$1.tar"
+)
+
+is_create_equivalent() {
+  "${GO_OUT}/kubectl" get --raw /flagz 2>/dev/null | grep --quiet 'enable-create-equivalent-admission.*true'
+}
+
+# enable_create_equivalent_admission also applies a policy that the default mode would answer with a
+# denial of every update.
+enable_create_equivalent_admission() {
+  docker exec "${DYNAMIC_CLUSTER_NAME}-control-plane" \
+    sed -i 's/^\( *\)- kube-apiserver$/&\n\1- --enable-create-equivalent-admission/' /etc/kubernetes/manifests/kube-apiserver.yaml
+  eventually is_create_equivalent
+  "${GO_OUT}/kubectl" apply -f "${REPO_ROOT}/client/e2e/testdata/require-limits.yaml"
+}
+
+# run_tests runs the tests that match $2 as the group $1.
+run_tests() {
+  export TEST_OUT=${RESULTS}/$1
+  test::group "$1/client" "${REPO_ROOT}/hack/test-client.sh" -run "$2"
+}
+
+rm -rf "${RESULTS}"
+trap '"${REPO_ROOT}/hack/kind.sh" down' EXIT
+"${REPO_ROOT}/hack/kind.sh" up
+load_node_exporter bookworm
+load_node_exporter trixie
+run_tests default 'TestSwapUnderLoad|TestSwapNodeExporter'
+enable_create_equivalent_admission
+run_tests create 'TestSwapUnderLoad/restricted'
+test::summary "The results are in ${RESULTS}."
