@@ -27,6 +27,7 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	batchv1 "k8s.io/api/batch/v1"
 	v1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"dynamic-containers/client/dynamiccontainers"
@@ -155,6 +156,7 @@ func TestSwapRejectsWrongNames(t *testing.T) {
 	for _, flags := range [][]string{nil, {"--env=A=B"}, {"--image=" + agnhost}, {"-f", file}} {
 		f.expectPlugin(1, `no container "proxy-2", and container proxy is not the requested one`, append([]string{"swap", pod.Name, "proxy-2", "proxy"}, flags...)...)
 	}
+	f.expectPlugin(1, "expected either a pod", "swap", "", "proxy", "--image="+agnhost)
 	f.expectUntouched(pod, "main", "proxy")
 
 	// The stored container has defaults and a token that the file lacks.
@@ -171,7 +173,7 @@ func TestSwapUpdatesTheDefaultContainer(t *testing.T) {
 
 	f.expectPlugin(0, "replaced by new", "swap", pod.Name, "old", "new", "--env=VERSION=2")
 
-	f.kubectl("exec", pod.Name, "--", "printenv", "VERSION")
+	f.kubectl("exec", pod.Name, "--", "sh", "-c", `test "$VERSION" = 2`)
 }
 
 func TestSwapNamesTheMethodThatWorks(t *testing.T) {
@@ -187,4 +189,37 @@ func TestSwapNamesTheMethodThatWorks(t *testing.T) {
 	f.expectSwapped(pod, busybox)
 	f.expectPlugin(0, "container istio-proxy restarted", "swap", pod.Name, "istio-proxy", "--image="+agnhost)
 	f.expectSwapped(pod, agnhost)
+}
+
+// The quota fits each container, but not the new one together with the drain placeholder.
+func TestSwapChecksThePeakQuota(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	template := newPod("old")
+	template.Spec.Containers[0].Resources.Limits = v1.ResourceList{v1.ResourceCPU: resource.MustParse("50m"), v1.ResourceMemory: resource.MustParse("100Mi")}
+	f.deploy(2, template, nil)
+	f.expose(2)
+	f.kubectl("create", "quota", "memory", "--hard=limits.memory=270Mi")
+	f.kubectl("wait", `--for=jsonpath={.status.used.limits\.memory}=200Mi`, "quota/memory")
+	swap := []string{"swap", "deployment/web", "old", "new", "--in-place", "--requests=memory=150Mi", "--limits=memory=150Mi", "--dry-run=server"}
+
+	f.expectPlugin(1, "exceeded quota.*--skip-placeholders=drain", swap...)
+	f.expectPlugin(0, "2 upgraded", append(swap, "--skip-placeholders=drain")...)
+}
+
+// A Job that completes during the upgrade of its sidecar has not failed.
+func TestSwapInACompletingPod(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	pod := newPod("main")
+	pod.Spec.RestartPolicy = v1.RestartPolicyNever
+	pod.Spec.Containers[0].Command = []string{"sh", "-c", "until [ -e /dev/shm/agnhost ]; do sleep 0.1; done"}
+	pod.Spec.InitContainers = []v1.Container{{
+		Name: "sidecar", Image: busybox, RestartPolicy: new(v1.ContainerRestartPolicyAlways), Command: []string{"sh", "-c", "[ ! -e /agnhost ] || touch /dev/shm/agnhost; sleep 3600"},
+	}}
+	pod = f.start(pod)
+
+	f.expectPlugin(0, "", "swap", pod.Name, "sidecar", "--image="+agnhost)
+
+	f.kubectl("wait", "--for=jsonpath={.status.phase}=Succeeded", "pod/"+pod.Name, "--timeout=1m")
 }

@@ -133,7 +133,7 @@ func TestSwapIsKilled(t *testing.T) {
 			t.Parallel()
 			f := newFixture(t)
 			pods := f.deploy(2, newPod("main", "old"), nil)
-			f.kubectl("expose", "deployment/web", "--port=80")
+			f.expose(2)
 			generations := func() (sum int64) {
 				unready := 0
 				for _, pod := range f.list("app=web") {
@@ -194,7 +194,7 @@ func TestSwapAndPrune(t *testing.T) {
 			template.Spec.Containers[1].Command = []string{"sleep", "3600"}
 			template.Spec.TerminationGracePeriodSeconds = new(int64(5))
 			pods := f.deploy(2, template, nil)
-			f.kubectl("expose", "deployment/web", "--port=80")
+			f.expose(2)
 			hasPlaceholder := func() bool { return strings.Contains(fmt.Sprint(containerNames(f.get(&pods[0]))), placeholder) }
 			swap := []string{"swap", "deployment/web", "old", "new", "--in-place", "--image=" + agnhost}
 			command := f.command("kubectl-dynamic", swap...)
@@ -282,6 +282,15 @@ func (f *fixture) deploy(replicas int32, pod *v1.Pod, modify func(*appsv1.Deploy
 	f.must(err)
 	f.kubectl("rollout", "status", "deployment/web", "--timeout=3m")
 	return f.list("app=web")
+}
+
+// expose creates a Service for the Deployment web, and waits until it has the replicas.
+func (f *fixture) expose(replicas int) {
+	f.t.Helper()
+	f.kubectl("expose", "deployment/web", "--port=80")
+	f.eventually("the endpoints", func() bool {
+		return strings.Count(f.kubectl("get", "endpointslices", "-o=jsonpath={..serving}"), "true") == replicas
+	})
 }
 
 // expectSwapped checks that the pod is Ready with the image in the only container other than main,

@@ -29,6 +29,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/validation"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 	"k8s.io/cli-runtime/pkg/printers"
 	cmdutil "k8s.io/kubectl/pkg/cmd/util"
@@ -111,7 +112,7 @@ func (o *SwapOptions) Complete(f cmdutil.Factory, cmd *cobra.Command, args []str
 	if o.Cluster.Selector.LabelSelector != "" {
 		names = slices.Insert(names, 0, "")
 	}
-	if len(names) != 2 && len(names) != 3 {
+	if len(names) != 2 && len(names) != 3 || names[0] == "" && o.Cluster.Selector.LabelSelector == "" {
 		return cmdutil.UsageErrorf(cmd, "expected either a pod, a workload or --selector, followed by one container name, or by the old and the new name")
 	}
 	if err := o.completeRequest(names[1:], command); err != nil {
@@ -128,12 +129,19 @@ func (o *SwapOptions) completeRequest(names, command []string) error {
 	r := &o.Request
 	r.Method, r.Old, r.New = swap.Overlap, names[0], names[len(names)-1]
 	onlyImage := len(command) == 0 && reflect.DeepEqual(o.containerFlags, containerFlags{Image: o.Image})
+	invalid := slices.IndexFunc(names, func(name string) bool { return len(validation.IsDNS1123Label(name)) > 0 })
 	switch {
+	case invalid >= 0:
+		return fmt.Errorf("%q is not a valid container name; pass an image with --image, and name a workload only without --selector", names[invalid])
+	case min(o.Timeout, r.MinReady, r.DrainDelay) < 0:
+		return errors.New("--timeout, --min-ready and --drain-delay cannot be negative")
+	case len(names) == 1 && o.InPlace:
+		return errors.New("--in-place needs the old and the new container name; to change only the image, omit --in-place")
 	case r.MaxConcurrency < 1:
 		return fmt.Errorf("invalid --max-concurrency %d: must be at least 1", r.MaxConcurrency)
 	case slices.ContainsFunc(r.SkipPlaceholders, func(role string) bool { return !slices.Contains(swap.Placeholders, role) }):
 		return fmt.Errorf("invalid --skip-placeholders %v: valid values are %s", r.SkipPlaceholders, strings.Join(swap.Placeholders, ", "))
-	case len(names) == 1 && (o.Image == "" || !onlyImage || o.InPlace):
+	case len(names) == 1 && (o.Image == "" || !onlyImage):
 		return errors.New("with one container name, specify --image and no other change; for other changes, add a new name and --in-place")
 	case len(names) == 1:
 		r.Method = swap.Restart
@@ -177,7 +185,7 @@ func (o *SwapOptions) Run(ctx context.Context) error {
 	err := o.Cluster.Run(ctx, &o.Request, func(current swap.Status) {
 		if status = current; ctx.Err() != nil && !interrupted {
 			interrupted = true
-			o.warn("completing or withdrawing the upgrades in progress; to exit now, interrupt again")
+			o.warn("completing or reverting the upgrades in progress; if you interrupt again, a pod can stay out of its Services until you repeat this command")
 		}
 		for _, p := range status.Pods {
 			if last := shown[p.Pod.UID]; last.State == p.State && last.Message == p.Message {
@@ -196,7 +204,7 @@ func (o *SwapOptions) Run(ctx context.Context) error {
 			}
 		}
 	})
-	if status.Done && len(status.Pods) == 0 {
+	if status.Done && len(shown) == 0 {
 		return fmt.Errorf("no running pods in namespace %s match %s%s", o.Cluster.Namespace, o.Cluster.Selector.LabelSelector, o.Cluster.Selector.FieldSelector)
 	}
 	o.printSummary(status)
@@ -228,8 +236,12 @@ func (o *SwapOptions) printSummary(status swap.Status) {
 			counts = append(counts, fmt.Sprintf("%d %s", len(pods), state))
 		}
 	}
+	suffix := ""
+	if o.Request.DryRun {
+		suffix = " (dry run)"
+	}
 	if len(status.Pods) > 1 {
-		fmt.Fprintf(o.ErrOut, "%d pods: %s\n", len(status.Pods), strings.Join(counts, ", ")) //nolint:errcheck
+		fmt.Fprintf(o.ErrOut, "%d pods: %s%s\n", len(status.Pods), strings.Join(counts, ", "), suffix) //nolint:errcheck
 	}
 }
 

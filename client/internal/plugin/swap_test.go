@@ -41,6 +41,8 @@ func TestSwapRequest(t *testing.T) {
 		"one name, no image": {names: "a", wantError: "specify --image"},
 		"one name, variable": {names: "a", flags: containerFlags{Image: "new", Env: []string{"A=B"}}, wantError: "add a new name and --in-place"},
 		"one name, command":  {names: "a", command: "true", flags: containerFlags{Image: "new"}, wantError: "add a new name and --in-place"},
+		"image as a name":    {names: "a proxy:2", wantError: "--image"},
+		"one name, in place": {names: "a", inPlace: true, flags: containerFlags{Image: "new"}, wantError: "omit --in-place"},
 		"equal names":        {names: "a a", wantError: "omit the new name"},
 		"only a new name":    {names: "a b", wantMethod: swap.Overlap},
 		"invalid flag":       {names: "a b", flags: containerFlags{VolumeMounts: []string{"c"}}, wantError: "invalid --volume-mount"},

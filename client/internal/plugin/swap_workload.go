@@ -25,6 +25,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/cli-runtime/pkg/resource"
 	cmdutil "k8s.io/kubectl/pkg/cmd/util"
@@ -34,30 +35,47 @@ import (
 	"dynamic-containers/client/internal/swap"
 )
 
-// completeCluster creates the client, and selects the pods of the target unless that is empty.
+// completeCluster creates the client, and selects the pods of the selector or of the target.
 func (o *SwapOptions) completeCluster(f cmdutil.Factory, target string) (err error) {
 	if err := o.completeClient(f); err != nil {
 		return err
 	}
 	c := &o.Cluster
 	c.Clientset, c.Client, c.Now, c.Offline = o.Clientset, o.Client, o.Clock.now, o.DryRunStrategy == cmdutil.DryRunClient
-	c.Selects = func(*corev1.Pod) bool { return true }
+	var workload runtime.Object
+	var selector labels.Selector
+	c.Selects = func(pod *corev1.Pod) bool {
+		return selector.Matches(labels.Set(pod.Labels)) && belongsTo(pod, workload)
+	}
 	c.Workload = func() (swap.Workload, error) { return swap.Workload{}, nil }
 	if o.Request.Method == swap.Overlap {
 		o.warnIfExemptionsAreIgnored()
 	}
-	if c.Namespace, _, err = f.ToRawKubeConfigLoader().Namespace(); err != nil || target == "" {
+	if c.Namespace, _, err = f.ToRawKubeConfigLoader().Namespace(); err != nil {
 		return err
 	}
+	if c.Selector.LabelSelector == "" {
+		if workload, err = o.completeWorkload(f, target); err != nil {
+			return err
+		}
+	}
+	selector, err = labels.Parse(c.Selector.LabelSelector)
+	return err
+}
+
+// completeWorkload sets the selector of the target. It returns the target, or nil for a custom
+// resource.
+func (o *SwapOptions) completeWorkload(f cmdutil.Factory, target string) (runtime.Object, error) {
+	c := &o.Cluster
 	infos, err := f.NewBuilder().Unstructured().NamespaceParam(c.Namespace).ResourceNames("pods", target).Do().Infos()
 	if err != nil {
-		return err
+		return nil, err
 	}
 	info := infos[0]
 	typed, err := scheme.Scheme.ConvertToVersion(info.Object, info.Mapping.GroupVersionKind.GroupVersion())
 	if _, isPod := typed.(*corev1.Pod); isPod {
 		c.Selector.FieldSelector = "metadata.name=" + info.Name
-		return nil
+		return typed, nil
 	}
 
 	helper := resource.NewHelper(info.Client, info.Mapping)
@@ -71,7 +89,7 @@ func (o *SwapOptions) completeCluster(f cmdutil.Factory, target string) (err err
 		}
 	}
 	if err != nil || c.Selector.LabelSelector == "" {
-		return fmt.Errorf("cannot tell which pods belong to %s; use --selector", target)
+		return nil, fmt.Errorf("cannot tell which pods belong to %s; use --selector", target)
 	}
 	c.Workload = func() (swap.Workload, error) {
 		object, err := helper.Get(c.Namespace, info.Name)
@@ -83,7 +101,7 @@ func (o *SwapOptions) completeCluster(f cmdutil.Factory, target string) (err err
 			MinReady: time.Duration(number(info.Object, "spec.minReadySeconds")) * time.Second,
 		}, nil
 	}
-	return nil
+	return typed, nil
 }
 
 // number returns the field of an unstructured object, or 0.
@@ -99,7 +117,6 @@ func (o *SwapOptions) selectPodsOf(workload runtime.Object, name string) error {
 		return err
 	}
 	o.Cluster.Selector.LabelSelector = selector.String()
-	o.Cluster.Selects = func(pod *corev1.Pod) bool { return belongsTo(pod, workload) }
 	// The function only reads the template. It fails for a Service, which has none.
 	_, _ = polymorphichelpers.UpdatePodSpecForObjectFn(workload, func(template *corev1.PodSpec) error {
 		for _, c := range append(template.InitContainers, template.Containers...) {
@@ -115,8 +132,10 @@ func (o *SwapOptions) selectPodsOf(workload runtime.Object, name string) error {
 // belongsTo returns false if the workload does not control the pod. Selectors can overlap.
 func belongsTo(pod *corev1.Pod, workload runtime.Object) bool {
 	switch workload := workload.(type) {
-	case *corev1.Service:
+	case nil, *corev1.Service:
 		return true
+	case *corev1.Pod:
+		return pod.Name == workload.Name
 	case *appsv1.Deployment:
 		// Comparing names needs no permission to list ReplicaSets.
 		owner := metav1.GetControllerOf(pod)

@@ -51,6 +51,9 @@ func (u *upgrade) assess() {
 		if name := u.unhealthy(u.upgraded); name != "" && !u.DryRun {
 			u.State, u.Message = Failed, fmt.Sprintf("%v after the upgrade; the pod was not rolled back", notReadyError(u.Pod, name))
 		}
+	case u.record != nil && u.outcome != "" && u.outcome != Waiting && u.isForeign():
+		// The next command has begun before the pod was Ready again.
+		u.State, u.Message = u.outcome, u.reason+u.note
 	case u.record != nil:
 		u.resume()
 	case u.State == Upgrading:
@@ -148,10 +151,8 @@ func (u *upgrade) noContainerError(detail string) error {
 func (u *upgrade) isRequested(c *v1.Container) bool {
 	if u.Define == nil {
 		// Any container would match, so the names could be reversed or mistyped.
-		return slices.ContainsFunc(c.Env, func(v v1.EnvVar) bool {
-			replaced, _, _ := strings.Cut(v.Value, ":")
-			return isMarker(v) && isNamed(replaced, u.Old)
-		})
+		replaced, _, _ := strings.Cut(variable(c, markerVariable), ":")
+		return isNamed(replaced, u.Old)
 	}
 	actual := definition(c, u.Pod.Spec.Volumes)
 	if admitted, replacement := u.admitted(); replacement != nil && definition(replacement, admitted.Spec.Volumes) == actual {
@@ -193,6 +194,7 @@ func (u *upgrade) preview() {
 	add(u.blocker() != "", "wait, because "+u.blocker())
 	add(u.needs(pull, u.target), "pull the image")
 	add(u.needs(drain, u.target), "drain")
+	add(u.interruptsService(), "interrupt a Service that has no other endpoint")
 	add(u.Method == Restart, "change the image")
 	add(u.Method == Overlap, "start "+replacement.Name)
 	add(u.Method != Restart, "stop "+u.target.Name)

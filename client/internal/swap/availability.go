@@ -46,21 +46,25 @@ func (u *upgrade) blocker() string {
 	if !u.isDisruptive() || !podutils.IsPodReady(u.Pod) {
 		return ""
 	}
-	var unavailable []*upgrade
+	var unavailable []*v1.Pod
 	var causes []string
 	for _, other := range u.upgrades {
-		// The record of another pod reserves a disruption before that pod's status shows it.
-		if other != u && other.record != nil && other.record.Disruptive || !u.isAvailable(other.Pod) {
-			unavailable = append(unavailable, other)
-			causes = append(causes, "pod "+other.Pod.Name)
+		if other != u && u.yieldsTo(other.Pod, other.record) || !u.isAvailable(other.Pod) {
+			unavailable = append(unavailable, other.Pod)
+			causes = append(causes, other.Pod.Name)
 		}
 	}
 	missing := max(u.workload.Replicas-len(u.upgrades), 0)
 	if missing > 0 {
-		causes = append(causes, fmt.Sprintf("%d missing replicas", missing))
+		causes = append(causes, fmt.Sprintf("%d missing", missing))
 	}
 	if len(unavailable)+missing >= u.MaxConcurrency {
-		return fmt.Sprintf("--max-concurrency=%d allows no further unavailable pod besides %s", u.MaxConcurrency, strings.Join(causes, ", "))
+		return fmt.Sprintf("the unavailable pods (%s) have reached --max-concurrency=%d", strings.Join(causes, ", "), u.MaxConcurrency)
+	}
+	for _, pod := range u.neighbors {
+		if u.yieldsTo(pod, readRecord(pod)) {
+			unavailable = append(unavailable, pod)
+		}
 	}
 	for _, budget := range u.budgets {
 		selector, err := metav1.LabelSelectorAsSelector(budget.Spec.Selector)
@@ -70,9 +74,9 @@ func (u *upgrade) blocker() string {
 		// The budget's status lags behind the pods, so also count what it may not show yet.
 		allowed, spare := budget.Status.DisruptionsAllowed, budget.Status.ExpectedPods-budget.Status.DesiredHealthy
 		for _, other := range unavailable {
-			if selector.Matches(labels.Set(other.Pod.Labels)) {
+			if selector.Matches(labels.Set(other.Labels)) {
 				spare--
-				if podutils.IsPodReady(other.Pod) {
+				if podutils.IsPodReady(other) {
 					allowed--
 				}
 			}
@@ -82,6 +86,12 @@ func (u *upgrade) blocker() string {
 		}
 	}
 	return ""
+}
+
+// yieldsTo returns true if the record of another pod reserves a disruption, which that pod's status
+// may not show yet. If two commands have made reservations at once, the first name wins.
+func (u *upgrade) yieldsTo(pod *v1.Pod, r *record) bool {
+	return r != nil && r.Disruptive && (u.record == nil || r.Phase != preparing || pod.Name < u.Pod.Name)
 }
 
 // isAvailable returns true if the workload counts the pod as available, and its Services use it.
@@ -107,6 +117,10 @@ func (r *rollout) sharesService(pod *v1.Pod) bool {
 		}
 		return false
 	})
+}
+
+func (u *upgrade) interruptsService() bool {
+	return u.Method != Overlap && u.isListed(u.Pod, true) && !u.sharesService(u.Pod)
 }
 
 // endpoint is the membership of a pod in a Service.

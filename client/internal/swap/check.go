@@ -17,6 +17,7 @@ limitations under the License.
 package swap
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -47,6 +48,10 @@ type check struct {
 func (u *upgrade) applicability(old *v1.Container) error {
 	policy := restartPolicy(u.Pod, old)
 	isInit := dynamiccontainers.FindContainer(u.Pod.Spec.InitContainers, old.Name) != nil
+	restartsAll := func(rule v1.ContainerRestartRule) bool {
+		return rule.Action == v1.ContainerRestartRuleActionRestartAllContainers
+	}
+	c := u.define(u.New, old)
 	owner := ptr.Deref(metav1.GetControllerOf(u.Pod), metav1.OwnerReference{})
 	switch {
 	case isInit && ptr.Deref(old.RestartPolicy, "") != v1.ContainerRestartPolicyAlways:
@@ -57,10 +62,11 @@ func (u *upgrade) applicability(old *v1.Container) error {
 		return fmt.Errorf("container %s has the restart policy %s, so it could not be restarted for a rollback; pass a new name and --in-place", old.Name, policy)
 	case u.Method == Restart && owner.Kind == "Job" && u.Pod.Spec.RestartPolicy == v1.RestartPolicyOnFailure:
 		return fmt.Errorf("restarts of container %s could exhaust the backoffLimit of Job %s; for a regular container, pass a new name and --in-place", old.Name, owner.Name)
+	case slices.ContainsFunc(c.RestartPolicyRules, restartsAll):
+		return errors.New("a failure of the new container would restart the whole pod; use -f to define it without the rule RestartAllContainers, or create a new pod")
 	case u.Method != Overlap:
 		return nil
 	}
-	c := u.define(u.New, old)
 	used := probedPorts(old)
 	for _, port := range old.Ports {
 		used = append(used, port.ContainerPort)
@@ -114,7 +120,11 @@ func (u *upgrade) deferralAdvice(old *v1.Container) string {
 	if u.Method == Overlap {
 		return overlapAdvice
 	}
-	return u.placeholderAdvice(slices.DeleteFunc([]string{pull, drain, hold}, func(role string) bool { return !u.needs(role, old) })...)
+	return u.placeholderAdvice(u.needed(old, pull, drain, hold)...)
+}
+
+func (u *upgrade) needed(old *v1.Container, roles ...string) []string {
+	return slices.DeleteFunc(slices.Clone(roles), func(role string) bool { return !u.needs(role, old) })
 }
 
 // checks returns the dry runs for replacing the container. The first has the upgraded pod.
@@ -138,9 +148,15 @@ func (u *upgrade) checks(old *v1.Container) (checks []check) {
 	if u.Method == Overlap {
 		add(overlapAdvice).install(nil, true)
 	}
-	for _, role := range Placeholders {
-		if u.needs(role, old) {
-			add(u.placeholderAdvice(role)).addPlaceholder(role, old)
+	for _, role := range u.needed(old, Placeholders...) {
+		add(u.placeholderAdvice(role)).addPlaceholder(role, old)
+	}
+	// A quota must also fit the new container together with the placeholders that outlast the old one.
+	if roles := u.needed(old, drain, hold); u.Method == Replace && len(roles) > 0 {
+		e := add(u.placeholderAdvice(roles...))
+		e.exchange(old)
+		for _, role := range roles {
+			e.addPlaceholder(role, old)
 		}
 	}
 	if u.Method == Restart && u.needs(pull, old) {
@@ -178,6 +194,8 @@ func (u *upgrade) checkError() error {
 		}
 	}
 	switch rejected := len(u.checked.admitted); {
+	case rejected > 0 && u.checked.admitted[0].Annotations[recordAnnotation] == "":
+		return fmt.Errorf("admission removes the annotation %s, which the upgrade needs", recordAnnotation)
 	case err == nil:
 		return nil
 	case rejected == 0 && apierrors.IsInvalid(err) && u.Method != Restart:

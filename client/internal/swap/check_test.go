@@ -90,6 +90,14 @@ func TestSkippedPods(t *testing.T) {
 		"critical pod, preemption allowed": {
 			scenario: scenario{method: Restart, guaranteed: true}, modify: critical, request: func(r *Request) { r.AllowPreemption = true },
 		},
+		"old container has never started": {scenario: scenario{method: Restart, oldNeverStarts: true}},
+		"old container crashes":           {scenario: scenario{method: Restart, oldCrashes: true}},
+		"exit restarts all containers": {
+			scenario: scenario{method: Restart}, want: "RestartAllContainers",
+			modify: func(pod *v1.Pod) {
+				pod.Spec.Containers[0].RestartPolicyRules = []v1.ContainerRestartRule{{Action: v1.ContainerRestartRuleActionRestartAllContainers}}
+			},
+		},
 		"critical pod without requests": {scenario: scenario{method: Restart}, modify: critical},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -152,6 +160,99 @@ func TestForgedRecord(t *testing.T) {
 		if len(phases) != 3 {
 			t.Errorf("got the phases %v, want all but Draining", phases)
 		}
+	}
+}
+
+// killIn runs the command until the first pod is in the phase.
+func killIn(t *testing.T, s scenario, phase phase) *judge {
+	for kill := range 30 {
+		s.kills = []int{kill}
+		j := newTestJudge(t, s)
+		if j.run(); readRecord(j.nodes[0].pod) != nil && readRecord(j.nodes[0].pod).Phase == phase {
+			return j
+		}
+	}
+	t.Fatalf("the pod was never in the phase %s", phase)
+	return nil
+}
+
+// The new container keeps its marker, so the record of its upgrade stays authentic.
+func TestReplayedRecord(t *testing.T) {
+	for _, phase := range []phase{stopping, verifying} {
+		j := killIn(t, scenario{method: Replace}, verifying)
+		r := readRecord(j.nodes[0].pod)
+		j.run()
+		r.Phase, r.Failure, r.Stopped = phase, map[bool]string{true: "forged"}[phase == stopping], "gone"
+		data, _ := json.Marshal(r)
+		j.nodes[0].pod.Annotations[recordAnnotation] = string(data)
+		j.nodes[0].broken = true
+		j.modifyRequest = func(r *Request) { r.Method, r.Old, r.New, r.Define = Restart, "app", "app", func(*v1.Container) {} }
+		j.run()
+		if proxies := proxiesOf(j.nodes[0].pod); len(proxies) != 1 || proxies[0].Image != goodImage {
+			t.Errorf("%s: got %v", phase, proxies)
+		}
+	}
+}
+
+func TestDeletedRecord(t *testing.T) {
+	j := killIn(t, scenario{method: Replace}, stopping)
+	delete(j.nodes[0].pod.Annotations, recordAnnotation)
+	if status := j.run(); status.Err != nil || !j.hasNew(j.nodes[0].pod) {
+		t.Errorf("got the error %v and %v", status.Err, j.nodes[0].pod.Spec.Containers)
+	}
+}
+
+func TestImageIsRevertedByHand(t *testing.T) {
+	j := killIn(t, scenario{method: Restart}, verifying)
+	for range 5 {
+		j.wait()
+	}
+	reverted := j.nodes[0].pod.DeepCopy()
+	reverted.Spec.Containers[0].Image = oldImage
+	j.write(j.nodes[0], reverted)
+	for range 5 {
+		j.wait()
+	}
+	if status := j.run(); status.Err != nil || !j.hasNew(j.nodes[0].pod) {
+		t.Errorf("got the error %v and %v", status.Err, proxiesOf(j.nodes[0].pod))
+	}
+}
+
+// Two commands that begin at once, each for one pod, share the pods' budget.
+func TestConcurrentCommands(t *testing.T) {
+	j := newTestJudge(t, scenario{method: Restart, replicas: 2, minAvailable: 1})
+	j.maxConcurrency = 2
+	statuses, results := make([]Status, 2), make([]*result, 2)
+	for ; !statuses[0].Done || !statuses[1].Done; j.wait() {
+		steps := make([]*step, 2)
+		for i := range steps {
+			statuses[i], steps[i] = plan(j.request(), statuses[i], &observation{
+				now: j.now(), pods: []*v1.Pod{j.nodes[i].pod}, neighbors: []*v1.Pod{j.nodes[1-i].pod}, budgets: j.budgets, slices: j.slices, result: results[i],
+			})
+		}
+		for i, next := range steps {
+			if results[i] = nil; next != nil {
+				j.shortage = j.describeShortage()
+				results[i] = j.perform(next, false)
+			}
+		}
+		if len(j.violations) > 0 || j.seconds > 200 {
+			t.Fatal("violations or a livelock:", j.violations)
+		}
+	}
+	if statuses[0].Err != nil || statuses[1].Err != nil {
+		t.Error(statuses[0].Err, statuses[1].Err)
+	}
+}
+
+// A command that waits for its pod to be Ready must leave the next command's upgrade alone.
+func TestNextCommandBegins(t *testing.T) {
+	j := killIn(t, scenario{method: Restart}, verifying)
+	pod := j.nodes[0].pod
+	earlier := &Request{Method: Restart, Old: "app", New: "app", MaxConcurrency: 1}
+	last := Status{Pods: []Progress{{Pod: pod, State: Upgrading, outcome: Failed}}}
+	if status, next := plan(earlier, last, &observation{now: j.now(), pods: []*v1.Pod{pod}}); next != nil || !status.Done {
+		t.Errorf("got the status %+v and a step: %t", status.Pods[0].State, next != nil)
 	}
 }
 

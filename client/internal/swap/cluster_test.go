@@ -350,7 +350,7 @@ func (c *cluster) start(n *node, p *process) {
 	case c.seconds < n.images[image]:
 	case image == missingImage:
 		p.waiting = "ErrImagePull"
-	case image == configImage:
+	case image == configImage || image == oldImage && c.oldNeverStarts:
 		p.waiting = "CreateContainerConfigError"
 	case len(p.spec.Command) > 0:
 		p.attempts, p.image, p.exitCode, p.waiting = p.attempts+1, image, 128, ""

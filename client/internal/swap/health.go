@@ -46,7 +46,7 @@ func (u *upgrade) isHealthy(c *v1.Container) (bool, error) {
 	// The stopped container can answer the probes of its successor until it has terminated.
 	stopped, _ := dynamiccontainers.Removed(u.Pod, r.Stopped)
 	if r.Method == Restart {
-		stopped = status.RestartCount > r.RestartCount || status.State.Running == nil
+		stopped = status.ContainerID != r.ContainerID || status.State.Running == nil
 	}
 	if !stopped {
 		u.Message = fmt.Sprintf("waiting for container %s to terminate", r.Stopped)
@@ -71,7 +71,7 @@ func (u *upgrade) isHealthy(c *v1.Container) (bool, error) {
 	timedOut := u.enter("starting", 0)
 	if u.readySince.IsZero() {
 		u.Message = fmt.Sprintf("waiting for container %s to be ready", c.Name)
-		if !status.Ready || r.Method == Restart && status.RestartCount <= r.RestartCount {
+		if !status.Ready {
 			return false, u.startError(&status, mayBeStale, timedOut)
 		}
 		u.readySince, u.attempts, u.mayBeStale = u.now, attempts(u.Pod, names), mayBeStale
@@ -106,7 +106,7 @@ func (u *upgrade) startError(status *v1.ContainerStatus, mayBeStale, timedOut bo
 		_, err = dynamiccontainers.Started(u.Pod, status.Name)
 	case u.record.Method != Restart:
 		_, err = dynamiccontainers.Ready(u.Pod, status.Name)
-	case status.RestartCount > u.record.RestartCount && status.State.Running == nil && !mayBeStale:
+	case status.ContainerID != "" && status.State.Running == nil && !mayBeStale:
 		err = notReadyError(u.Pod, status.Name)
 	case reason != "" && reason != "ContainerCreating" && reason != "PodInitializing" && u.now.Sub(u.since) > minRecovery:
 		// At first, the reason can be that of the old image.
@@ -146,8 +146,7 @@ func attempts(pod *v1.Pod, names []string) map[string]string {
 func (u *upgrade) unhealthy(upgraded string) string {
 	for _, name := range append([]string{upgraded}, slices.Sorted(maps.Keys(u.attempts))...) {
 		c, status := find(u.Pod, name), statusOf(u.Pod, name)
-		exit := status.State.Terminated
-		if name != upgraded && (c == nil || exit != nil && exit.ExitCode == 0 && restartPolicy(u.Pod, c) != v1.ContainerRestartPolicyAlways) {
+		if name != upgraded && (c == nil || hasCompleted(u.Pod, c)) {
 			continue
 		}
 		if c == nil || !status.Ready || status.ContainerID != u.attempts[name] {
@@ -155,6 +154,15 @@ func (u *upgrade) unhealthy(upgraded string) string {
 		}
 	}
 	return ""
+}
+
+// hasCompleted returns true if the container has succeeded and is not restarted.
+func hasCompleted(pod *v1.Pod, c *v1.Container) bool {
+	if restartPolicy(pod, c) == v1.ContainerRestartPolicyAlways {
+		return false
+	}
+	exit := statusOf(pod, c.Name).State.Terminated
+	return exit != nil && exit.ExitCode == 0
 }
 
 // verificationTime returns how long the named containers must stay ready.

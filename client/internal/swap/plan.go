@@ -44,16 +44,19 @@ type Status struct {
 
 	// blockedSince is the last time at which there was progress.
 	blockedSince time.Time
+	hasUpdated   bool
 }
 
 // observation is what the planner knows about the cluster. The pods include the effect of all
 // earlier steps.
 type observation struct {
-	now      time.Time
-	pods     []*v1.Pod
-	workload Workload
-	budgets  []*policyv1.PodDisruptionBudget
-	slices   []*discoveryv1.EndpointSlice
+	now  time.Time
+	pods []*v1.Pod
+	// neighbors are the other pods in the namespace, which matter only for budgets.
+	neighbors []*v1.Pod
+	workload  Workload
+	budgets   []*policyv1.PodDisruptionBudget
+	slices    []*discoveryv1.EndpointSlice
 	// interruption is set after the user has interrupted the command.
 	interruption error
 	// result is that of the previous step. It is nil if that step must be planned again.
@@ -99,7 +102,7 @@ func plan(request *Request, last Status, observed *observation) (Status, *step) 
 	next := r.next()
 	r.noteFailures()
 	if next != nil {
-		r.status.blockedSince = r.now
+		r.status.blockedSince, r.status.hasUpdated = r.now, last.hasUpdated || next.updated != nil
 	}
 	if r.status.Done && r.status.Err == nil {
 		r.status.Err = r.incomplete()
@@ -120,7 +123,7 @@ func (r *rollout) selectPods(last Status) {
 		if pod.Status.Phase == v1.PodFailed && p.State == Upgrading {
 			r.status.Err = cmp.Or(r.status.Err, fmt.Errorf("pod %s failed during its upgrade", pod.Name))
 		}
-		if pod.Status.Phase != v1.PodFailed && pod.Status.Phase != v1.PodSucceeded {
+		if !isComplete(pod) {
 			p.Pod = pod
 			r.status.Pods = append(r.status.Pods, p)
 		}
@@ -136,6 +139,13 @@ func (r *rollout) selectPods(last Status) {
 		p := &r.status.Pods[i]
 		r.upgrades = append(r.upgrades, &upgrade{rollout: r, Progress: p, record: readRecord(p.Pod)})
 	}
+}
+
+// isComplete returns true if the pod has terminated, or if the kubelet only has to stop its
+// sidecars.
+func isComplete(pod *v1.Pod) bool {
+	return pod.Status.Phase == v1.PodFailed || pod.Status.Phase == v1.PodSucceeded ||
+		!slices.ContainsFunc(pod.Spec.Containers, func(c v1.Container) bool { return !hasCompleted(pod, &c) })
 }
 
 func (r *rollout) noteFailures() {
@@ -227,7 +237,7 @@ func (r *rollout) incomplete() error {
 			skipped++
 		}
 	}
-	if others == 0 {
+	if others == 0 && (skipped > 0 || !r.status.hasUpdated) {
 		return errors.New("no pod can be upgraded")
 	} else if skipped > 0 {
 		return fmt.Errorf("%d of the running pods cannot be upgraded", skipped)

@@ -46,15 +46,16 @@ const warmUpSeconds = 20
 
 // scenario is a generated case.
 type scenario struct {
-	method                                      Method
-	image, deniedImage                          string
-	replicas, maxConcurrency, minAvailable      int
-	minReadySeconds, crashSeconds               int
-	stopSeconds, pullSeconds, lag               int
-	native, alone, neverRestarts                bool
-	hasProbe, sharedProbe, dependsOnProxy       bool
-	hasService, guaranteed, fullNode, upstream  bool
-	oldCrashes, pending, lacksContainer, broken bool
+	method                                     Method
+	image, deniedImage                         string
+	replicas, maxConcurrency, minAvailable     int
+	minReadySeconds, crashSeconds              int
+	stopSeconds, pullSeconds, lag              int
+	native, alone, neverRestarts               bool
+	hasProbe, sharedProbe, dependsOnProxy      bool
+	hasService, guaranteed, fullNode, upstream bool
+	oldCrashes, oldNeverStarts                 bool
+	pending, lacksContainer, broken            bool
 	// These events happen at that second, if it is not 0.
 	deleteAt, scaleAt, breakAt, interruptAt int
 	// kills has the points at which the command is killed: 2n is before request n, and 2n+1 is after
@@ -104,6 +105,7 @@ func generate(r *rand.Rand) *scenario {
 	for range r.IntN(3) {
 		s.kills = append(s.kills, r.IntN(12*s.replicas))
 	}
+	s.oldNeverStarts = !s.native && !s.oldCrashes && s.image != retagImage && oneIn(15)
 	return s
 }
 
@@ -442,7 +444,7 @@ func (j *judge) checkExit(status Status) {
 
 // isHealthy returns true if only the new version can make a pod unready.
 func (s *scenario) isHealthy() bool {
-	return !s.oldCrashes && !s.broken && s.breakAt == 0
+	return !s.oldCrashes && !s.oldNeverStarts && !s.broken && s.breakAt == 0
 }
 
 func (s *scenario) failsAtOnce() bool {

@@ -33,6 +33,8 @@ import (
 const (
 	// recordAnnotation holds a record as JSON.
 	recordAnnotation = "swap.dynamic-containers/record"
+	// recordVariable holds a copy of the record while the pod has neither container.
+	recordVariable = "DYNAMIC_CONTAINER_SWAP_RECORD"
 	// markerVariable is in the environment of each container that an upgrade adds. See record.marker.
 	markerVariable = "DYNAMIC_CONTAINER_REPLACES"
 	// suffixLength is the length of the generated part of a container name.
@@ -71,10 +73,10 @@ type record struct {
 	Volumes []string `json:"volumes,omitempty"`
 	// Disruptive is true after the upgrade was allowed to take the pod out of service.
 	Disruptive bool `json:"disruptive,omitempty"`
-	// Stopped, RestartCount and ImageID identify the attempt that was stopped last.
-	Stopped      string `json:"stopped,omitempty"`
-	RestartCount int32  `json:"restartCount,omitempty"`
-	ImageID      string `json:"imageID,omitempty"`
+	// Stopped, ContainerID and ImageID identify the attempt that was stopped last.
+	Stopped     string `json:"stopped,omitempty"`
+	ContainerID string `json:"containerID,omitempty"`
+	ImageID     string `json:"imageID,omitempty"`
 	// Failure is the cause of the rollback that is in progress.
 	Failure string `json:"failure,omitempty"`
 	// Expiry is when another command may take over, and when prune may remove the placeholders.
@@ -83,15 +85,30 @@ type record struct {
 
 // readRecord returns the pod's record, or nil if it has no authentic one.
 func readRecord(pod *v1.Pod) *record {
-	r := &record{}
-	if value, ok := pod.Annotations[recordAnnotation]; !ok || json.Unmarshal([]byte(value), r) != nil {
-		return nil
+	values := []string{pod.Annotations[recordAnnotation]}
+	stopper := findPlaceholder(pod, stop)
+	if stopper != nil {
+		values = append(values, variable(stopper, recordVariable))
 	}
-	// A record for Restart can only change an image, which its writer could do directly.
-	if r.Method == Restart && r.Phase != stopping || slices.ContainsFunc(pod.Spec.Containers, r.hasAdded) {
-		return r
+	for _, value := range values {
+		r := &record{}
+		if value == "" || json.Unmarshal([]byte(value), r) != nil || (r.Phase == stopping) != (stopper != nil) {
+			continue
+		}
+		// A Restart may add no container, but it only changes an image, as any writer of the pod can.
+		if r.Method == Restart && stopper == nil || slices.ContainsFunc(pod.Spec.Containers, r.hasAdded) {
+			return r
+		}
 	}
 	return nil
+}
+
+// variable returns the value of the container's environment variable, or "".
+func variable(c *v1.Container, name string) string {
+	if i := slices.IndexFunc(c.Env, func(v v1.EnvVar) bool { return v.Name == name }); i >= 0 {
+		return c.Env[i].Value
+	}
+	return ""
 }
 
 // marker returns the variable that authenticates the record. A user who can patch pods can forge an
@@ -102,8 +119,8 @@ func (r *record) marker() v1.EnvVar {
 
 // hasAdded returns true if this upgrade has added the container.
 func (r *record) hasAdded(c v1.Container) bool {
-	i := slices.IndexFunc(c.Env, isMarker)
-	return i >= 0 && c.Env[i] == r.marker()
+	value := variable(&c, markerVariable)
+	return value != "" && value == r.marker().Value
 }
 
 // current returns the container that has taken the place of Old, or nil. For Restart, that is the
@@ -118,10 +135,6 @@ func (r *record) current(pod *v1.Pod) *v1.Container {
 // isEarly returns true if the old container is still untouched.
 func (r *record) isEarly() bool {
 	return r.Phase == preparing || r.Phase == draining
-}
-
-func isMarker(variable v1.EnvVar) bool {
-	return variable.Name == markerVariable
 }
 
 func digest(values ...any) string {
@@ -146,7 +159,7 @@ func definition(c *v1.Container, volumes []v1.Volume) string {
 func copyAs(name string, c *v1.Container) *v1.Container {
 	result := c.DeepCopy()
 	result.Name = name
-	result.Env = slices.DeleteFunc(result.Env, isMarker)
+	result.Env = slices.DeleteFunc(result.Env, func(v v1.EnvVar) bool { return v.Name == markerVariable })
 	for _, env := range result.Env {
 		if env.ValueFrom != nil && env.ValueFrom.ResourceFieldRef != nil && env.ValueFrom.ResourceFieldRef.ContainerName == c.Name {
 			env.ValueFrom.ResourceFieldRef.ContainerName = name

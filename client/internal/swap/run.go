@@ -56,7 +56,7 @@ type Cluster struct {
 	// Now returns the API server's time.
 	Now func() time.Time
 
-	// Namespace, Selector and Selects choose the pods.
+	// Selects chooses the pods in Namespace. Selector only limits the watch.
 	Namespace string
 	Selector  metav1.ListOptions
 	Selects   func(*v1.Pod) bool
@@ -79,10 +79,6 @@ func (c *Cluster) Run(interrupt context.Context, request *Request, report func(S
 	}
 	c.isPatched = strings.Contains(version.GitVersion, "+dynamic")
 	changed := make(chan struct{}, 1)
-	pods, err := inform[*v1.Pod](ctx, c.Clientset.CoreV1().RESTClient(), "pods", c.Namespace, c.Selector, changed)
-	if err != nil {
-		return err
-	}
 	budgets, endpoints := func() []*policyv1.PodDisruptionBudget { return nil }, func() []*discoveryv1.EndpointSlice { return nil }
 	if request.Method != Overlap || !c.isPatched {
 		var budgetsErr error
@@ -90,8 +86,17 @@ func (c *Cluster) Run(interrupt context.Context, request *Request, report func(S
 		budgets, budgetsErr = inform[*policyv1.PodDisruptionBudget](ctx, c.Clientset.PolicyV1().RESTClient(), "poddisruptionbudgets", c.Namespace, metav1.ListOptions{}, changed)
 		endpoints, err = inform[*discoveryv1.EndpointSlice](ctx, c.Clientset.DiscoveryV1().RESTClient(), "endpointslices", c.Namespace, managed, changed)
 		if err := errors.Join(budgetsErr, err); err != nil {
-			return fmt.Errorf("cannot tell when a pod may leave its Services: %w", err)
+			return fmt.Errorf("%s needs permission to list and watch poddisruptionbudgets and endpointslices: %w", request.Method, err)
 		}
+	}
+	selector := c.Selector
+	if len(budgets()) > 0 {
+		// Another command can be upgrading other pods of the same budget.
+		selector = metav1.ListOptions{}
+	}
+	pods, err := inform[*v1.Pod](ctx, c.Clientset.CoreV1().RESTClient(), "pods", c.Namespace, selector, changed)
+	if err != nil {
+		return err
 	}
 
 	var status Status
@@ -109,6 +114,7 @@ func (c *Cluster) Run(interrupt context.Context, request *Request, report func(S
 			workloadTime = time.Now()
 		}
 		observed.pods = slices.DeleteFunc(pods(), func(pod *v1.Pod) bool { return !c.Selects(pod) })
+		observed.neighbors = slices.DeleteFunc(pods(), c.Selects)
 		for i, pod := range observed.pods {
 			if other := latest[pod.Name]; other != nil {
 				if order, _ := resourceversion.CompareResourceVersion(other.ResourceVersion, pod.ResourceVersion); order > 0 {

@@ -57,22 +57,12 @@ const (
 // placeholderSize is enough for the runtime to start a container.
 var placeholderSize = v1.ResourceList{v1.ResourceCPU: resource.MustParse("50m"), v1.ResourceMemory: resource.MustParse("32Mi")}
 
-// roleOf returns the role of a placeholder, or "" for any other container.
-func roleOf(c v1.Container) string {
-	for _, variable := range c.Env {
-		if variable.Name == roleVariable {
-			return variable.Value
-		}
-	}
-	return ""
-}
-
 func isPlaceholder(c v1.Container) bool {
-	return roleOf(c) != ""
+	return variable(&c, roleVariable) != ""
 }
 
 func findPlaceholder(pod *v1.Pod, role string) *v1.Container {
-	return findFunc(pod, func(c v1.Container) bool { return roleOf(c) == role })
+	return findFunc(pod, func(c v1.Container) bool { return variable(&c, roleVariable) == role })
 }
 
 // update is a modified copy of a pod and its record. One request writes it.
@@ -206,14 +196,14 @@ func (e *update) save(phase phase) *v1.Pod {
 	for _, c := range e.pod.Spec.Containers {
 		key := dynamiccontainers.ExpiryAnnotationPrefix + c.Name
 		if isPlaceholder(c) && phase == stopping {
-			// The pod has neither container, so the placeholders alone authenticate the record.
+			// The pod has neither container, so prune must leave the only way to restore one.
 			delete(e.pod.Annotations, key)
 		} else if isPlaceholder(c) {
 			e.pod.Annotations[key] = e.record.Expiry.Format(time.RFC3339)
 		}
 	}
 	if current := e.record.current(e.pod); current != nil && phase == verifying {
-		if name := e.pod.Annotations[podcmd.DefaultContainerAnnotationName]; name == e.record.Old.Name || name == e.record.Stopped {
+		if name := e.pod.Annotations[podcmd.DefaultContainerAnnotationName]; name == e.record.Old.Name || name != "" && name == e.record.Stopped {
 			e.pod.Annotations[podcmd.DefaultContainerAnnotationName] = current.Name
 		}
 	}

@@ -95,6 +95,9 @@ func (u *upgrade) begin(old *v1.Container) *v1.Pod {
 	e := u.edit()
 	e.record = u.newRecord(old)
 	e.record.Disruptive = u.isDisruptive()
+	if u.interruptsService() {
+		u.Message = "warning: the pod is the only endpoint of a Service, so requests fail until the new container is ready"
+	}
 	if u.needs(hold, old) {
 		e.addPlaceholder(hold, old)
 	}
@@ -123,12 +126,14 @@ func (e *update) drain(old *v1.Container) *v1.Pod {
 func (e *update) stop(c *v1.Container) *v1.Pod {
 	if c != nil {
 		status := statusOf(e.pod, c.Name)
-		e.record.Stopped, e.record.RestartCount, e.record.ImageID = c.Name, status.RestartCount, status.ImageID
+		e.record.Stopped, e.record.ContainerID, e.record.ImageID = c.Name, status.ContainerID, status.ImageID
 	}
 	switch {
 	case e.record.Method == Replace && c != nil && !slices.Contains(e.SkipPlaceholders, stop):
 		e.addPlaceholder(stop, c)
-		return e.save(stopping)
+		stopper := findPlaceholder(e.save(stopping), stop)
+		stopper.Env = append(stopper.Env, v1.EnvVar{Name: recordVariable, Value: e.pod.Annotations[recordAnnotation]})
+		return e.pod
 	case e.record.Method == Overlap && e.record.Failure == "":
 		// The position matters, because kubectl exec and kubectl logs default to the first container.
 		replacement := *e.record.current(e.pod)
@@ -167,7 +172,7 @@ func (u *upgrade) proceed() *v1.Pod {
 	default:
 		updated = u.verify()
 	}
-	if updated == nil && u.record.Phase != stopping && u.record.Expiry.Sub(u.now) < lease/2 {
+	if updated == nil && u.record.Expiry.Sub(u.now) < lease/2 {
 		return u.edit().save(u.record.Phase)
 	}
 	return updated
@@ -220,7 +225,7 @@ func (u *upgrade) prepare() *v1.Pod {
 // isPrepared returns true if the container that the phase has added has done its job.
 func (u *upgrade) isPrepared(subject *v1.Container) (bool, error) {
 	status := statusOf(u.Pod, subject.Name)
-	switch roleOf(*subject) {
+	switch variable(subject, roleVariable) {
 	case drain:
 		u.Message = "taking the pod out of its Services"
 		return u.hasHeld(!podutils.IsPodReady(u.Pod) && !u.isListed(u.Pod, true), u.DrainDelay), nil
@@ -278,6 +283,10 @@ func (u *upgrade) awaitStop() *v1.Pod {
 
 // verify completes the upgrade or the rollback if the pod is healthy, and otherwise rolls back.
 func (u *upgrade) verify() *v1.Pod {
+	// Without a placeholder, the record could be a copy from a completed upgrade.
+	if u.isForeign() && findFunc(u.Pod, func(c v1.Container) bool { return isPlaceholder(c) && u.record.hasAdded(c) }) == nil && u.record.Failure == "" {
+		return u.edit().clear()
+	}
 	current := u.record.current(u.Pod)
 	healthy, err := false, errors.New("another client removed the container")
 	if u.outcome == Failed && u.record.Failure == "" {
@@ -302,10 +311,18 @@ func (u *upgrade) verify() *v1.Pod {
 			u.outcome, u.reason = Failed, err.Error()
 		}
 		return e.stop(current)
+	case !u.hasRequestedImage(current):
+		// Someone has changed the image meanwhile.
+		u.outcome = Waiting
 	default:
 		u.outcome, u.reason, u.upgraded = Upgraded, u.describe(u.record.Old.Name, current), current.Name
 	}
 	return u.edit().clear()
+}
+
+func (u *upgrade) hasRequestedImage(c *v1.Container) bool {
+	_, admitted := u.admitted()
+	return c.Image == u.define(u.New, &u.record.Old).Image || admitted != nil && c.Image == admitted.Image
 }
 
 // describe says what the upgrade does to the pod.
