@@ -13,6 +13,7 @@
 # WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
 # See the License for the specific language governing permissions and
 # limitations under the License.
+
 # Tests 'kubectl dynamic swap' on a temporary kind cluster with two workers: HAProxy under load in
 # both admission modes, and Debian's node exporter as a DaemonSet.
 #

@@ -99,6 +99,8 @@ func (c *Cluster) Run(interrupt context.Context, request *Request, report func(S
 		return err
 	}
 
+	// The API server's time has whole seconds, which would make the timers jump.
+	serverTime, began := c.Now(), time.Now()
 	var status Status
 	var observed observation
 	var workloadTime time.Time
@@ -122,7 +124,8 @@ func (c *Cluster) Run(interrupt context.Context, request *Request, report func(S
 				}
 			}
 		}
-		observed.now, observed.budgets, observed.slices, observed.interruption = c.Now(), budgets(), endpoints(), context.Cause(interrupt)
+		observed.now, observed.interruption = serverTime.Add(time.Since(began)), context.Cause(interrupt)
+		observed.budgets, observed.slices = budgets(), endpoints()
 		var next *step
 		status, next = plan(request, status, &observed)
 		report(status)
