@@ -54,12 +54,14 @@ enable_create_equivalent_admission() {
   "${GO_OUT}/kubectl" apply -f "${REPO_ROOT}/client/e2e/testdata/require-limits.yaml"
 }
 
-# run_tests runs the tests that match $2 as the group $1.
+# run_tests runs the tests that match $2 as the group $1, and prints their measurements.
 run_tests() {
-  export TEST_OUT=${RESULTS}/$1
+  export TEST_OUT=${RESULTS}/$1 GOTESTSUM_JSONFILE=${RESULTS}/$1/client.json
   test::group "$1/client" "${REPO_ROOT}/hack/test-client.sh" -run "$2"
+  jq --join-output 'select(.Output // "" | test(" requests, | was closed ")) | "\(.Test):\(.Output)"' "${GOTESTSUM_JSONFILE}"
 }
 
+deps::require jq libxml2-utils
 rm -rf "${RESULTS}"
 trap '"${REPO_ROOT}/hack/kind.sh" down' EXIT
 "${REPO_ROOT}/hack/kind.sh" up
