@@ -49,7 +49,11 @@ func (u *upgrade) blocker() string {
 	var unavailable []*v1.Pod
 	var causes []string
 	for _, other := range u.upgrades {
-		if other != u && u.yieldsTo(other.Pod, other.record) || !u.isAvailable(other.Pod) {
+		// Without exemptions, the upgrade itself has made its pod unavailable.
+		if other == u && u.record != nil {
+			continue
+		}
+		if u.yieldsTo(other.Pod, other.record) || !u.isAvailable(other.Pod) {
 			unavailable = append(unavailable, other.Pod)
 			causes = append(causes, other.Pod.Name)
 		}

@@ -90,8 +90,9 @@ func TestSkippedPods(t *testing.T) {
 		"critical pod, preemption allowed": {
 			scenario: scenario{method: Restart, guaranteed: true}, modify: critical, request: func(r *Request) { r.AllowPreemption = true },
 		},
-		"old container has never started": {scenario: scenario{method: Restart, oldNeverStarts: true}},
-		"old container crashes":           {scenario: scenario{method: Restart, oldCrashes: true}},
+		"old container has never started":     {scenario: scenario{method: Restart, oldNeverStarts: true}},
+		"own addition resets minReadySeconds": {scenario: scenario{method: Overlap, upstream: true, hasProbe: true, minReadySeconds: 15}},
+		"old container crashes":               {scenario: scenario{method: Restart, oldCrashes: true}},
 		"exit restarts all containers": {
 			scenario: scenario{method: Restart}, want: "RestartAllContainers",
 			modify: func(pod *v1.Pod) {

@@ -327,7 +327,7 @@ func (c *cluster) syncProcess(n *node, p *process) {
 	if !p.running && !p.removed && (p.attempts == 0 || restarts) {
 		c.start(n, p)
 	}
-	passes := p.image != unreadyImage && age >= 1 && p.image != pauseImage
+	passes := p.image != unreadyImage && c.seconds > p.startedAt && p.image != pauseImage
 	if p.spec.Name == "app" {
 		passes = !n.broken && (!c.dependsOnProxy || n.serves())
 	} else if isProxy(p.spec) && c.sharedProbe {
@@ -347,7 +347,7 @@ func (c *cluster) start(n *node, p *process) {
 	switch {
 	case c.seconds < p.startsAt:
 		p.waiting = "CrashLoopBackOff"
-	case c.seconds < n.images[image]:
+	case c.seconds < n.images[image] || p.attempts == 0 && c.slowStarts && c.rand.IntN(2) == 0:
 	case image == missingImage:
 		p.waiting = "ErrImagePull"
 	case image == configImage || image == oldImage && c.oldNeverStarts:
@@ -374,6 +374,8 @@ func (c *cluster) statusOf(n *node) v1.PodStatus {
 	ready, counted := true, false
 	for _, p := range n.processes {
 		s := v1.ContainerStatus{Name: p.spec.Name, Ready: p.ready, RestartCount: int32(max(p.attempts-1, 0))}
+		// A sync that began before the first successful probe can overwrite its result.
+		s.Ready = s.Ready && !(c.flaps && p.spec.ReadinessProbe != nil && c.seconds == p.startedAt+2)
 		exit := &v1.ContainerStateTerminated{ExitCode: p.exitCode, Reason: map[int32]string{0: "Completed", 1: "Error", 128: "StartError"}[p.exitCode]}
 		if p.attempts > 0 {
 			s.ContainerID, s.ImageID = fmt.Sprint(p.spec.Name, "/", p.attempts), strings.Replace(p.image, retagImage, oldImage, 1)
@@ -390,7 +392,7 @@ func (c *cluster) statusOf(n *node) v1.PodStatus {
 			s.LastTerminationState.Terminated = exit
 		}
 		if !p.removed && !p.exempt {
-			ready, counted = ready && p.ready, true
+			ready, counted = ready && s.Ready, true
 		}
 		if !p.removed && (s.State.Terminated == nil || restartPolicy(n.pod, &p.spec) == v1.ContainerRestartPolicyAlways) {
 			status.Phase = v1.PodRunning

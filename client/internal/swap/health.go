@@ -77,11 +77,13 @@ func (u *upgrade) isHealthy(c *v1.Container) (bool, error) {
 		u.readySince, u.attempts, u.mayBeStale = u.now, attempts(u.Pod, names), mayBeStale
 	}
 
-	name := u.unhealthy(c.Name)
+	name, elapsed := u.unhealthy(c.Name), u.now.Sub(u.readySince)
+	// A kubelet can overwrite the first successful probe with an older result.
+	isFlap := status.State.Running != nil && status.ContainerID == u.attempts[c.Name] && elapsed < minReady
 	switch {
 	case name == c.Name && u.mayBeStale:
 		u.readySince = time.Time{}
-	case name == c.Name || name != "" && u.now.Sub(u.readySince) > recovery:
+	case name == c.Name && !isFlap || name != "" && elapsed > recovery:
 		return false, notReadyError(u.Pod, name)
 	case name != "":
 		// A probe can report the gap between the two containers after that gap has ended.

@@ -120,8 +120,8 @@ func (r *rollout) selectPods(last Status) {
 	r.status.Pods = nil
 	for _, pod := range r.pods {
 		p := progress[pod.UID]
-		if pod.Status.Phase == v1.PodFailed && p.State == Upgrading {
-			r.status.Err = cmp.Or(r.status.Err, fmt.Errorf("pod %s failed during its upgrade", pod.Name))
+		if pod.Status.Phase == v1.PodFailed && pod.DeletionTimestamp == nil && (p.State == Upgrading || p.State == Upgraded) {
+			r.status.Err = cmp.Or(r.status.Err, fmt.Errorf("pod %s has failed during or after its upgrade", pod.Name))
 		}
 		if !isComplete(pod) {
 			p.Pod = pod

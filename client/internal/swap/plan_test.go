@@ -51,6 +51,7 @@ type scenario struct {
 	replicas, maxConcurrency, minAvailable     int
 	minReadySeconds, crashSeconds              int
 	stopSeconds, pullSeconds, lag              int
+	slowStarts, flaps                          bool
 	native, alone, neverRestarts               bool
 	hasProbe, sharedProbe, dependsOnProxy      bool
 	hasService, guaranteed, fullNode, upstream bool
@@ -106,6 +107,7 @@ func generate(r *rand.Rand) *scenario {
 		s.kills = append(s.kills, r.IntN(12*s.replicas))
 	}
 	s.oldNeverStarts = !s.native && !s.oldCrashes && s.image != retagImage && oneIn(15)
+	s.slowStarts, s.flaps = oneIn(2), oneIn(4)
 	return s
 }
 
@@ -120,6 +122,7 @@ type judge struct {
 	taken map[*node]bool
 	// readyBefore has the containers that were ready at a pod's first update.
 	readyBefore map[*node][]string
+	wasReady    map[*node]bool
 	// healthySeconds says for how long the API has shown a pod as healthy with the new version.
 	healthySeconds map[*node]int
 	attempts       map[*node]string
@@ -132,7 +135,8 @@ type judge struct {
 func newJudge(t *testing.T, s *scenario, r *rand.Rand) *judge {
 	j := &judge{
 		cluster: &cluster{scenario: s, rand: r}, t: t,
-		taken: map[*node]bool{}, readyBefore: map[*node][]string{}, healthySeconds: map[*node]int{}, attempts: map[*node]string{},
+		taken: map[*node]bool{}, readyBefore: map[*node][]string{}, wasReady: map[*node]bool{},
+		healthySeconds: map[*node]int{}, attempts: map[*node]string{},
 	}
 	for range s.replicas {
 		j.createPod(0)
@@ -349,7 +353,7 @@ func (j *judge) checkUpdate(n *node, updated *v1.Pod, halted bool) {
 	}
 	isFirst := len(pod.Annotations) <= 1 && len(updated.Annotations) > 1
 	if isFirst {
-		j.readyBefore[n] = nil
+		j.readyBefore[n], j.wasReady[n] = nil, podutils.IsPodReady(pod)
 		for _, c := range containersOf(pod) {
 			if !isProxy(c) && statusOf(pod, c.Name).Ready {
 				j.readyBefore[n] = append(j.readyBefore[n], c.Name)
@@ -434,7 +438,7 @@ func (j *judge) checkExit(status Status) {
 			j.violate("U5: pod %s is left with the containers %v and the annotations %v", pod.Name, pod.Spec.Containers, pod.Annotations)
 		} else if name := proxies[0].Name; pod.Annotations[defaultContainer] != name || containersOf(pod)[0].Name != name {
 			j.violate("container %s of pod %s is no longer the first and the default container", name, pod.Name)
-		} else if isRolledBack := p.State == Failed && proxies[0].Image == oldImage; isRolledBack && j.isHealthy() && !podutils.IsPodReady(pod) {
+		} else if isRolledBack := p.State == Failed && proxies[0].Image == oldImage; isRolledBack && j.wasReady[j.nodeOf(pod)] && j.isHealthy() && !podutils.IsPodReady(pod) {
 			j.violate("U3: the command exits before pod %s is restored", pod.Name)
 		} else if j.failsAtOnce() && j.hasNew(pod) && !j.disturbed {
 			j.violate("U3: pod %s keeps a version that fails", pod.Name)
