@@ -61,11 +61,11 @@ func TestRunStreamsLargeOutputExactly(t *testing.T) {
 		runs = 1
 	}
 	for run := range runs {
-		// The command copies its input to stdout, and writes a transformed copy to stderr.
-		command := f.command("kubectl-dynamic", "run", pod.Name, "-i", imageFlag, "--", "sh", "-c", "mkfifo /tmp/copy; tr a b </tmp/copy >&2 & tee /tmp/copy; wait")
+		// The command copies its input to stdout, and writes a transformed copy to stderr. Without
+		// --quiet, a slow start would add a progress message to stderr.
+		command := f.command("kubectl-dynamic", "run", pod.Name, "-i", "--quiet", imageFlag, "--", "sh", "-c", "mkfifo /tmp/copy; tr a b </tmp/copy >&2 & tee /tmp/copy; wait")
 		wantOut := sha256.New()
 		wantErrOut := sha256.New()
-		wantErrOut.Write([]byte(f.exemptionWarning()))
 		out := sha256.New()
 		errOut := sha256.New()
 		command.Stdin = io.TeeReader(io.LimitReader(rand.Reader, size), io.MultiWriter(wantOut, replacingWriter{wantErrOut}))

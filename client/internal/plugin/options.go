@@ -223,7 +223,7 @@ func (o *updateOptions) wait(ctx context.Context, pod *corev1.Pod, name string, 
 		explanation := dynamiccontainers.Explain(pod, name)
 		// The exit reason of a removed container does not explain why the command is waiting.
 		status := dynamiccontainers.FindStatus(pod, name)
-		if reached || err != nil || status != nil && dynamiccontainers.StateOf(pod, status) == dynamiccontainers.StateRemoved {
+		if o.Quiet || reached || err != nil || status != nil && dynamiccontainers.StateOf(pod, status) == dynamiccontainers.StateRemoved {
 			explanation = ""
 		}
 		progress.report(name, explanation)
