@@ -209,6 +209,9 @@ func TestSwapChecksThePeakQuota(t *testing.T) {
 
 // A Job that completes during the upgrade of its sidecar has not failed.
 func TestSwapInACompletingPod(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	t.Parallel()
 	f := newFixture(t)
 	pod := newPod("main")

@@ -79,6 +79,9 @@ func TestSwapWorkloads(t *testing.T) {
 
 // A custom resource names its pods in its scale subresource.
 func TestSwapCustomWorkload(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	t.Parallel()
 	f := newFixture(t)
 	group := f.namespace + ".example.com"
