@@ -178,8 +178,8 @@ func (p *podCgroups) SetPodCgroupConfig(_ klog.Logger, pod *v1.Pod, update *cm.R
 			return errNoCgroup
 		}
 		p.w.cgroups[pod.UID] = updatedPodCgroup(p.w.cgroups[pod.UID], update)
-		p.w.checker.observeAllocations()
 		p.w.log(pod.Name, "cgroup", "%v", limitsOfPodCgroup(p.w.cgroups[pod.UID]))
+		p.w.checker.podCgroupChanged(pod.Name)
 		return nil
 	})
 }
@@ -216,8 +216,9 @@ func (p *podCgroups) GetPodCgroupMemoryUsage(pod *v1.Pod) (uint64, error) {
 func (p *podCgroups) ReduceCPULimits(klog.Logger, cm.CgroupName) error { return nil }
 func (p *podCgroups) IsPodCgroup(string) (bool, types.UID)             { return false, "" }
 
-// memoryUsage returns the bytes that the pod's running containers use.
-func (w *world) memoryUsage(pod string) (usage int64) {
+// memoryUsage returns the bytes that the pod's running containers and shared memory use.
+func (w *world) memoryUsage(pod string) int64 {
+	usage := w.sharedMemory[pod]
 	for _, c := range w.runtime.containers {
 		if c.pod() == pod && c.isRunning() {
 			usage += c.memoryUsage

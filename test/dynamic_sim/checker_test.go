@@ -36,7 +36,7 @@ import (
 
 // checker records what crosses the API and the CRI, and reports violations. This file maintains the
 // history. The rules are in safety_test.go, progress_test.go, volumes_test.go, readiness_test.go,
-// differential_test.go and neighbors_test.go.
+// charges_test.go, differential_test.go and neighbors_test.go.
 type checker struct {
 	w    *world
 	pods map[string]*podHistory
@@ -61,6 +61,8 @@ type checker struct {
 	causeAt  time.Time
 	// subscriptions counts the kubelet's calls to GetContainerEvents.
 	subscriptions int
+	// subresource is that of the user's update in progress.
+	subresource string
 }
 
 type podHistory struct {
@@ -77,6 +79,11 @@ type podHistory struct {
 	specs       map[string]*specHistory
 	volumes     []*volumeHistory
 
+	// usedSubresource is true once the API server has accepted an update of pods/dynamic.
+	usedSubresource bool
+	// overtakingResize is the last generation that pods/resize wrote before the kubelet had reported
+	// the allocation of an earlier resize.
+	overtakingResize int64
 	// dynamicAt is when the kubelet first allocated an addition or a removal.
 	dynamicAt     time.Time
 	deletedAt     time.Time
@@ -326,6 +333,7 @@ func (k *checker) observeAllocations() {
 		if old := p.allocated(); pod != nil && pod != old {
 			k.observeAllocation(p, old, pod)
 			k.checkExemptions(p, old)
+			k.checkCharge(p)
 		}
 	}
 }
@@ -387,13 +395,14 @@ func (k *checker) podChanged(name string, pod *v1.Pod) {
 	p.changedAt = time.Now()
 	// An evicted pod succeeds if its containers exit with 0.
 	p.evicted = p.evicted || pod.Status.Reason == "Evicted" || podutil.IsPodTerminal(pod) && k.mayBeEvicted(p)
-	defer k.checkRemovedAreCharged(p)
+	defer k.checkCharge(p)
 	if pod.Generation != old.Generation || !maps.Equal(pod.Annotations, old.Annotations) {
 		p.versions = append(p.versions, pod)
 	}
 	if pod.Generation != old.Generation {
 		p.desired = append(p.desired, pod)
 		p.observeVolumes(old)
+		k.observeUpdate(p, old)
 		return
 	}
 	if k.w.options.Timeline && describeStatus(pod) != describeStatus(old) {
@@ -533,6 +542,7 @@ func (k *checker) callReturned(c *call, err error) {
 		a.startFailed = true
 	case c.method == "UpdateContainerResources" && err == nil:
 		a.beforeResize = nil
+		k.checkCharge(p)
 	case c.method == postStart:
 		a.postStartReturned = true
 		a.postStartFailed = err != nil
@@ -577,7 +587,7 @@ func (k *checker) containerStarted(c *container) {
 	if a := k.attempts[c]; a != nil {
 		k.checkStart(k.pods[c.pod()], a)
 		k.checkVolumesAtStart(k.pods[c.pod()], a)
-		k.checkRemovedAreCharged(k.pods[c.pod()])
+		k.checkCharge(k.pods[c.pod()])
 	}
 }
 
@@ -592,6 +602,11 @@ func (k *checker) containerResized(c *container, old limits) {
 		k.checkWithinAllocation(k.pods[c.pod()], a, old, time.Now())
 		a.beforeResize = cmp.Or(a.beforeResize, &old)
 	}
+}
+
+func (k *checker) podCgroupChanged(pod string) {
+	k.observeAllocations()
+	k.checkCharge(k.pods[pod])
 }
 
 func (k *checker) containerSignaled(c *container) {

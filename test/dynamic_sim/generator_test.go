@@ -83,6 +83,8 @@ var operations = []operation{
 	{name: "exit", weight: 30, comparable: true},
 	{name: "failProbe", weight: 20, comparable: true},
 	{name: "useMemory", weight: 5},
+	{name: "shareMemory", weight: 10},
+	{name: "addInfeasible", weight: 20},
 	{name: "deleteRemoved", weight: 4},
 	{name: "killSandbox", weight: 4, comparable: true},
 	{name: "stopSandbox", weight: 4, comparable: true},
@@ -134,9 +136,12 @@ func generate(seed uint64) trace {
 		if !slices.Contains(g.pods, p) || g.IntN(3) == 0 {
 			p = oneOf(g, g.pods...)
 		}
-		s := g.step(oneOf(g, choices...), p)
+		op := oneOf(g, choices...)
+		s := g.step(op, p)
 		g.append(s)
-		if !g.trace.Differential && len(s.Containers) > 0 && s.Op != "debug" && g.sometimes("shortLived", 2) {
+		if op == "addInfeasible" {
+			g.removeInfeasible(p, s)
+		} else if !g.trace.Differential && len(s.Containers) > 0 && s.Op != "debug" && g.sometimes("shortLived", 2) {
 			g.removeWhileStarting(p, s.Containers)
 		} else if len(s.Containers) > 0 && s.Containers[0].RestartAll && g.IntN(2) == 0 {
 			// The removal races with the rule.
@@ -314,9 +319,11 @@ func (g *generator) name(prefix string) string {
 // container returns a container that can be in a new pod.
 func (g *generator) container(p *generatedPod) containerSpec {
 	c := containerSpec{Name: g.name("c"), Image: g.image()}
-	if p.hasResources && g.IntN(4) > 0 {
+	// A pod cgroup has limits only if all containers do.
+	if p.hasResources && (g.uses("allLimits") || g.IntN(4) > 0) {
 		c.CPU = g.cpu()
 		c.Memory = g.memory()
+		c.ZeroRequests = g.sometimes("zeroRequests", 3)
 		c.RestartOnResize = p.restart != v1.RestartPolicyNever && g.sometimes("restartOnResize", 4)
 	}
 	if g.sometimes("restartPolicy", 2) {
@@ -407,6 +414,7 @@ func (g *generator) create() *generatedPod {
 	}
 	if first := &s.Containers[0]; p.hasResources {
 		first.CPU = 125
+		first.ZeroRequests = false
 		first.Memory = g.memory()
 	}
 	g.pods = append(g.pods, p)
@@ -499,6 +507,17 @@ func (g *generator) removeWhileStarting(p *generatedPod, added []containerSpec) 
 	p.containers = p.containers[:first]
 }
 
+// removeInfeasible appends the removal of what the step has added. Until then, the kubelet
+// allocates no other update of the pod.
+func (g *generator) removeInfeasible(p *generatedPod, added step) {
+	g.now += oneOf(g, g.pause(), g.duration())
+	s := step{Op: "remove", Pod: p.name, Names: []string{added.Containers[0].Name}}
+	if added.CPU > nodeCPUs*1000 {
+		s.CPU, s.Memory = 1250, 2000
+	}
+	g.append(s)
+}
+
 func (g *generator) step(op string, p *generatedPod) step {
 	// Keep the pod between one and about six containers, except after a burst.
 	switch {
@@ -524,7 +543,21 @@ func (g *generator) step(op string, p *generatedPod) step {
 				s.Updates = []containerSpec{{Name: p.containers[0], Memory: g.memory()}}
 			}
 		}
+		if p.hasResources && g.sometimes("laterPodResources", 8) {
+			s.CPU, s.Memory = oneOf[int64](g, 750, 1250), oneOf[int64](g, 300, 500, 2000)
+		}
 		p.removed = append(p.removed, s.Names...)
+	case "addInfeasible":
+		// The same update can lower any other value.
+		if g.IntN(2) == 0 {
+			s = g.step(oneOf(g, "remove", "remove", "resize"), p)
+			p.containers = p.containers[:len(p.containers)-len(s.Containers)]
+		}
+		s.Op = "swap"
+		s.Containers = []containerSpec{{Name: g.name("c"), CPU: nodeCPUs*1000 + 125, Memory: 50}}
+		if p.hasResources && g.sometimes("laterPodResources", 2) {
+			s.CPU, s.Memory = 2*nodeCPUs*1000, oneOf[int64](g, 200, 300, 500)
+		}
 	case "resize":
 		for _, name := range g.some(all[max(len(all)-4, 0):]) {
 			s.Updates = append(s.Updates, oneOf(g, containerSpec{Name: name, CPU: g.cpu()}, containerSpec{Name: name, Memory: g.memory()}))
@@ -561,7 +594,7 @@ func (g *generator) step(op string, p *generatedPod) step {
 			// The order of several failures depends on timing.
 			s.Names = s.Names[:1]
 		}
-	case "useMemory":
+	case "useMemory", "shareMemory":
 		s.Names = g.some(all)
 	case "memoryPressure":
 		s.Pod = ""

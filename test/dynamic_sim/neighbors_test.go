@@ -31,7 +31,6 @@ import (
 
 	v1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/component-helpers/podcontainers"
 	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
 )
@@ -45,8 +44,9 @@ const (
 	// periods together are shorter than the 10 minutes after which the kubelet resets a backoff.
 	neighborPeriod = 130 * time.Second
 	// A call may take backoffJitter times as long as without additions, plus relistDelay.
-	backoffJitter = 1.5
-	relistDelay   = 4 * time.Second
+	backoffJitter  = 1.5
+	relistDelay    = 4 * time.Second
+	initialBackoff = 10 * time.Second
 )
 
 // observation is a call for an original container, or a field of its status.
@@ -66,6 +66,13 @@ type observation struct {
 // seconds. One millisecond of latency can therefore change that timeout by one second.
 func (o observation) matches(other observation) bool {
 	return o.Detail == other.Detail && max(o.SidecarTimeout-other.SidecarTimeout, other.SidecarTimeout-o.SidecarTimeout) <= 1
+}
+
+// deadline returns the latest time for the same call in a run whose backoff has doubled more often.
+// The first doubling turns no backoff into initialBackoff.
+func (o observation) deadline(doublings int) time.Duration {
+	after := (o.After+initialBackoff)<<doublings - initialBackoff
+	return time.Duration(backoffJitter*float64(after)) + relistDelay
 }
 
 func (o observation) String() string {
@@ -144,18 +151,24 @@ func (k *checker) observeNeighbor(c *call) {
 // compareNeighbors returns the first difference between the runs of a neighbor trace.
 func compareNeighbors(t trace, disturbed, baseline []map[string][]observation) []violation {
 	steps := slices.DeleteFunc(slices.Clone(t.Steps), step.isAdditionOrRemoval)
-	backoffDiffers := sets.New[string]()
+	// extraDoublings counts how often each container's backoff has doubled only with additions.
+	extraDoublings := map[string]int{}
 	for i := range min(len(disturbed), len(baseline)) {
 		for _, name := range slices.Sorted(maps.Keys(baseline[i])) {
 			got := append(disturbed[i][name], observation{Detail: "nothing"})
 			want := append(baseline[i][name], observation{Detail: "nothing"})
+			doublings := 0
 			for j := range min(len(got), len(want)) {
-				rule := "G7/NeighborDiffers"
 				if got[j].HasExitedAttempt && !want[j].HasExitedAttempt {
-					backoffDiffers.Insert(name)
+					extraDoublings[name]++
 				}
+				// The backoff delays only the start and the calls after it.
+				if strings.HasPrefix(got[j].Detail, "CreateContainer") {
+					doublings = extraDoublings[name]
+				}
+				rule := "G7/NeighborDiffers"
 				if got[j].matches(want[j]) {
-					if rule = "G7/NeighborLate"; backoffDiffers.Has(name) || got[j].After <= time.Duration(backoffJitter*float64(want[j].After))+relistDelay {
+					if rule = "G7/NeighborLate"; got[j].After <= want[j].deadline(doublings) {
 						continue
 					}
 				}

@@ -28,7 +28,6 @@ import (
 
 	v1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
-	resourcehelper "k8s.io/component-helpers/resource"
 	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
 )
 
@@ -285,11 +284,12 @@ func (k *checker) checkProgress(p *podHistory) {
 		k.expectAllocation(p)
 		for _, s := range specs {
 			if !s.removed && (s.kind != podutil.InitContainers || s.isSidecar()) {
+				k.observeOutlivedStop(p, s)
 				k.expectContainer(p, s)
 			}
 		}
 		k.expectPodState(p, specs)
-		k.expectCharged(p)
+		k.expectCharge(p)
 	case !slices.ContainsFunc(specs, func(s *specHistory) bool { return p.needsStart(s) && k.mayDelayStart(p, s) || awaitsRestart(s) }):
 		k.expectEventually(p, "Progress/TerminalPhaseLate", "a terminal phase or a start")
 	}
@@ -398,75 +398,122 @@ func (k *checker) expectRemoval(p *podHistory, s *specHistory) {
 
 // expectContainer checks an allocated container, other than a regular init container.
 func (k *checker) expectContainer(p *podHistory, s *specHistory) {
-	expect := k.expectPromptly
+	switch a := s.running(); {
+	case k.isBusy(p, s):
+	case a == nil && (p.needsStart(s) || k.lostRestart(p, s)):
+		k.expectStart(p, s)
+	case a == nil:
+		k.expectTerminalStatus(p, s.last())
+	case a.needsRestart():
+		k.expectRestart(p, a)
+	default:
+		k.expectResize(p, a)
+		k.expectRunningStatus(p, a)
+	}
+}
+
+// expectOf is expectPromptly for work on one container. G2 does not cover ephemeral containers.
+func (k *checker) expectOf(p *podHistory, s *specHistory, rule, subject string, delay time.Duration) {
 	if s.kind == podutil.EphemeralContainers {
-		// G2 does not cover ephemeral containers.
-		expect = func(p *podHistory, _, subject string, _ time.Duration) {
-			k.expectEventually(p, "Progress/UpdateLate", subject)
-		}
+		k.expectEventually(p, "Progress/UpdateLate", subject)
+	} else {
+		k.expectPromptly(p, rule, subject, delay)
 	}
-	if k.isBusy(p, s) {
-		return
-	}
-	a := s.running()
-	if a == nil {
-		last := s.last()
-		if p.needsStart(s) || k.lostRestart(p, s) {
-			switch {
-			case k.mayDelayStart(p, s):
-			case p.waitingReason(s) == "WaitingForResources":
-				k.expect(p, "G3/WaitsNeedlessly", "the start of "+s.Name+", which fits its pod's allocation,", promptBound)
-			case p.isDynamic() && !p.pullFailures[s.Image].last.IsZero() && strings.HasSuffix(p.waitingReason(s), "BackOff"):
-				k.expect(p, "Progress/PullBackoffTooLong", "the next pull for "+s.Name, promptBound)
-			default:
-				expect(p, "G2/StartLate", fmt.Sprintf("attempt %d of %s", len(s.attempts)+1, s.Name), 0)
-			}
-		} else if last.startFailed && s.kind == podutil.EphemeralContainers && !p.isDynamic() {
-			// Kubernetes 1.37 reports the error of the start forever.
-			return
-		} else if status := p.status(last); (status == nil || status.State.Terminated == nil) && last.stopBeganAt.IsZero() && !last.stoppedAfterExit && !last.startedAt.IsZero() {
-			expect(p, "G2/StatusLate", "the terminal status of "+last.id, 0)
-		}
-		return
-	}
+}
 
-	current := a.assumedLimits()
-	desired := p.expectedLimits(a)
-	resizeMayWait := func() bool { return k.usesTooMuchMemory(p) || k.mayWaitForResources(p, s, current) }
-	unhealthy := a.livenessIsCached || s.LivenessProbe != nil && a.failingProbes.Has(liveness) && !isSlow(s.LivenessProbe) && !isSlow(s.StartupProbe)
+// expectStart checks a container that must run.
+func (k *checker) expectStart(p *podHistory, s *specHistory) {
 	switch {
-	case a.isStale(s.Container) || unhealthy:
-		if !k.mayWaitForOrder(p, s) && !k.mayWaitForStopSlot(p) && (s.Image != a.image() || unhealthy || !resizeMayWait()) {
-			expect(p, "G2/StopLate", "the restart of "+a.id, 2*probePeriod)
-		}
-		return
-	case current != desired && !resizeMayWait() && s.kind != podutil.EphemeralContainers:
-		// Kubernetes 1.37 resizes a sidecar only once it has a successful result of the startup probe.
-		var probing time.Duration
-		if s.isSidecar() && s.StartupProbe != nil {
-			probing = 2 * probePeriod
-		}
-		expect(p, "G2/ResizeLate", fmt.Sprintf("the resize of %s from %v to %v", a.id, current, desired), probing)
+	case k.mayDelayStart(p, s):
+	case p.waitingReason(s) == "WaitingForResources":
+		k.expect(p, "G3/WaitsNeedlessly", "the start of "+s.Name+", which fits its pod's allocation,", promptBound)
+	case p.isDynamic() && !p.pullFailures[s.Image].last.IsZero() && strings.HasSuffix(p.waitingReason(s), "BackOff"):
+		k.expect(p, "Progress/PullBackoffTooLong", "the next pull for "+s.Name, promptBound)
+	default:
+		k.expectOf(p, s, "G2/StartLate", fmt.Sprintf("attempt %d of %s", len(s.attempts)+1, s.Name), 0)
 	}
+}
 
-	if !a.stopBeganAt.IsZero() && !a.postStartFailed && !k.mayBeTerminating(p) && k.track(p, "OutlivedStop", a.id, promptBound) != nil {
-		// The container has outlived an interrupted stop, so its next stop is a new one.
+// expectTerminalStatus checks the last attempt of a container that has completed on its own.
+func (k *checker) expectTerminalStatus(p *podHistory, a *attempt) {
+	// Kubernetes 1.37 reports the error of an ephemeral container's start forever.
+	keepsError := a.startFailed && a.spec.kind == podutil.EphemeralContainers && !p.isDynamic()
+	wasStopped := !a.stopBeganAt.IsZero() || a.stoppedAfterExit
+	if keepsError || wasStopped || a.startedAt.IsZero() {
+		return
+	}
+	if status := p.status(a); status == nil || status.State.Terminated == nil {
+		k.expectOf(p, a.spec, "G2/StatusLate", "the terminal status of "+a.id, 0)
+	}
+}
+
+// isUnhealthy returns true if the kubelet has seen the liveness probe fail, or must see that soon.
+func (a *attempt) isUnhealthy() bool {
+	s := a.spec
+	return a.livenessIsCached || s.LivenessProbe != nil && a.failingProbes.Has(liveness) && !isSlow(s.LivenessProbe) && !isSlow(s.StartupProbe)
+}
+
+func (a *attempt) needsRestart() bool {
+	return a.isStale(a.spec.Container) || a.isUnhealthy()
+}
+
+func (k *checker) mayDelayResize(p *podHistory, a *attempt) bool {
+	return k.usesTooMuchMemory(p) || k.mayWaitForResources(p, a.spec, a.assumedLimits())
+}
+
+// expectRestart checks a running attempt that the kubelet must stop.
+func (k *checker) expectRestart(p *podHistory, a *attempt) {
+	isOnlyResize := a.spec.Image == a.image() && !a.isUnhealthy()
+	if k.mayWaitForOrder(p, a.spec) || k.mayWaitForStopSlot(p) || isOnlyResize && k.mayDelayResize(p, a) {
+		return
+	}
+	k.expectOf(p, a.spec, "G2/StopLate", "the restart of "+a.id, 2*probePeriod)
+}
+
+// expectResize checks the resources of an attempt that keeps running.
+func (k *checker) expectResize(p *podHistory, a *attempt) {
+	current, desired := a.assumedLimits(), p.expectedLimits(a)
+	if current == desired || a.spec.kind == podutil.EphemeralContainers || k.mayDelayResize(p, a) {
+		return
+	}
+	// Kubernetes 1.37 resizes a sidecar only once it has a successful result of the startup probe.
+	var probing time.Duration
+	if a.spec.isSidecar() && a.spec.StartupProbe != nil {
+		probing = 2 * probePeriod
+	}
+	k.expectPromptly(p, "G2/ResizeLate", fmt.Sprintf("the resize of %s from %v to %v", a.id, current, desired), probing)
+}
+
+// expectRunningStatus checks the status of an attempt that keeps running.
+func (k *checker) expectRunningStatus(p *podHistory, a *attempt) {
+	s, status := a.spec, p.status(a)
+	isResized := a.assumedLimits() == p.expectedLimits(a) && a.assumedLimits() == limitsOf(a.resources)
+	ready := s.ReadinessProbe == nil || !a.failingProbes.Has(readiness)
+	switch {
+	case !a.stopBeganAt.IsZero() || a.postStartFailed:
+	case status == nil || status.State.Running == nil:
+		k.expectOf(p, s, "G2/StatusLate", "the running status of "+a.id, 0)
+	case status.Image != a.image():
+		k.expectOf(p, s, "G2/StatusLate", "the image in the status of "+a.id, 0)
+	case s.kind == podutil.EphemeralContainers:
+	case isResized && !reportsResources(status, s):
+		k.expectPromptly(p, "G2/StatusLate", "the resources in the status of "+a.id, 0)
+	case status.Ready != ready && !isSlow(s.ReadinessProbe) && !isSlow(s.StartupProbe):
+		k.expectPromptly(p, "G2/StatusLate", fmt.Sprintf("ready=%t in the status of %s", ready, a.id), 2*probePeriod)
+	}
+}
+
+// observeOutlivedStop updates the history of a container that has outlived an interrupted stop. Its
+// next stop is a new one.
+func (k *checker) observeOutlivedStop(p *podHistory, s *specHistory) {
+	a := s.running()
+	if a == nil || a.stopBeganAt.IsZero() || a.postStartFailed || a.needsRestart() || k.isBusy(p, s) || k.mayBeTerminating(p) {
+		return
+	}
+	if k.track(p, "OutlivedStop", a.id, promptBound) != nil {
 		a.stopBeganAt = time.Time{}
 		a.preStopCalls = 0
 		a.keptAt = time.Now()
-	}
-
-	status := p.status(a)
-	switch ready := s.ReadinessProbe == nil || !a.failingProbes.Has(readiness); {
-	case !a.stopBeganAt.IsZero() || a.postStartFailed:
-	case status == nil || status.State.Running == nil:
-		expect(p, "G2/StatusLate", "the running status of "+a.id, 0)
-	case status.Image != a.image():
-		expect(p, "G2/StatusLate", "the image in the status of "+a.id, 0)
-	case s.kind != podutil.EphemeralContainers && current == desired && current == limitsOf(a.resources) && !reportsResources(status, s):
-		expect(p, "G2/StatusLate", "the resources in the status of "+a.id, 0)
-	case status.Ready != ready && s.kind != podutil.EphemeralContainers && !isSlow(s.ReadinessProbe) && !isSlow(s.StartupProbe):
-		expect(p, "G2/StatusLate", fmt.Sprintf("ready=%t in the status of %s", ready, a.id), 2*probePeriod)
 	}
 }
 
@@ -590,18 +637,8 @@ func (k *checker) expectPodState(p *podHistory, specs []*specHistory) {
 	if cgroup := k.w.cgroups[p.pod.UID]; cgroup != nil && claimsResized {
 		if current, desired := limitsOfPodCgroup(cgroup), limitsOfPodCgroup(newPodCgroup(p.allocated())); current != desired {
 			k.expect(p, "G5/PodCgroupMismatch", fmt.Sprintf("the pod cgroup to change from %v to %v", current, desired), promptBound)
+		} else {
+			k.expectSettledCharge(p)
 		}
-	}
-}
-
-// expectCharged checks that the scheduler charges a dynamic pod for what its containers hold.
-func (k *checker) expectCharged(p *podHistory) {
-	if !p.isDynamic() || p.pod.Spec.Resources != nil {
-		return
-	}
-	running := p.runningLimits()
-	charged := resourcehelper.PodRequests(p.pod, resourcehelper.PodResourcesOptions{UseStatusResources: true, InPlacePodLevelResourcesVerticalScalingEnabled: true})
-	if charged.Cpu().MilliValue() < running.cpuRequest || charged.Memory().Value() < running.memoryLimit*mebibyte/2 {
-		k.expect(p, "G3/Undercharged", "a status that accounts for the running containers", promptBound)
 	}
 }

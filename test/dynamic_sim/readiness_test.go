@@ -114,7 +114,7 @@ func (k *checker) checkReadiness(p *podHistory) {
 		}
 	}
 	for _, s := range p.specs {
-		if a := s.last(); a != nil && a.knownUnready && s.exempt && p.status(a) != nil && p.status(a).Ready {
+		if a := s.last(); a != nil && a.knownUnready && p.isDynamic() && p.status(a) != nil && p.status(a).Ready {
 			k.report(p.name, "Readiness/ReadyAfterKubeletRestart", "%s is ready, but its readiness probe has failed since before the kubelet started", a.id)
 		}
 	}

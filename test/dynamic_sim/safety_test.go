@@ -164,7 +164,7 @@ func (k *checker) checkWithinAllocation(p *podHistory, a *attempt, old limits, d
 	running := p.runningLimits()
 	// The kubelet may have acted on a recent allocation that has these limits for the container, and
 	// then on later allocations for other containers.
-	// Memory requests do not cross the CRI, but they are always half of the limits.
+	// Memory requests do not cross the CRI. G9 covers them.
 	current := limitsOf(a.resources)
 	if pull := p.lastPulls[a.image()]; time.Since(pull.last) < promptBound && pull.first.Before(decidedAt) {
 		// A container holds its resources during its pull.
@@ -231,23 +231,6 @@ func totalLimits(pod *v1.Pod) (total limits) {
 		}
 	}
 	return total
-}
-
-// checkRemovedAreCharged checks that the status has the resources of each running container that
-// is no longer in the spec. Otherwise, other pods could use its quota.
-func (k *checker) checkRemovedAreCharged(p *podHistory) {
-	if p.gone || podutil.IsPodTerminal(p.pod) {
-		return
-	}
-	for _, s := range p.specs {
-		a := s.running()
-		if a == nil || s.kind != podutil.Containers || hasContainer(p.pod, s.Name) || limitsOfSpec(&s.Resources) == (limits{}) || a.heldLimits() == (limits{}) {
-			continue
-		}
-		if status, _ := podutil.GetContainerStatus(p.pod.Status.ContainerStatuses, s.Name); limitsOfSpec(status.Resources) == (limits{}) {
-			k.report(p.name, "G3/RemovedButUncharged", "%s is running, but neither the spec nor the status has its resources", a.id)
-		}
-	}
 }
 
 // checkReasonToStop checks that the kubelet stops a container only for a reason.

@@ -37,7 +37,7 @@ var userOperations = map[string]func(*world, step) error{
 	"create": (*world).createPod,
 	// add, remove and swap remove Names, add Containers and apply Updates, through pods/dynamic.
 	// They also add and remove the containers' dynamic volumes, subject to KeepVolumes, and apply
-	// Exempt and Unexempt.
+	// Exempt and Unexempt. CPU and Memory set pod-level resources.
 	"add":    updateThrough("dynamic"),
 	"remove": updateThrough("dynamic"),
 	"swap":   updateThrough("dynamic"),
@@ -97,6 +97,10 @@ var nodeEvents = map[string]func(*world, step){
 	// useMemory makes Names use nearly all of their memory limit.
 	"useMemory": inContainers(func(_ *world, _ step, c *container) {
 		c.memoryUsage = max(c.memoryUsage, c.resources.MemoryLimitInBytes-mebibyte)
+	}),
+	// shareMemory makes Names write most of their memory limit to /dev/shm, where it stays.
+	"shareMemory": inContainers(func(w *world, s step, c *container) {
+		w.sharedMemory[s.Pod] = max(w.sharedMemory[s.Pod], c.resources.MemoryLimitInBytes*3/4)
 	}),
 	// deleteRemoved deletes the pod's terminating and retained containers, but not their logs.
 	"deleteRemoved": func(w *world, s step) {
@@ -168,6 +172,8 @@ func (w *world) createPod(s step) error {
 // updatePod returns errNoChange if the update does not change the spec.
 func (w *world) updatePod(name, subresource string, change func(*v1.Pod)) error {
 	old := w.api.pods[name]
+	w.checker.subresource = subresource
+	defer func() { w.checker.subresource = "" }()
 	pod, err := w.api.update(name, subresource, func(pod *v1.Pod) error {
 		change(pod)
 		return nil
@@ -200,6 +206,9 @@ func updateThrough(subresource string) func(*world, step) error {
 						c.Image = imageRepository + update.Image
 					}
 				}
+			}
+			if pod.Spec.Resources == nil && subresource == "dynamic" && s.CPU+s.Memory > 0 {
+				pod.Spec.Resources = &v1.ResourceRequirements{}
 			}
 			if pod.Spec.Resources != nil {
 				setResources(pod.Spec.Resources, s.CPU, s.Memory)

@@ -106,11 +106,14 @@ type containerSpec struct {
 	// "scratch-X".
 	Volume  string                    `yaml:"volume,omitempty"`
 	Restart v1.ContainerRestartPolicy `yaml:"restart,omitempty"`
-	// CPU is the request in millicores. The limit is twice the request.
+	// CPU is the request in millicores. The limit is twice the request. More than the node has makes
+	// an update Infeasible.
 	CPU int64 `yaml:"cpu,omitempty"`
 	// Memory is the limit in MiB. The request is half the limit.
-	Memory          int64 `yaml:"memory,omitempty"`
-	RestartOnResize bool  `yaml:"restartOnResize,omitempty"`
+	Memory int64 `yaml:"memory,omitempty"`
+	// ZeroRequests sets the requests to 0, and keeps the limits.
+	ZeroRequests    bool `yaml:"zeroRequests,omitempty"`
+	RestartOnResize bool `yaml:"restartOnResize,omitempty"`
 
 	// RestartAll adds a RestartAllContainers rule for exitCodeRestartAll.
 	RestartAll bool `yaml:"restartAll,omitempty"`

@@ -109,6 +109,11 @@ func (s containerSpec) build(generation int64) v1.Container {
 	}
 	c := v1.Container{Name: s.Name, Image: imageRepository + cmp.Or(s.Image, "v1"), Command: main.command(mainScript)}
 	setResources(&c.Resources, s.CPU, s.Memory)
+	for name := range c.Resources.Requests {
+		if s.ZeroRequests {
+			c.Resources.Requests[name] = resource.MustParse("0")
+		}
+	}
 	if s.Restart != "" {
 		c.RestartPolicy = &s.Restart
 	}

@@ -51,6 +51,8 @@ type world struct {
 	api     *apiServer
 	runtime *fakeRuntime
 	cgroups map[types.UID]*cm.ResourceConfig
+	// sharedMemory has the bytes in each pod's /dev/shm.
+	sharedMemory map[string]int64
 	// kubelet is nil while the kubelet is down.
 	kubelet *kubeletProcess
 	crashes int
@@ -116,16 +118,17 @@ func newWorld(t trace, o options, dir string) *world {
 	node := &v1.Node{ObjectMeta: metav1.ObjectMeta{Name: nodeName}}
 	configMap := &v1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceDefault, Name: "config"}}
 	w := &world{
-		trace:     t,
-		dir:       dir,
-		began:     time.Now(),
-		logger:    logr.Discard(),
-		clientset: fake.NewSimpleClientset(node, configMap),
-		runtime:   newFakeRuntime(),
-		cgroups:   map[types.UID]*cm.ResourceConfig{},
-		faults:    map[string]fault{},
-		previous:  map[string]*v1.Pod{},
-		options:   o,
+		trace:        t,
+		dir:          dir,
+		began:        time.Now(),
+		logger:       logr.Discard(),
+		clientset:    fake.NewSimpleClientset(node, configMap),
+		runtime:      newFakeRuntime(),
+		cgroups:      map[types.UID]*cm.ResourceConfig{},
+		sharedMemory: map[string]int64{},
+		faults:       map[string]fault{},
+		previous:     map[string]*v1.Pod{},
+		options:      o,
 	}
 	w.checker = newChecker(w)
 	w.api = &apiServer{pods: map[string]*v1.Pod{}, changed: func(name string, pod *v1.Pod) {

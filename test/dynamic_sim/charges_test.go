@@ -1,0 +1,184 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package dynamicsim
+
+import (
+	"fmt"
+
+	v1 "k8s.io/api/core/v1"
+	"k8s.io/component-helpers/podcontainers"
+	resourcehelper "k8s.io/component-helpers/resource"
+	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
+	quotacore "k8s.io/kubernetes/pkg/quota/v1/evaluator/core"
+	schedulerframework "k8s.io/kubernetes/pkg/scheduler/framework"
+	"k8s.io/utils/clock"
+)
+
+// The rules in this file are G9. They compare what the real quota evaluator and the real scheduler
+// compute from the pod object with the runtime, the pod cgroup and the allocation.
+
+// amounts holds millicores and bytes. Zero means that a value is not set.
+type amounts [4]int64
+
+// These are the indexes of amounts.
+const (
+	requestsCPU = iota
+	requestsMemory
+	limitsCPU
+	limitsMemory
+)
+
+var amountNames = [len(amounts{})]string{"requests.cpu", "requests.memory", "limits.cpu", "limits.memory"}
+
+func amountsOf(r *v1.ResourceRequirements) amounts {
+	if r == nil {
+		return amounts{}
+	}
+	return amounts{r.Requests.Cpu().MilliValue(), r.Requests.Memory().Value(), r.Limits.Cpu().MilliValue(), r.Limits.Memory().Value()}
+}
+
+func (a amounts) plus(other amounts) amounts {
+	for i := range a {
+		a[i] += other[i]
+	}
+	return a
+}
+
+func quotaCharge(pod *v1.Pod) amounts {
+	usage, err := quotacore.PodUsageFunc(pod, clock.RealClock{})
+	must(err)
+	return amountsOf(&v1.ResourceRequirements{
+		Requests: v1.ResourceList{v1.ResourceCPU: usage[v1.ResourceRequestsCPU], v1.ResourceMemory: usage[v1.ResourceRequestsMemory]},
+		Limits:   v1.ResourceList{v1.ResourceCPU: usage[v1.ResourceLimitsCPU], v1.ResourceMemory: usage[v1.ResourceLimitsMemory]},
+	})
+}
+
+// schedulerCharge returns only requests.
+func schedulerCharge(pod *v1.Pod) amounts {
+	requests := (&schedulerframework.PodInfo{Pod: pod}).CalculateResource().Resource
+	return amounts{requests.GetMilliCPU(), requests.GetMemory()}
+}
+
+// allocatedAmounts returns what the kubelet can start without another admission.
+func (p *podHistory) allocatedAmounts() (total amounts) {
+	for c := range podutil.ContainerIter(&p.allocated().Spec, podutil.AllContainers) {
+		// Only regular containers and sidecars have resources in a trace.
+		total = total.plus(amountsOf(&c.Resources))
+	}
+	for i, value := range amountsOf(p.allocated().Spec.Resources) {
+		if value > 0 {
+			total[i] = value
+		}
+	}
+	return total
+}
+
+// runningAmounts adds up the running containers, except for the values that the pod's cgroup sets
+// instead.
+func (p *podHistory) runningAmounts(cgroup limits) (total amounts) {
+	for _, s := range p.specs {
+		a := s.running()
+		if a == nil {
+			continue
+		}
+		held := a.heldLimits()
+		total = total.plus(amounts{held.cpuRequest, 0, held.cpuLimit, held.memoryLimit * mebibyte})
+		// Memory requests do not cross the CRI, but they are either 0 or half of the limits.
+		if !s.Resources.Requests.Memory().IsZero() {
+			total[requestsMemory] += held.memoryLimit * mebibyte / 2
+		}
+	}
+	applied := amounts{cgroup.cpuRequest, 0, cgroup.cpuLimit, cgroup.memoryLimit * mebibyte}
+	for i, value := range amountsOf(p.allocated().Spec.Resources) {
+		if value > 0 {
+			total[i] = applied[i]
+		}
+	}
+	return total
+}
+
+// isCharged returns true if quota and the scheduler must count the pod.
+func (k *checker) isCharged(p *podHistory) bool {
+	return !p.gone && p.allocated() != nil && k.w.cgroups[p.pod.UID] != nil && quotacore.QuotaV1Pod(p.pod, clock.RealClock{})
+}
+
+// observeUpdate records an update of the spec, through k.subresource.
+func (k *checker) observeUpdate(p *podHistory, old *v1.Pod) {
+	p.usedSubresource = p.usedSubresource || k.subresource == "dynamic"
+	isReported := old.Status.ObservedGeneration == old.Generation && !resourcehelper.IsPodResizeDeferred(old)
+	hasUnreportedContainer := false
+	for _, c := range old.Spec.Containers {
+		status := podcontainers.FindStatus(old, c.Name)
+		hasUnreportedContainer = hasUnreportedContainer || status == nil || podcontainers.IsUnallocated(status)
+	}
+	if k.subresource == "resize" && !isReported && !hasUnreportedContainer {
+		p.overtakingResize = p.pod.Generation
+	}
+}
+
+// checkCharge checks that the pod is charged for what it can use. It runs after every write to the
+// pod, allocation, start, resize and change of the pod cgroup.
+func (k *checker) checkCharge(p *podHistory) {
+	// Kubernetes 1.37 has its own gaps for resizes; see README.md.
+	if !k.isCharged(p) || !p.usedSubresource || p.pod.Status.ObservedGeneration < p.overtakingResize {
+		return
+	}
+	cgroup := limitsOfPodCgroup(k.w.cgroups[p.pod.UID])
+	// A pod without a limit can use any amount. expectCharge checks the limits of its containers.
+	reported := amountsOf(p.pod.Status.Resources)
+	isBounded := [len(amounts{})]bool{true, true, cgroup.cpuLimit > 0 && reported[limitsCPU] > 0,
+		cgroup.memoryLimit > 0 && reported[limitsMemory] > 0 && reported[limitsMemory] != unlimitedMemory}
+	quota, scheduler := quotaCharge(p.pod), schedulerCharge(p.pod)
+	check := func(rule, subject string, usable amounts) {
+		for i, value := range usable {
+			if isBounded[i] && quota[i] < value {
+				k.report(p.name, rule, "quota charges %s=%d, but %s %d", amountNames[i], quota[i], subject, value)
+			}
+			if i <= requestsMemory && scheduler[i] < value {
+				k.report(p.name, rule+"ByScheduler", "the scheduler charges %s=%d, but %s %d", amountNames[i], scheduler[i], subject, value)
+			}
+		}
+	}
+	check("G9/RunningUncharged", "the running containers have", p.runningAmounts(cgroup))
+	check("G9/AllocatedUncharged", "the kubelet has allocated", p.allocatedAmounts())
+	check("G9/CgroupUncharged", "the pod cgroup has", amounts{limitsMemory: cgroup.memoryLimit * mebibyte})
+}
+
+// expectCharge checks that quota also counts the limits of the running containers in a dynamic pod
+// that has no limit as a whole.
+func (k *checker) expectCharge(p *podHistory) {
+	if !k.isCharged(p) || !p.isDynamic() || p.pod.Spec.Resources != nil {
+		return
+	}
+	quota := quotaCharge(p.pod)
+	for i, value := range p.runningAmounts(limits{}) {
+		if quota[i] < value {
+			k.expect(p, "G9/ChargeLate", "a status that accounts for "+amountNames[i]+" of the running containers", promptBound)
+		}
+	}
+}
+
+// expectSettledCharge checks a pod whose containers and cgroup match its spec.
+func (k *checker) expectSettledCharge(p *podHistory) {
+	created := &v1.Pod{Spec: p.pod.Spec}
+	if got, want := quotaCharge(p.pod), quotaCharge(created); got != want {
+		k.expectPromptly(p, "G9/Overcharged", fmt.Sprintf("quota to charge %v instead of %v", want, got), 0)
+	}
+	if got, want := schedulerCharge(p.pod), schedulerCharge(created); got != want {
+		k.expectPromptly(p, "G9/OverchargedByScheduler", fmt.Sprintf("the scheduler to charge %v instead of %v", want, got), 0)
+	}
+}
