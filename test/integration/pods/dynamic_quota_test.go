@@ -199,6 +199,8 @@ func TestDynamicQuotaOfUnreportedContainer(t *testing.T) {
 			report := func(generation int64, statuses []v1.ContainerStatus) {
 				t.Helper()
 				first.Status.ObservedGeneration = generation
+				first.Status.AllocatedResources = cpuRequests("200m").Requests
+				first.Status.Resources = new(cpuRequests("200m"))
 				first.Status.ContainerStatuses = slices.Concat(original, statuses)
 				var err error
 				if first, err = client.CoreV1().Pods(ns.Name).UpdateStatus(t.Context(), first, metav1.UpdateOptions{}); err != nil {

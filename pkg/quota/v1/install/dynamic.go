@@ -18,35 +18,23 @@ package install
 
 import (
 	v1 "k8s.io/api/core/v1"
-	apiequality "k8s.io/apimachinery/pkg/api/equality"
+	quota "k8s.io/apiserver/pkg/quota/v1"
 	"k8s.io/component-helpers/podcontainers"
 	"k8s.io/kubernetes/pkg/quota/v1/evaluator/core"
+	"k8s.io/utils/clock"
 )
 
-// hasContainersChanged returns true if regular containers were added or removed, or if a removed
-// container has terminated or released its memory, and so no longer counts against the quota.
-//
-// The function does not check the feature gate, which may not be set on kube-controller-manager.
-// None of these changes can occur in a cluster that has the feature disabled.
-func hasContainersChanged(oldPod, newPod *v1.Pod) bool {
+// hasUsageChanged returns true if containers were added or removed, or if the pod's charge has
+// changed, for example because a removed container has terminated.
+func hasUsageChanged(oldPod, newPod *v1.Pod) bool {
+	// Admission also charges the concurrent updates that then fail with a conflict.
 	if podcontainers.Diff(newPod.Spec.Containers, oldPod.Spec.Containers).Any() {
 		return true
 	}
-	if wasHeld, isHeld := core.HoldsUnallocatedMemory(oldPod), core.HoldsUnallocatedMemory(newPod); wasHeld != isHeld ||
-		isHeld && !apiequality.Semantic.DeepEqual(oldPod.Status.Resources, newPod.Status.Resources) {
-		return true
+	if !core.ChargesPodStatus(oldPod) && !core.ChargesPodStatus(newPod) {
+		return false
 	}
-	for _, old := range podcontainers.Statuses(oldPod, podcontainers.Removing, podcontainers.Removed) {
-		wasRemoving := podcontainers.StateOf(oldPod, old) == podcontainers.Removing
-		status := podcontainers.FindStatus(newPod, old.Name)
-		// The first status after an update shows which containers run at the same time.
-		if wasRemoving && oldPod.Status.ObservedGeneration != newPod.Status.ObservedGeneration {
-			return true
-		}
-		// A terminated container counts while its status has resources.
-		if (wasRemoving || old.Resources != nil) && (status == nil || podcontainers.StateOf(newPod, status) == podcontainers.Removed) {
-			return true
-		}
-	}
-	return false
+	oldUsage, oldErr := core.PodUsageFunc(oldPod, clock.RealClock{})
+	newUsage, newErr := core.PodUsageFunc(newPod, clock.RealClock{})
+	return oldErr != nil || newErr != nil || !quota.Equals(oldUsage, newUsage)
 }

@@ -21,11 +21,16 @@ import (
 
 	v1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
+	featurestesting "k8s.io/kubernetes/pkg/features/testing"
 )
 
 func TestUpdateFilterOfDynamicContainers(t *testing.T) {
+	featurestesting.SetDynamicContainersDuringTest(t, true)
 	running := v1.ContainerState{Running: &v1.ContainerStateRunning{}}
 	terminated := v1.ContainerState{Terminated: &v1.ContainerStateTerminated{}}
+	memory := func(value string) v1.ResourceList {
+		return v1.ResourceList{v1.ResourceMemory: resource.MustParse(value)}
+	}
 	type statuses map[string]v1.ContainerState
 	pod := func(s statuses, names ...string) *v1.Pod {
 		p := &v1.Pod{Status: v1.PodStatus{Phase: v1.PodRunning}}
@@ -33,23 +38,22 @@ func TestUpdateFilterOfDynamicContainers(t *testing.T) {
 			p.Spec.Containers = append(p.Spec.Containers, v1.Container{Name: name})
 		}
 		for name, state := range s {
-			p.Status.ContainerStatuses = append(p.Status.ContainerStatuses, v1.ContainerStatus{Name: name, State: state})
+			p.Status.ContainerStatuses = append(p.Status.ContainerStatuses, v1.ContainerStatus{Name: name, State: state, AllocatedResources: memory("1Mi")})
 		}
 		return p
 	}
-	holding := func(memory string) *v1.Pod {
+	holding := func(limit string) *v1.Pod {
 		p := pod(nil, "a")
-		p.Status.AllocatedResources = v1.ResourceList{v1.ResourceMemory: resource.MustParse("16Mi")}
-		p.Status.Resources = &v1.ResourceRequirements{Requests: v1.ResourceList{v1.ResourceMemory: resource.MustParse(memory)}}
+		p.Status.Conditions = []v1.PodCondition{{Type: v1.PodResizeInProgress}}
+		p.Status.Resources = &v1.ResourceRequirements{Limits: memory(limit)}
 		return p
 	}
 	tests := map[string]struct {
 		old, new *v1.Pod
 		want     bool
 	}{
-		"memory is released":                           {old: holding("76Mi"), new: holding("16Mi"), want: true},
-		"some memory is released":                      {old: holding("76Mi"), new: holding("46Mi"), want: true},
-		"memory stays unreleased":                      {old: holding("76Mi"), new: holding("76Mi")},
+		"the limit is lowered":                         {old: holding("76Mi"), new: holding("16Mi"), want: true},
+		"the limit stays":                              {old: holding("76Mi"), new: holding("76Mi")},
 		"container added":                              {old: pod(nil, "a"), new: pod(nil, "a", "b"), want: true},
 		"container removed":                            {old: pod(nil, "a", "b"), new: pod(nil, "a"), want: true},
 		"container replaced":                           {old: pod(nil, "a", "b"), new: pod(nil, "a", "c"), want: true},

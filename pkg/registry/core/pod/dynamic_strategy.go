@@ -69,6 +69,7 @@ func (podDynamicStrategy) PrepareForUpdate(ctx context.Context, obj, old runtime
 	dropDisabledFieldsOfAddedContainers(newPod, oldPod)
 	dropDisabledFieldsOfAddedVolumes(newPod, oldPod)
 	updatePodGeneration(newPod, oldPod)
+	reportPendingResources(newPod, oldPod)
 }
 
 // dropAnnotationsOfRemovedContainers drops the legacy AppArmor annotations and the readiness

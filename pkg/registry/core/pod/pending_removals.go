@@ -17,7 +17,6 @@ limitations under the License.
 package pod
 
 import (
-	"cmp"
 	"slices"
 
 	v1 "k8s.io/api/core/v1"
@@ -28,82 +27,53 @@ import (
 	"k8s.io/kubernetes/pkg/features"
 )
 
-// Quota, the scheduler and policies know a removed container only from its status. The kubelet may
-// have started or enlarged a container without having reported that yet. If such a container is
-// removed, the API server completes its status until the kubelet has seen the removal.
+// Clients and policies know a removed container only from its status. The kubelet may have started
+// a container without having reported that yet. If such a container is removed, the API server
+// lists it until the kubelet has seen the removal.
 
-// reportPendingRemovals ensures that each container that the update removes has a status with its
-// resources, unless the container cannot have started.
+// reportPendingRemovals ensures that each container that the update removes has a status, unless
+// the container cannot have started.
 func reportPendingRemovals(newPod, oldPod *api.Pod) {
 	statuses := slices.Clone(newPod.Status.ContainerStatuses)
 	for _, c := range pods.DiffContainers(newPod.Spec.Containers, oldPod.Spec.Containers).Removed {
-		status := findStatus(statuses, c.Name)
-		if status != nil && isUnallocated(status) && isInfeasible(oldPod) {
-			continue
-		}
-		if status == nil || isUnallocated(status) {
+		if status := findStatus(statuses, c.Name); status == nil || isUnallocated(status) && !isInfeasible(oldPod) {
 			statuses = setStatus(statuses, api.ContainerStatus{
 				Name:    c.Name,
 				Image:   c.Image,
 				State:   api.ContainerState{Waiting: &api.ContainerStateWaiting{Reason: podcontainers.ReasonRemovalPending}},
 				Started: new(false),
 			})
-			status = findStatus(statuses, c.Name)
-		}
-		// Until a container is created, the kubelet reports only its requests.
-		if status.Resources == nil && status.State.Waiting != nil || status.Resources != nil && !isInfeasible(oldPod) {
-			status.Resources = maxResources(status.Resources, &c.Resources)
 		}
 	}
 	newPod.Status.ContainerStatuses = statuses
 }
 
-// preservePendingRemovals prevents a status update from dropping what reportPendingRemovals has
-// written, while the container can still start.
+// preservePendingRemovals prevents a stale status update from dropping what reportPendingRemovals
+// has written, while the container can still start.
 func preservePendingRemovals(newPod, oldPod *api.Pod) {
-	if !utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) || newPod.Status.Phase == api.PodSucceeded || newPod.Status.Phase == api.PodFailed {
+	if !mayPrecedeAllocation(newPod, oldPod) {
 		return
 	}
-	isStale := isStaleStatus(newPod, oldPod)
 	for _, old := range oldPod.Status.ContainerStatuses {
-		if pods.HasContainer(oldPod.Spec.Containers, old.Name) {
+		if old.State.Waiting == nil || old.State.Waiting.Reason != podcontainers.ReasonRemovalPending {
 			continue
 		}
-		switch status := findStatus(newPod.Status.ContainerStatuses, old.Name); {
-		case status == nil || isUnallocated(status):
-			if isStale && old.State.Waiting != nil && old.State.Waiting.Reason == podcontainers.ReasonRemovalPending {
-				newPod.Status.ContainerStatuses = setStatus(newPod.Status.ContainerStatuses, old)
-			}
-		case status.Resources == nil && status.State.Waiting != nil, status.Resources != nil && isStale:
-			status.Resources = maxResources(status.Resources, old.Resources)
+		if status := findStatus(newPod.Status.ContainerStatuses, old.Name); status == nil || isUnallocated(status) {
+			newPod.Status.ContainerStatuses = setStatus(newPod.Status.ContainerStatuses, old)
 		}
 	}
+}
+
+// mayPrecedeAllocation returns true if the feature gate is enabled, and the kubelet can still
+// allocate a spec that the new status does not account for.
+func mayPrecedeAllocation(newPod, oldPod *api.Pod) bool {
+	return utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) && isStaleStatus(newPod, oldPod) &&
+		newPod.Status.Phase != api.PodSucceeded && newPod.Status.Phase != api.PodFailed
 }
 
 // isStaleStatus returns true if the kubelet generated the new status before it saw the stored spec.
 func isStaleStatus(newPod, oldPod *api.Pod) bool {
 	return newPod.Status.ObservedGeneration != 0 && newPod.Status.ObservedGeneration < oldPod.Generation
-}
-
-// maxResources returns the larger of each request and limit, or a if b has none. Both can be nil.
-func maxResources(a, b *api.ResourceRequirements) *api.ResourceRequirements {
-	if b == nil || len(b.Requests)+len(b.Limits) == 0 {
-		return a
-	}
-	larger := func(a, b api.ResourceList) api.ResourceList {
-		result := a.DeepCopy()
-		for name, quantity := range b {
-			if current, ok := result[name]; !ok || quantity.Cmp(current) > 0 {
-				if result == nil {
-					result = api.ResourceList{}
-				}
-				result[name] = quantity
-			}
-		}
-		return result
-	}
-	a = cmp.Or(a, &api.ResourceRequirements{})
-	return &api.ResourceRequirements{Requests: larger(a.Requests, b.Requests), Limits: larger(a.Limits, b.Limits)}
 }
 
 func findStatus(statuses []api.ContainerStatus, name string) *api.ContainerStatus {

@@ -22,7 +22,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	v1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/api/resource"
 	api "k8s.io/kubernetes/pkg/apis/core"
 	featurestesting "k8s.io/kubernetes/pkg/features/testing"
 )
@@ -30,22 +29,13 @@ import (
 func TestPendingRemovals(t *testing.T) {
 	featurestesting.SetDynamicContainersDuringTest(t, true)
 	type statuses = []api.ContainerStatus
-	resources := api.ResourceRequirements{Limits: api.ResourceList{api.ResourceCPU: resource.MustParse("1")}}
 	unallocated := statuses{statusWaiting("w", v1.ContainerReasonUnallocated)}
-	creating := statuses{statusWaiting("w", "ContainerCreating")}
 	running := statuses{statusRunning("w")}
 	pending := statuses{statusWaiting("w", "RemovalPending")}
-	charged := statuses{creating[0]}
 	pending[0].Image = "image"
 	pending[0].Started = new(false)
-	pending[0].Resources = &resources
-	charged[0].Resources = &resources
-	small := statuses{statusRunning("w")}
-	enlarged := statuses{statusRunning("w")}
-	small[0].Resources = &api.ResourceRequirements{Limits: api.ResourceList{api.ResourceCPU: resource.MustParse("10m")}}
-	enlarged[0].Resources = &resources
 
-	// Generation 2 adds or enlarges the container, and generation 3 removes it.
+	// Generation 2 adds the container, and generation 3 removes it.
 	for name, tc := range map[string]struct {
 		before, wantAfterRemoval statuses
 		infeasibleIn, observed   int64
@@ -58,16 +48,12 @@ func TestPendingRemovals(t *testing.T) {
 		"stale report of a terminal phase":      {wantAfterRemoval: pending, observed: 1, phase: api.PodFailed},
 		"current report without the container":  {wantAfterRemoval: pending, observed: 3},
 		"reporter that sets no generation":      {wantAfterRemoval: pending},
-		"waiting container retains its limits":  {before: creating, wantAfterRemoval: charged, observed: 3, reported: creating, want: charged},
 		"reported container is left to kubelet": {before: running, wantAfterRemoval: running, observed: 2},
-		"stale report from before a resize":     {before: small, wantAfterRemoval: enlarged, observed: 1, reported: small, want: enlarged},
-		"resize that never happened":            {before: small, wantAfterRemoval: enlarged, observed: 3, reported: small, want: small},
-		"infeasible resize is not charged":      {before: small, infeasibleIn: 2, wantAfterRemoval: small, observed: 3},
-		"infeasible container is not charged":   {before: unallocated, infeasibleIn: 2, wantAfterRemoval: unallocated, observed: 3},
+		"infeasible container cannot start":     {before: unallocated, infeasibleIn: 2, wantAfterRemoval: unallocated, observed: 3},
 		"stale Infeasible condition":            {before: unallocated, infeasibleIn: 1, wantAfterRemoval: pending, observed: 3},
 	} {
 		t.Run(name, func(t *testing.T) {
-			old := &api.Pod{Spec: api.PodSpec{Containers: []api.Container{{Name: "main"}, {Name: "w", Image: "image", Resources: resources}}}}
+			old := &api.Pod{Spec: api.PodSpec{Containers: []api.Container{{Name: "main"}, {Name: "w", Image: "image"}}}}
 			old.Generation = 2
 			old.Status.ContainerStatuses = tc.before
 			if tc.infeasibleIn != 0 {

@@ -21,50 +21,31 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
+	"k8s.io/apimachinery/pkg/api/resource"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apiserver/pkg/admission"
-	quota "k8s.io/apiserver/pkg/quota/v1"
 	"k8s.io/apiserver/pkg/util/feature"
 	"k8s.io/component-helpers/podcontainers"
 	resourcehelper "k8s.io/component-helpers/resource"
 	api "k8s.io/kubernetes/pkg/apis/core"
 	"k8s.io/kubernetes/pkg/features"
-	"k8s.io/utils/clock"
 )
 
 // handlesDynamic returns true if an update to pods/dynamic may need additional quota, because it
 // adds containers, changes resources or moves the pod to another quota scope.
 //
-// An update that only removes containers normally needs no quota, and must not be denied because an
-// existing container lacks a request that a newer quota requires. The exception is a pod whose
-// previous update was Infeasible. That update was not charged, and its remaining containers may now
-// fit on the node.
+// An update that only removes containers needs no quota, and must not be denied because an existing
+// container lacks a request that a newer quota requires.
 func handlesDynamic(a admission.Attributes) bool {
-	if a.GetOperation() != admission.Update {
-		return false
-	}
 	pod, err := toExternalPodOrError(a.GetObject())
-	if err != nil {
+	oldPod, oldErr := toExternalPodOrError(a.GetOldObject())
+	if a.GetOperation() != admission.Update || err != nil || oldErr != nil {
 		return false
 	}
-	oldPod, err := toExternalPodOrError(a.GetOldObject())
-	if err != nil {
-		return false
-	}
-	return IsTerminating(oldPod) != IsTerminating(pod) || resourcehelper.IsPodResizeInfeasible(oldPod) && increasesUsage(pod, oldPod) ||
+	return IsTerminating(oldPod) != IsTerminating(pod) ||
 		!equality.Semantic.DeepEqual(pod.Spec.Resources, oldPod.Spec.Resources) ||
-		addsOrResizes(pod.Spec.Containers, oldPod.Spec.Containers) ||
-		addsOrResizes(pod.Spec.InitContainers, oldPod.Spec.InitContainers)
-}
-
-func increasesUsage(pod, oldPod *corev1.Pod) bool {
-	usage, err := PodUsageFunc(pod, clock.RealClock{})
-	oldUsage, oldErr := PodUsageFunc(oldPod, clock.RealClock{})
-	return err != nil || oldErr != nil || len(quota.IsNegative(quota.Subtract(oldUsage, usage))) > 0
-}
-
-func addsOrResizes(containers, oldContainers []corev1.Container) bool {
-	return len(addedOrResized(containers, oldContainers)) > 0
+		len(addedOrResized(pod.Spec.Containers, oldPod.Spec.Containers)) > 0 ||
+		len(addedOrResized(pod.Spec.InitContainers, oldPod.Spec.InitContainers)) > 0
 }
 
 func addedOrResized(containers, oldContainers []corev1.Container) (changed []corev1.Container) {
@@ -95,50 +76,65 @@ func (p *podEvaluator) ConstrainedPart(a admission.Attributes) runtime.Object {
 	return &part
 }
 
-// withoutStaleResizeCondition returns the pod without its PodResizePending condition if the
-// condition refers to an older generation. An Infeasible condition for an earlier spec must not
-// exempt the current spec from quota. The pod is returned unchanged if the feature gate is
-// disabled.
-func withoutStaleResizeCondition(pod *corev1.Pod) *corev1.Pod {
-	// Deleting a pod increments its generation without changing its requests.
-	if !feature.DefaultFeatureGate.Enabled(features.DynamicContainers) || pod.DeletionTimestamp != nil {
-		return pod
-	}
-	isStale := func(c corev1.PodCondition) bool {
-		return c.Type == corev1.PodResizePending && c.ObservedGeneration < pod.Generation
-	}
-	if !slices.ContainsFunc(pod.Status.Conditions, isStale) {
-		return pod
-	}
-	result := *pod
-	result.Status.Conditions = slices.DeleteFunc(slices.Clone(pod.Status.Conditions), isStale)
-	return &result
+// The limits in a pod-level status come from the pod cgroup.
+const (
+	// cpuLimitRounding is the multiple of millicores to which systemd rounds up a CPU limit.
+	cpuLimitRounding = 10
+	// unlimitedMemory is a lower bound for the limit that cgroup v1 reports if there is none.
+	unlimitedMemory = 1 << 62
+)
+
+// ChargesPodStatus returns true if quota charges the pod by the rule of peakResources. The status
+// identifies most such pods in a kube-controller-manager that lacks the feature gate.
+func ChargesPodStatus(pod *corev1.Pod) bool {
+	return feature.DefaultFeatureGate.Enabled(features.DynamicContainers) || podcontainers.HasChanges(pod)
 }
 
-// HoldsUnallocatedMemory returns true if the kubelet reports a larger memory request for the pod
-// than it has allocated. That happens only after containers were added or removed, for example if a
-// removed container has left files in a tmpfs.
-func HoldsUnallocatedMemory(pod *corev1.Pod) bool {
-	return pod.Status.Resources != nil && pod.Status.AllocatedResources != nil &&
-		pod.Status.Resources.Requests.Memory().Cmp(*pod.Status.AllocatedResources.Memory()) > 0
+// peakResources returns the largest requests and limits in the pod's spec, its container statuses
+// and its pod-level status. Unlike the scheduler, quota also charges an Infeasible spec, because a
+// later update can make any part of that spec feasible without increasing it.
+func peakResources(pod *corev1.Pod, opts resourcehelper.PodResourcesOptions) (requests, limits corev1.ResourceList) {
+	feasible := *pod
+	feasible.Status.Conditions = nil
+	requests = resourcehelper.PodRequests(&feasible, opts)
+	limits = resourcehelper.PodLimits(&feasible, opts)
+
+	// The pod-level status also includes the resources of claims. On their own, these need no quota.
+	opts.UseDRANodeAllocatableResourceClaimStatus = true
+	expectedRequests := resourcehelper.PodRequests(&feasible, opts)
+	expectedLimits := resourcehelper.PodLimits(&feasible, opts)
+	for name, allocated := range pod.Status.AllocatedResources {
+		if allocated.Cmp(expectedRequests[name]) > 0 {
+			requests[name] = allocated
+		}
+	}
+	if pod.Status.Resources == nil || !isUpdating(pod) {
+		return requests, limits
+	}
+	if cpu := podCgroupLimit(pod, corev1.ResourceCPU); cpu.MilliValue()-expectedLimits.Cpu().MilliValue() >= cpuLimitRounding {
+		limits[corev1.ResourceCPU] = cpu
+	}
+	if memory := podCgroupLimit(pod, corev1.ResourceMemory); memory.Cmp(*expectedLimits.Memory()) > 0 && memory.CmpInt64(unlimitedMemory) < 0 {
+		limits[corev1.ResourceMemory] = memory
+	}
+	return requests, limits
 }
 
-// unlimitedMemory is a lower bound for the limit that cgroup v1 reports if there is none.
-const unlimitedMemory = 1 << 62
+// isUpdating returns true unless the pod cgroup is expected to match the spec (G5).
+func isUpdating(pod *corev1.Pod) bool {
+	return pod.Status.ObservedGeneration < pod.Generation || podcontainers.HasChanges(pod) || slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
+		return c.Type == corev1.PodResizePending || c.Type == corev1.PodResizeInProgress
+	})
+}
 
-// chargeHeldMemory raises the memory in requests and limits to what the pod still holds. Otherwise,
-// quota considers only the statuses of containers.
-func chargeHeldMemory(pod *corev1.Pod, requests, limits corev1.ResourceList) {
-	if !HoldsUnallocatedMemory(pod) {
-		return
+// podCgroupLimit returns the limit in the pod-level status. It returns zero if a container without a
+// limit keeps the pod cgroup from having one, because the status can then retain an old value.
+func podCgroupLimit(pod *corev1.Pod, name corev1.ResourceName) resource.Quantity {
+	lacksLimit := func(r *corev1.ResourceRequirements) bool { return r.Limits.Name(name, resource.DecimalSI).IsZero() }
+	isUnlimited := func(s corev1.ContainerStatus) bool { return s.Resources != nil && lacksLimit(s.Resources) }
+	if (pod.Spec.Resources == nil || lacksLimit(pod.Spec.Resources)) &&
+		(slices.ContainsFunc(pod.Status.InitContainerStatuses, isUnlimited) || slices.ContainsFunc(pod.Status.ContainerStatuses, isUnlimited)) {
+		return resource.Quantity{}
 	}
-	request := pod.Status.Resources.Requests.Memory()
-	limit := pod.Status.Resources.Limits.Memory()
-	if request.Cmp(*requests.Memory()) > 0 {
-		requests[corev1.ResourceMemory] = *request
-	}
-	// The pod cgroup keeps its previous limit while the pod's usage exceeds the new one.
-	if !limits.Memory().IsZero() && limit.Cmp(*limits.Memory()) > 0 && limit.CmpInt64(unlimitedMemory) < 0 {
-		limits[corev1.ResourceMemory] = *limit
-	}
+	return pod.Status.Resources.Limits[name]
 }

@@ -17,16 +17,15 @@ limitations under the License.
 package core
 
 import (
+	"cmp"
+	"fmt"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apiserver/pkg/admission/plugin/resourcequota"
-	"k8s.io/apiserver/pkg/util/feature"
-	featuregatetesting "k8s.io/component-base/featuregate/testing"
 	api "k8s.io/kubernetes/pkg/apis/core"
-	"k8s.io/kubernetes/pkg/features"
 	featurestesting "k8s.io/kubernetes/pkg/features/testing"
 	podadmissiontesting "k8s.io/kubernetes/pkg/kubeapiserver/admission/podadmission/testing"
 	"k8s.io/utils/clock"
@@ -58,21 +57,6 @@ func TestPodEvaluatorHandlesDynamic(t *testing.T) {
 		"removed":                   {old: pod(nil, with("a", "1"), with("b", "1")), new: pod(nil, with("b", "1"))},
 		"reordered":                 {old: pod(nil, with("a", "1"), with("b", "2")), new: pod(nil, with("b", "2"), with("a", "1"))},
 	}
-	// Container a is allocated. Adding b and c is Infeasible.
-	infeasible := func(generation int64, containers ...api.Container) *api.Pod {
-		pod := pod(nil, containers...)
-		pod.Generation = generation
-		pod.Status = api.PodStatus{
-			Phase:      api.PodRunning,
-			Conditions: []api.PodCondition{{Type: api.PodResizePending, Status: api.ConditionTrue, Reason: corev1.PodReasonInfeasible, ObservedGeneration: 2}},
-			ContainerStatuses: []api.ContainerStatus{
-				{Name: "a", AllocatedResources: with("a", "1").Resources.Requests, Resources: ptr.To(with("a", "1").Resources)}, unallocated("b"), unallocated("c"),
-			},
-		}
-		return pod
-	}
-	tests["removed some infeasible containers"] = test{old: infeasible(2, with("a", "1"), with("b", "1"), with("c", "1")), new: infeasible(3, with("a", "1"), with("c", "1")), want: true}
-	tests["removed all infeasible containers"] = test{old: infeasible(2, with("a", "1"), with("b", "1"), with("c", "1")), new: infeasible(3, with("a", "1"))}
 	evaluator := NewPodEvaluator(nil, clock.RealClock{})
 	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -114,50 +98,6 @@ func TestConstraintsOfDynamicUpdates(t *testing.T) {
 	}
 }
 
-// An Infeasible condition for an older generation does not exempt the current spec from quota.
-func TestPodUsageOfInfeasiblePods(t *testing.T) {
-	container := func(name, cpu string) corev1.Container {
-		return corev1.Container{Name: name, Resources: corev1.ResourceRequirements{Requests: corev1.ResourceList{corev1.ResourceCPU: resource.MustParse(cpu)}}}
-	}
-	for name, tc := range map[string]struct {
-		enabled            bool
-		observedGeneration int64
-		isDeleted          bool
-		want               string
-	}{
-		"current generation is infeasible":               {true, 2, false, "1"},
-		"older generation was infeasible":                {true, 1, false, "100"},
-		"deleted after an infeasible update":             {true, 1, true, "1"},
-		"older generation was infeasible, gate disabled": {false, 1, false, "1"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			featuregatetesting.SetFeatureGateDuringTest(t, feature.DefaultFeatureGate, features.DynamicContainers, tc.enabled)
-			a := container("a", "1")
-			pod := &corev1.Pod{
-				ObjectMeta: metav1.ObjectMeta{Generation: 2},
-				Spec:       corev1.PodSpec{Containers: []corev1.Container{container("a", "100")}},
-				Status: corev1.PodStatus{
-					Phase:             corev1.PodRunning,
-					ContainerStatuses: []corev1.ContainerStatus{{Name: "a", AllocatedResources: a.Resources.Requests, Resources: &a.Resources}},
-					Conditions: []corev1.PodCondition{{
-						Type: corev1.PodResizePending, Status: corev1.ConditionTrue, Reason: corev1.PodReasonInfeasible, ObservedGeneration: tc.observedGeneration,
-					}},
-				},
-			}
-			if tc.isDeleted {
-				pod.DeletionTimestamp = ptr.To(metav1.Now())
-			}
-			usage, err := PodUsageFunc(pod, clock.RealClock{})
-			if err != nil {
-				t.Fatal(err)
-			}
-			if got := usage[corev1.ResourceRequestsCPU]; got.Cmp(resource.MustParse(tc.want)) != 0 {
-				t.Errorf("requests.cpu: got %s, want %s", got.String(), tc.want)
-			}
-		})
-	}
-}
-
 // An exhausted quota denies a replacement while the removed container is running, and the error
 // explains the fix.
 func TestExceededQuotaOnReplacement(t *testing.T) {
@@ -179,7 +119,7 @@ func TestExceededQuotaOnReplacement(t *testing.T) {
 	used := corev1.ResourceList{corev1.ResourceRequestsCPU: resource.MustParse("2")}
 	full := corev1.ResourceQuota{ObjectMeta: metav1.ObjectMeta{Name: "quota"}, Status: corev1.ResourceQuotaStatus{Hard: used, Used: used}}
 
-	// Adding both c and d is Infeasible, so neither is charged.
+	// Adding both c and d is Infeasible, but both are charged.
 	infeasible := pod("a", "b", "c", "d")
 	infeasible.Generation = 2
 	infeasible.Status.Conditions = []api.PodCondition{{Type: api.PodResizePending, Status: api.ConditionTrue, Reason: corev1.PodReasonInfeasible, ObservedGeneration: 2}}
@@ -198,7 +138,7 @@ func TestExceededQuotaOnReplacement(t *testing.T) {
 		"replaced by more":                       {old: pod("a", "b"), new: pod("a", "c", "d"), want: `pods "p" is forbidden: ` + exceeded},
 		"added while a container is terminating": {old: pod("a"), new: pod("a", "c")},
 		"removed":                                {old: pod("a", "b"), new: pod("a")},
-		"remainder of an infeasible update":      {old: infeasible, new: feasible, want: `pods "p" is forbidden: ` + exceeded},
+		"remainder of an infeasible update":      {old: infeasible, new: feasible},
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, err := resourcequota.CheckRequest([]corev1.ResourceQuota{full}, podadmissiontesting.DynamicUpdate(tc.new, tc.old, nil), NewPodEvaluator(nil, clock.RealClock{}), nil)
@@ -213,25 +153,90 @@ func TestExceededQuotaOnReplacement(t *testing.T) {
 	}
 }
 
-func TestPodUsageWithUnreleasedMemory(t *testing.T) {
-	memory := func(value string) corev1.ResourceList {
-		return corev1.ResourceList{corev1.ResourceMemory: resource.MustParse(value)}
+func TestPeakResources(t *testing.T) {
+	list := func(cpu, memory string) corev1.ResourceList {
+		return corev1.ResourceList{corev1.ResourceCPU: resource.MustParse(cpu), corev1.ResourceMemory: resource.MustParse(memory)}
 	}
-	for name, tc := range map[string]struct{ allocated, request, limit, wantRequest, wantLimit string }{
-		"released":                {"16Mi", "16Mi", "32Mi", "16Mi", "32Mi"},
-		"unreleased":              {"16Mi", "76Mi", "96Mi", "76Mi", "96Mi"},
-		"no limit with cgroup v1": {"16Mi", "76Mi", "9223372036854771712", "76Mi", "32Mi"},
-		"pod without removals":    {"76Mi", "76Mi", "96Mi", "16Mi", "32Mi"},
+	resources := func(cpu, memory string) *corev1.ResourceRequirements {
+		return &corev1.ResourceRequirements{Requests: list(cpu, memory), Limits: list(cpu, memory)}
+	}
+	const settled = "requests 255m 32Mi, limits 255m 32Mi"
+	for name, tc := range map[string]struct {
+		change func(*corev1.Pod)
+		// wantUpstream is the result with the feature gate disabled, if it is not settled.
+		want, wantUpstream string
+	}{
+		"settled": {change: func(*corev1.Pod) {}, want: settled},
+		"infeasible spec": {
+			change: func(pod *corev1.Pod) {
+				pod.Spec.Containers[0].Resources = *resources("100", "16Mi")
+				pod.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodResizePending, Reason: corev1.PodReasonInfeasible}}
+			},
+			want: "requests 100 32Mi, limits 100 32Mi",
+		},
+		"pod-level resources that are not allocated": {
+			change: func(pod *corev1.Pod) { pod.Spec.Resources = resources("100m", "12Mi") },
+			want:   settled, wantUpstream: "requests 100m 12Mi, limits 100m 12Mi",
+		},
+		"usage keeps the limit up": {
+			change: func(pod *corev1.Pod) { pod.Status.Resources.Limits = list("255m", "96Mi") },
+			want:   "requests 255m 32Mi, limits 255m 96Mi",
+		},
+		"the cgroup differs although no update is in progress": {
+			change: func(pod *corev1.Pod) {
+				pod.Status.Resources.Limits = list("1", "96Mi")
+				pod.Status.Conditions = nil
+			},
+			want: settled,
+		},
+		"the status identifies a dynamic pod": {
+			change: func(pod *corev1.Pod) {
+				pod.Status.Resources.Limits = list("255m", "96Mi")
+				pod.Status.ContainerStatuses = append(pod.Status.ContainerStatuses, corev1.ContainerStatus{Name: "removed"})
+			},
+			want: "requests 255m 32Mi, limits 255m 96Mi", wantUpstream: "requests 255m 32Mi, limits 255m 96Mi",
+		},
+		"limits as cgroup v1 and systemd report them": {
+			change: func(pod *corev1.Pod) { pod.Status.Resources.Limits = list("260m", "9223372036854771712") },
+			want:   settled,
+		},
+		"old limits of a pod that has none as a whole": {
+			change: func(pod *corev1.Pod) {
+				pod.Status.InitContainerStatuses = []corev1.ContainerStatus{{Name: "init", Resources: &corev1.ResourceRequirements{}}}
+				pod.Status.Resources.Limits = list("1", "96Mi")
+			},
+			want: settled,
+		},
+		"resources of a claim": {
+			change: func(pod *corev1.Pod) {
+				pod.Status.NodeAllocatableResourceClaimStatuses = []corev1.NodeAllocatableResourceClaimStatus{{
+					Mapping: []corev1.NodeAllocatableMappedResources{{Name: corev1.ResourceMemory, Quantity: new(resource.MustParse("32Mi"))}},
+				}}
+				pod.Status.Resources.Limits = list("255m", "64Mi")
+				pod.Status.AllocatedResources = list("255m", "64Mi")
+			},
+			want: settled,
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			usage, err := PodUsageFunc(&corev1.Pod{
-				Spec:   corev1.PodSpec{Containers: []corev1.Container{{Resources: corev1.ResourceRequirements{Requests: memory("16Mi"), Limits: memory("32Mi")}}}},
-				Status: corev1.PodStatus{AllocatedResources: memory(tc.allocated), Resources: &corev1.ResourceRequirements{Requests: memory(tc.request), Limits: memory(tc.limit)}},
-			}, clock.RealClock{})
-			request := usage[corev1.ResourceRequestsMemory]
-			limit := usage[corev1.ResourceLimitsMemory]
-			if err != nil || request.String() != tc.wantRequest || limit.String() != tc.wantLimit {
-				t.Errorf("got request %s, limit %s and error %v, want %s and %s", &request, &limit, err, tc.wantRequest, tc.wantLimit)
+			for enabled, want := range map[bool]string{true: tc.want, false: cmp.Or(tc.wantUpstream, settled)} {
+				featurestesting.SetDynamicContainersDuringTest(t, enabled)
+				pod := &corev1.Pod{
+					Spec: corev1.PodSpec{Containers: []corev1.Container{{Name: "a", Resources: *resources("255m", "32Mi")}}},
+					Status: corev1.PodStatus{
+						Conditions:         []corev1.PodCondition{{Type: corev1.PodResizeInProgress}},
+						ContainerStatuses:  []corev1.ContainerStatus{{Name: "a", AllocatedResources: list("255m", "32Mi"), Resources: resources("255m", "32Mi")}},
+						AllocatedResources: list("255m", "32Mi"),
+						Resources:          resources("255m", "32Mi"),
+					},
+				}
+				tc.change(pod)
+				usage, err := PodUsageFunc(pod, clock.RealClock{})
+				used := func(name corev1.ResourceName) *resource.Quantity { return usage.Name(name, resource.DecimalSI) }
+				got := fmt.Sprintf("requests %v %v, limits %v %v", used("requests.cpu"), used("requests.memory"), used("limits.cpu"), used("limits.memory"))
+				if err != nil || got != want {
+					t.Errorf("gate enabled=%t: got %s and error %v, want %s", enabled, got, err, want)
+				}
 			}
 		})
 	}
