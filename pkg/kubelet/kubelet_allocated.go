@@ -75,13 +75,6 @@ type statusPodManager struct {
 	kl *Kubelet
 }
 
-func (kl *Kubelet) podManagerForStatus() status.PodManager {
-	if !features.AnyDynamicPodGateEnabled(utilfeature.DefaultFeatureGate) {
-		return kl.podManager
-	}
-	return &statusPodManager{PodManager: kl.podManager, kl: kl}
-}
-
 // GetPodByUID implements status.PodManager.
 func (m *statusPodManager) GetPodByUID(uid types.UID) (*v1.Pod, bool) {
 	pod, ok := m.PodManager.GetPodByUID(uid)

@@ -44,7 +44,7 @@ import (
 func TestReadinessUpdateIgnoresUnallocatedContainer(t *testing.T) {
 	tCtx, testKubelet := newDynamicKubelet(t, true)
 	kl := testKubelet.kubelet
-	kl.statusManager = status.NewManager(&fake.Clientset{}, kl.podManagerForStatus(), &statustest.FakePodDeletionSafetyProvider{}, kl.podStartupLatencyTracker)
+	kl.statusManager = status.NewManager(&fake.Clientset{}, &statusPodManager{PodManager: kl.podManager, kl: kl}, &statustest.FakePodDeletionSafetyProvider{}, kl.podStartupLatencyTracker)
 	allocated := podOfContainers("main", "other")
 	kl.podManager.SetPods([]*v1.Pod{podOfContainers("main", "other", "new")})
 	require.NoError(t, kl.allocationManager.SetAllocatedResources(tCtx.Logger(), allocated))

@@ -77,8 +77,9 @@ func reportPendingStarts(pod *v1.Pod, podStatus *kubecontainer.PodStatus, status
 		if s.State.Waiting == nil || s.ContainerID != "" {
 			continue
 		}
-		// Quota and the scheduler must count the container even if a later update is infeasible.
-		s.AllocatedResources = podcontainers.Find(pod.Spec.Containers, s.Name).Resources.Requests
+		// The container can start with these resources, even if a later update lowers them.
+		s.Resources = withoutClaims(&podcontainers.Find(pod.Spec.Containers, s.Name).Resources)
+		s.AllocatedResources = s.Resources.Requests
 		if message := podStatus.ResourceWaits[s.Name]; message != "" {
 			s.State.Waiting = &v1.ContainerStateWaiting{Reason: podcontainers.ReasonWaitingForResources, Message: message}
 		}
@@ -212,7 +213,7 @@ func (kl *Kubelet) removedContainerStatuses(ctx context.Context, pod *v1.Pod, po
 }
 
 // withCanceledStarts adds the removed containers that are about to run, because their start was
-// canceled too late. Quota and the scheduler must keep counting them.
+// canceled too late. Their names and resources are still in use.
 func withCanceledStarts(pod *v1.Pod, podStatus *kubecontainer.PodStatus, removed []v1.ContainerStatus) []v1.ContainerStatus {
 	for _, op := range podStatus.Operations.InProgress() {
 		start := op.Value

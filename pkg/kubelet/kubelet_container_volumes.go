@@ -33,7 +33,7 @@ import (
 // mounted therefore blocks only the containers that use it.
 func (kl *Kubelet) waitForPodVolumes(ctx context.Context, pod *v1.Pod, podStatus *kubecontainer.PodStatus) error {
 	if kubecontainer.AllocatesPodSpec(pod) {
-		kl.volumeManager.SyncPod(pod, podStatus.VolumesOfRemovedContainers())
+		kl.volumeManager.SyncPod(pod, podStatus.VolumesOfRemovedContainers(pod))
 	}
 	if podStatus.Dynamic {
 		kl.podCertificateManager.TrackPod(ctx, pod)

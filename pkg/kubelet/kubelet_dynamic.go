@@ -21,9 +21,11 @@ import (
 	"slices"
 
 	v1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	utilfeature "k8s.io/apiserver/pkg/util/feature"
 	"k8s.io/klog/v2"
+	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
 	"k8s.io/kubernetes/pkg/features"
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
 	"k8s.io/kubernetes/pkg/kubelet/events"
@@ -42,7 +44,8 @@ func (kl *Kubelet) IsDynamicPod(podUID types.UID) bool {
 func (kl *Kubelet) newPodCache(logger klog.Logger) kubecontainer.Cache {
 	return kubecontainer.NewOnDemandCache(func(podUID types.UID) {
 		// After a failed resize, every relist triggers another sync. The relist period limits the rate.
-		if kl.IsDynamicPod(podUID) && kl.resizeInProgressReason(podUID) != v1.PodReasonError {
+		isError := func(c *v1.PodCondition) bool { return c.Reason == v1.PodReasonError }
+		if kl.IsDynamicPod(podUID) && !slices.ContainsFunc(kl.statusManager.GetPodResizeConditions(podUID), isError) {
 			kl.RequestPodRelist(logger, podUID)
 		}
 	})
@@ -76,20 +79,15 @@ func (kl *Kubelet) prepareDynamicPodSync(ctx context.Context, pod *v1.Pod, podSt
 		return
 	}
 	kl.eventedPlegWatcher.Subscribe()
-	reported := kl.lastStatus(pod)
+	// After a kubelet restart, only the API server has a status.
+	reported := &pod.Status
+	if cached, ok := kl.statusManager.GetPodStatus(pod.UID); ok {
+		reported = &cached
+	}
 	kl.collectOperationResults(pod, podStatus, reported)
 	kl.dynamicRuntime.PreparePodSync(ctx, pod, podStatus, reported)
-	kl.chargeUnreleasedMemory(pod, podStatus)
 	kl.removeOrphanedContainerDirs(klog.FromContext(ctx), pod, podStatus)
-	kl.removeUnusedMountpoints(klog.FromContext(ctx), pod, podStatus.VolumesOfRemovedContainers())
-}
-
-// lastStatus returns the pod's last generated status, or its API status after a kubelet restart.
-func (kl *Kubelet) lastStatus(pod *v1.Pod) *v1.PodStatus {
-	if status, ok := kl.statusManager.GetPodStatus(pod.UID); ok {
-		return &status
-	}
-	return &pod.Status
+	kl.removeUnusedMountpoints(klog.FromContext(ctx), pod, podStatus.VolumesOfRemovedContainers(pod))
 }
 
 // collectOperationResults makes the results of completed starts available for the pod's status. It
@@ -138,39 +136,38 @@ func (kl *Kubelet) backfillPodResizeConditions(pods []*v1.Pod, pending []types.U
 		if kubecontainer.AllocatesPodSpec(pod) && !slices.Contains(pending, pod.UID) {
 			kl.statusManager.ClearPodResizePendingCondition(pod.UID, metrics.DeferredResizeResolutionReverted)
 		}
-	}
-}
-
-// completePodResize clears the PodResizeInProgress condition. SyncPod calls it when no resize is in
-// progress. It returns the generation of the resize, and true if the caller must emit a
-// ResizeCompleted event.
-//
-// The condition stays set while removed containers terminate. An addition or a removal emits an
-// event when it is allocated and none when it completes.
-func (kl *Kubelet) completePodResize(pod *v1.Pod, podStatus *kubecontainer.PodStatus) (int64, bool) {
-	if !podStatus.Dynamic {
-		return kl.statusManager.ClearPodResizeInProgressCondition(pod.UID)
-	}
-	reason := kl.resizeInProgressReason(pod.UID)
-	isTerminating := len(podStatus.TerminatingStatuses()) > 0
-	if isTerminating && reason == events.ContainersChanged {
-		return 0, false
-	}
-	generation, cleared := kl.statusManager.ClearPodResizeInProgressCondition(pod.UID)
-	if isTerminating {
-		kl.statusManager.SetPodResizeInProgressCondition(pod.UID, events.ContainersChanged, "", pod.Generation)
-	}
-	return generation, cleared && reason != events.ContainersChanged
-}
-
-// resizeInProgressReason returns the reason of the pod's PodResizeInProgress condition, if any.
-func (kl *Kubelet) resizeInProgressReason(podUID types.UID) string {
-	for _, c := range kl.statusManager.GetPodResizeConditions(podUID) {
-		if c.Type == v1.PodResizeInProgress {
-			return c.Reason
+		// See withRemovalInProgress.
+		if _, c := podutil.GetPodCondition(&pod.Status, v1.PodResizeInProgress); c != nil && c.Reason == events.ContainersChanged {
+			kl.statusManager.ClearPodResizeInProgressCondition(pod.UID)
 		}
 	}
-	return ""
+}
+
+// withRemovalInProgress adds PodResizeInProgress to the pod's resize conditions while removed
+// containers terminate. Unlike the condition of a resize, this one is not cached, so its end emits no
+// event.
+func withRemovalInProgress(conditions []*v1.PodCondition, pod *v1.Pod, podStatus *kubecontainer.PodStatus, previous *v1.PodStatus, podIsTerminal bool) []*v1.PodCondition {
+	isResizing := slices.ContainsFunc(conditions, func(c *v1.PodCondition) bool { return c.Type == v1.PodResizeInProgress })
+	if isResizing || podIsTerminal || len(podStatus.TerminatingStatuses()) == 0 {
+		return conditions
+	}
+	since := metav1.Now()
+	if _, old := podutil.GetPodCondition(previous, v1.PodResizeInProgress); old != nil {
+		since = old.LastTransitionTime
+	}
+	return append(conditions, &v1.PodCondition{
+		Type:               v1.PodResizeInProgress,
+		Status:             v1.ConditionTrue,
+		Reason:             events.ContainersChanged,
+		ObservedGeneration: pod.Generation,
+		LastTransitionTime: since,
+	})
+}
+
+// awaitsFinalStatus returns true until a dynamic pod has terminated. The kubelet learns of an exit
+// in such a pod so early that it would delete an evicted container before reading the exit code.
+func (kl *Kubelet) awaitsFinalStatus(podUID types.UID) bool {
+	return kl.IsDynamicPod(podUID) && kl.podWorkers.CouldHaveRunningContainers(podUID)
 }
 
 // killPodAndOperations is killPod for a pod that may have operations in progress. A stop that is in

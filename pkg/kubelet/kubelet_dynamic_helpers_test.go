@@ -78,8 +78,7 @@ func asDynamic(pod *v1.Pod, podStatus *kubecontainer.PodStatus, added map[string
 // fakeDynamicRuntime reports the same held resources for every pod.
 type fakeDynamicRuntime struct {
 	kubecontainer.DynamicRuntime
-	held             []v1.Container
-	unreleasedMemory int64
+	held []v1.Container
 }
 
 func (r *fakeDynamicRuntime) PreparePodSync(context.Context, *v1.Pod, *kubecontainer.PodStatus, *v1.PodStatus) {
@@ -87,8 +86,4 @@ func (r *fakeDynamicRuntime) PreparePodSync(context.Context, *v1.Pod, *kubeconta
 
 func (r *fakeDynamicRuntime) GetHeldResources(*v1.Pod) v1.PodSpec {
 	return v1.PodSpec{Containers: slices.Clone(r.held)}
-}
-
-func (r *fakeDynamicRuntime) GetUnreleasedMemory(*v1.Pod, *kubecontainer.PodStatus) int64 {
-	return r.unreleasedMemory
 }

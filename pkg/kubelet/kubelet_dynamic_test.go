@@ -86,10 +86,8 @@ func TestResizeCompletedEventOnlyForResizes(t *testing.T) {
 		"resize completed":                                    {before: inProgress(""), wantEvents: []string{completed}},
 		"resize completed after an error":                     {before: inProgress(v1.PodReasonError), wantEvents: []string{completed}},
 		"resize completed while a container is being removed": {before: inProgress(""), isTerminating: true, want: inProgress(events.ContainersChanged), wantEvents: []string{completed}},
-		"container is being removed":                          {before: inProgress(events.ContainersChanged), isTerminating: true, want: inProgress(events.ContainersChanged)},
-		"container is being removed after a kubelet restart":  {isTerminating: true, want: inProgress(events.ContainersChanged)},
+		"container is being removed":                          {isTerminating: true, want: inProgress(events.ContainersChanged)},
 		"error is over while a container is being removed":    {before: inProgress(v1.PodReasonError), isTerminating: true, want: inProgress(events.ContainersChanged), wantEvents: []string{completed}},
-		"container has been removed":                          {before: inProgress(events.ContainersChanged)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			tCtx, testKubelet := newDynamicKubelet(t, true)
@@ -111,8 +109,11 @@ func TestResizeCompletedEventOnlyForResizes(t *testing.T) {
 			require.NoError(t, err)
 
 			var got *v1.PodCondition
-			for _, c := range kl.statusManager.GetPodResizeConditions(pod.UID) {
-				got = inProgress(c.Reason)
+			status, _ := kl.statusManager.GetPodStatus(pod.UID)
+			for _, c := range status.Conditions {
+				if c.Type == v1.PodResizeInProgress {
+					got = inProgress(c.Reason)
+				}
 			}
 			if diff := cmp.Diff(tc.want, got); diff != "" {
 				t.Errorf("condition (-want +got):\n%s", diff)
@@ -128,6 +129,22 @@ func TestResizeCompletedEventOnlyForResizes(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestRemovalInProgressIsNotCached(t *testing.T) {
+	_, testKubelet := newDynamicKubelet(t, true)
+	kl := testKubelet.kubelet
+	pod := podOfContainers("main")
+	podStatus := statusOfMain()
+	podStatus.ContainerStatuses = append(podStatus.ContainerStatuses, &kubecontainer.Status{Name: "w", State: kubecontainer.ContainerStateUnknown})
+	podStatus = asDynamic(pod, podStatus, nil)
+	assert.Empty(t, withRemovalInProgress(nil, pod, podStatus, &pod.Status, true), "a terminal pod has no resize conditions")
+
+	conditions := withRemovalInProgress(nil, pod, podStatus, &pod.Status, false)
+	require.Len(t, conditions, 1)
+	pod.Status.Conditions = []v1.PodCondition{*conditions[0]}
+	kl.backfillPodResizeConditions([]*v1.Pod{pod}, nil)
+	assert.Empty(t, kl.statusManager.GetPodResizeConditions(pod.UID), "clearing a cached condition emits ResizeCompleted")
 }
 
 func TestBackfillClearsStalePendingCondition(t *testing.T) {

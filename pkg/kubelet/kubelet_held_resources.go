@@ -18,17 +18,13 @@ package kubelet
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	v1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/api/resource"
 	quota "k8s.io/apiserver/pkg/quota/v1"
 	"k8s.io/component-helpers/podcontainers"
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
-	"k8s.io/kubernetes/pkg/kubelet/events"
 	"k8s.io/kubernetes/pkg/kubelet/lifecycle"
-	"k8s.io/utils/ptr"
 )
 
 // getPodsWithHeldContainers returns the active pods for the resource managers. See
@@ -87,49 +83,17 @@ func (h heldResourcesAdmitHandler) Admit(ctx context.Context, attrs *lifecycle.P
 	charged.OtherPods = slices.Clone(attrs.OtherPods)
 	for i, pod := range charged.OtherPods {
 		if h.kl.IsDynamicPod(pod.UID) {
-			held := withHeldRequests(pod, h.kl.dynamicRuntime.GetHeldResources(pod))
-			// The scheduler keeps new pods from using unreleased memory, but it does not see updates.
-			if excess := h.kl.excessReportedMemory(pod, kubecontainer.PodRequests(held)[v1.ResourceMemory]); excess > 0 && attrs.Operation == lifecycle.ResizeOperation {
-				held.Spec.Overhead = quota.Add(held.Spec.Overhead, v1.ResourceList{v1.ResourceMemory: *resource.NewQuantity(excess, resource.BinarySI)})
-			}
-			charged.OtherPods[i] = held
+			charged.OtherPods[i] = withHeldRequests(pod, h.kl.dynamicRuntime.GetHeldResources(pod))
 		}
 	}
 	return h.PodAdmitHandler.Admit(ctx, &charged)
 }
 
-// excessReportedMemory returns by how much the pod's last status exceeds the given memory request.
-func (kl *Kubelet) excessReportedMemory(pod *v1.Pod, request resource.Quantity) int64 {
-	reported := ptr.Deref(kl.lastStatus(pod).Resources, v1.ResourceRequirements{})
-	return reported.Requests.Memory().Value() - request.Value()
-}
-
-// chargeUnreleasedMemory keeps charging a dynamic pod for the memory that its removed containers
-// have left, up to the request in its last status (G8). A pod-level request already includes it.
-func (kl *Kubelet) chargeUnreleasedMemory(pod *v1.Pod, podStatus *kubecontainer.PodStatus) {
-	if !podStatus.Dynamic || pod.Spec.Resources != nil && !pod.Spec.Resources.Requests.Memory().IsZero() {
-		return
-	}
-	request := kubecontainer.PodRequests(withHeldRequests(pod, kl.dynamicRuntime.GetHeldResources(pod)))[v1.ResourceMemory]
-	// If only the limit includes the memory, the pod cgroup differs from the allocation.
-	if excess := kl.excessReportedMemory(pod, request); excess > 0 || kl.containerRuntime.IsPodResizeInProgress(pod, podStatus) {
-		unreleased := kl.dynamicRuntime.GetUnreleasedMemory(pod, podStatus)
-		podStatus.UnreleasedMemory = min(max(excess, 0), unreleased)
-		if unreleased > 0 && kl.resizeInProgressReason(pod.UID) != v1.PodReasonError {
-			kl.statusManager.SetPodResizeInProgressCondition(pod.UID, events.MemoryNotReleased, fmt.Sprintf("%dMi of memory was not released; delete the files that removed containers have left in /dev/shm or a memory-backed volume", unreleased>>20), pod.Generation)
-		}
-	}
-}
-
-// reportHeldMemory sets the memory request in a dynamic pod's status to what admission charges, so
-// that the scheduler charges the same. The CPU request already comes from the pod cgroup.
-func (kl *Kubelet) reportHeldMemory(pod *v1.Pod, podStatus *kubecontainer.PodStatus, resources *v1.ResourceRequirements) {
-	if !podStatus.Dynamic || resources == nil {
-		return
-	}
-	unreleased := v1.ResourceList{v1.ResourceMemory: *resource.NewQuantity(podStatus.UnreleasedMemory, resource.BinarySI)}
-	if memory := quota.Add(kubecontainer.PodRequests(withHeldRequests(pod, kl.dynamicRuntime.GetHeldResources(pod))), unreleased)[v1.ResourceMemory]; !memory.IsZero() {
-		resources.Requests[v1.ResourceMemory] = memory
+// reportHeldRequests sets the allocated resources in a dynamic pod's status to what admission
+// charges, so that quota and the scheduler charge the same (G9).
+func (kl *Kubelet) reportHeldRequests(pod *v1.Pod, podStatus *kubecontainer.PodStatus, s *v1.PodStatus) {
+	if podStatus.Dynamic && s.Resources != nil {
+		s.AllocatedResources = kubecontainer.PodRequests(withHeldRequests(pod, kl.dynamicRuntime.GetHeldResources(pod)))
 	}
 }
 
@@ -139,6 +103,10 @@ func withHeldRequests(allocatedPod *v1.Pod, held v1.PodSpec) *v1.Pod {
 	pod := *allocatedPod
 	pod.Status = v1.PodStatus{QOSClass: pod.Status.QOSClass, NodeAllocatableResourceClaimStatuses: pod.Status.NodeAllocatableResourceClaimStatuses}
 	held.Overhead = pod.Spec.Overhead
+	if held.Resources != nil {
+		// In the actuated state, a pod-level request of 0 is one that is not set.
+		held.Resources = &v1.ResourceRequirements{Requests: quota.RemoveZeros(held.Resources.Requests)}
+	}
 	excess := quota.SubtractWithNonNegativeResult(kubecontainer.PodRequests(&v1.Pod{Spec: held, Status: pod.Status}), kubecontainer.PodRequests(&pod))
 	pod.Spec.Overhead = quota.Add(pod.Spec.Overhead, quota.RemoveZeros(excess))
 	return &pod

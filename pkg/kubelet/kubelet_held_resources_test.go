@@ -32,7 +32,6 @@ import (
 	"k8s.io/kubernetes/pkg/kubelet/cm/cpumanager"
 	"k8s.io/kubernetes/pkg/kubelet/cm/topologymanager"
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
-	"k8s.io/kubernetes/pkg/kubelet/events"
 	"k8s.io/kubernetes/pkg/kubelet/lifecycle"
 	"k8s.io/kubernetes/test/utils/ktesting"
 	"k8s.io/utils/cpuset"
@@ -62,7 +61,7 @@ func TestPodViews(t *testing.T) {
 	for _, pod := range []*v1.Pod{provider.GetActivePods()[0], provider.GetPods()[0], byName} {
 		assert.Equal(t, want, containerNames(pod), "pod resources API")
 	}
-	forStatus, _ := kl.podManagerForStatus().GetPodByUID(desired.UID)
+	forStatus, _ := (&statusPodManager{PodManager: kl.podManager, kl: kl}).GetPodByUID(desired.UID)
 	assert.Equal(t, []string{"main", "w"}, containerNames(forStatus), "status manager")
 	assert.Equal(t, []string{"main", "unallocated"}, containerNames(desired), "the desired pod must not be modified")
 }
@@ -78,54 +77,14 @@ func TestWithHeldRequests(t *testing.T) {
 	}
 }
 
-// memoryRecorder is an admission handler that stores the memory request of the first other pod.
-type memoryRecorder struct{ request string }
-
-func (r *memoryRecorder) Admit(_ context.Context, attrs *lifecycle.PodAdmitAttributes) lifecycle.PodAdmitResult {
-	requests := kubecontainer.PodRequests(attrs.OtherPods[0])
-	r.request = requests.Memory().String()
-	return lifecycle.PodAdmitResult{Admit: true}
-}
-
-func TestUnreleasedMemoryStaysCharged(t *testing.T) {
-	memory := func(value string) v1.ResourceList {
-		return v1.ResourceList{v1.ResourceMemory: resource.MustParse(value)}
-	}
-	for name, tc := range map[string]struct {
-		request          v1.ResourceList
-		unreleased       int64
-		want, wantReason string
-	}{
-		"ordinary removal":               {memory("16Mi"), 0, "16Mi", ""},
-		"files in a tmpfs":               {memory("16Mi"), 60 << 20, "76Mi", events.MemoryNotReleased},
-		"more than the previous request": {memory("16Mi"), 100 << 20, "80Mi", events.MemoryNotReleased},
-		"only the limit is charged":      {memory("80Mi"), 60 << 20, "80Mi", events.MemoryNotReleased},
-		"no remaining request":           {nil, 60 << 20, "60Mi", events.MemoryNotReleased},
-	} {
-		t.Run(name, func(t *testing.T) {
-			tCtx, testKubelet := newDynamicKubelet(t, true)
-			kl := testKubelet.kubelet
-			kl.dynamicRuntime = &fakeDynamicRuntime{unreleasedMemory: tc.unreleased}
-			testKubelet.fakeRuntime.PodResizeInProgress = tc.unreleased > 0
-			pod := podOfContainers("main")
-			pod.Spec.Containers[0].Resources.Requests = tc.request
-			// After a kubelet restart, only the API status has the previous request.
-			pod.Status.Resources = &v1.ResourceRequirements{Requests: memory("80Mi")}
-			allocateAll(tCtx, kl, podOfContainers("main", "removed"), pod)
-
-			for range 2 {
-				podStatus := asDynamic(pod, statusOfMain(), nil)
-				kl.prepareDynamicPodSync(tCtx, pod, podStatus)
-				status := kl.generateAPIPodStatus(tCtx, pod, podStatus, false)
-				kl.statusManager.SetPodStatus(tCtx.Logger(), pod, status)
-				assert.Equal(t, tc.want, status.Resources.Requests.Memory().String(), "request in the status")
-				assert.Equal(t, tc.wantReason, kl.resizeInProgressReason(pod.UID))
-			}
-			recorder := &memoryRecorder{}
-			heldResourcesAdmitHandler{recorder, kl}.Admit(tCtx, &lifecycle.PodAdmitAttributes{OtherPods: []*v1.Pod{pod}, Operation: lifecycle.ResizeOperation})
-			assert.Equal(t, tc.want, recorder.request, "request in the admission of another pod's update")
-		})
-	}
+func TestStatusReportsHeldRequests(t *testing.T) {
+	tCtx, testKubelet := newDynamicKubelet(t, true)
+	kl := testKubelet.kubelet
+	kl.dynamicRuntime = &fakeDynamicRuntime{held: []v1.Container{{Name: "main", Resources: cpuRequest("1")}, {Name: "removed", Resources: cpuRequest("2")}}}
+	pod := podOfContainers("main")
+	pod.Spec.Containers[0].Resources = cpuRequest("1")
+	status := kl.generateAPIPodStatus(tCtx, pod, asDynamic(pod, statusOfMain(), nil), false)
+	assert.Equal(t, "3", status.AllocatedResources.Cpu().String())
 }
 
 func guaranteed(name string, cpu string) v1.Container {

@@ -171,7 +171,8 @@ func allocatedContainers(pod *v1.Pod, allocated state.PodResourceInfo) []v1.Cont
 	}
 	var containers []v1.Container
 	for _, c := range pod.Spec.Containers {
-		if _, ok := allocated.ContainerResources[c.Name]; ok || wasCreated(pod, c.Name) {
+		wasCreated := podutil.GetExistingContainerStatus(pod.Status.ContainerStatuses, c.Name).ContainerID != ""
+		if _, ok := allocated.ContainerResources[c.Name]; ok || wasCreated {
 			containers = append(containers, c)
 		}
 	}
@@ -180,12 +181,6 @@ func allocatedContainers(pod *v1.Pod, allocated state.PodResourceInfo) []v1.Cont
 		return pod.Spec.Containers
 	}
 	return containers
-}
-
-// wasCreated returns true if the pod status has a container ID for the named container.
-func wasCreated(pod *v1.Pod, name string) bool {
-	status, ok := podutil.GetContainerStatus(pod.Status.ContainerStatuses, name)
-	return ok && status.ContainerID != ""
 }
 
 // recoverAllocation reconstructs the allocation of a running pod from its status if the pod has no
@@ -240,17 +235,14 @@ func resourcesDiffer(allocatedPod, pod *v1.Pod) bool {
 	return differ
 }
 
-// isResize returns true if the update from allocatedPod to pod adds or removes containers or
-// volumes, or changes resources. The kubelet reports such an update through the resize conditions
-// and events.
-func isResize(allocatedPod, pod *v1.Pod) bool {
-	return addsOrRemoves(allocatedPod, pod) || resourcesDiffer(allocatedPod, pod)
-}
-
 // isPlainResize returns true if the update from allocatedPod to pod only changes the resources of a
 // pod that is not dynamic. The kubelet handles such an update as it does without the feature.
 func (m *manager) isPlainResize(allocatedPod, pod *v1.Pod) bool {
 	plain := resourcesDiffer(allocatedPod, pod) && !addsOrRemoves(allocatedPod, pod) && !m.IsDynamicPod(pod.UID)
+	if !utilfeature.DefaultFeatureGate.Enabled(features.InPlacePodVerticalScalingMemoryBackedVolumes) {
+		// A volume can then have another size only because its name was reused.
+		plain = plain && !IsMemoryBackedVolumeResizeRequested(allocatedPod, pod)
+	}
 	forEachExistingContainer(allocatedPod, pod, func(allocated, desired *v1.Container) {
 		plain = plain && allocated.Image == desired.Image
 	})
@@ -319,7 +311,8 @@ func (m *manager) allocateUpdate(ctx context.Context, allocatedPod, pod *v1.Pod)
 	logger := klog.FromContext(ctx)
 	defer m.beingAllocated.Store(nil)
 
-	resize := isResize(allocatedPod, pod)
+	// Any update other than that of an image is reported through the resize conditions and events.
+	resize := addsOrRemoves(allocatedPod, pod) || resourcesDiffer(allocatedPod, pod)
 	if resize {
 		if fit, reason, message := m.canAllocateUpdate(ctx, allocatedPod, pod); !fit {
 			m.reportPending(logger, allocatedPod, pod, reason, message)
@@ -506,17 +499,20 @@ func (h *podResizesAdmitHandler) disallowContainerChanges(pod, allocatedPod *v1.
 	return false, "", ""
 }
 
-// withoutAddedContainers returns the pod without its added containers, so that the resize checks
-// apply only to existing containers.
-func withoutAddedContainers(pod, allocatedPod *v1.Pod) *v1.Pod {
+// withoutAdditions returns the pod without its added containers and volumes, so that the resize
+// checks apply only to existing ones.
+func withoutAdditions(pod, allocatedPod *v1.Pod) *v1.Pod {
 	added := kubecontainer.DiffContainers(allocatedPod, pod).Added
-	if len(added) == 0 {
-		return pod
-	}
 	existing := *pod
 	existing.Spec.Containers = slices.DeleteFunc(slices.Clone(pod.Spec.Containers), func(c v1.Container) bool {
 		return slices.ContainsFunc(added, func(a *v1.Container) bool { return a.Name == c.Name })
 	})
+	if utilfeature.DefaultFeatureGate.Enabled(features.DynamicNodeLocalEphemeralVolumes) {
+		// The name of a volume that was never mounted can be reused at once, with another size.
+		existing.Spec.Volumes = slices.DeleteFunc(slices.Clone(pod.Spec.Volumes), func(v v1.Volume) bool {
+			return !slices.Contains(pod.Status.VolumeStatuses, v1.PodVolumeStatus{Name: v.Name, HostPhase: v1.VolumeHostPhaseHostMounted})
+		})
+	}
 	return &existing
 }
 

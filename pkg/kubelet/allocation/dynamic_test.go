@@ -49,7 +49,6 @@ import (
 	"k8s.io/kubernetes/pkg/kubelet/cm/cpumanager"
 	"k8s.io/kubernetes/pkg/kubelet/config"
 	containertest "k8s.io/kubernetes/pkg/kubelet/container/testing"
-	"k8s.io/kubernetes/pkg/kubelet/events"
 	"k8s.io/kubernetes/pkg/kubelet/eviction"
 	"k8s.io/kubernetes/pkg/kubelet/lifecycle"
 	kubetypes "k8s.io/kubernetes/pkg/kubelet/types"
@@ -271,8 +270,8 @@ func TestAllocateDynamicContainers(t *testing.T) {
 		wantMessage    []string
 		wantInProgress bool
 	}{
-		"added container":                         {update: []func(*v1.Pod){added("")}, wantInProgress: true},
-		"added container with resources that fit": {update: []func(*v1.Pod){added("1")}, wantInProgress: true},
+		"added container":                         {update: []func(*v1.Pod){added("")}},
+		"added container with resources that fit": {update: []func(*v1.Pod){added("1")}},
 		"added container that does not fit now": {
 			update: []func(*v1.Pod){added("1800m")}, wantPending: v1.PodReasonDeferred,
 			wantMessage: []string{"resource: cpu, requested: 3800m, used: 500m, capacity: 4", `added container "new": cpu 1800m`},
@@ -289,17 +288,17 @@ func TestAllocateDynamicContainers(t *testing.T) {
 			update: []func(*v1.Pod){removed, added("3100m")}, wantPending: v1.PodReasonInfeasible,
 			wantMessage: []string{"requested: 4100m", "capacity: 4 ", `added container "new": cpu 3100m`, `removed container "w": frees cpu 1`},
 		},
-		"removal and addition that fit":                                          {update: []func(*v1.Pod){removed, newImage, added("1")}, wantInProgress: true},
-		"addition that fits after the removed container terminates":              {update: []func(*v1.Pod){removed, added("2500m")}, wantInProgress: true},
-		"addition that fits after a previously removed container terminates":     {update: []func(*v1.Pod){added("1"), withTerminating("gone", "1")}, wantInProgress: true},
+		"removal and addition that fit":                                          {update: []func(*v1.Pod){removed, newImage, added("1")}},
+		"addition that fits after the removed container terminates":              {update: []func(*v1.Pod){removed, added("2500m")}},
+		"addition that fits after a previously removed container terminates":     {update: []func(*v1.Pod){added("1"), withTerminating("gone", "1")}},
 		"resize into the resources of a removed container":                       {update: []func(*v1.Pod){removed, resized("3500m")}, wantInProgress: true},
 		"removal and addition blocked by a terminating container of another pod": {update: []func(*v1.Pod){removed, added("2")}, otherPodTerminatingCPU: "1100m", wantPending: v1.PodReasonDeferred},
-		"no net increase: terminating containers of other pods are ignored":      {update: []func(*v1.Pod){removed, added("1")}, otherPodTerminatingCPU: "3", wantInProgress: true},
-		"removed container":                                {update: []func(*v1.Pod){removed}, wantInProgress: true},
-		"removed container, node under pressure":           {update: []func(*v1.Pod){removed}, underPressure: true, wantInProgress: true},
+		"no net increase: terminating containers of other pods are ignored":      {update: []func(*v1.Pod){removed, added("1")}, otherPodTerminatingCPU: "3"},
+		"removed container":                                {update: []func(*v1.Pod){removed}},
+		"removed container, node under pressure":           {update: []func(*v1.Pod){removed}, underPressure: true},
 		"changed image":                                    {update: []func(*v1.Pod){newImage}},
 		"changed image, node under pressure":               {update: []func(*v1.Pod){newImage}, underPressure: true},
-		"changed image and removal, node under pressure":   {update: []func(*v1.Pod){newImage, removed}, underPressure: true, wantInProgress: true},
+		"changed image and removal, node under pressure":   {update: []func(*v1.Pod){newImage, removed}, underPressure: true},
 		"plain downward resize, node under pressure":       {update: []func(*v1.Pod){resized("500m")}, underPressure: true, wantPending: v1.PodReasonDeferred},
 		"removal and downward resize, node under pressure": {update: []func(*v1.Pod){resized("500m"), removed}, underPressure: true, wantInProgress: true},
 		"removal and upward resize, node under pressure": {
@@ -315,7 +314,7 @@ func TestAllocateDynamicContainers(t *testing.T) {
 			update: []func(*v1.Pod){added("")}, underPressure: true, wantPending: v1.PodReasonDeferred,
 			wantMessage: []string{`(added container "new")`},
 		},
-		"replaced container":                       {update: []func(*v1.Pod){replaced}, wantInProgress: true},
+		"replaced container":                       {update: []func(*v1.Pod){replaced}},
 		"replaced container, node under pressure":  {update: []func(*v1.Pod){replaced}, underPressure: true, wantPending: v1.PodReasonDeferred},
 		"feature unsupported by the node":          {update: []func(*v1.Pod){added("")}, rejectReason: lifecycle.PodFeatureUnsupported, wantPending: v1.PodReasonInfeasible},
 		"AppArmor profile unsupported by the node": {update: []func(*v1.Pod){added("")}, rejectReason: lifecycle.AppArmorNotAdmittedReason, wantPending: v1.PodReasonInfeasible},
@@ -325,25 +324,25 @@ func TestAllocateDynamicContainers(t *testing.T) {
 		"added container that requests more whole cores than are free": {
 			update: []func(*v1.Pod){added("1")}, cpuManagerErr: cpumanager.SMTAlignmentError{RequestedCPUs: 2, CpusPerCore: 2, CausedByPhysicalCPUs: true}, wantPending: v1.PodReasonDeferred,
 		},
-		"removal skips node feature checks": {update: []func(*v1.Pod){removed}, rejectReason: lifecycle.PodFeatureUnsupported, wantInProgress: true},
+		"removal skips node feature checks": {update: []func(*v1.Pod){removed}, rejectReason: lifecycle.PodFeatureUnsupported},
 		"added container that can use swap": {
 			update: []func(*v1.Pod){added("")}, swap: map[string]kubetypes.SwapBehavior{"new": kubetypes.LimitedSwap}, wantPending: v1.PodReasonInfeasible,
 			wantMessage: []string{`Container "new" cannot be added`},
 		},
 		"added container in a pod with another container that can use swap": {
-			update: []func(*v1.Pod){added("")}, swap: map[string]kubetypes.SwapBehavior{"main": kubetypes.LimitedSwap}, wantInProgress: true,
+			update: []func(*v1.Pod){added("")}, swap: map[string]kubetypes.SwapBehavior{"main": kubetypes.LimitedSwap},
 		},
 		"removed container that can use swap": {
-			update: []func(*v1.Pod){removed}, swap: map[string]kubetypes.SwapBehavior{"w": kubetypes.LimitedSwap}, wantInProgress: true,
+			update: []func(*v1.Pod){removed}, swap: map[string]kubetypes.SwapBehavior{"w": kubetypes.LimitedSwap},
 		},
 		"changed image of a container that can use swap":             {update: []func(*v1.Pod){newImage}, swap: map[string]kubetypes.SwapBehavior{"main": kubetypes.LimitedSwap}},
-		"added container with CPUs, static policy, Guaranteed pod":   {update: []func(*v1.Pod){added("1"), guaranteed}, nodeConfig: static, wantInProgress: true},
-		"removed container with CPUs, static policy, Guaranteed pod": {update: []func(*v1.Pod){removed, guaranteed}, nodeConfig: static, wantInProgress: true},
+		"added container with CPUs, static policy, Guaranteed pod":   {update: []func(*v1.Pod){added("1"), guaranteed}, nodeConfig: static},
+		"removed container with CPUs, static policy, Guaranteed pod": {update: []func(*v1.Pod){removed, guaranteed}, nodeConfig: static},
 		"addition and resize, static policy, Guaranteed pod": {
 			update: []func(*v1.Pod){resized("500m"), added("1"), guaranteed}, nodeConfig: static, wantPending: v1.PodReasonInfeasible,
 			wantMessage: []string{"Resize is infeasible for Guaranteed Pods"},
 		},
-		"added container with CPUs, static policy, Burstable pod": {update: []func(*v1.Pod){added("1")}, nodeConfig: static, wantInProgress: true},
+		"added container with CPUs, static policy, Burstable pod": {update: []func(*v1.Pod){added("1")}, nodeConfig: static},
 		"changed image, static policy, Guaranteed pod":            {update: []func(*v1.Pod){newImage, guaranteed}, nodeConfig: static},
 		"reordered containers are allocated without admission": {
 			update: []func(*v1.Pod){func(pod *v1.Pod) {
@@ -407,9 +406,6 @@ func TestAllocateDynamicContainers(t *testing.T) {
 			}
 			if tc.wantInProgress {
 				wantConditions[v1.PodResizeInProgress] = ""
-				if addsOrRemoves(initial, pod) {
-					wantConditions[v1.PodResizeInProgress] = events.ContainersChanged
-				}
 			}
 			if diff := cmp.Diff(wantConditions, conditions); diff != "" {
 				t.Errorf("resize conditions (-want +got):\n%s", diff)

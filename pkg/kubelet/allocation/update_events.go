@@ -39,39 +39,20 @@ func addsOrRemoves(allocatedPod, pod *v1.Pod) bool {
 	return len(diff.Added) > 0 || len(diff.Removed) > 0 || podcontainers.DiffVolumes(pod.Spec.Volumes, allocatedPod.Spec.Volumes).Any()
 }
 
-// reportAllocated sets the PodResizeInProgress condition and emits an event for the update from
-// allocatedPod to pod.
+// reportAllocated emits an event for the update from allocatedPod to pod. As for any resize, it
+// also sets the PodResizeInProgress condition if resources change.
 func (m *manager) reportAllocated(logger klog.Logger, allocatedPod, pod *v1.Pod) {
-	reason := ""
-	eventType := events.ResizeStarted
-	msg := ""
-	if addsOrRemoves(allocatedPod, pod) {
-		reason = events.ContainersChanged
-		eventType = events.ContainersChanged
-		msg = describeUpdate(allocatedPod, pod)
-		msg = strings.ToUpper(msg[:1]) + msg[1:]
-	} else {
-		msg = events.PodResizeStartedMsg(logger, pod, pod.Generation)
-	}
-	if m.hasResizeInProgress(pod) {
-		reason = ""
-	}
 	// Clear any errors that may have been surfaced from a previous resize and update the
 	// generation of the resize in-progress condition.
-	m.statusManager.ClearPodResizeInProgressCondition(pod.UID)
-	m.statusManager.SetPodResizeInProgressCondition(pod.UID, reason, "", pod.Generation)
-	m.recorder.WithLogger(logger).Eventf(pod, v1.EventTypeNormal, eventType, "%s", msg)
-}
-
-// hasResizeInProgress returns true if a resource resize is in progress. Such a resize must still
-// emit a ResizeCompleted event, even if containers change in the meantime.
-func (m *manager) hasResizeInProgress(pod *v1.Pod) bool {
-	for _, c := range m.statusManager.GetPodResizeConditions(pod.UID) {
-		if c.Type == v1.PodResizeInProgress && c.Reason != events.ContainersChanged {
-			return true
-		}
+	if _, wasResizing := m.statusManager.ClearPodResizeInProgressCondition(pod.UID); wasResizing || resourcesDiffer(allocatedPod, pod) {
+		m.statusManager.SetPodResizeInProgressCondition(pod.UID, "", "", pod.Generation)
 	}
-	return false
+	if !addsOrRemoves(allocatedPod, pod) {
+		m.recorder.WithLogger(logger).Eventf(pod, v1.EventTypeNormal, events.ResizeStarted, "%s", events.PodResizeStartedMsg(logger, pod, pod.Generation))
+		return
+	}
+	msg := describeUpdate(allocatedPod, pod)
+	m.recorder.WithLogger(logger).Eventf(pod, v1.EventTypeNormal, events.ContainersChanged, "%s%s", strings.ToUpper(msg[:1]), msg[1:])
 }
 
 // reportPending sets the PodResizePending condition and emits an event that explains why the update

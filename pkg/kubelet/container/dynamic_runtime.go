@@ -42,7 +42,4 @@ type DynamicRuntime interface {
 	// it completes, or until it is removed and has stopped. Each container has only Name and Resources
 	// set.
 	GetHeldResources(pod *v1.Pod) v1.PodSpec
-	// GetUnreleasedMemory returns the bytes of shared memory, such as files in a tmpfs, that exited
-	// containers have left in the pod cgroup.
-	GetUnreleasedMemory(pod *v1.Pod, podStatus *PodStatus) int64
 }

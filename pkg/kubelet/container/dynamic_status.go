@@ -61,10 +61,6 @@ type DynamicStatus struct {
 	FittedPod *v1.Pod `json:"-"`
 	// PodCgroupError is the error from updating the pod cgroup. Runtime.SyncPod reports it.
 	PodCgroupError error
-	// DiffersFromAllocation is true until the containers and the pod cgroup have been resized.
-	DiffersFromAllocation bool
-	// UnreleasedMemory is the bytes that the pod is charged for on top of its containers' requests.
-	UnreleasedMemory int64
 }
 
 type (

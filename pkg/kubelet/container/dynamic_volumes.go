@@ -34,7 +34,7 @@ func VolumesOf(container *v1.Container) []string {
 // VolumesOfRemovedContainers returns a function that reports whether a container that is not in
 // the allocated spec may still use a volume: a terminating container, or one whose start is in
 // progress. Any goroutine may call that function.
-func (podStatus *PodStatus) VolumesOfRemovedContainers() (inUse func(name string) bool) {
+func (podStatus *PodStatus) VolumesOfRemovedContainers(allocatedPod *v1.Pod) (inUse func(name string) bool) {
 	var names []string
 	for _, s := range podStatus.TerminatingStatuses() {
 		if s.Volumes == nil {
@@ -43,8 +43,9 @@ func (podStatus *PodStatus) VolumesOfRemovedContainers() (inUse func(name string
 		names = append(names, s.Volumes...)
 	}
 	for _, op := range podStatus.Operations.InProgress() {
-		if op.Value.Action == StartContainer {
-			names = append(names, VolumesOf(op.Value.Container)...)
+		start := op.Value
+		if start.Action == StartContainer && (GetContainerSpec(allocatedPod, start.Name) == nil || start.Generation != podStatus.AddedContainers[start.Name]) {
+			names = append(names, VolumesOf(start.Container)...)
 		}
 	}
 	return func(name string) bool { return slices.Contains(names, name) }

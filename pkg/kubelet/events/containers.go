@@ -26,12 +26,9 @@ import (
 )
 
 // ContainersChanged is the reason of the event that lists the containers added to or removed from a
-// running pod. It is also the reason of the PodResizeInProgress condition while the kubelet applies
-// that update.
+// running pod. It is also the reason of the PodResizeInProgress condition while removed containers
+// terminate.
 const ContainersChanged = "ContainersChanged"
-
-// MemoryNotReleased is the PodResizeInProgress reason for memory left by removed containers.
-const MemoryNotReleased = "MemoryNotReleased"
 
 // CorrelatorOptions returns the options for the kubelet's event correlator. With DynamicContainers
 // enabled, warnings are rate-limited per container instead of per pod, so that a crash-looping

@@ -78,7 +78,7 @@ func removedContainersToReset(podStatus *kubecontainer.PodStatus) (containers []
 // scheduleOperations reduces the actions of a dynamic pod to those that can begin now. A later sync
 // computes the others again. It returns the failures of the operations that wait for a retry.
 func scheduleOperations(pod *v1.Pod, podStatus *kubecontainer.PodStatus, restartAllContainers bool, changes *podActions) []*kubecontainer.SyncResult {
-	if podStatus.Operations == nil {
+	if !kubecontainer.AllocatesPodSpec(pod) {
 		return nil
 	}
 	markRestarts(pod, changes)

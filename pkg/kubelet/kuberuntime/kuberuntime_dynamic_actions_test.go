@@ -24,11 +24,13 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	v1 "k8s.io/api/core/v1"
+	featurestesting "k8s.io/kubernetes/pkg/features/testing"
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
 	"k8s.io/kubernetes/pkg/kubelet/operations"
 )
 
 func TestScheduleOperations(t *testing.T) {
+	featurestesting.SetDynamicContainersDuringTest(t, true)
 	pod := makeTestPod("pod", "ns", "uid", []v1.Container{{Name: "first"}, {Name: "second"}, {Name: "added"}})
 	// run tracks a start that has returned err, but is still in progress.
 	run := func(s *kubecontainer.PodStatus, i int, err error) {
@@ -112,6 +114,7 @@ func newDynamicStatus() *kubecontainer.PodStatus {
 }
 
 func TestSlowFailuresDoNotStarveLaterContainers(t *testing.T) {
+	featurestesting.SetDynamicContainersDuringTest(t, true)
 	synctest.Test(t, func(t *testing.T) {
 		pod := makeTestPod("pod", "ns", "uid", []v1.Container{{Name: "a"}, {Name: "b"}, {Name: "c"}})
 		status := newDynamicStatus()
@@ -126,6 +129,7 @@ func TestSlowFailuresDoNotStarveLaterContainers(t *testing.T) {
 }
 
 func TestRestartAllContainersResetsRetryDelays(t *testing.T) {
+	featurestesting.SetDynamicContainersDuringTest(t, true)
 	synctest.Test(t, func(t *testing.T) {
 		pod := makeTestPod("pod", "ns", "uid", []v1.Container{{Name: "a"}})
 		status := newDynamicStatus()

@@ -31,11 +31,7 @@ import (
 // those of removed volumes. Without a checkpointed limit, the kubelet would try to resize a volume
 // that is not mounted yet.
 func (m *kubeGenericRuntimeManager) updateActuatedVolumes(logger klog.Logger, pod *v1.Pod) {
-	actuated, ok := m.actuatedState.GetPodResourceInfo(pod.UID)
-	if !ok {
-		// InitializeActuatedPod checkpoints all volumes.
-		return
-	}
+	actuated, _ := m.actuatedState.GetPodResourceInfo(pod.UID)
 	allocated := allocation.ResourceInfoForPod(&v1.Pod{Spec: v1.PodSpec{Volumes: pod.Spec.Volumes}}).EmptyDirVolumeLimits
 	var err error
 	for name, limit := range allocated {

@@ -223,10 +223,12 @@ func describeWait(pod *v1.Pod, podStatus *kubecontainer.PodStatus, held []v1.Con
 	return message + ": " + strings.Join(names, ", ")
 }
 
-// differsFromAllocation returns true if a container that runs or is starting holds other resources
-// than it is allocated. It also returns true if the pod cgroup differs from the allocation, unless
-// that is because of terminating containers.
-func (m *kubeGenericRuntimeManager) differsFromAllocation(logger klog.Logger, pod *v1.Pod, podStatus *kubecontainer.PodStatus) bool {
+// differsFromAllocation returns true if the cgroup of a dynamic pod has yet to be resized, or one of
+// its containers that runs or is starting.
+func (m *kubeGenericRuntimeManager) differsFromAllocation(pod *v1.Pod, podStatus *kubecontainer.PodStatus) bool {
+	if podStatus == nil || !podStatus.Dynamic {
+		return false
+	}
 	for _, held := range m.GetHeldResources(pod).Containers {
 		// As in any pod, a container that waits for its restart does not need to be resized.
 		status := podStatus.FindContainerStatusByName(held.Name)
@@ -237,12 +239,7 @@ func (m *kubeGenericRuntimeManager) differsFromAllocation(logger klog.Logger, po
 			return true
 		}
 	}
-	return !m.isPodCgroupCurrent(logger, pod, podStatus)
-}
-
-// isDynamicResizeInProgress returns true if a dynamic pod holds more or less than its allocation.
-func isDynamicResizeInProgress(podStatus *kubecontainer.PodStatus) bool {
-	return podStatus != nil && (podStatus.DiffersFromAllocation || podStatus.UnreleasedMemory > 0)
+	return podStatus.PodCgroupError != nil
 }
 
 // effectiveResources returns the resources that setActuatedContainerResources stores for c. A

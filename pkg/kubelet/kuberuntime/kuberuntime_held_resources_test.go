@@ -142,7 +142,8 @@ func TestDiffersFromAllocation(t *testing.T) {
 			pod := makeTestPod("pod", "ns", "uid", []v1.Container{{Name: "a", Resources: requests("2")}})
 			require.NoError(t, m.actuatedState.SetContainerResources(tCtx.Logger(), pod.UID, "a", requests(tc.held)))
 			status := &kubecontainer.PodStatus{ContainerStatuses: []*kubecontainer.Status{{Name: "a", State: tc.state}}}
-			assert.Equal(t, tc.want, m.differsFromAllocation(tCtx.Logger(), pod, status))
+			status.Dynamic = true
+			assert.Equal(t, tc.want, m.differsFromAllocation(pod, status))
 		})
 	}
 }

@@ -66,8 +66,6 @@ var (
 	errNotAllocated     = errors.New("the resources of the container are no longer allocated")
 )
 
-var _ kubecontainer.DynamicRuntime = &kubeGenericRuntimeManager{}
-
 // PreparePodSync implements kubecontainer.DynamicRuntime.
 func (m *kubeGenericRuntimeManager) PreparePodSync(ctx context.Context, pod *v1.Pod, podStatus *kubecontainer.PodStatus, reported *v1.PodStatus) {
 	logger := klog.FromContext(ctx)
@@ -76,9 +74,8 @@ func (m *kubeGenericRuntimeManager) PreparePodSync(ctx context.Context, pod *v1.
 	podStatus.PendingRestarts = m.pendingRestarts(logger, pod, podStatus, reported)
 	m.updateHeldResources(logger, pod, podStatus)
 	m.updateActuatedVolumes(logger, pod)
-	podStatus.PodCgroupError = m.syncPodCgroup(ctx, pod, podStatus)
+	podStatus.PodCgroupError = m.syncPodCgroup(ctx, pod, podStatus, reported)
 	podStatus.FittedPod = m.fitToAllocation(logger, pod, podStatus)
-	podStatus.DiffersFromAllocation = m.differsFromAllocation(logger, pod, podStatus)
 }
 
 // cancelStaleStarts cancels the starts that no longer match the allocation.
@@ -244,48 +241,60 @@ func (m *kubeGenericRuntimeManager) runDeletions(ctx context.Context, podStatus 
 // runStart starts a container through runOperation. start must store any failure in its argument.
 func (m *kubeGenericRuntimeManager) runStart(ctx context.Context, pod *v1.Pod, podStatus *kubecontainer.PodStatus, spec *startSpec, backOff *flowcontrol.Backoff, syncResult *kubecontainer.PodSyncResult, start func(context.Context, *kubecontainer.SyncResult) error) error {
 	operation := newStartOperation(pod, podStatus, spec)
-	// If the name is reused, the API status may still show the removed container.
-	last := podStatus.Operations.Get(operation.Name)
-	reusesName := last != nil && last.Value.Generation != operation.Generation
-	isFirstStart := podStatus.Dynamic && (operation.Generation != 0 || spec.ephemeralContainer != nil) &&
-		operation.ContainerID.IsEmpty() && (reusesName || !wasReportedAsStarted(pod, operation.Name))
-	// A dynamic pod sees an exit so early that it can attempt a restart while the sandbox is dying.
-	// That failure must not delay the start in the next sandbox.
-	if podStatus.Dynamic && last != nil && last.Value.SandboxID != operation.SandboxID &&
-		(errors.Is(last.Value.Result.Error, ErrCreateContainer) || errors.Is(last.Value.Result.Error, kubecontainer.ErrRunContainer)) {
-		backOff.DeleteEntry(GetBackoffKey(pod, spec.container))
+	isNew := isNewContainer(pod, podStatus, spec)
+	resetBackoff := func() { backOff.DeleteEntry(GetBackoffKey(pod, spec.container)) }
+	if isNew || failedInPreviousSandbox(podStatus, operation) {
+		resetBackoff()
 	}
 	return runOperation(ctx, podStatus, operation, syncResult, func(ctx context.Context, op *kubecontainer.Operation) error {
 		began := time.Now()
-		if isFirstStart {
-			m.resetContainerHistory(klog.FromContext(ctx), pod, spec.container, backOff)
+		if isNew {
+			m.deleteLogsOfName(klog.FromContext(ctx), pod, operation.Name)
 		}
 		spec.operation = op
 		err := start(ctx, operation.Result)
 		if err != nil && operations.IsCanceled(ctx) {
 			// The update that canceled the start may be reverted. That must not cause a backoff.
-			backOff.DeleteEntry(GetBackoffKey(pod, spec.container))
+			resetBackoff()
 		}
-		if err == nil && isFirstStart && operation.Generation != 0 {
+		if err == nil && isNew && operation.Generation != 0 {
 			metrics.AddedContainerStartDuration.Observe(metrics.SinceInSeconds(began))
 		}
 		return err
 	})
 }
 
-// wasReportedAsStarted returns true if the pod's API status shows an earlier attempt of the regular
-// container. The runtime may no longer have that attempt, for example after a node reboot.
-func wasReportedAsStarted(pod *v1.Pod, name string) bool {
-	status := podcontainers.FindStatus(pod, name)
-	return status != nil && (status.ContainerID != "" || status.RestartCount > 0)
+// isNewContainer returns true if an added or ephemeral container of a dynamic pod has never been
+// created. It must not inherit the backoff or the restart count of a removed container with its name.
+func isNewContainer(pod *v1.Pod, podStatus *kubecontainer.PodStatus, spec *startSpec) bool {
+	name := spec.container.Name
+	generation := podStatus.AddedContainers[name]
+	if !podStatus.Dynamic || generation == 0 && spec.ephemeralContainer == nil || podStatus.FindContainerStatusByName(name) != nil {
+		return false
+	}
+	// If the name is reused, the API status may still show the removed container.
+	if last := podStatus.Operations.Get(name); last != nil && last.Value.Generation != generation {
+		return true
+	}
+	// The runtime may no longer have an earlier attempt, for example after a node reboot.
+	reported := podcontainers.FindStatus(pod, name)
+	return reported == nil || reported.ContainerID == "" && reported.RestartCount == 0
 }
 
-// resetContainerHistory prevents a new container from inheriting the restart count and the backoff
-// of a removed container with the same name.
-func (m *kubeGenericRuntimeManager) resetContainerHistory(logger klog.Logger, pod *v1.Pod, container *v1.Container, backOff *flowcontrol.Backoff) {
-	backOff.DeleteEntry(GetBackoffKey(pod, container))
-	if err := m.osInterface.RemoveAll(BuildContainerLogsDirectory(m.podLogsDirectory, pod.Namespace, pod.Name, pod.UID, container.Name)); err != nil {
-		logger.Error(err, "Failed to delete the logs of a removed container", "pod", klog.KObj(pod), "containerName", container.Name)
+// failedInPreviousSandbox returns true if the runtime rejected the container's last start in another
+// sandbox. A dynamic pod sees an exit so early that it can attempt a restart while the sandbox is
+// dying. That failure must not delay the start in the next sandbox.
+func failedInPreviousSandbox(podStatus *kubecontainer.PodStatus, start *kubecontainer.ContainerOperation) bool {
+	last := podStatus.Operations.Get(start.Name)
+	return podStatus.Dynamic && last != nil && last.Value.SandboxID != start.SandboxID &&
+		(errors.Is(last.Value.Result.Error, ErrCreateContainer) || errors.Is(last.Value.Result.Error, kubecontainer.ErrRunContainer))
+}
+
+// deleteLogsOfName deletes the logs of a removed container, from which the kubelet would derive the
+// restart count of the next container with that name.
+func (m *kubeGenericRuntimeManager) deleteLogsOfName(logger klog.Logger, pod *v1.Pod, name string) {
+	if err := m.osInterface.RemoveAll(BuildContainerLogsDirectory(m.podLogsDirectory, pod.Namespace, pod.Name, pod.UID, name)); err != nil {
+		logger.Error(err, "Failed to delete the logs of a removed container", "pod", klog.KObj(pod), "containerName", name)
 	}
 }
 

@@ -59,7 +59,7 @@ type stopCheckpoint struct {
 	// Restart is true if the container must start again, regardless of its restart policy.
 	Restart bool `json:"restart,omitempty"`
 	// PreviousExit is when the attempt before this runtime container exited, or zero if there is none.
-	// It is set from the decision to restart until the first start. See backoffStart.
+	// It is set from the decision to restart until the first start. See popPreviousExit.
 	PreviousExit *time.Time `json:"previousExit,omitempty"`
 }
 
@@ -131,7 +131,7 @@ func writeJSON(path string, value any) error {
 // example because an image update was reverted while the kubelet was down. The next stop of such a
 // container starts from the beginning.
 func (m *kubeGenericRuntimeManager) clearStaleStopCheckpoints(logger klog.Logger, pod *v1.Pod, podStatus *kubecontainer.PodStatus, changes *podActions) {
-	if podStatus.Operations == nil || changes.KillPod {
+	if !kubecontainer.AllocatesPodSpec(pod) || changes.KillPod {
 		return
 	}
 	for _, s := range podStatus.GetRunningContainerStatuses() {
@@ -164,23 +164,20 @@ func (m *kubeGenericRuntimeManager) checkpointRestart(logger klog.Logger, pod *v
 	})
 }
 
-// backoffStart returns the time from which the container's restart backoff counts, or false if no
-// backoff applies. exited is the container's last attempt that has exited.
+// popPreviousExit returns and clears the PreviousExit in the checkpoint of an exited container. It
+// returns nil unless the pod is dynamic, and this is the first start since the container was
+// stopped for a restart.
 //
-// Other pods stop and start a container in one sync, so their first start after a stop counts from
-// the attempt before the stopped one. A dynamic pod must not restart the container any later.
-func (m *kubeGenericRuntimeManager) backoffStart(logger klog.Logger, pod *v1.Pod, podStatus *kubecontainer.PodStatus, exited *kubecontainer.Status) (time.Time, bool) {
-	var previousExit *time.Time
+// Other pods stop and start a container in one sync, so the backoff of that start counts from the
+// attempt before the stopped one. A dynamic pod must not restart the container any later.
+func (m *kubeGenericRuntimeManager) popPreviousExit(logger klog.Logger, pod *v1.Pod, podStatus *kubecontainer.PodStatus, exited *kubecontainer.Status) (previousExit *time.Time) {
 	if podStatus.Dynamic {
 		m.updateStopCheckpoint(logger, pod, exited.Name, exited.ID, func(c *stopCheckpoint) {
 			previousExit = c.PreviousExit
 			c.PreviousExit = nil
 		})
 	}
-	if previousExit == nil {
-		return exited.FinishedAt, true
-	}
-	return *previousExit, !previousExit.IsZero()
+	return previousExit
 }
 
 // shortenStopsOfRemovedContainers applies the pod's grace period to the stops that began before

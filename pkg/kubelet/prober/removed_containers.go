@@ -96,12 +96,8 @@ func (w *worker) delayFirstProbe(delay time.Duration) bool {
 
 // isRunning returns true if the pod status reports the regular container as running.
 func (m *manager) isRunning(podUID types.UID, containerName string) bool {
-	podStatus, ok := m.statusManager.GetPodStatus(podUID)
-	if !ok {
-		return false
-	}
-	status, ok := podutil.GetContainerStatus(podStatus.ContainerStatuses, containerName)
-	return ok && status.State.Running != nil
+	podStatus, _ := m.statusManager.GetPodStatus(podUID)
+	return podutil.GetExistingContainerStatus(podStatus.ContainerStatuses, containerName).State.Running != nil
 }
 
 // stopWorkers stops the pod's workers for which selected returns true, including the workers of

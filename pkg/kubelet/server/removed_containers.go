@@ -18,9 +18,7 @@ package server
 
 import (
 	v1 "k8s.io/api/core/v1"
-	utilfeature "k8s.io/apiserver/pkg/util/feature"
 	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
-	"k8s.io/kubernetes/pkg/features"
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
 )
 
@@ -31,5 +29,5 @@ func hasContainer(pod *v1.Pod, name string) bool {
 		return true
 	}
 	_, found := podutil.GetContainerStatus(pod.Status.ContainerStatuses, name)
-	return found && features.AnyDynamicPodGateEnabled(utilfeature.DefaultFeatureGate)
+	return found && kubecontainer.AllocatesPodSpec(pod)
 }

@@ -25,12 +25,6 @@ import (
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
 )
 
-// isUnallocated returns true if the feature gate is enabled and the status reports an added
-// container that is not allocated yet.
-func isUnallocated(status *v1.ContainerStatus) bool {
-	return features.AnyDynamicPodGateEnabled(utilfeature.DefaultFeatureGate) && podcontainers.IsUnallocated(status)
-}
-
 // wasRemoved returns true if the terminated regular container has since been removed from the pod,
 // even if a new container reuses its name. A new container has a restart count of 0 and a different
 // or empty ID. wasRemoved returns false if the feature gate is disabled.
@@ -56,7 +50,7 @@ func AllContainersCouldRestart(podSpec *v1.PodSpec, previous *v1.PodStatus) bool
 // isRemoved returns true if the feature gate is enabled and the container is not in the pod spec. A
 // removed container is never ready, although its readiness probe runs until it exits.
 func isRemoved(pod *v1.Pod, containerName string) bool {
-	return features.AnyDynamicPodGateEnabled(utilfeature.DefaultFeatureGate) && kubecontainer.GetContainerSpec(pod, containerName) == nil
+	return kubecontainer.AllocatesPodSpec(pod) && kubecontainer.GetContainerSpec(pod, containerName) == nil
 }
 
 // pendingReasonChanged returns true if the feature gate is enabled and a pending update changed

@@ -89,13 +89,15 @@ func (vm *volumeManager) RefreshVolumes(ctx context.Context, pod *v1.Pod, names 
 		if volume.PodName != podName || !hasAPIContent(volume.VolumeSpec.Volume) || !slices.ContainsFunc(volume.OuterVolumeSpecNames, names.Has) {
 			continue
 		}
-		// The populator may not have seen this version of the pod yet. Its containers determine the
-		// owner of the files.
-		volume.Pod = pod
 		started := false
 		err := wait.PollUntilContextCancel(ctx, refreshPollInterval, true, func(context.Context) (bool, error) {
 			if started {
 				return !vm.operationExecutor.IsOperationPending(volume.VolumeName, podName, nestedpendingoperations.EmptyNodeName), nil
+			}
+			// The caller's pod can be stale after a long wait, and the populator's can lack the added
+			// container, which determines the owner of the files.
+			if synced, ok := vm.syncedPods.get(pod.UID); ok {
+				volume.Pod = synced.pod
 			}
 			// A remount that is already running may have read older content.
 			err := vm.operationExecutor.MountVolume(waitForAttachTimeout, volume.VolumeToMount, vm.actualStateOfWorld, true)

@@ -105,13 +105,14 @@ func TestRefreshVolumes(t *testing.T) {
 				tc.change(f)
 				pod := &v1.Pod{ObjectMeta: metav1.ObjectMeta{UID: "pod"}}
 				began := time.Now()
-				vm := &volumeManager{desiredStateOfWorld: f, operationExecutor: f}
-				vm.RefreshVolumes(t.Context(), pod, sets.New("config"))
+				vm := &volumeManager{desiredStateOfWorld: f, operationExecutor: f, syncedPods: &syncedPods{pods: map[types.UID]syncedPod{pod.UID: {pod: pod}}}}
+				stale := &v1.Pod{ObjectMeta: metav1.ObjectMeta{UID: pod.UID, Labels: map[string]string{"version": "old"}}}
+				vm.RefreshVolumes(t.Context(), stale, sets.New("config"))
 				assert.Equal(t, tc.wantTime, time.Since(began))
 				if tc.wantTime == 0 {
 					assert.Empty(t, f.remounted)
 				} else {
-					assert.Equal(t, []*v1.Pod{pod}, f.remounted, "the volume should be remounted once, with the caller's pod")
+					assert.Equal(t, []*v1.Pod{pod}, f.remounted, "the volume should be remounted once, with the pod of the last sync")
 				}
 			})
 		})

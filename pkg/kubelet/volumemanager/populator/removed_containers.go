@@ -23,9 +23,8 @@ import (
 
 	v1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
-	utilfeature "k8s.io/apiserver/pkg/util/feature"
 	"k8s.io/klog/v2"
-	"k8s.io/kubernetes/pkg/features"
+	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
 	"k8s.io/kubernetes/pkg/volume/util"
 )
 
@@ -33,7 +32,7 @@ import (
 // and no container uses them anymore. Otherwise, the kubelet would retry a mount that may never
 // succeed.
 func (dswp *desiredStateOfWorldPopulator) dropUnmountedVolumes(pod *v1.Pod, used sets.Set[string]) {
-	if !features.AnyDynamicPodGateEnabled(utilfeature.DefaultFeatureGate) {
+	if !kubecontainer.AllocatesPodSpec(pod) {
 		return
 	}
 	podName := util.GetUniquePodName(pod)
@@ -65,7 +64,7 @@ func (dswp *desiredStateOfWorldPopulator) dropUnmountedVolumes(pod *v1.Pod, used
 // desired state until the pod terminates. Without this step, the kubelet would unmount volumes that
 // terminating containers still use, and delete data that a later container expects.
 func (dswp *desiredStateOfWorldPopulator) addVolumesFoundOnDisk(ctx context.Context, pod *v1.Pod) {
-	if !features.AnyDynamicPodGateEnabled(utilfeature.DefaultFeatureGate) {
+	if !kubecontainer.AllocatesPodSpec(pod) {
 		return
 	}
 	podName := util.GetUniquePodName(pod)

@@ -1,0 +1,82 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package cm
+
+import (
+	"errors"
+	"io/fs"
+	"path/filepath"
+	"strconv"
+
+	"github.com/opencontainers/cgroups"
+	"github.com/opencontainers/cgroups/fscommon"
+	v1 "k8s.io/api/core/v1"
+	"k8s.io/kubernetes/pkg/kubelet/cm/util"
+)
+
+// reclaimMargin is the bytes to reclaim beyond a limit. The kernel charges memory in batches.
+const reclaimMargin = 1 << 20
+
+// ReclaimPodMemory implements PodMemoryReclaimer. The page cache, dentries and inodes of a removed
+// container stay charged to its pod until the kernel needs the memory.
+func (m *podContainerManagerImpl) ReclaimPodMemory(pod *v1.Pod, limit uint64) (uint64, error) {
+	_, name := m.GetPodContainerName(pod)
+	if cgroups.IsCgroup2UnifiedMode() {
+		return reclaimMemoryV2(filepath.Join(util.CgroupRoot, name), limit)
+	}
+	return reclaimMemoryV1(filepath.Join(m.subsystems.MountPoints["memory"], name), limit)
+}
+
+func reclaimMemoryV1(dir string, limit uint64) (uint64, error) {
+	// A failed attempt would drop the caches of the running containers for nothing.
+	pinned, err := sumMemoryStats(dir, "total_active_anon", "total_inactive_anon", "total_unevictable")
+	if err != nil || pinned >= limit {
+		return pinned, err
+	}
+	// With cgroup v1, this write reclaims memory. If too little is reclaimable, the write only fails.
+	if cgroups.WriteFile(dir, "memory.limit_in_bytes", strconv.FormatUint(limit, 10)) == nil {
+		return pinned, nil
+	}
+	return fscommon.GetCgroupParamUint(dir, "memory.usage_in_bytes")
+}
+
+func reclaimMemoryV2(dir string, limit uint64) (uint64, error) {
+	usage, err := fscommon.GetCgroupParamUint(dir, "memory.current")
+	caches, statErr := sumMemoryStats(dir, "active_file", "inactive_file", "slab_reclaimable")
+	// A failed attempt would drop the caches of the running containers for nothing.
+	pinned := usage - min(usage, caches)
+	if err = errors.Join(err, statErr); err != nil || pinned >= limit || usage < limit {
+		return pinned, err
+	}
+	// Only the kernel knows which caches are dirty, in use or protected by memory.min. The write fails
+	// if too little is reclaimable, and before Linux 5.19.
+	if err := cgroups.WriteFile(dir, "memory.reclaim", strconv.FormatUint(usage-limit+reclaimMargin, 10)); errors.Is(err, fs.ErrNotExist) {
+		return pinned, nil
+	}
+	return fscommon.GetCgroupParamUint(dir, "memory.current")
+}
+
+func sumMemoryStats(dir string, keys ...string) (sum uint64, _ error) {
+	for _, key := range keys {
+		value, err := fscommon.GetValueByKey(dir, "memory.stat", key)
+		if err != nil {
+			return 0, err
+		}
+		sum += value
+	}
+	return sum, nil
+}
