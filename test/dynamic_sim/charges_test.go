@@ -18,6 +18,7 @@ package dynamicsim
 
 import (
 	"fmt"
+	"slices"
 
 	v1 "k8s.io/api/core/v1"
 	"k8s.io/component-helpers/podcontainers"
@@ -75,9 +76,11 @@ func schedulerCharge(pod *v1.Pod) amounts {
 
 // allocatedAmounts returns what the kubelet can start without another admission.
 func (p *podHistory) allocatedAmounts() (total amounts) {
-	for c := range podutil.ContainerIter(&p.allocated().Spec, podutil.AllContainers) {
-		// Only regular containers and sidecars have resources in a trace.
-		total = total.plus(amountsOf(&c.Resources))
+	for c, kind := range podutil.ContainerIter(&p.allocated().Spec, podutil.AllContainers) {
+		// In a trace, no other container is larger than the total of these.
+		if kind == podutil.Containers || podutil.IsRestartableInitContainer(c) {
+			total = total.plus(amountsOf(&c.Resources))
+		}
 	}
 	for i, value := range amountsOf(p.allocated().Spec.Resources) {
 		if value > 0 {
@@ -130,6 +133,22 @@ func (k *checker) observeUpdate(p *podHistory, old *v1.Pod) {
 	}
 }
 
+// observeStatusGaps records what the status cannot show, in Kubernetes 1.37 too.
+func (p *podHistory) observeStatusGaps() {
+	isStale := p.pod.Status.ObservedGeneration < p.pod.Generation
+	reported := amountsOf(p.pod.Status.Resources)
+	statuses := slices.Concat(p.pod.Status.InitContainerStatuses, p.pod.Status.ContainerStatuses)
+	for _, i := range []int{limitsCPU, limitsMemory} {
+		// If the pod cgroup has no limit, the status can retain an old one.
+		hasUnlimitedContainer := amountsOf(p.pod.Spec.Resources)[i] == 0 && slices.ContainsFunc(statuses, func(s v1.ContainerStatus) bool {
+			return s.Resources != nil && amountsOf(s.Resources)[i] == 0
+		})
+		p.lacksLimit[i] = reported[i] == 0 || reported[i] == unlimitedMemory || hasUnlimitedContainer || p.lacksLimit[i] && isStale
+	}
+	_, resizing := podutil.GetPodCondition(&p.pod.Status, v1.PodResizeInProgress)
+	p.inPlainResize = resizing != nil && (!p.isDynamic() || p.inPlainResize && isStale)
+}
+
 // checkCharge checks that the pod is charged for what it can use. It runs after every write to the
 // pod, allocation, start, resize and change of the pod cgroup.
 func (k *checker) checkCharge(p *podHistory) {
@@ -139,9 +158,7 @@ func (k *checker) checkCharge(p *podHistory) {
 	}
 	cgroup := limitsOfPodCgroup(k.w.cgroups[p.pod.UID])
 	// A pod without a limit can use any amount. expectCharge checks the limits of its containers.
-	reported := amountsOf(p.pod.Status.Resources)
-	isBounded := [len(amounts{})]bool{true, true, cgroup.cpuLimit > 0 && reported[limitsCPU] > 0,
-		cgroup.memoryLimit > 0 && reported[limitsMemory] > 0 && reported[limitsMemory] != unlimitedMemory}
+	isBounded := [len(amounts{})]bool{true, true, cgroup.cpuLimit > 0 && !p.lacksLimit[limitsCPU], cgroup.memoryLimit > 0 && !p.lacksLimit[limitsMemory]}
 	quota, scheduler := quotaCharge(p.pod), schedulerCharge(p.pod)
 	check := func(rule, subject string, usable amounts) {
 		for i, value := range usable {
@@ -153,9 +170,11 @@ func (k *checker) checkCharge(p *podHistory) {
 			}
 		}
 	}
-	check("G9/RunningUncharged", "the running containers have", p.runningAmounts(cgroup))
 	check("G9/AllocatedUncharged", "the kubelet has allocated", p.allocatedAmounts())
-	check("G9/CgroupUncharged", "the pod cgroup has", amounts{limitsMemory: cgroup.memoryLimit * mebibyte})
+	if !p.inPlainResize {
+		check("G9/RunningUncharged", "the running containers have", p.runningAmounts(cgroup))
+		check("G9/CgroupUncharged", "the pod cgroup has", amounts{limitsMemory: cgroup.memoryLimit * mebibyte})
+	}
 }
 
 // expectCharge checks that quota also counts the limits of the running containers in a dynamic pod
@@ -163,6 +182,12 @@ func (k *checker) checkCharge(p *podHistory) {
 func (k *checker) expectCharge(p *podHistory) {
 	if !k.isCharged(p) || !p.isDynamic() || p.pod.Spec.Resources != nil {
 		return
+	}
+	for _, s := range p.specs {
+		// In any pod, the status does not show a container's limits until its start has returned.
+		if a := s.running(); a != nil && p.status(a) == nil && exceeds(a.heldLimits(), limitsOfSpec(&s.Resources)) {
+			return
+		}
 	}
 	quota := quotaCharge(p.pod)
 	for i, value := range p.runningAmounts(limits{}) {

@@ -84,6 +84,10 @@ type podHistory struct {
 	// overtakingResize is the last generation that pods/resize wrote before the kubelet had reported
 	// the allocation of an earlier resize.
 	overtakingResize int64
+	// lacksLimit is true for each limit that a status has lacked, from the last current status on.
+	lacksLimit [len(amounts{})]bool
+	// inPlainResize is true while the status reports a resize from before the pod was dynamic.
+	inPlainResize bool
 	// dynamicAt is when the kubelet first allocated an addition or a removal.
 	dynamicAt     time.Time
 	deletedAt     time.Time
@@ -159,8 +163,8 @@ type attempt struct {
 	// livenessIsCached is true if the current kubelet has seen the failure. In any pod, a restart of
 	// the kubelet loses all probe results.
 	livenessIsCached bool
-	// knownUnready is true if the kubelet crashed after it had reported the container as unready, and
-	// the readiness probe still fails.
+	// knownUnready is true if the kubelet crashed while the API did not show the container as ready,
+	// and the readiness probe still fails.
 	knownUnready bool
 	// stoppedAfterExit is true if the kubelet tried to stop the container before it saw the exit.
 	stoppedAfterExit bool
@@ -395,6 +399,7 @@ func (k *checker) podChanged(name string, pod *v1.Pod) {
 	p.changedAt = time.Now()
 	// An evicted pod succeeds if its containers exit with 0.
 	p.evicted = p.evicted || pod.Status.Reason == "Evicted" || podutil.IsPodTerminal(pod) && k.mayBeEvicted(p)
+	p.observeStatusGaps()
 	defer k.checkCharge(p)
 	if pod.Generation != old.Generation || !maps.Equal(pod.Annotations, old.Annotations) {
 		p.versions = append(p.versions, pod)
@@ -533,7 +538,8 @@ func (k *checker) callReturned(c *call, err error) {
 		p.pullFailures[c.subject] = period{cmp.Or(p.pullFailures[c.subject].first, time.Now()), time.Now()}
 	case c.method == "PullImage" || c.method == "CreateContainer":
 		// Only a call that began after the last allocation shows that the kubelet has acted on it.
-		if n := len(p.allocations); n < 2 || !c.began.Before(p.allocations[n-2].replacedAt) {
+		// Unless the pod is dynamic, no sync can see an allocation during a call.
+		if n := len(p.allocations); n < 2 || !p.isDynamic() || !c.began.Before(p.allocations[n-2].replacedAt) {
 			p.mayBeTerminal = p.mayBeTerminal && p.isComplete()
 		}
 	case a == nil:
@@ -674,9 +680,8 @@ func (k *checker) kubeletCrashed() {
 		a.livenessIsCached = false
 		// The kubelet checkpoints a stop only if the container was removed.
 		a.preStopInterrupted = a.preStopInterrupted || !a.spec.removed
-		if status := k.pods[a.pod()].status(a); status != nil && a.spec.ReadinessProbe != nil {
-			a.knownUnready = !status.Ready && a.failingProbes.Has(readiness)
-		}
+		status := podutil.GetExistingContainerStatus(containerStatuses(k.pods[a.pod()].pod), a.spec.Name)
+		a.knownUnready = a.spec.ReadinessProbe != nil && !status.Ready && a.failingProbes.Has(readiness)
 	}
 }
 
@@ -684,6 +689,10 @@ func (k *checker) kubeletStarted() {
 	k.w.log("", "kubelet", "started")
 	k.kubeletStartedAt = time.Now()
 	k.subscriptions = 0
+	for _, a := range k.attempts {
+		// Kubernetes 1.37 reports a container this young as ready; see README.md.
+		a.knownUnready = a.knownUnready && time.Since(a.startedAt) > 10*time.Second
+	}
 }
 
 func latest(times ...time.Time) time.Time {

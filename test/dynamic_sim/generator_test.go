@@ -141,6 +141,10 @@ func generate(seed uint64) trace {
 		g.append(s)
 		if op == "addInfeasible" {
 			g.removeInfeasible(p, s)
+		} else if op == "shareMemory" && len(p.containers) > 1 && g.IntN(2) == 0 {
+			// The memory outlasts its writers.
+			g.append(step{Op: "remove", Pod: p.name, Names: slices.Clone(p.containers[1:])})
+			p.containers = p.containers[:1]
 		} else if !g.trace.Differential && len(s.Containers) > 0 && s.Op != "debug" && g.sometimes("shortLived", 2) {
 			g.removeWhileStarting(p, s.Containers)
 		} else if len(s.Containers) > 0 && s.Containers[0].RestartAll && g.IntN(2) == 0 {
@@ -549,14 +553,19 @@ func (g *generator) step(op string, p *generatedPod) step {
 		p.removed = append(p.removed, s.Names...)
 	case "addInfeasible":
 		// The same update can lower any other value.
-		if g.IntN(2) == 0 {
-			s = g.step(oneOf(g, "remove", "remove", "resize"), p)
-			p.containers = p.containers[:len(p.containers)-len(s.Containers)]
-		}
 		s.Op = "swap"
 		s.Containers = []containerSpec{{Name: g.name("c"), CPU: nodeCPUs*1000 + 125, Memory: 50}}
-		if p.hasResources && g.sometimes("laterPodResources", 2) {
-			s.CPU, s.Memory = 2*nodeCPUs*1000, oneOf[int64](g, 200, 300, 500)
+		if g.IntN(2) == 0 {
+			s.Names = g.remove(p)
+			p.removed = append(p.removed, s.Names...)
+		}
+		if p.hasResources && g.IntN(2) == 0 {
+			for _, name := range slices.Concat(p.sidecars, p.containers) {
+				s.Updates = append(s.Updates, containerSpec{Name: name, Memory: 50})
+			}
+			if g.uses("laterPodResources") {
+				s.CPU, s.Memory = 2*nodeCPUs*1000, int64(50*len(s.Updates)+50)
+			}
 		}
 	case "resize":
 		for _, name := range g.some(all[max(len(all)-4, 0):]) {

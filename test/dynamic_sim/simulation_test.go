@@ -45,6 +45,8 @@ var (
 const (
 	// fixedSeeds is the number of seeds that run without -duration.
 	fixedSeeds = 250
+	// loggedSeeds is how many seeds are logged for each rule. Several bugs can violate the same rule.
+	loggedSeeds = 10
 	// replays is how often a shrunk trace runs, to find out whether it is deterministic.
 	replays = 20
 	// regressions has the traces of bugs that are fixed.
@@ -133,10 +135,11 @@ func search(t *testing.T) map[string]*finding {
 		operations += r.Operations
 		for _, v := range r.Violations {
 			if findings[v.Rule] == nil {
-				t.Logf("seed %d violates %s: %s", seed, v.Rule, v.Message)
 				findings[v.Rule] = &finding{firstSeed: seed, message: v.Message, foundIn: time.Since(began)}
 			}
-			findings[v.Rule].seeds++
+			if findings[v.Rule].seeds++; findings[v.Rule].seeds <= loggedSeeds {
+				t.Logf("seed %d violates %s: %s", seed, v.Rule, v.Message)
+			}
 		}
 	}
 	for range workers {

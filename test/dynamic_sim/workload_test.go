@@ -167,19 +167,24 @@ func hasHook(c *v1.Container, name string) bool {
 	return c.Lifecycle != nil && (name == postStart && c.Lifecycle.PostStart != nil || name == preStop && c.Lifecycle.PreStop != nil)
 }
 
-// setResources sets the values that are not zero. See containerSpec for their meaning.
+// setResources sets the values that are not zero. See containerSpec for their meaning. A request of
+// 0 stays 0.
 func setResources(r *v1.ResourceRequirements, cpu, memory int64) {
 	if r.Requests == nil && cpu+memory > 0 {
 		r.Requests = v1.ResourceList{}
 		r.Limits = v1.ResourceList{}
 	}
+	set := func(name v1.ResourceName, request, limit *resource.Quantity) {
+		r.Limits[name] = *limit
+		if old, ok := r.Requests[name]; !ok || !old.IsZero() {
+			r.Requests[name] = *request
+		}
+	}
 	if cpu > 0 {
-		r.Requests[v1.ResourceCPU] = *resource.NewMilliQuantity(cpu, resource.DecimalSI)
-		r.Limits[v1.ResourceCPU] = *resource.NewMilliQuantity(2*cpu, resource.DecimalSI)
+		set(v1.ResourceCPU, resource.NewMilliQuantity(cpu, resource.DecimalSI), resource.NewMilliQuantity(2*cpu, resource.DecimalSI))
 	}
 	if memory > 0 {
-		r.Requests[v1.ResourceMemory] = *resource.NewQuantity(memory*mebibyte/2, resource.BinarySI)
-		r.Limits[v1.ResourceMemory] = *resource.NewQuantity(memory*mebibyte, resource.BinarySI)
+		set(v1.ResourceMemory, resource.NewQuantity(memory*mebibyte/2, resource.BinarySI), resource.NewQuantity(memory*mebibyte, resource.BinarySI))
 	}
 }
 

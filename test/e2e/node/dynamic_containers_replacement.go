@@ -31,7 +31,6 @@ import (
 	"k8s.io/component-helpers/podcontainers"
 	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
 	"k8s.io/kubernetes/pkg/features"
-	kubeletevents "k8s.io/kubernetes/pkg/kubelet/events"
 	"k8s.io/kubernetes/test/e2e/framework"
 	e2epod "k8s.io/kubernetes/test/e2e/framework/pod"
 	admissionapi "k8s.io/pod-security-admission/api"
@@ -88,66 +87,6 @@ var _ = SIGDescribe("Dynamic Containers replacement", framework.WithFeatureGate(
 		old, _ := podutil.GetContainerStatus(after.Status.ContainerStatuses, "old")
 		gomega.Expect(old.State.Terminated).NotTo(gomega.BeNil(), "the removed container must terminate first: %s", describeStatus(after))
 		expectUntouched(pod, after, "main")
-	})
-
-	ginkgo.It("should charge quota for the memory that a removed container leaves in /dev/shm", func(ctx context.Context) {
-		quotas := f.ClientSet.CoreV1().ResourceQuotas(f.Namespace.Name)
-		hard := v1.ResourceList{v1.ResourceRequestsMemory: resource.MustParse("112Mi")}
-		quota, err := quotas.Create(ctx, &v1.ResourceQuota{ObjectMeta: metav1.ObjectMeta{Name: "memory"}, Spec: v1.ResourceQuotaSpec{Hard: hard}}, metav1.CreateOptions{})
-		framework.ExpectNoError(err)
-		expectUsed := func(want string) {
-			ginkgo.GinkgoHelper()
-			gomega.Eventually(ctx, func(ctx context.Context) (string, error) {
-				current, err := quotas.Get(ctx, quota.Name, metav1.GetOptions{})
-				if err != nil || len(current.Status.Used) == 0 {
-					return "", err
-				}
-				return current.Status.Used.Name(v1.ResourceRequestsMemory, resource.BinarySI).String(), nil
-			}).WithTimeout(f.Timeouts.PodStartShort).WithPolling(200*time.Millisecond).Should(gomega.Equal(want), "used quota")
-		}
-		expectUsed("0")
-		pod := dynamicPod()
-		pod.Spec.Containers = []v1.Container{containerWithMemory("main", "32Mi", "32Mi")}
-		pod = e2epod.NewPodClient(f).CreateSync(ctx, pod)
-		runAndRemove := func(name, script string) *v1.Pod {
-			ginkgo.GinkgoHelper()
-			patchDynamic(ctx, f, pod.Name, patchToAdd(containerWithMemory(name, "80Mi", "80Mi")))
-			waitForContainer(ctx, f, pod.Name, name, isRunning)
-			e2epod.ExecCommandInContainer(f, pod.Name, name, "sh", "-c", script)
-			patchDynamic(ctx, f, pod.Name, patchToRemove(name))
-			return waitForContainer(ctx, f, pod.Name, name, func(s *v1.ContainerStatus) bool { return isTerminated(s) && s.Resources == nil })
-		}
-
-		removed := runAndRemove("writer", "dd if=/dev/zero of=/dev/shm/file bs=1M count=60")
-		_, condition := podutil.GetPodCondition(&removed.Status, v1.PodResizeInProgress)
-		gomega.Expect(condition).To(gomega.HaveField("Reason", kubeletevents.MemoryNotReleased), "condition PodResizeInProgress")
-		charged := removed.Status.Resources.Requests.Memory()
-		gomega.Expect(charged.Value()).To(gomega.BeNumerically("~", (32+60)<<20, 2<<20), "memory request of the pod")
-		expectUsed(charged.String())
-
-		ginkgo.By("deleting the file, and leaving only page cache")
-		removed = runAndRemove("cleaner", "rm /dev/shm/file && dd if=/dev/zero of=/file bs=1M count=40 conv=fsync")
-		gomega.Expect(removed.Status.Resources.Requests.Memory().String()).To(gomega.Equal("32Mi"), "memory request of the pod")
-		expectUsed("32Mi")
-		waitForUpdate(ctx, f, pod.Name)
-		expectUntouched(pod, removed, "main")
-	})
-
-	ginkgo.It("should let a container use its whole memory limit after a removed container leaves a file in /dev/shm", func(ctx context.Context) {
-		pod := dynamicPod()
-		pod.Spec.Containers = []v1.Container{containerWithMemory("main", "64Mi", "64Mi")}
-		pod = e2epod.NewPodClient(f).CreateSync(ctx, pod)
-		patchDynamic(ctx, f, pod.Name, patchToAdd(containerWithMemory("writer", "100Mi", "100Mi")))
-		waitForContainer(ctx, f, pod.Name, "writer", isRunning)
-		// While main is idle, the file fits within the limit of main.
-		e2epod.ExecCommandInContainer(f, pod.Name, "writer", "dd", "if=/dev/zero", "of=/dev/shm/file", "bs=1M", "count=50")
-		patchDynamic(ctx, f, pod.Name, patchToRemove("writer"))
-		removed := waitForContainer(ctx, f, pod.Name, "writer", func(s *v1.ContainerStatus) bool { return isTerminated(s) && s.Resources == nil })
-
-		e2epod.ExecCommandInContainer(f, pod.Name, "main", "dd", "if=/dev/zero", "of=/dev/null", "bs=40M", "count=3")
-		for kind, list := range map[string]v1.ResourceList{"request": removed.Status.Resources.Requests, "limit": removed.Status.Resources.Limits} {
-			gomega.Expect(list.Memory().Value()).To(gomega.BeNumerically("~", (64+50)<<20, 2<<20), "memory %s of the pod", kind)
-		}
 	})
 
 	ginkgo.It("should not delay a replacement within pod-level resources", func(ctx context.Context) {

@@ -1,5 +1,5 @@
 # After a lost response, the kubelet dropped the status of a removed container that restarted.
-violation: G3/RemovedButUncharged
+violation: G9/RunningUncharged
 seed: 52932
 steps:
 - {at: 833ms, op: create, pod: p3, containers: [{name: c4, memory: 50}]}

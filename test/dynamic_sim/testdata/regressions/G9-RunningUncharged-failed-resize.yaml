@@ -1,4 +1,4 @@
-violation: G3/Undercharged
+violation: G9/RunningUncharged
 seed: 1
 steps:
 - {op: create, pod: p1, containers: [{name: a, cpu: 100, memory: 20000}]}
