@@ -17,122 +17,127 @@ limitations under the License.
 package node
 
 import (
+	"fmt"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 	apiequality "k8s.io/apimachinery/pkg/api/equality"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/component-helpers/podcontainers"
 	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
 )
 
-// maxRemovedContainers is the maximum number of removed containers cached per pod. A pod reaches
-// the limit only if containers are added and removed while the kubelet is not reporting status. The
-// oldest entries are then evicted, and the node loses access to the objects that they reference.
-const maxRemovedContainers = 100
+// maxRemovedReferences limits the references of all removals of one pod. Above the limit, the node
+// loses its access as soon as a container or a volume leaves the spec.
+const maxRemovedReferences = 5000
 
-// removedContainers caches the containers that were removed from a pod's spec but may still be
-// running. The node needs access to the secrets and config maps that they reference, because the
-// kubelet can restart a removed container until it allocates the removal.
+// removal is a container or a volume that was removed from a pod's spec, and that the node may still
+// use. The kubelet can restart such a container or refresh such a volume until it allocates the
+// removal, so the node keeps its access to the secrets and config maps that they reference.
 //
-// The API does not store the spec of a removed container. If a container was removed before this
-// API server started, the node cannot read the objects that only that container references.
+// Each removal has its own pod vertex, so that later updates of the pod do not add its references
+// again. A removal lasts only while the pod's status lists it.
 //
-// removedContainers is not safe for concurrent use. Pod events are handled one at a time.
-type removedContainers struct {
-	byPod map[types.UID][]removedContainer
+// The API does not store what was removed. If that happened before this API server started, the
+// node cannot read the objects that only the removal references.
+type removal struct {
+	// vertex has a slash, so it is not the name of a pod.
+	vertex     string
+	references int
+	// isGone returns true if the node no longer needs the references.
+	isGone func(*corev1.Pod) bool
 }
 
-type removedContainer struct {
-	name string
-	// env and envFrom are the only container fields that reference other objects.
-	env     []corev1.EnvVar
-	envFrom []corev1.EnvFromSource
-	// generation is the first pod generation that does not have the container.
-	generation int64
-	// containerID is the last container ID reported before the removal, or empty if there was none.
-	containerID string
-}
+// removalsByPod is not safe for concurrent use. Pod events are handled one at a time.
+type removalsByPod map[types.UID][]removal
 
-// observe updates the cache for a pod update. It returns true if the pod's references may have
-// changed, because a container with references was added or removed, or a cached container is gone.
-func (r *removedContainers) observe(oldPod, pod *corev1.Pod) bool {
-	if oldPod.UID != pod.UID {
-		r.evict(oldPod)
-		return true
-	}
-	known := len(r.byPod[pod.UID])
-	removed := slices.DeleteFunc(r.byPod[pod.UID], func(c removedContainer) bool { return c.isGone(pod) })
-	changed := len(removed) != known
-
-	if oldPod.Generation != pod.Generation {
-		for _, old := range containersOnlyIn(oldPod, pod) {
-			changed = true
-			c := removedContainer{name: old.Name, env: old.Env, envFrom: old.EnvFrom, generation: pod.Generation}
-			c.containerID = podutil.GetExistingContainerStatus(oldPod.Status.ContainerStatuses, old.Name).ContainerID
-			if !c.isGone(pod) {
-				removed = append(removed, c)
-			}
-		}
-		changed = changed || len(containersOnlyIn(pod, oldPod)) > 0
-	}
-
-	if excess := len(removed) - maxRemovedContainers; excess > 0 {
-		removed = slices.Delete(removed, 0, excess)
-	}
-	if len(removed) == 0 {
-		r.evict(pod)
-		return changed
-	}
-	if r.byPod == nil {
-		r.byPod = make(map[types.UID][]removedContainer)
-	}
-	r.byPod[pod.UID] = removed
-	return changed
-}
-
-// evict deletes the pod's entries from the cache.
-func (r *removedContainers) evict(pod *corev1.Pod) {
-	delete(r.byPod, pod.UID)
-}
-
-// addTo returns the pod with its cached removed containers appended, so that the graph includes
-// their references. It does not modify the given pod.
-func (r *removedContainers) addTo(pod *corev1.Pod) *corev1.Pod {
-	removed := r.byPod[pod.UID]
-	if len(removed) == 0 {
-		return pod
-	}
-	result := *pod
-	result.Spec.Containers = slices.Clone(pod.Spec.Containers)
-	for _, c := range removed {
-		result.Spec.Containers = append(result.Spec.Containers, corev1.Container{Name: c.name, Env: c.env, EnvFrom: c.envFrom})
-	}
-	return &result
-}
-
-// isGone returns true if the node no longer needs the container's references. This is the case if
-// the pod is terminal, or if the kubelet has observed the removal, has no pending update and no
-// longer runs the container.
-func (c *removedContainer) isGone(pod *corev1.Pod) bool {
-	if pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodFailed {
-		return true
-	}
-	if pod.Status.ObservedGeneration < c.generation {
+// updateRemovals updates the vertices of the pod's removals. It returns true if the references in
+// the pod's spec may have changed.
+func (g *graphPopulator) updateRemovals(oldObj any, pod *corev1.Pod) bool {
+	oldPod, _ := oldObj.(*corev1.Pod)
+	if oldPod == nil {
 		return false
 	}
-	for i := range pod.Status.Conditions {
-		if condition := &pod.Status.Conditions[i]; condition.Type == corev1.PodResizePending && condition.Status == corev1.ConditionTrue {
-			return false
-		}
+	g.deleteRemovals(oldPod, func(r removal) bool { return oldPod.UID != pod.UID || r.isGone(pod) })
+	if oldPod.UID != pod.UID || oldPod.Generation == pod.Generation {
+		return false
 	}
-	status, found := podutil.GetContainerStatus(pod.Status.ContainerStatuses, c.name)
-	if !found || status.State.Terminated != nil {
+	removed := containersOnlyIn(oldPod, pod)
+	for _, c := range removed {
+		g.addRemoval(pod, "containers/"+c.Name, corev1.PodSpec{Containers: []corev1.Container{*c}}, containerIsGone(c.Name, oldPod, pod.Generation))
+	}
+	for _, volume := range podcontainers.DiffVolumes(pod.Spec.Volumes, oldPod.Spec.Volumes).Removed {
+		g.addRemoval(pod, "volumes/"+volume.Name, corev1.PodSpec{Volumes: []corev1.Volume{*volume}}, volumeIsGone(volume.Name))
+	}
+	// Compare the sources too. The informer may have missed a removal before the name was reused.
+	return len(removed) > 0 || len(containersOnlyIn(pod, oldPod)) > 0 || !apiequality.Semantic.DeepEqual(oldPod.Spec.Volumes, pod.Spec.Volumes)
+}
+
+// addRemoval grants the pod's node access to what the spec references, until isGone returns true.
+func (g *graphPopulator) addRemoval(pod *corev1.Pod, name string, spec corev1.PodSpec, isGone func(*corev1.Pod) bool) {
+	spec.NodeName = pod.Spec.NodeName
+	r := removal{vertex: fmt.Sprintf("%s/%d/%s", pod.Name, pod.Generation, name), isGone: isGone}
+	vertex := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: r.vertex, Namespace: pod.Namespace, Annotations: pod.Annotations}, Spec: spec}
+	count := func(string) bool {
+		r.references++
 		return true
 	}
-	// The status may belong to a newer container with the same name.
-	hasSuccessor := podcontainers.Find(pod.Spec.Containers, c.name) != nil
-	return hasSuccessor && (status.State.Running == nil || status.ContainerID != c.containerID)
+	podutil.VisitPodSecretNames(vertex, count)
+	podutil.VisitPodConfigmapNames(vertex, count)
+	total := r.references
+	for _, other := range g.removals[pod.UID] {
+		total += other.references
+	}
+	if r.references == 0 || total > maxRemovedReferences || isGone(pod) {
+		return
+	}
+	g.graph.AddPod(vertex)
+	if g.removals == nil {
+		g.removals = removalsByPod{}
+	}
+	g.removals[pod.UID] = append(g.removals[pod.UID], r)
+}
+
+// deleteRemovals revokes the access of the selected removals of the pod.
+func (g *graphPopulator) deleteRemovals(pod *corev1.Pod, selected func(removal) bool) {
+	remaining := slices.DeleteFunc(g.removals[pod.UID], func(r removal) bool {
+		if !selected(r) {
+			return false
+		}
+		g.graph.DeletePod(r.vertex, pod.Namespace)
+		return true
+	})
+	if len(remaining) == 0 {
+		delete(g.removals, pod.UID)
+	} else {
+		g.removals[pod.UID] = remaining
+	}
+}
+
+// containerIsGone returns removal.isGone for a container of oldPod that the given generation lacks.
+func containerIsGone(name string, oldPod *corev1.Pod, generation int64) func(*corev1.Pod) bool {
+	containerID := podutil.GetExistingContainerStatus(oldPod.Status.ContainerStatuses, name).ContainerID
+	return func(pod *corev1.Pod) bool {
+		// The API server lists a removed container unless it cannot have started.
+		status := podcontainers.FindStatus(pod, name)
+		if status == nil || podcontainers.IsUnallocated(status) || podutil.IsPodTerminal(pod) {
+			return true
+		}
+		if _, pending := podutil.GetPodCondition(&pod.Status, corev1.PodResizePending); pending != nil || pod.Status.ObservedGeneration < generation {
+			return false
+		}
+		// The status may belong to a newer container with the same name.
+		hasSuccessor := podcontainers.Find(pod.Spec.Containers, name) != nil
+		return status.State.Terminated != nil || hasSuccessor && (status.State.Running == nil || status.ContainerID != containerID)
+	}
+}
+
+// volumeIsGone returns removal.isGone for a volume.
+func volumeIsGone(name string) func(*corev1.Pod) bool {
+	return func(pod *corev1.Pod) bool {
+		return !podcontainers.HasVolumeStatus(pod, name) || podcontainers.FindVolume(pod.Spec.Volumes, name) != nil
+	}
 }
 
 // containersOnlyIn returns the containers that reference a secret or a config map and are in pod

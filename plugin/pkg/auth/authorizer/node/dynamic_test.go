@@ -17,8 +17,10 @@ limitations under the License.
 package node
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -77,6 +79,19 @@ func TestNodeAuthorizerDynamicContainers(t *testing.T) {
 	terminated := func(name string) corev1.ContainerStatus {
 		return corev1.ContainerStatus{Name: name, State: corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{}}}
 	}
+	unallocated := func(name string) corev1.ContainerStatus {
+		return corev1.ContainerStatus{Name: name, State: corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: corev1.ContainerReasonUnallocated}}}
+	}
+	// The status lists the volume, which references the objects named v.
+	withVolume := func(pod *corev1.Pod, inSpec bool) *corev1.Pod {
+		pod.Status.VolumeStatuses = []corev1.PodVolumeStatus{{Name: "v"}}
+		if v := (corev1.LocalObjectReference{Name: "v"}); inSpec {
+			pod.Spec.Volumes = []corev1.Volume{{Name: "v", VolumeSource: corev1.VolumeSource{Projected: &corev1.ProjectedVolumeSource{Sources: []corev1.VolumeProjection{
+				{Secret: &corev1.SecretProjection{LocalObjectReference: v}}, {ConfigMap: &corev1.ConfigMapProjection{LocalObjectReference: v}},
+			}}}}}
+		}
+		return pod
+	}
 	pending := func(pod *corev1.Pod) *corev1.Pod {
 		pod.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodResizePending, Status: corev1.ConditionTrue}}
 		return pod
@@ -113,7 +128,7 @@ func TestNodeAuthorizerDynamicContainers(t *testing.T) {
 		"a container that the node has not started yet is removed": {
 			{"created", pod("u", 1, 1, []string{"a"}, running("a")), []string{"a"}, []string{"b"}},
 			{"b added", pod("u", 2, 1, []string{"a", "b"}, running("a")), []string{"a", "b"}, nil},
-			{"b removed", pod("u", 3, 1, []string{"a"}, running("a")), []string{"a", "b"}, nil},
+			{"b removed", pod("u", 3, 1, []string{"a"}, running("a"), waiting("b")), []string{"a", "b"}, nil},
 			{"observed by the kubelet", pod("u", 3, 3, []string{"a"}, running("a")), []string{"a"}, []string{"b"}},
 		},
 		"a removal is deferred while another container is added": {
@@ -122,11 +137,21 @@ func TestNodeAuthorizerDynamicContainers(t *testing.T) {
 			{"deferred, b crashes", pending(pod("u", 2, 2, []string{"a", "c"}, running("a"), terminated("b"))), []string{"a", "b", "c"}, nil},
 			{"allocated", pod("u", 2, 2, []string{"a", "c"}, running("a"), terminated("b")), []string{"a", "c"}, []string{"b"}},
 		},
-		"a removed container is added again": {
-			{"created", pod("u", 1, 1, []string{"a", "b"}), []string{"a", "b"}, nil},
-			{"b removed", pod("u", 2, 1, []string{"a"}), []string{"a", "b"}, nil},
-			{"b added again", pod("u", 3, 1, []string{"a", "b"}), []string{"a", "b"}, nil},
-			{"b removed again", pod("u", 4, 4, []string{"a"}), []string{"a"}, []string{"b"}},
+		"a container is added and removed while an update is deferred": {
+			{"created", pending(pod("u", 1, 1, []string{"a"}, running("a"))), []string{"a"}, []string{"b"}},
+			{"b added", pending(pod("u", 2, 2, []string{"a", "b"}, running("a"), unallocated("b"))), []string{"a", "b"}, nil},
+			{"b removed", pending(pod("u", 3, 2, []string{"a"}, running("a"), waiting("b"))), []string{"a", "b"}, nil},
+			{"observed by the kubelet", pending(pod("u", 3, 3, []string{"a"}, running("a"))), []string{"a"}, []string{"b"}},
+		},
+		"an infeasible addition is reverted": {
+			{"created", pending(pod("u", 2, 2, []string{"a", "b"}, running("a"), unallocated("b"))), []string{"a", "b"}, nil},
+			{"b removed", pending(pod("u", 3, 2, []string{"a"}, running("a"), unallocated("b"))), []string{"a"}, []string{"b"}},
+		},
+		"a volume is removed": {
+			{"created", withVolume(pod("u", 1, 1, []string{"a"}), true), []string{"v"}, nil},
+			{"v removed", withVolume(pod("u", 2, 1, []string{"a"}), false), []string{"v"}, nil},
+			{"observed by the kubelet", withVolume(pod("u", 2, 2, []string{"a"}), false), []string{"v"}, nil},
+			{"v is unmounted", pod("u", 2, 2, []string{"a"}), []string{"a"}, []string{"v"}},
 		},
 		"a removed container is added again with other references, and the old one still runs": {
 			{"created", pod("u", 1, 1, []string{"a", "b"}, running("a"), running("b")), []string{"a", "b"}, []string{"x"}},
@@ -144,8 +169,8 @@ func TestNodeAuthorizerDynamicContainers(t *testing.T) {
 		},
 		"a container name is used three times before the node observes it": {
 			{"created", pod("u", 1, 1, []string{"a", "b=x"}, running("a")), []string{"a", "x"}, []string{"y", "z"}},
-			{"replaced", pod("u", 3, 1, []string{"a", "b=y"}, running("a")), []string{"a", "x", "y"}, []string{"z"}},
-			{"replaced again", pod("u", 5, 1, []string{"a", "b=z"}, running("a")), []string{"a", "x", "y", "z"}, nil},
+			{"replaced", pod("u", 3, 1, []string{"a", "b=y"}, running("a"), waiting("b")), []string{"a", "x", "y"}, []string{"z"}},
+			{"replaced again", pod("u", 5, 1, []string{"a", "b=z"}, running("a"), waiting("b")), []string{"a", "x", "y", "z"}, nil},
 			{"the last b is running", pod("u", 5, 5, []string{"a", "b=z"}, running("a"), runningAs("b", "3")), []string{"a", "z"}, []string{"x", "y"}},
 		},
 		"the informer misses the removal": {
@@ -187,6 +212,11 @@ func TestNodeAuthorizerDynamicContainers(t *testing.T) {
 			{"created", pod("u", 1, 1, []string{"a", "b"}, running("b")), []string{"a", "b"}, nil},
 			{"b removed", pod("u", 2, 1, []string{"a"}, running("b")), []string{"a", "b"}, nil},
 			{"deleted", nil, nil, []string{"a", "b"}},
+		},
+		"the pod is replaced by one that is not scheduled": {
+			{"created", pod("u", 1, 1, []string{"a", "b"}, running("b")), []string{"a", "b"}, nil},
+			{"b removed", pod("u", 2, 1, []string{"a"}, running("b")), []string{"a", "b"}, nil},
+			{"replaced", &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: "pod1", Namespace: "ns1", UID: "other"}}, nil, []string{"b"}},
 		},
 		"the pod is replaced by another with the same name": {
 			{"created", pod("u", 1, 1, []string{"a", "b"}, running("b")), []string{"a", "b"}, nil},
@@ -236,11 +266,8 @@ func TestNodeAuthorizerDynamicContainers(t *testing.T) {
 					check(s.desc, name, authorizer.DecisionNoOpinion)
 				}
 			}
-			if last == nil && len(p.removed.byPod) > 0 {
-				t.Errorf("removed containers of a deleted pod are still cached: %v", p.removed.byPod)
-			}
-			if len(p.removed.byPod["u"]) > 0 && last != nil && last.UID != "u" {
-				t.Errorf("removed containers of a replaced pod are still cached: %v", p.removed.byPod)
+			if (last == nil || last.UID != "u") && len(p.removals) > 0 {
+				t.Errorf("the removals of a deleted pod remain: %v", p.removals)
 			}
 		})
 	}
@@ -320,7 +347,7 @@ func TestNodeAuthorizerReferencesOfDynamicContainers(t *testing.T) {
 }
 
 // Status updates and containers without references must not trigger a graph update.
-func TestRemovedContainersObserve(t *testing.T) {
+func TestUpdateRemovals(t *testing.T) {
 	pod := func(generation int64, containers ...corev1.Container) *corev1.Pod {
 		return &corev1.Pod{ObjectMeta: metav1.ObjectMeta{UID: "u", Generation: generation}, Spec: corev1.PodSpec{Containers: containers}}
 	}
@@ -344,52 +371,70 @@ func TestRemovedContainersObserve(t *testing.T) {
 	}
 	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
-			var r removedContainers
-			if got := r.observe(tc.old, tc.new); got != tc.want {
+			p := &graphPopulator{graph: NewGraph()}
+			if got := p.updateRemovals(tc.old, tc.new); got != tc.want {
 				t.Errorf("want %v, got %v", tc.want, got)
 			}
 		})
 	}
 }
 
-// The cache is empty if the kubelet reports status, and bounded if it does not.
-func TestRemovedContainersAreBounded(t *testing.T) {
-	const names = 2000
-	for _, reports := range []bool{true, false} {
-		t.Run(fmt.Sprintf("the node reports: %v", reports), func(t *testing.T) {
+// A series of additions and removals must not make later ones more expensive, and must leave nothing
+// behind once the kubelet has seen that the containers never ran.
+func TestRemovalsWhilePending(t *testing.T) {
+	const cycles, references = 40, 500
+	for name, kubeletReports := range map[string]bool{"the kubelet reports": true, "the kubelet is down": false} {
+		t.Run(name, func(t *testing.T) {
 			p := &graphPopulator{graph: NewGraph()}
-			pod := func(generation int64, containers ...corev1.Container) *corev1.Pod {
-				pod := &corev1.Pod{
-					ObjectMeta: metav1.ObjectMeta{Name: "pod1", Namespace: "ns1", UID: "u", Generation: generation},
-					Spec:       corev1.PodSpec{NodeName: "node1", Containers: containers},
-					Status:     corev1.PodStatus{Phase: corev1.PodRunning},
-				}
-				if reports {
-					pod.Status.ObservedGeneration = generation
-				}
-				return pod
+			last := &corev1.Pod{
+				ObjectMeta: metav1.ObjectMeta{Name: "pod1", Namespace: "ns1", UID: "u", Generation: 1},
+				Spec:       corev1.PodSpec{NodeName: "node1", Containers: []corev1.Container{{Name: "main"}}},
+				Status:     corev1.PodStatus{Phase: corev1.PodRunning, Conditions: []corev1.PodCondition{{Type: corev1.PodResizePending, Status: corev1.ConditionTrue}}},
 			}
-			last := pod(1, containerReferencing("main", "main"))
 			p.addPod(last)
-			for i := range names {
-				next := pod(int64(i)+2, containerReferencing("main", "main"), containerReferencing(fmt.Sprint("c", i), fmt.Sprint("c", i)))
+			// update returns the allocations, nearly all of which happen under the graph's lock.
+			update := func(change func(*corev1.Pod)) uint64 {
+				next := last.DeepCopy()
+				change(next)
+				var before, after runtime.MemStats
+				runtime.ReadMemStats(&before)
 				p.updatePod(last, next)
+				runtime.ReadMemStats(&after)
 				last = next
+				return after.Mallocs - before.Mallocs
 			}
-			want := 0
-			if !reports {
-				want = maxRemovedContainers
+			report := func(pod *corev1.Pod) {
+				pod.Status.ObservedGeneration = pod.Generation
+				pod.Status.ContainerStatuses = nil
 			}
-			if got := len(p.removed.byPod["u"]); got != want {
-				t.Errorf("want %d cached removed containers, got %d", want, got)
+			var newPodCost uint64
+			for i := range cycles {
+				c := corev1.Container{Name: fmt.Sprint("c", i)}
+				for j := range references {
+					c.EnvFrom = append(c.EnvFrom, containerReferencing("", fmt.Sprint(c.Name, "-", j)).EnvFrom[0])
+				}
+				addition := update(func(pod *corev1.Pod) {
+					pod.Generation++
+					pod.Spec.Containers = append(pod.Spec.Containers, c)
+				})
+				removal := update(func(pod *corev1.Pod) {
+					pod.Generation++
+					pod.Spec.Containers = pod.Spec.Containers[:1]
+					pod.Status.ContainerStatuses = append(pod.Status.ContainerStatuses, corev1.ContainerStatus{Name: c.Name})
+				})
+				if kubeletReports {
+					update(report)
+				}
+				if newPodCost = cmp.Or(newPodCost, addition); max(addition, removal) > 10*newPodCost {
+					t.Fatalf("cycle %d: the addition needs %d allocations and the removal %d, but a new pod needs %d", i, addition, removal, newPodCost)
+				}
 			}
-			// The graph has the secrets of the cached containers and of the two containers in the spec.
-			if got := len(p.graph.vertices[secretVertexType]["ns1"]); got != want+2 {
-				t.Errorf("want %d secrets in the graph, got %d", want+2, got)
+			if secrets := len(p.graph.vertices[secretVertexType]["ns1"]); secrets > 5000 {
+				t.Errorf("the graph has %d secrets", secrets)
 			}
-			p.deletePod(last)
-			if len(p.removed.byPod) != 0 || len(p.graph.vertices[secretVertexType]) != 0 {
-				t.Errorf("state remains after the pod was deleted: %v, %v", p.removed.byPod, p.graph.vertices[secretVertexType])
+			update(report)
+			if secrets := len(p.graph.vertices[secretVertexType]["ns1"]); secrets > 0 {
+				t.Errorf("the node can still read %d secrets", secrets)
 			}
 		})
 	}
