@@ -19,6 +19,7 @@ package pods
 import (
 	"slices"
 
+	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/component-helpers/podcontainers"
 	api "k8s.io/kubernetes/pkg/apis/core"
 )
@@ -41,7 +42,13 @@ func HasVolumeStatus(pod *api.Pod, name string) bool {
 	return slices.ContainsFunc(pod.Status.VolumeStatuses, func(s api.PodVolumeStatus) bool { return s.Name == name })
 }
 
-// MountsVolume returns true if the container has a mount of the named volume.
-func MountsVolume(container *api.Container, name string) bool {
-	return slices.ContainsFunc(container.VolumeMounts, func(m api.VolumeMount) bool { return m.Name == name })
+// MountedVolumes returns the names of the volumes that the containers mount.
+func MountedVolumes(containers ...*api.Container) sets.Set[string] {
+	names := sets.New[string]()
+	for _, c := range containers {
+		for i := range c.VolumeMounts {
+			names.Insert(c.VolumeMounts[i].Name)
+		}
+	}
+	return names
 }

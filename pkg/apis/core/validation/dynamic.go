@@ -51,17 +51,32 @@ func DiffContainers(newSpec, oldSpec *core.PodSpec) ContainerChanges {
 // regular containers or volumes. The error directs the user to pods/dynamic. If the feature gate
 // for a change is disabled, the function returns nil and the caller rejects the update instead.
 func validateNoDynamicChanges(newPod, oldPod *core.Pod, specPath *field.Path) field.ErrorList {
-	var list string
-	switch {
-	case utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) && DiffContainers(&newPod.Spec, &oldPod.Spec).Any():
-		list = "containers"
-	case utilfeature.DefaultFeatureGate.Enabled(features.DynamicNodeLocalEphemeralVolumes) && podshelper.DiffVolumes(newPod.Spec.Volumes, oldPod.Spec.Volumes).Any():
-		list = "volumes"
-	default:
-		return nil
+	if utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) {
+		if changes := DiffContainers(&newPod.Spec, &oldPod.Spec); changes.Any() {
+			return useDynamicError(specPath, "containers", changes.Removed, func(c *core.Container) string { return c.Name })
+		}
 	}
-	return field.ErrorList{field.Forbidden(specPath.Child(list), "pod updates may not add or remove "+list+"; use the "+
-		"pods/dynamic subresource (kubectl edit, patch or replace with --subresource=dynamic)")}
+	if utilfeature.DefaultFeatureGate.Enabled(features.DynamicNodeLocalEphemeralVolumes) {
+		if changes := podshelper.DiffVolumes(newPod.Spec.Volumes, oldPod.Spec.Volumes); changes.Any() {
+			return useDynamicError(specPath, "volumes", changes.Removed, func(v *core.Volume) string { return v.Name })
+		}
+	}
+	return nil
+}
+
+// useDynamicError names what pods/dynamic would remove, because a JSON merge patch or an outdated
+// manifest removes every item that it omits.
+func useDynamicError[T any](specPath *field.Path, list string, removed []*T, nameOf func(*T) string) field.ErrorList {
+	advice := "use the pods/dynamic subresource (kubectl edit, patch or replace with --subresource=dynamic)"
+	if len(removed) > 0 {
+		var names []string
+		for _, item := range removed {
+			names = append(names, strconv.Quote(nameOf(item)))
+		}
+		advice = fmt.Sprintf("this update would remove %s, which cannot be undone; unless you intend that, list the existing %s too, or patch with --type=strategic; then %s",
+			strings.Join(names, ", "), list, advice)
+	}
+	return field.ErrorList{field.Forbidden(specPath.Child(list), "pod updates may not add or remove "+list+"; "+advice)}
 }
 
 // ValidatePodDynamicUpdate validates an update to the pods/dynamic subresource. The update may add
@@ -368,20 +383,14 @@ func validateRemovedContainer(removed *core.Container, refs []string, oldPod *co
 			"the container cannot be removed while the downward API references its resources in %s; remove the referencing containers and volumes in the same update", strings.Join(refs, ", "))))
 	}
 
-	for j := range removed.Ports {
-		if removed.Ports[j].HostPort != 0 {
-			allErrs = append(allErrs, field.Forbidden(path.Child("ports").Index(j).Child("hostPort"),
-				"a container with a host port cannot be removed from a running pod, because the port stays reserved for the pod; delete the pod instead"))
-		}
+	if j := slices.IndexFunc(removed.Ports, func(port core.ContainerPort) bool { return port.HostPort != 0 }); j >= 0 {
+		allErrs = append(allErrs, field.Forbidden(path.Child("ports").Index(j).Child("hostPort"),
+			"a container with a host port cannot be removed from a running pod, because the port stays reserved for the pod; delete the pod instead"))
 	}
 
-	msg := "a container that requests resources other than cpu and memory cannot be removed from a running pod; delete the pod instead"
-	if defaults := oldPod.Annotations["kubernetes.io/limit-ranger"]; strings.Contains(defaults, "container "+removed.Name) {
-		// The resource may come from a LimitRange default that the user is unaware of.
-		msg += fmt.Sprintf(" (%s)", defaults)
-	}
 	for resourcePath := range unresizableResources(&removed.Resources, path.Child("resources")) {
-		allErrs = append(allErrs, field.Forbidden(resourcePath, msg))
+		allErrs = append(allErrs, field.Forbidden(resourcePath,
+			"a container that requests resources other than cpu and memory cannot be removed from a running pod; delete the pod instead (a LimitRange can set such a request)"))
 	}
 	if claims := oldPod.Status.ExtendedResourceClaimStatus; claims != nil {
 		for i := range claims.RequestMappings {

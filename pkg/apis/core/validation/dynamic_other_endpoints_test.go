@@ -57,7 +57,7 @@ func TestContainerChangesThroughMainResource(t *testing.T) {
 				}
 				hint := slices.ContainsFunc(errs, func(err *field.Error) bool {
 					return err.Type == field.ErrorTypeForbidden && err.Field == "spec.containers" &&
-						strings.Contains(err.Detail, "may not add or remove containers; use") &&
+						strings.Contains(err.Detail, "may not add or remove containers; ") &&
 						strings.Contains(err.Detail, "pods/dynamic") && strings.Contains(err.Detail, "--subresource=dynamic")
 				})
 				if want := enabled && tc.wantHint; hint != want {
@@ -65,6 +65,15 @@ func TestContainerChangesThroughMainResource(t *testing.T) {
 				}
 			})
 		}
+	}
+}
+
+// A JSON merge patch with one container replaces the others. With pods/dynamic, it would succeed.
+func TestAdviceNamesRemovedContainers(t *testing.T) {
+	featurestesting.SetDynamicContainersDuringTest(t, true)
+	errs := ValidatePodUpdate(runningPod(remove("main"), remove("side"), add("new")), runningPod(), PodValidationOptions{})
+	if want := `this update would remove "main", "side", which cannot be undone`; len(errs) != 1 || !strings.Contains(errs[0].Detail, want) {
+		t.Errorf("got %v, want an error with %q", errs, want)
 	}
 }
 

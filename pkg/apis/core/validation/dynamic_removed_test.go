@@ -39,11 +39,10 @@ func TestValidatePodDynamicUpdateRemovedContainers(t *testing.T) {
 			wantErrs: []string{`spec.containers[side]: Forbidden: the container cannot be removed while the downward API references its resources in spec.volumes[0].projected.sources[0].downwardAPI.items[0].resourceFieldRef`},
 		},
 		"a removed container has ephemeral storage from a LimitRange default": {
-			old: tweaks(change("side", requests("ephemeral-storage=1Gi")), podtest.SetAnnotations(map[string]string{
-				"kubernetes.io/limit-ranger": "LimitRanger plugin set: ephemeral-storage request for container side"})),
+			old:    change("side", requests("ephemeral-storage=1Gi")),
 			update: remove("side"),
 			wantErrs: []string{`spec.containers[side].resources.requests[ephemeral-storage]: Forbidden: a container that requests resources other than cpu and memory ` +
-				`cannot be removed from a running pod; delete the pod instead (LimitRanger plugin set: ephemeral-storage request for container side)`},
+				`cannot be removed from a running pod; delete the pod instead (a LimitRange can set such a request)`},
 		},
 		"a removed container is referenced by the environment of an existing container": {
 			old:      change("main", env("CPU", cpuOf("side"))),

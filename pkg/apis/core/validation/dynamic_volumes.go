@@ -46,9 +46,7 @@ func validateDynamicVolumes(newPod, oldPod *core.Pod, path *field.Path, opts, ad
 	for _, i := range changes.Added {
 		allErrs = append(allErrs, validateAddedVolume(&changes.New[i], oldPod, path.Index(i), addedOpts)...)
 	}
-	for _, removed := range changes.Removed {
-		allErrs = append(allErrs, validateRemovedVolume(removed, newPod, path.Key(removed.Name))...)
-	}
+	allErrs = append(allErrs, validateRemovedVolumes(changes.Removed, newPod, path)...)
 	for _, i := range changes.Existing {
 		allErrs = append(allErrs, validateExistingVolume(&changes.New[i], changes.Old[i], path.Index(i), opts)...)
 	}
@@ -74,25 +72,35 @@ func validateAddedVolume(volume *core.Volume, oldPod *core.Pod, path *field.Path
 	return allErrs
 }
 
-func validateRemovedVolume(volume *core.Volume, newPod *core.Pod, path *field.Path) field.ErrorList {
-	if !podshelper.IsNodeLocalEphemeral(volume) {
-		return field.ErrorList{field.Forbidden(path, "only "+dynamicVolumeTypes+" volumes can be removed from a running pod; delete the pod instead")}
+func validateRemovedVolumes(removed []*core.Volume, newPod *core.Pod, path *field.Path) (allErrs field.ErrorList) {
+	if len(removed) == 0 {
+		return nil
 	}
-	var users []string
-	fix := "remove them in the same update"
-	podshelper.VisitContainersWithPath(&newPod.Spec, field.NewPath("spec"), func(c *core.Container, _ *field.Path) bool {
-		if podshelper.MountsVolume(c, volume.Name) {
-			users = append(users, c.Name)
-			if !podshelper.HasContainer(newPod.Spec.Containers, c.Name) {
-				fix = "init and ephemeral containers cannot be removed, so delete the pod instead"
+	users := map[string][]string{}
+	// permanent has the volumes of containers that cannot be removed.
+	permanent := sets.New[string]()
+	podshelper.VisitContainersWithPath(&newPod.Spec, nil, func(c *core.Container, containerPath *field.Path) bool {
+		isRegular := containerPath.Root().String() == "containers"
+		for name := range podshelper.MountedVolumes(c) {
+			users[name] = append(users[name], c.Name)
+			if !isRegular {
+				permanent.Insert(name)
 			}
 		}
 		return true
 	})
-	if len(users) == 0 {
-		return nil
+	for _, volume := range removed {
+		fix := "remove them in the same update"
+		if permanent.Has(volume.Name) {
+			fix = "init and ephemeral containers cannot be removed, so delete the pod instead"
+		}
+		if !podshelper.IsNodeLocalEphemeral(volume) {
+			allErrs = append(allErrs, field.Forbidden(path.Key(volume.Name), "only "+dynamicVolumeTypes+" volumes can be removed from a running pod; delete the pod instead"))
+		} else if names := users[volume.Name]; len(names) > 0 {
+			allErrs = append(allErrs, field.Forbidden(path.Key(volume.Name), fmt.Sprintf("the volume cannot be removed while these containers mount it: %s; %s", strings.Join(names, ", "), fix)))
+		}
 	}
-	return field.ErrorList{field.Forbidden(path, fmt.Sprintf("the volume cannot be removed while these containers mount it: %s; %s", strings.Join(users, ", "), fix))}
+	return allErrs
 }
 
 // validateExistingVolume validates that a volume changes only as pods/resize allows.

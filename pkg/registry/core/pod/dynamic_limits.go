@@ -27,7 +27,6 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/apimachinery/pkg/util/validation/field"
-	"k8s.io/component-helpers/podcontainers"
 	api "k8s.io/kubernetes/pkg/apis/core"
 	"k8s.io/kubernetes/pkg/apis/core/pods"
 	apiv1 "k8s.io/kubernetes/pkg/apis/core/v1"
@@ -48,6 +47,9 @@ const (
 	// Every valid reference is shorter.
 	maxDynamicImageLength = 1024
 )
+
+// maxDynamicErrors limits the errors in a response. Joining them into a message takes quadratic time.
+const maxDynamicErrors = 100
 
 // maxTotalResources limits the sum of the containers' requests, and the sum of their limits. The
 // kernel rejects a much larger CPU quota for the pod cgroup, and a much larger amount of memory
@@ -101,24 +103,27 @@ func validateDynamicLimits(newPod, oldPod *api.Pod) field.ErrorList {
 }
 
 func countContainers(pod *api.Pod) int {
-	count := len(pod.Spec.Containers)
+	terminating := sets.New[string]()
 	for i := range pod.Status.ContainerStatuses {
-		if pods.StateOf(pod, &pod.Status.ContainerStatuses[i]) == podcontainers.Removing {
-			count++
+		if status := &pod.Status.ContainerStatuses[i]; status.State.Terminated == nil {
+			terminating.Insert(status.Name)
 		}
 	}
-	return count
+	for i := range pod.Spec.Containers {
+		terminating.Delete(pod.Spec.Containers[i].Name)
+	}
+	return len(pod.Spec.Containers) + terminating.Len()
 }
 
 func countVolumes(pod *api.Pod) int {
-	names := sets.New[string]()
-	for i := range pod.Spec.Volumes {
-		names.Insert(pod.Spec.Volumes[i].Name)
-	}
+	unmounting := sets.New[string]()
 	for _, status := range pod.Status.VolumeStatuses {
-		names.Insert(status.Name)
+		unmounting.Insert(status.Name)
 	}
-	return names.Len()
+	for i := range pod.Spec.Volumes {
+		unmounting.Delete(pod.Spec.Volumes[i].Name)
+	}
+	return len(pod.Spec.Volumes) + unmounting.Len()
 }
 
 // validateValueLengths validates the added and changed values that a status repeats several times.
@@ -138,7 +143,8 @@ func validateValueLengths(containers, oldContainers []api.Container, path *field
 func validateQuantitySizes(resources *api.ResourceRequirements, path *field.Path) (allErrs field.ErrorList) {
 	validate := func(list api.ResourceList, path *field.Path) {
 		for _, name := range slices.Sorted(maps.Keys(list)) {
-			if quantity := list[name]; quantity.CmpInt64(math.MaxInt64) > 0 {
+			// An exact comparison or sum would expand an exponent into all of its digits.
+			if quantity := list[name]; math.Abs(quantity.AsApproximateFloat64()) > math.MaxUint64 || quantity.CmpInt64(math.MaxInt64) > 0 {
 				allErrs = append(allErrs, field.Invalid(path.Key(string(name)), field.OmitValueType{}, "must be less than 2^63"))
 			}
 		}

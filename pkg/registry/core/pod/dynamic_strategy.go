@@ -129,22 +129,32 @@ func (podDynamicStrategy) ValidateUpdate(ctx context.Context, obj, old runtime.O
 	if !features.AnyDynamicPodGateEnabled(utilfeature.DefaultFeatureGate) {
 		return field.ErrorList{field.Forbidden(field.NewPath("spec", "containers"), "pods/dynamic cannot be used: the DynamicContainers feature gate is disabled")}
 	}
-	if errs := validateDynamicLimits(newPod, oldPod); len(errs) > 0 {
-		return errs
+	errs := validateDynamicLimits(newPod, oldPod)
+	if len(errs) == 0 {
+		opts := podutil.GetValidationOptionsFromPodSpecAndMeta(&newPod.Spec, &oldPod.Spec, &newPod.ObjectMeta, &oldPod.ObjectMeta)
+		opts.ResourceIsPod = true
+		addedOpts := podutil.GetValidationOptionsFromPodSpecAndMeta(&newPod.Spec, nil, &newPod.ObjectMeta, nil)
+		addedOpts.ResourceIsPod = true
+		errs = append(corevalidation.ValidatePodDynamicUpdate(newPod, oldPod, opts, addedOpts), validateReadinessExemptions(newPod, oldPod)...)
 	}
-	opts := podutil.GetValidationOptionsFromPodSpecAndMeta(&newPod.Spec, &oldPod.Spec, &newPod.ObjectMeta, &oldPod.ObjectMeta)
-	opts.ResourceIsPod = true
-	addedOpts := podutil.GetValidationOptionsFromPodSpecAndMeta(&newPod.Spec, nil, &newPod.ObjectMeta, nil)
-	addedOpts.ResourceIsPod = true
-	return append(corevalidation.ValidatePodDynamicUpdate(newPod, oldPod, opts, addedOpts), validateReadinessExemptions(newPod, oldPod)...)
+	if omitted := len(errs) - maxDynamicErrors; omitted > 0 {
+		return append(errs[:maxDynamicErrors], field.Forbidden(field.NewPath("spec"), fmt.Sprintf("%d more errors are not shown", omitted)))
+	}
+	return errs
 }
 
 // WarningsOnUpdate returns the warnings that the added containers and volumes would cause in a
-// new pod, and a warning for each readiness exemption that has no effect.
+// new pod. It also warns about readiness exemptions that have no effect, and about the removal of
+// every container.
 func (podDynamicStrategy) WarningsOnUpdate(ctx context.Context, obj, old runtime.Object) []string {
 	newPod := obj.(*api.Pod)
 	oldPod := old.(*api.Pod)
-	return append(warningsForAdditions(ctx, newPod, oldPod), warningsForReadinessExemptions(newPod, oldPod)...)
+	var warnings []string
+	if len(corevalidation.DiffContainers(&newPod.Spec, &oldPod.Spec).Existing) == 0 {
+		warnings = append(warnings, "spec.containers: this update removes every existing container; "+
+			"to add a container and keep the others, use a strategic merge patch instead of a JSON merge patch")
+	}
+	return slices.Concat(warnings, warningsForAdditions(ctx, newPod, oldPod), warningsForReadinessExemptions(newPod, oldPod))
 }
 
 func warningsForAdditions(ctx context.Context, newPod, oldPod *api.Pod) []string {

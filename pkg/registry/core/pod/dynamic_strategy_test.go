@@ -306,6 +306,11 @@ func TestDynamicStrategyWarningsOnUpdate(t *testing.T) {
 			old:    []api.Container{withDuplicateEnv},
 			update: []api.Container{withDuplicateEnv, podtest.MakeContainer("a")},
 		},
+		"warning if every container is removed": {
+			old:    []api.Container{podtest.MakeContainer("a"), podtest.MakeContainer("b")},
+			update: []api.Container{podtest.MakeContainer("c")},
+			want:   "spec.containers: this update removes every existing container",
+		},
 		"no warning if nothing is added": {
 			old:    []api.Container{podtest.MakeContainer("a"), withDuplicateEnv},
 			update: []api.Container{withDuplicateEnv},

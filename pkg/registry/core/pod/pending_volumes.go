@@ -21,6 +21,7 @@ import (
 	"context"
 	"slices"
 
+	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/apiserver/pkg/authentication/user"
 	genericapirequest "k8s.io/apiserver/pkg/endpoints/request"
 	utilfeature "k8s.io/apiserver/pkg/util/feature"
@@ -40,13 +41,14 @@ func reportVolumesOfRemovedContainers(newPod, oldPod *api.Pod) {
 	if !utilfeature.DefaultFeatureGate.Enabled(features.DynamicNodeLocalEphemeralVolumes) {
 		return
 	}
-	for _, c := range pods.DiffContainers(newPod.Spec.Containers, oldPod.Spec.Containers).Removed {
-		for i := range oldPod.Spec.Volumes {
-			if volume := &oldPod.Spec.Volumes[i]; pods.IsNodeLocalEphemeral(volume) && pods.MountsVolume(c, volume.Name) {
-				ensureVolumeStatus(newPod, volume.Name)
-			}
+	mounted := pods.MountedVolumes(pods.DiffContainers(newPod.Spec.Containers, oldPod.Spec.Containers).Removed...)
+	names := sets.New[string]()
+	for i := range oldPod.Spec.Volumes {
+		if volume := &oldPod.Spec.Volumes[i]; pods.IsNodeLocalEphemeral(volume) && mounted.Has(volume.Name) {
+			names.Insert(volume.Name)
 		}
 	}
+	ensureVolumeStatuses(newPod, names)
 }
 
 // preservePendingVolumes prevents a stale status update from dropping what
@@ -55,11 +57,13 @@ func preservePendingVolumes(newPod, oldPod *api.Pod) {
 	if !isStaleStatus(newPod, oldPod) || newPod.Status.Phase != api.PodRunning {
 		return
 	}
+	names := sets.New[string]()
 	for _, old := range oldPod.Status.VolumeStatuses {
 		if old.HostPhase == api.VolumeHostPhasePending {
-			ensureVolumeStatus(newPod, old.Name)
+			names.Insert(old.Name)
 		}
 	}
+	ensureVolumeStatuses(newPod, names)
 }
 
 // preserveOmittedVolumeStatuses keeps status.volumeStatuses if a client drops the field because its
@@ -82,11 +86,18 @@ func preserveOmittedVolumeStatuses(ctx context.Context, newPod, oldPod *api.Pod)
 	}
 }
 
-func ensureVolumeStatus(pod *api.Pod, name string) {
-	if pods.HasVolumeStatus(pod, name) {
+// ensureVolumeStatuses lists each named volume as pending, unless it has a status. It modifies names.
+func ensureVolumeStatuses(pod *api.Pod, names sets.Set[string]) {
+	for _, status := range pod.Status.VolumeStatuses {
+		names.Delete(status.Name)
+	}
+	if len(names) == 0 {
 		return
 	}
-	statuses := append(slices.Clone(pod.Status.VolumeStatuses), api.PodVolumeStatus{Name: name, HostPhase: api.VolumeHostPhasePending})
+	statuses := slices.Clone(pod.Status.VolumeStatuses)
+	for name := range names {
+		statuses = append(statuses, api.PodVolumeStatus{Name: name, HostPhase: api.VolumeHostPhasePending})
+	}
 	slices.SortFunc(statuses, func(a, b api.PodVolumeStatus) int { return cmp.Compare(a.Name, b.Name) })
 	pod.Status.VolumeStatuses = statuses
 }

@@ -50,9 +50,10 @@ func validateReadinessExemptions(newPod, oldPod *api.Pod) (errs field.ErrorList)
 
 // warningsForReadinessExemptions warns about exemptions of containers that the update does not add.
 func warningsForReadinessExemptions(newPod, oldPod *api.Pod) (warnings []string) {
+	added := corevalidation.DiffContainers(&newPod.Spec, &oldPod.Spec).Added
 	for _, key := range changedReadinessExemptions(newPod, oldPod) {
 		name := strings.TrimPrefix(key, podcontainers.ReadinessExemptAnnotationPrefix)
-		if !slices.ContainsFunc(corevalidation.DiffContainers(&newPod.Spec, &oldPod.Spec).Added, func(i int) bool { return newPod.Spec.Containers[i].Name == name }) {
+		if !slices.ContainsFunc(added, func(i int) bool { return newPod.Spec.Containers[i].Name == name }) {
 			warnings = append(warnings, fmt.Sprintf("%s: this update does not add container %q, and the kubelet never exempts a container that it has already allocated",
 				field.NewPath("metadata", "annotations").Key(key), name))
 		}

@@ -19,8 +19,10 @@ package serviceaccount
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 
+	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/apiserver/pkg/admission"
 	api "k8s.io/kubernetes/pkg/apis/core"
 	"k8s.io/kubernetes/pkg/apis/core/pods"
@@ -88,8 +90,12 @@ func (s *Plugin) validateDynamic(ctx context.Context, a admission.Attributes) er
 		return nil
 	}
 	partial := &api.Pod{Spec: api.PodSpec{Containers: copyContainers(pod, added)}}
+	mounted := sets.New[string]()
+	for _, i := range added {
+		maps.Copy(mounted, pods.MountedVolumes(&pod.Spec.Containers[i]))
+	}
 	for i, volume := range pod.Spec.Volumes {
-		if volumes.Old[i] == nil || slices.ContainsFunc(partial.Spec.Containers, func(c api.Container) bool { return pods.MountsVolume(&c, volume.Name) }) {
+		if volumes.Old[i] == nil || mounted.Has(volume.Name) {
 			partial.Spec.Volumes = append(partial.Spec.Volumes, volume)
 		}
 	}

@@ -19,9 +19,8 @@ package serviceaccount
 import (
 	"context"
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
+	"sync"
 
 	"k8s.io/apiserver/pkg/admission"
 	genericadmissioninitializer "k8s.io/apiserver/pkg/admission/initializer"
@@ -63,18 +62,30 @@ func validateTokenVolumeUnchanged(a admission.Attributes, pod, oldPod *api.Pod) 
 // authorizeAddedCredentials validates that each token and certificate in an added volume is no more
 // powerful than one that the pod has, unless the user could obtain it anyway.
 func (s *Plugin) authorizeAddedCredentials(ctx context.Context, a admission.Attributes, pod, oldPod *api.Pod) error {
-	existing := projections(oldPod.Spec.Volumes...)
+	lifetimes := map[credential]int64{}
+	for _, source := range projections(oldPod.Spec.Volumes...) {
+		for c, seconds := range credentialsOf(source) {
+			lifetimes[c] = max(lifetimes[c], seconds)
+			// An extended token also covers an ordinary one.
+			c.isExtended = false
+			lifetimes[c] = max(lifetimes[c], seconds)
+		}
+	}
+	canCreateToken := sync.OnceValue(func() bool { return s.canCreate(ctx, a, "serviceaccounts", "token", pod.Spec.ServiceAccountName) })
+	// Only nodes can request a certificate, so a user can obtain one only through a new pod.
+	canCreatePod := sync.OnceValue(func() bool { return s.canCreate(ctx, a, "pods", "", "") })
 	for _, i := range pods.DiffVolumes(pod.Spec.Volumes, oldPod.Spec.Volumes).Added {
 		for _, source := range projections(pod.Spec.Volumes[i]) {
-			if token := source.ServiceAccountToken; token != nil && !hasToken(existing, token) &&
-				!s.canCreate(ctx, a, "serviceaccounts", "token", pod.Spec.ServiceAccountName) {
-				return admission.NewForbidden(a, fmt.Errorf("spec.volumes[%d]: a token for audience %q with expirationSeconds %d requires permission to create serviceaccounts/token for service account %q; "+
-					"use the audience and expirationSeconds of a token that the pod has", i, token.Audience, expirationSeconds(token), pod.Spec.ServiceAccountName))
-			}
-			// Only nodes can request a certificate, so a user can obtain one only through a new pod.
-			if certificate := source.PodCertificate; certificate != nil && !hasCertificate(existing, certificate) && !s.canCreate(ctx, a, "pods", "", "") {
-				return admission.NewForbidden(a, fmt.Errorf("spec.volumes[%d]: this certificate from signer %q requires permission to create pods; "+
-					"use the signerName, keyType, userAnnotations and maxExpirationSeconds of a certificate that the pod has", i, certificate.SignerName))
+			for c, seconds := range credentialsOf(source) {
+				switch existing, ok := lifetimes[c]; {
+				case ok && existing >= seconds:
+				case c.isToken && !canCreateToken():
+					return admission.NewForbidden(a, fmt.Errorf("spec.volumes[%d]: a token for audience %q with expirationSeconds %d requires permission to create serviceaccounts/token for service account %q; "+
+						"use the audience and expirationSeconds of a token that the pod has", i, c.audience, seconds, pod.Spec.ServiceAccountName))
+				case !c.isToken && !canCreatePod():
+					return admission.NewForbidden(a, fmt.Errorf("spec.volumes[%d]: this certificate from signer %q requires permission to create pods; "+
+						"use the signerName, keyType, userAnnotations and maxExpirationSeconds of a certificate that the pod has", i, c.signerName))
+				}
 			}
 		}
 	}
@@ -90,33 +101,29 @@ func projections(volumes ...api.Volume) (sources []api.VolumeProjection) {
 	return sources
 }
 
-// hasToken reports whether a source projects a token for the same audience that lasts at least as
-// long.
-func hasToken(sources []api.VolumeProjection, token *api.ServiceAccountTokenProjection) bool {
-	// For this value, the API server may issue a token that lasts a year.
-	extended := expirationSeconds(token) == serviceaccount.WarnOnlyBoundTokenExpirationSeconds
-	return slices.ContainsFunc(sources, func(source api.VolumeProjection) bool {
-		existing := source.ServiceAccountToken
-		return existing != nil && existing.Audience == token.Audience &&
-			(expirationSeconds(existing) == expirationSeconds(token) || expirationSeconds(existing) > expirationSeconds(token) && !extended)
-	})
+// credential is what determines the power of a token or a certificate, apart from its lifetime.
+type credential struct {
+	isToken bool
+	// isExtended is true if the API server may issue a token that lasts a year.
+	isExtended bool
+	audience   string
+
+	signerName, keyType, userAnnotations string
 }
 
-func expirationSeconds(token *api.ServiceAccountTokenProjection) int64 {
-	return ptr.Deref(token.ExpirationSeconds, 60*60)
-}
-
-// hasCertificate reports whether a source sends the signer the same request, for a certificate that
-// lasts at least as long.
-func hasCertificate(sources []api.VolumeProjection, certificate *api.PodCertificateProjection) bool {
-	// The default of a PodCertificateRequest.
-	const defaultSeconds = 24 * 60 * 60
-	return slices.ContainsFunc(sources, func(source api.VolumeProjection) bool {
-		existing := source.PodCertificate
-		return existing != nil && existing.SignerName == certificate.SignerName && existing.KeyType == certificate.KeyType &&
-			maps.Equal(existing.UserAnnotations, certificate.UserAnnotations) &&
-			ptr.Deref(existing.MaxExpirationSeconds, defaultSeconds) >= ptr.Deref(certificate.MaxExpirationSeconds, defaultSeconds)
-	})
+// credentialsOf returns the credentials in the source, with their lifetimes in seconds.
+func credentialsOf(source api.VolumeProjection) map[credential]int64 {
+	credentials := map[credential]int64{}
+	if token := source.ServiceAccountToken; token != nil {
+		seconds := ptr.Deref(token.ExpirationSeconds, 60*60)
+		credentials[credential{isToken: true, isExtended: seconds == serviceaccount.WarnOnlyBoundTokenExpirationSeconds, audience: token.Audience}] = seconds
+	}
+	if certificate := source.PodCertificate; certificate != nil {
+		// The default of a PodCertificateRequest.
+		seconds := ptr.Deref(certificate.MaxExpirationSeconds, 24*60*60)
+		credentials[credential{signerName: certificate.SignerName, keyType: certificate.KeyType, userAnnotations: fmt.Sprintf("%q", certificate.UserAnnotations)}] = int64(seconds)
+	}
+	return credentials
 }
 
 func (s *Plugin) canCreate(ctx context.Context, a admission.Attributes, resource, subresource, name string) bool {

@@ -22,6 +22,7 @@ import (
 
 	"sigs.k8s.io/structured-merge-diff/v6/fieldpath"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
@@ -89,9 +90,27 @@ func (r *DynamicREST) Update(ctx context.Context, name string, objInfo rest.Upda
 	}
 	release := r.writes.acquire(ctx, types.NamespacedName{Namespace: genericapirequest.NamespaceValue(ctx), Name: name})
 	defer release()
+	objInfo = untilCanceled{objInfo}
 	// We are explicitly setting forceAllowCreate to false in the call to the underlying storage
 	// because subresources should never allow create on update.
 	return r.store.Update(registrypod.WithAdmissionState(ctx, state), name, objInfo, createValidation, updateValidation, false, options)
+}
+
+// untilCanceled ends the work on an update whose request is canceled or has timed out. The handler
+// has then responded, but does not wait for the update.
+type untilCanceled struct {
+	rest.UpdatedObjectInfo
+}
+
+// UpdatedObject implements rest.UpdatedObjectInfo.
+func (u untilCanceled) UpdatedObject(ctx context.Context, oldObj runtime.Object) (newObj runtime.Object, err error) {
+	if ctx.Err() == nil {
+		newObj, err = u.UpdatedObjectInfo.UpdatedObject(ctx, oldObj)
+	}
+	if ctx.Err() != nil {
+		return nil, apierrors.NewTimeoutError(ctx.Err().Error(), 0)
+	}
+	return newObj, err
 }
 
 // keepFirstContainer preserves the pod's first container, which clients such as kubectl use as the
@@ -101,9 +120,9 @@ func (r *DynamicREST) Update(ctx context.Context, name string, objInfo rest.Upda
 func keepFirstContainer(pod, oldPod *api.Pod) {
 	spec := &pod.Spec
 	old := oldPod.Spec.Containers
-	i := slices.IndexFunc(spec.Containers, func(c api.Container) bool { return pods.HasContainer(old, c.Name) })
-	if i > 0 && spec.Containers[i].Name == old[0].Name {
-		spec.Containers = slices.Concat(spec.Containers[i:], spec.Containers[:i])
+	existing := pods.DiffContainers(spec.Containers, old).Existing
+	if len(existing) > 0 && spec.Containers[existing[0]].Name == old[0].Name {
+		spec.Containers = slices.Concat(spec.Containers[existing[0]:], spec.Containers[:existing[0]])
 	}
 }
 
