@@ -116,6 +116,7 @@ func TestCreateEquivalentAdmission(t *testing.T) {
 		"mutation":     testEquivalentMutation,
 		"reinvocation": testEquivalentReinvocation,
 		"policies":     testEquivalentPolicies,
+		"reinjection":  testEquivalentReinjection,
 	} {
 		t.Run(name, func(t *testing.T) { test(t, client) })
 	}
@@ -330,8 +331,8 @@ func testEquivalentPolicies(t *testing.T, client clientset.Interface) {
 		`Object{spec: Object.spec{containers: object.spec.containers.map(c, Object.spec.containers{name: c.name, workingDir: "/" + c.image})}}`
 	spec := &validating[0].(*admissionregistrationv1.ValidatingAdmissionPolicy).Spec
 	spec.MatchConditions = []admissionregistrationv1.MatchCondition{{Name: "create", Expression: "request.operation == 'CREATE'"}}
-	// Validation must see the mutated CREATE, although only the added container is stored.
-	spec.Validations[0].Expression = `object.spec.containers.map(c, c.?workingDir.orValue("")) == ["/image", "/image", "/image"]`
+	// Validation must see what is stored: only the added container is mutated.
+	spec.Validations[0].Expression = `object.spec.containers.map(c, c.?workingDir.orValue("")) == ["", "", "/image"]`
 	replaceObjects(t, client, slices.Concat(mutating, validating))
 
 	waitFor(t, func() error {
@@ -362,6 +363,46 @@ func testEquivalentPolicies(t *testing.T, client clientset.Interface) {
 		_, err := patchPod(t, client, pod, appendContainerW, metav1.PatchOptions{}, "dynamic")
 		return err
 	})
+}
+
+// A policy that lists each container must not see a reinjected sidecar twice.
+func testEquivalentReinjection(t *testing.T, client clientset.Interface) {
+	ns := framework.CreateNamespaceOrDie(client, "create-equivalent-reinjection", t)
+	pod := createRunningPod(t, client, ns.Name, dynamicNode)
+	for name, mutation := range map[string]admissionregistrationv1.Mutation{
+		"1-inject": {PatchType: admissionregistrationv1.PatchTypeJSONPatch, JSONPatch: &admissionregistrationv1.JSONPatch{
+			Expression: `[JSONPatch{op: "add", path: "/spec/containers/-", value: Object.spec.containers{name: "b", image: "image"}}]`}},
+		"2-configure": {PatchType: admissionregistrationv1.PatchTypeApplyConfiguration, ApplyConfiguration: &admissionregistrationv1.ApplyConfiguration{
+			Expression: `Object{spec: Object.spec{containers: object.spec.containers.map(c, Object.spec.containers{name: c.name, workingDir: "/configured"})}}`}},
+	} {
+		objects := interceptor{kind: "MutatingAdmissionPolicy", name: ns.Name, namespaced: true, rules: []admissionregistrationv1.RuleWithOperations{createPods}}.objects()
+		policy := objects[0].(*admissionregistrationv1.MutatingAdmissionPolicy)
+		binding := objects[1].(*admissionregistrationv1.MutatingAdmissionPolicyBinding)
+		policy.Name += "-" + name
+		policy.Spec.Mutations = []admissionregistrationv1.Mutation{mutation}
+		policy.Spec.FailurePolicy = new(admissionregistrationv1.Fail)
+		if mutation.ApplyConfiguration != nil {
+			// The order of policies is not defined. This one also runs after the injector.
+			policy.Spec.ReinvocationPolicy = admissionregistrationv1.IfNeededReinvocationPolicy
+		}
+		binding.Name = policy.Name
+		binding.Spec.PolicyName = policy.Name
+		replaceObjects(t, client, objects)
+	}
+	// A real CREATE shows when both policies are in effect.
+	waitFor(t, func() error {
+		probe := &v1.Pod{ObjectMeta: metav1.ObjectMeta{Name: "probe"}, Spec: v1.PodSpec{Containers: []v1.Container{{Name: "a", Image: "image"}}}}
+		probe, err := client.CoreV1().Pods(ns.Name).Create(t.Context(), probe, metav1.CreateOptions{DryRun: dryRun.DryRun})
+		if err == nil && (len(probe.Spec.Containers) != 2 || probe.Spec.Containers[1].WorkingDir == "") {
+			return fmt.Errorf("the policies are not in effect: %v", probe.Spec.Containers)
+		}
+		return err
+	})
+	got, err := patchPod(t, client, pod, appendContainerW, dryRun, "dynamic")
+	expectError(t, err, "")
+	if dir := got.Spec.Containers[2].WorkingDir; dir != "/configured" {
+		t.Errorf("got the working directory %q", dir)
+	}
 }
 
 // BenchmarkCreateEquivalentAdmission measures a dry-run addition in each mode.

@@ -167,6 +167,14 @@ func TestCreateEquivalentInjectors(t *testing.T) {
 		"istio-http-probe": {injector: injector{mutate: imitateIstio}, patch: add(`"image":"image","readinessProbe":{"httpGet":{"port":80}}`),
 			wantErr: `webhook "interceptor.example.com" rewrites the probes or hooks of added container "w" in new pods, together with a change to ` +
 				`spec.initContainers[istio-proxy] that cannot be applied to a running pod; use an exec probe`},
+		"guard": {patch: add(`"image":"unsigned"`), wantErr: "denied the request", injector: injector{
+			mutate: func(pod *v1.Pod) {
+				if !hasOnlySignedImages(pod) {
+					injectOnce("guard")(pod)
+				}
+			},
+			validate: func(pod *v1.Pod) bool { return hasOnlySignedImages(pod) || hasContainerNamed(pod, "guard") },
+		}},
 		"linkerd": {injector: injector{mutate: injectOnce("linkerd-proxy")}},
 		// Vault skips a pod that it has injected, so the added container gets no secrets.
 		"vault": {injector: injector{mutate: func(pod *v1.Pod) {

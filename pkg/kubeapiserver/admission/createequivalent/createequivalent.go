@@ -26,7 +26,8 @@ limitations under the License.
 //
 // One rule covers additions. An addition is accepted only if the CREATE is. Each added container is
 // then stored as the CREATE would store it. If the container depends on another change that the
-// CREATE makes, the addition is denied, because the rest of a running pod cannot change.
+// CREATE makes, the addition is denied, because the rest of a running pod cannot change. Validators
+// see the spec that will be stored.
 package createequivalent
 
 import (
@@ -36,6 +37,7 @@ import (
 	"maps"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/util/validation/field"
 	"k8s.io/apiserver/pkg/admission"
 	mutatingpolicy "k8s.io/apiserver/pkg/admission/plugin/policy/mutating"
 	validatingpolicy "k8s.io/apiserver/pkg/admission/plugin/policy/validating"
@@ -84,10 +86,13 @@ func (m mutator) Admit(ctx context.Context, a admission.Attributes, o admission.
 	if err := checkSize(pod, oldPod); err != nil {
 		return admission.NewForbidden(a, err)
 	}
+	if err := validateUniqueNames(pod); err != nil {
+		return apierrors.NewInvalid(api.Kind("Pod"), a.GetName(), field.ErrorList{err})
+	}
 	mutate := func(r *request) error {
 		for _, plugin := range m.chain.mutators {
-			if err := plugin.Admit(ctx, r, o); err != nil {
-				return r.explain(err)
+			if err := r.send(ctx, o, plugin.Admit); err != nil {
+				return err
 			}
 		}
 		return nil
@@ -147,7 +152,7 @@ func unpack(ctx context.Context, a admission.Attributes) (pod, oldPod *api.Pod, 
 	return pod, oldPod, state, err
 }
 
-// checkSize anticipates validation, which runs only after work that is quadratic in the pod's size.
+// checkSize anticipates validation, so that each mutator does not get copies of a huge pod.
 func checkSize(pod, oldPod *api.Pod) error {
 	if len(pod.Spec.Containers) > registrypod.MaxDynamicContainers && len(addedContainers(pod, oldPod)) > 0 {
 		return fmt.Errorf("spec.containers: pods/dynamic allows at most %d regular containers; remove containers first, or use another pod", registrypod.MaxDynamicContainers)
@@ -199,9 +204,20 @@ func (v validator) Validate(ctx context.Context, a admission.Attributes, o admis
 		}
 	}
 	for _, r := range append(requests, newUpdate(a, pod, ""), newUpdate(a, pod, "resize")) {
-		if err := v.ValidationInterface.Validate(ctx, r, o); err != nil {
-			return r.explain(err)
+		if err := r.send(ctx, o, v.ValidationInterface.Validate); err != nil {
+			return err
 		}
+	}
+	return nil
+}
+
+// send passes the request to a plugin, unless the actual request is canceled.
+func (r *request) send(ctx context.Context, o admission.ObjectInterfaces, plugin func(context.Context, admission.Attributes, admission.ObjectInterfaces) error) error {
+	if err := ctx.Err(); err != nil {
+		return apierrors.NewTimeoutError(err.Error(), 0)
+	}
+	if err := plugin(ctx, r, o); err != nil {
+		return r.explain(err)
 	}
 	return nil
 }

@@ -28,6 +28,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 	api "k8s.io/kubernetes/pkg/apis/core"
 	"k8s.io/utils/dump"
+	"k8s.io/utils/ptr"
 )
 
 // independentFields are the fields of a PodSpec that do not affect how a container runs, or that
@@ -50,39 +51,48 @@ func (c *creation) checkDependencies(pod, oldPod *api.Pod) error {
 		return nil
 	}
 	// Labels select the network and admission policies that apply to an addition.
-	if mutator, path := c.discarded(pod, changedLabels); path != "" {
-		return c.deny(fmt.Errorf("%s changes %s in new pods; make the same change in this pod, or create a new pod instead", mutator, path))
+	if paths := c.discarded(pod, changedLabels); len(paths) > 0 {
+		return c.deny(fmt.Errorf("%s changes %s in new pods; make the same change in this pod, or create a new pod instead", c.mutatorOfChange(paths[0], changedLabels), paths[0]))
 	}
-	for _, container := range addedContainers(pod, oldPod) {
-		for _, dependencies := range []changes{changedPodFields, changedReferences(container)} {
-			if mutator, path := c.discarded(pod, dependencies); path != "" {
-				return c.deny(fmt.Errorf("added container %q depends on a change to %s that %s makes in new pods, "+
-					"and that cannot be applied to a running pod; create a new pod instead", container.Name, path, mutator))
-			}
+	added := addedContainers(pod, oldPod)
+	if len(added) == 0 {
+		return nil
+	}
+	denyDependency := func(container, path string, changed changes) error {
+		return c.deny(fmt.Errorf("added container %q depends on a change to %s that %s makes in new pods, "+
+			"and that cannot be applied to a running pod; create a new pod instead", container, path, c.mutatorOfChange(path, changed)))
+	}
+	if paths := c.discarded(pod, changedPodFields); len(paths) > 0 {
+		return denyDependency(added[0].Name, paths[0], changedPodFields)
+	}
+	dependents := c.dependents(added)
+	for _, path := range c.discarded(pod, changedReferences) {
+		if container, ok := dependents[path]; ok {
+			return denyDependency(container, path, changedReferences)
 		}
-		// For example, Istio points a probe at its proxy, and tells the proxy where to forward it.
-		if !hasRewrittenHandlers(container.Name, c.original, c.pod) {
-			continue
-		}
-		if _, path := c.discarded(pod, changedContainers); path != "" {
-			mutator := c.mutatorOf(func(mutated *api.Pod) bool { return hasRewrittenHandlers(container.Name, c.original, mutated) })
+	}
+	// For example, Istio points a probe at its proxy, and tells the proxy where to forward it.
+	if container := firstRedirected(added, c.original, c.pod); container != "" {
+		if paths := c.discarded(pod, changedContainers); len(paths) > 0 {
+			mutator := c.mutatorOf(func(mutated *api.Pod) bool { return firstRedirected(added, c.original, mutated) == container })
 			return c.deny(fmt.Errorf("%s rewrites the probes or hooks of added container %q in new pods, together with a change to %s "+
-				"that cannot be applied to a running pod; use an exec probe or hook, or create a new pod instead", mutator, container.Name, path))
+				"that cannot be applied to a running pod; use an exec probe or hook, or create a new pod instead", mutator, container, paths[0]))
 		}
 	}
 	return nil
 }
 
-// discarded returns the first of the changes that the CREATE has made and that pod lacks, and its
-// mutator. The path is empty if there is none.
-func (c *creation) discarded(pod *api.Pod, changed changes) (mutator, path string) {
-	made := changed(c.original, c.pod)
-	for _, path := range changed(pod, c.pod) {
-		if slices.Contains(made, path) {
-			return c.mutatorOf(func(mutated *api.Pod) bool { return slices.Contains(changed(c.original, mutated), path) }), path
-		}
+// discarded returns the changes that the CREATE has made and that pod lacks.
+func (c *creation) discarded(pod *api.Pod, changed changes) []string {
+	made := sets.New(changed(c.original, c.pod)...)
+	if len(made) == 0 {
+		return nil
 	}
-	return "", ""
+	return slices.DeleteFunc(changed(pod, c.pod), func(path string) bool { return !made.Has(path) })
+}
+
+func (c *creation) mutatorOfChange(path string, changed changes) string {
+	return c.mutatorOf(func(mutated *api.Pod) bool { return slices.Contains(changed(c.original, mutated), path) })
 }
 
 func changedLabels(pod, mutated *api.Pod) (paths []string) {
@@ -129,75 +139,75 @@ func leaves(path string, value reflect.Value) sets.Set[string] {
 }
 
 func changedContainers(pod, mutated *api.Pod) []string {
-	all := func(string) bool { return true }
 	return slices.Concat(
-		changedItems("spec.initContainers", pod.Spec.InitContainers, mutated.Spec.InitContainers, containerName, all),
-		changedItems("spec.containers", pod.Spec.Containers, mutated.Spec.Containers, containerName, all))
+		changedItems("initContainers", pod.Spec.InitContainers, mutated.Spec.InitContainers, containerName),
+		changedItems("containers", pod.Spec.Containers, mutated.Spec.Containers, containerName))
 }
 
-// changedReferences returns the changes to what the container references, directly or through its
-// volumes.
-func changedReferences(c *api.Container) changes {
-	return func(pod, mutated *api.Pod) []string {
-		refs := referencesOf(c, mutated)
-		paths := slices.Concat(
-			changedItems("spec.volumes", pod.Spec.Volumes, mutated.Spec.Volumes, volumeName, refs.volumes.Has),
-			changedItems("spec.resourceClaims", pod.Spec.ResourceClaims, mutated.Spec.ResourceClaims, func(c *api.PodResourceClaim) string { return c.Name }, refs.claims.Has),
-			changedItems("spec.containers", onlyResources(pod), onlyResources(mutated), containerName, refs.containers.Has))
-		for _, key := range changedKeys(pod.Annotations, mutated.Annotations) {
-			// By convention, the key of an annotation for one container ends with the container's name.
-			if path := fmt.Sprintf("metadata.annotations['%s']", key); refs.fields.HasAny(path, "metadata.annotations") || strings.HasSuffix(key, "/"+c.Name) {
-				paths = append(paths, path)
-			}
-		}
-		return paths
+// changedReferences returns the changes to everything that a container can reference.
+func changedReferences(pod, mutated *api.Pod) []string {
+	paths := slices.Concat(
+		changedItems("volumes", pod.Spec.Volumes, mutated.Spec.Volumes, volumeName),
+		changedItems("resourceClaims", pod.Spec.ResourceClaims, mutated.Spec.ResourceClaims, claimName),
+		changedItems("containers", onlyResources(pod), onlyResources(mutated), containerName))
+	for _, key := range changedKeys(pod.Annotations, mutated.Annotations) {
+		paths = append(paths, annotationPath(key))
 	}
+	return paths
 }
 
-// references are the parts of its pod that a container names.
-type references struct {
-	volumes, claims sets.Set[string]
-	// containers are those whose resources the container reads through the downward API.
-	containers sets.Set[string]
-	// fields are the paths that the container reads through the downward API.
-	fields sets.Set[string]
-}
+func itemPath(list, name string) string { return "spec." + list + "[" + name + "]" }
+func annotationPath(key string) string  { return "metadata.annotations['" + key + "']" }
 
-func referencesOf(c *api.Container, pod *api.Pod) references {
-	refs := references{volumes: sets.New[string](), claims: sets.New[string](), containers: sets.New[string](), fields: sets.New[string]()}
-	addDownwardAPI := func(field *api.ObjectFieldSelector, resource *api.ResourceFieldSelector) {
+// dependents maps the path of everything that the added containers reference, directly or through
+// their volumes, to one such container.
+func (c *creation) dependents(added []*api.Container) map[string]string {
+	dependents := map[string]string{}
+	addDownwardAPI := func(container string, field *api.ObjectFieldSelector, resource *api.ResourceFieldSelector) {
 		if field != nil {
-			refs.fields.Insert(field.FieldPath)
+			dependents[field.FieldPath] = container
 		}
 		if resource != nil {
-			refs.containers.Insert(resource.ContainerName)
+			dependents[itemPath("containers", resource.ContainerName)] = container
 		}
 	}
-	for _, mount := range c.VolumeMounts {
-		refs.volumes.Insert(mount.Name)
-	}
-	for _, device := range c.VolumeDevices {
-		refs.volumes.Insert(device.Name)
-	}
-	for _, claim := range c.Resources.Claims {
-		refs.claims.Insert(claim.Name)
-	}
-	for _, env := range c.Env {
-		if from := env.ValueFrom; from != nil {
-			addDownwardAPI(from.FieldRef, from.ResourceFieldRef)
-			if from.FileKeyRef != nil {
-				refs.volumes.Insert(from.FileKeyRef.VolumeName)
+	names := sets.New[string]()
+	for _, container := range added {
+		names.Insert(container.Name)
+		for _, mount := range container.VolumeMounts {
+			dependents[itemPath("volumes", mount.Name)] = container.Name
+		}
+		for _, device := range container.VolumeDevices {
+			dependents[itemPath("volumes", device.Name)] = container.Name
+		}
+		for _, claim := range container.Resources.Claims {
+			dependents[itemPath("resourceClaims", claim.Name)] = container.Name
+		}
+		for _, env := range container.Env {
+			if from := env.ValueFrom; from != nil {
+				addDownwardAPI(container.Name, from.FieldRef, from.ResourceFieldRef)
+				if from.FileKeyRef != nil {
+					dependents[itemPath("volumes", from.FileKeyRef.VolumeName)] = container.Name
+				}
 			}
 		}
 	}
-	for _, volume := range pod.Spec.Volumes {
-		if refs.volumes.Has(volume.Name) {
+	for _, volume := range c.pod.Spec.Volumes {
+		if container, ok := dependents[itemPath("volumes", volume.Name)]; ok {
 			for _, file := range downwardAPIFiles(&volume) {
-				addDownwardAPI(file.FieldRef, file.ResourceFieldRef)
+				addDownwardAPI(container, file.FieldRef, file.ResourceFieldRef)
 			}
 		}
 	}
-	return refs
+	for _, key := range changedKeys(c.original.Annotations, c.pod.Annotations) {
+		// By convention, the key of an annotation for one container ends with the container's name.
+		if _, name, _ := strings.Cut(key, "/"); names.Has(name) {
+			dependents[annotationPath(key)] = name
+		} else if container, ok := dependents["metadata.annotations"]; ok {
+			dependents[annotationPath(key)] = container
+		}
+	}
+	return dependents
 }
 
 func downwardAPIFiles(volume *api.Volume) (files []api.DownwardAPIVolumeFile) {
@@ -221,24 +231,52 @@ func onlyResources(pod *api.Pod) (containers []api.Container) {
 	return containers
 }
 
-// hasRewrittenHandlers returns true if the probes or hooks of the named container differ in
-// mutated.
-func hasRewrittenHandlers(name string, pod, mutated *api.Pod) bool {
-	handlers := func(pod *api.Pod) (handlers []api.Container) {
-		for _, c := range named(pod.Spec.Containers, name, containerName) {
-			handlers = append(handlers, api.Container{StartupProbe: c.StartupProbe, LivenessProbe: c.LivenessProbe, ReadinessProbe: c.ReadinessProbe, Lifecycle: c.Lifecycle})
+// firstRedirected returns the first added container that has a network probe or hook in original,
+// and another action for it in mutated. It returns "" if there is none.
+func firstRedirected(added []*api.Container, original, mutated *api.Pod) string {
+	submitted := byName(original.Spec.Containers, containerName)
+	current := byName(mutated.Spec.Containers, containerName)
+	for _, c := range added {
+		if len(submitted[c.Name]) == 0 || len(current[c.Name]) == 0 {
+			continue
 		}
-		return handlers
+		after := networkHandlers(current[c.Name][0])
+		for i, before := range networkHandlers(submitted[c.Name][0]) {
+			if before != (api.ProbeHandler{}) && !apiequality.Semantic.DeepEqual(before, after[i]) {
+				return c.Name
+			}
+		}
 	}
-	return !apiequality.Semantic.DeepEqual(handlers(pod), handlers(mutated))
+	return ""
 }
 
-// changedItems returns the paths of the used items that mutated adds, changes or removes. A copy of
-// an item is not a change, because a webhook may inject the same item again.
-func changedItems[T any](path string, items, mutated []T, nameOf func(*T) string, isUsed func(name string) bool) (paths []string) {
-	for _, item := range slices.Concat(mutated, items) {
-		if name := nameOf(&item); isUsed(name) && (!contains(items, &item, nameOf) || len(named(mutated, name, nameOf)) == 0) {
-			paths = append(paths, fmt.Sprintf("%s[%s]", path, name))
+// networkHandlers returns the network action, if any, of each probe and hook.
+func networkHandlers(c *api.Container) (handlers []api.ProbeHandler) {
+	for _, probe := range []*api.Probe{c.StartupProbe, c.LivenessProbe, c.ReadinessProbe} {
+		p := ptr.Deref(probe, api.Probe{})
+		handlers = append(handlers, api.ProbeHandler{HTTPGet: p.HTTPGet, TCPSocket: p.TCPSocket, GRPC: p.GRPC})
+	}
+	lifecycle := ptr.Deref(c.Lifecycle, api.Lifecycle{})
+	for _, hook := range []*api.LifecycleHandler{lifecycle.PostStart, lifecycle.PreStop} {
+		h := ptr.Deref(hook, api.LifecycleHandler{})
+		handlers = append(handlers, api.ProbeHandler{HTTPGet: h.HTTPGet, TCPSocket: h.TCPSocket})
+	}
+	return handlers
+}
+
+// changedItems returns the paths of the items that mutated adds, changes or removes. A copy of an
+// item is not a change, because a webhook may inject the same item again.
+func changedItems[T any](list string, items, mutated []T, nameOf func(*T) string) (paths []string) {
+	versions := byName(items, nameOf)
+	mutatedVersions := byName(mutated, nameOf)
+	for i := range mutated {
+		if name := nameOf(&mutated[i]); !contains(versions[name], &mutated[i]) {
+			paths = append(paths, itemPath(list, name))
+		}
+	}
+	for i := range items {
+		if name := nameOf(&items[i]); len(mutatedVersions[name]) == 0 {
+			paths = append(paths, itemPath(list, name))
 		}
 	}
 	return paths

@@ -38,6 +38,7 @@ import (
 	admissionv1 "k8s.io/api/admission/v1"
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	v1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/sets"
@@ -65,7 +66,8 @@ var (
 )
 
 // TestEquivalence compares generated additions with the reference: a CREATE of the stored pod plus
-// the addition, through the same plugins without the decorator.
+// the addition, through the same plugins without the decorator. The validators of the reference get
+// the spec that the addition stores.
 func TestEquivalence(t *testing.T) {
 	h := newHarness(t)
 	var accepted uint64
@@ -85,15 +87,33 @@ func TestEquivalence(t *testing.T) {
 	}
 }
 
+func TestCanceledRequestCallsNoMutator(t *testing.T) {
+	h := newHarness(t)
+	ctx, cancel := context.WithCancel(t.Context())
+	calls := 0
+	tc := generate(1)
+	tc.mutatingWebhooks = nil
+	tc.mutatingPolicies = []hook{{variant: variant{matchesUpdate: true}, run: mutate(func(*v1.Pod) {
+		calls++
+		cancel()
+	})}}
+	h.use(tc)
+	submitted := tc.pod.DeepCopy()
+	submitted.Spec.Containers = append(submitted.Spec.Containers, tc.containers...)
+	if _, err := h.update(ctx, submitted, tc.pod, false); !apierrors.IsTimeout(err) || calls != 1 {
+		t.Errorf("got error %v after %d calls, want a timeout after one", err, calls)
+	}
+}
+
 // check returns whether the addition is accepted, and an error if it breaks the rule.
 func (h *harness) check(tc *testCase) (bool, error) {
 	h.use(tc)
-	stored, err := h.create(tc.pod, false)
-	if err != nil || tc.podIsOlder {
+	stored, err := h.mutate(tc.pod, tc.pod, false)
+	if err != nil || tc.podIsOlder || h.validate(stored, false) != nil {
 		stored = tc.pod.DeepCopy()
 		stored.Name = nameOf(stored)
 	}
-	stored = normalize(ignoreReinjected(stored, tc.pod))
+	stored = normalize(withoutDuplicates(stored, stored))
 	submitted := stored.DeepCopy()
 	submitted.Spec.Containers = append(submitted.Spec.Containers, tc.containers...)
 	submitted.Spec.Volumes = append(submitted.Spec.Volumes, tc.volumes...)
@@ -101,8 +121,8 @@ func (h *harness) check(tc *testCase) (bool, error) {
 
 	asNew := submitted.DeepCopy()
 	asNew.Name = tc.pod.Name
-	reference, referenceErr := h.create(asNew, tc.dryRun)
-	got, err := h.update(submitted, stored, tc.dryRun)
+	reference, referenceErr := h.mutate(asNew, stored, tc.dryRun)
+	got, err := h.update(h.t.Context(), submitted, stored, tc.dryRun)
 	// A webhook for UPDATE can deny more, and can change the rest of the pod.
 	onlyCreate := !slices.ContainsFunc(tc.hooks(), func(h hook) bool { return h.matchesUpdate })
 
@@ -119,6 +139,18 @@ func (h *harness) check(tc *testCase) (bool, error) {
 	}
 	for _, volume := range tc.volumes {
 		want.Spec.Volumes = append(want.Spec.Volumes, *named(reference.Spec.Volumes, volume.Name, v1VolumeName)[0])
+	}
+	// A mutator for UPDATE can change what is stored.
+	validated := want.DeepCopy()
+	if err == nil {
+		validated = got.DeepCopy()
+	}
+	validated.Annotations = reference.Annotations
+	if validationErr := h.validate(validated, tc.dryRun); validationErr != nil {
+		if err == nil {
+			return false, fmt.Errorf("the addition was accepted, but validators deny the stored pod: %w", validationErr)
+		}
+		return false, nil
 	}
 	isStorable := cmp.Equal(viewOfAdditions(tc, submitted, reference), viewOfAdditions(tc, submitted, want))
 	switch {
@@ -154,7 +186,7 @@ func (h *harness) check(tc *testCase) (bool, error) {
 // rest of the pod.
 func isValidUpdate(pod, old *v1.Pod) bool {
 	spec := pod.Spec
-	if len(withoutReinjected(spec.Volumes, nil, v1VolumeName)) < len(spec.Volumes) {
+	if len(byName(spec.Volumes, v1VolumeName)) < len(spec.Volumes) {
 		return false
 	}
 	spec.Containers = spec.Containers[:len(old.Spec.Containers)]
@@ -187,7 +219,7 @@ func viewOfAdditions(tc *testCase, submitted, pod *v1.Pod) (views []view) {
 		if strings.Contains(toJSON([]any{c, v.Volumes}), annotationRef("count").FieldPath) {
 			v.Metadata = append(v.Metadata, pod.Annotations["count"])
 		}
-		if !cmp.Equal(c.ReadinessProbe, named(submitted.Spec.Containers, c.Name, v1ContainerName)[0].ReadinessProbe) {
+		if probe := named(submitted.Spec.Containers, c.Name, v1ContainerName)[0].ReadinessProbe; probe != nil && !cmp.Equal(c.ReadinessProbe.HTTPGet, probe.HTTPGet) {
 			for _, other := range slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers) {
 				v.Others.Insert(toJSON(other))
 			}
@@ -212,11 +244,17 @@ func nameOf(pod *v1.Pod) string {
 	return pod.Name
 }
 
-func ignoreReinjected(pod, original *v1.Pod) *v1.Pod {
-	pod = pod.DeepCopy()
-	pod.Spec.InitContainers = withoutReinjected(pod.Spec.InitContainers, original.Spec.InitContainers, v1ContainerName)
-	pod.Spec.Containers = withoutReinjected(pod.Spec.Containers, original.Spec.Containers, v1ContainerName)
-	pod.Spec.Volumes = withoutReinjected(pod.Spec.Volumes, original.Spec.Volumes, v1VolumeName)
+func named[T any](items []T, name string, nameOf func(*T) string) []*T {
+	return byName(items, nameOf)[name]
+}
+
+// withoutDuplicates returns a copy of the pod with one version of each container and volume of own.
+func withoutDuplicates(pod, own *v1.Pod) *v1.Pod {
+	pod = normalize(pod)
+	own = normalize(own)
+	pod.Spec.InitContainers = withoutReinjected(pod.Spec.InitContainers, own.Spec.InitContainers, v1ContainerName)
+	pod.Spec.Containers = withoutReinjected(pod.Spec.Containers, own.Spec.Containers, v1ContainerName)
+	pod.Spec.Volumes = withoutReinjected(pod.Spec.Volumes, own.Spec.Volumes, v1VolumeName)
 	return pod
 }
 
@@ -246,6 +284,19 @@ type harness struct {
 	plain, decorated admission.Interface
 	namespaces       cache.Store
 	current          atomic.Pointer[testCase]
+}
+
+// referenceCreate is a CREATE in which a mutator replaces what the pod own already has.
+type referenceCreate struct {
+	admission.Attributes
+	own *v1.Pod
+}
+
+func (r referenceCreate) ForSideEffects() admission.Attributes { return r }
+
+func (r referenceCreate) RecordMutation(_, _ string, result runtime.Object) {
+	pod := result.(*v1.Pod)
+	pod.Spec = withoutDuplicates(pod, r.own).Spec
 }
 
 func (v variant) label() string {
@@ -374,8 +425,9 @@ func (p mutatingPolicies) Admit(_ context.Context, a admission.Attributes, _ adm
 		if !policy.call(pod, a.IsDryRun()) {
 			return admission.NewForbidden(a, errors.New("denied by a policy"))
 		}
+		pod = normalize(pod)
+		(&admission.VersionedAttributes{Attributes: a, VersionedObject: admission.NewLazyObject(pod)}).RecordMutation("policy", policy.kind)
 		*a.GetObject().(*api.Pod) = *toInternal(pod)
-		(&admission.VersionedAttributes{Attributes: a, VersionedObject: admission.NewLazyObject(normalize(pod))}).RecordMutation("policy", policy.kind)
 		a.GetReinvocationContext().SetShouldReinvoke()
 	}
 	return nil
@@ -399,19 +451,22 @@ const updater = "updater"
 
 var objectInterfaces = admission.NewObjectInterfacesFromScheme(legacyscheme.Scheme)
 
-// create returns the mutated pod, including reinjected duplicates.
-func (h *harness) create(submitted *v1.Pod, dryRun bool) (*v1.Pod, error) {
-	attributes := func(pod *api.Pod) admission.Attributes {
-		return admission.NewAttributesRecord(pod, nil, v1.SchemeGroupVersion.WithKind("Pod"), pod.Namespace, pod.Name,
-			v1.SchemeGroupVersion.WithResource("pods"), "", admission.Create, &metav1.CreateOptions{}, dryRun, &user.DefaultInfo{})
-	}
+func createAttributes(pod *api.Pod, dryRun bool) admission.Attributes {
+	return admission.NewAttributesRecord(pod, nil, v1.SchemeGroupVersion.WithKind("Pod"), pod.Namespace, pod.Name,
+		v1.SchemeGroupVersion.WithResource("pods"), "", admission.Create, &metav1.CreateOptions{}, dryRun, &user.DefaultInfo{})
+}
+
+// mutate sends a CREATE to the mutators, which do not duplicate the containers and volumes of own.
+func (h *harness) mutate(submitted, own *v1.Pod, dryRun bool) (*v1.Pod, error) {
 	pod := toInternal(submitted)
-	if err := h.plain.(admission.MutationInterface).Admit(h.t.Context(), attributes(pod), objectInterfaces); err != nil {
-		return nil, err
-	}
+	err := h.plain.(admission.MutationInterface).Admit(h.t.Context(), referenceCreate{createAttributes(pod, dryRun), own}, objectInterfaces)
 	pod.Name = nameOf(submitted)
-	validated := asStored(toInternal(ignoreReinjected(toV1(pod), normalize(submitted))))
-	return toV1(pod), h.plain.(admission.ValidationInterface).Validate(h.t.Context(), attributes(validated), objectInterfaces)
+	return toV1(pod), err
+}
+
+// validate sends a CREATE to the validators.
+func (h *harness) validate(pod *v1.Pod, dryRun bool) error {
+	return h.plain.(admission.ValidationInterface).Validate(h.t.Context(), createAttributes(asStored(toInternal(pod)), dryRun), objectInterfaces)
 }
 
 // asStored sets the fields that the API server sets between mutation and validation.
@@ -421,8 +476,8 @@ func asStored(pod *api.Pod) *api.Pod {
 	return pod
 }
 
-func (h *harness) update(submitted, stored *v1.Pod, dryRun bool) (*v1.Pod, error) {
-	ctx := registrypod.WithAdmissionState(h.t.Context(), &registrypod.AdmissionState{})
+func (h *harness) update(ctx context.Context, submitted, stored *v1.Pod, dryRun bool) (*v1.Pod, error) {
+	ctx = registrypod.WithAdmissionState(ctx, &registrypod.AdmissionState{})
 	pod := toInternal(submitted)
 	system := asStored(pod.DeepCopy())
 	pod.ObjectMeta = system.ObjectMeta

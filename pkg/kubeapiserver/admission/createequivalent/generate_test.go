@@ -65,7 +65,7 @@ func mutateContainers(change func(*v1.Pod, *v1.Container)) behavior {
 }
 
 func setEnv(c *v1.Container, env v1.EnvVar) {
-	c.Env = upsert(c.Env, &env, func(e *v1.EnvVar) string { return e.Name })
+	c.Env = upsert(c.Env, []*v1.EnvVar{&env}, func(e *v1.EnvVar) string { return e.Name })
 }
 
 func hasContainer(pod *v1.Pod, name string) bool {
@@ -88,7 +88,7 @@ func injectVolume(nameOf func(*v1.Pod) string, again bool) behavior {
 			pod.Spec.Volumes = append(pod.Spec.Volumes, emptyDir(name))
 		}
 		return mutateContainers(func(_ *v1.Pod, c *v1.Container) {
-			c.VolumeMounts = upsert(c.VolumeMounts, &v1.VolumeMount{Name: name, MountPath: "/" + name}, func(m *v1.VolumeMount) string { return m.Name })
+			c.VolumeMounts = upsert(c.VolumeMounts, []*v1.VolumeMount{{Name: name, MountPath: "/" + name}}, func(m *v1.VolumeMount) string { return m.Name })
 		})(pod)
 	}
 }
@@ -151,7 +151,7 @@ var mutators = []hook{
 				proxy.Args = append(proxy.Args, c.Name)
 			}
 		}
-		pod.Spec.InitContainers = upsert(pod.Spec.InitContainers, &proxy, func(c *v1.Container) string { return c.Name })
+		pod.Spec.InitContainers = upsert(pod.Spec.InitContainers, []*v1.Container{&proxy}, func(c *v1.Container) string { return c.Name })
 	})},
 	{kind: "probe timeout", run: mutateContainers(func(_ *v1.Pod, c *v1.Container) {
 		if c.ReadinessProbe != nil {
@@ -164,11 +164,27 @@ var mutators = []hook{
 	})},
 	{kind: "node selector", run: mutate(func(pod *v1.Pod) { pod.Spec.NodeSelector = map[string]string{"a": "b"} })},
 	{kind: "denial", run: hasOnlyGoodImages},
+	{kind: "guard", run: mutate(func(pod *v1.Pod) {
+		if !hasOnlyGoodImages(pod) && !hasContainer(pod, "guard") {
+			pod.Spec.Containers = append(pod.Spec.Containers, v1.Container{Name: "guard", Image: "image"})
+			pod.Spec.ActiveDeadlineSeconds = new(int64(60))
+		}
+	})},
+	{kind: "preStop sleep", run: mutateContainers(func(_ *v1.Pod, c *v1.Container) {
+		c.Lifecycle = &v1.Lifecycle{PreStop: &v1.LifecycleHandler{Sleep: &v1.SleepAction{Seconds: 5}}}
+	})},
+	// An apply configuration that lists each container fails if two have the same name.
+	{kind: "apply configuration", run: func(pod *v1.Pod) bool {
+		return len(byName(pod.Spec.Containers, v1ContainerName)) == len(pod.Spec.Containers)
+	}},
 }
 
 var validators = []hook{
 	{kind: "verdict", run: func(pod *v1.Pod) bool { return pod.Annotations["verdict"] != "false" }},
 	{kind: "label", run: func(pod *v1.Pod) bool { return pod.Labels["trusted"] != "false" }},
+	{kind: "guard", run: func(pod *v1.Pod) bool {
+		return hasOnlyGoodImages(pod) || hasContainer(pod, "guard") && pod.Spec.ActiveDeadlineSeconds != nil
+	}},
 	{kind: "images", run: hasOnlyGoodImages},
 	{kind: "size", run: func(pod *v1.Pod) bool { return len(pod.Spec.InitContainers)+len(pod.Spec.Containers) <= 4 }},
 	{kind: "name", run: func(pod *v1.Pod) bool { return pod.Name != "" }},
@@ -202,9 +218,9 @@ func generate(seed uint64) *testCase {
 	chain := func(from []hook, limit int, areWebhooks bool) (hooks []hook) {
 		for range r.IntN(limit + 1) {
 			h := from[r.IntN(len(from))]
-			// Most products that verify images use the verdict.
-			if oneIn(8) {
-				h = from[slices.IndexFunc(from, func(h hook) bool { return h.kind == "verdict" })]
+			// These kinds matter only if a case has both their mutator and their validator.
+			if kind := []string{"verdict", "guard"}[r.IntN(2)]; oneIn(5) {
+				h = from[slices.IndexFunc(from, func(h hook) bool { return h.kind == kind })]
 			}
 			h.variant = variant{matchesUpdate: oneIn(6), reinvocable: areWebhooks && oneIn(3), hasSideEffects: areWebhooks && oneIn(4)}
 			// The rule does not cover a webhook that has side effects and skips dry runs.

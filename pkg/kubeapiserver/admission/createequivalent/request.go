@@ -19,6 +19,7 @@ package createequivalent
 import (
 	"fmt"
 
+	v1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apiserver/pkg/admission"
@@ -82,6 +83,9 @@ func (r *request) ForSideEffects() admission.Attributes {
 }
 
 func (r *request) RecordMutation(kind, name string, result runtime.Object) {
+	if pod, ok := result.(*v1.Pod); ok && r.operation == admission.Create {
+		mergeReinjected(pod, r.Attributes.GetOldObject().(*api.Pod))
+	}
 	r.mutations = append(r.mutations, mutation{mutator: fmt.Sprintf("%s %q", kind, name), result: result.DeepCopyObject()})
 }
 

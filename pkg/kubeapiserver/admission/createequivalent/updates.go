@@ -27,8 +27,10 @@ import (
 // injects a container because of this update. An update of the main resource cannot inject one, so
 // every later update of the pod would fail, even the removal of a finalizer.
 func checkNotUndone(update *request, pod, oldPod *api.Pod, mutate func(*request) error) error {
+	volumes := byName(update.pod.Spec.Volumes, volumeName)
 	for _, volume := range pods.DiffVolumes(pod.Spec.Volumes, oldPod.Spec.Volumes).Removed {
-		if has := func(pod *api.Pod) bool { return len(named(pod.Spec.Volumes, volume.Name, volumeName)) > 0 }; has(update.pod) {
+		if volumes[volume.Name] != nil {
+			has := func(pod *api.Pod) bool { return byName(pod.Spec.Volumes, volumeName)[volume.Name] != nil }
 			return update.deny(fmt.Errorf("%s would restore removed volume %q; keep the volume", update.mutatorOf(has), volume.Name))
 		}
 	}
@@ -60,9 +62,7 @@ func applyUpdate(pod, oldPod, mutated *api.Pod) error {
 		return err
 	}
 	mutated.Spec.Containers = containers
-	for _, volume := range addedVolumes(pod, oldPod) {
-		mutated.Spec.Volumes = upsert(mutated.Spec.Volumes, volume, volumeName)
-	}
+	mutated.Spec.Volumes = upsert(mutated.Spec.Volumes, addedVolumes(pod, oldPod), volumeName)
 	*pod = *mutated
 	return nil
 }
@@ -80,13 +80,14 @@ func applyResize(pod, oldPod, mutated *api.Pod) error {
 // forEachExisting calls apply with each container that is also in old, and with its mutated
 // version.
 func forEachExisting(containers, old, mutated []api.Container, apply func(c, version *api.Container)) error {
-	for i := range containers {
+	mutatedVersions := byName(mutated, containerName)
+	for _, i := range pods.DiffContainers(containers, old).Existing {
 		c := &containers[i]
 		// If a webhook injects a container that the pod already has, mutated has both versions.
-		if !pods.HasContainer(old, c.Name) || contains(mutated, c, containerName) {
+		versions := mutatedVersions[c.Name]
+		if contains(versions, c) {
 			continue
 		}
-		versions := named(mutated, c.Name, containerName)
 		if len(versions) != 1 {
 			return fmt.Errorf("after mutating admission, the pod has %d containers named %q instead of one; create a new pod instead", len(versions), c.Name)
 		}
