@@ -171,8 +171,7 @@ func (b *broker) serve(ctx context.Context, conn *net.UnixConn, user *syscall.Uc
 func (b *broker) run(ctx, clientCtx context.Context, container *v1.Container, pipes []*os.File) (api.Result, error) {
 	name := container.Name
 	client := dynamiccontainers.Client{Pods: b.core}
-	// Do not cancel the request. The API server could otherwise add the container after the removal.
-	pod, err := b.apply(ctx, name, *container)
+	pod, err := b.apply(clientCtx, name, *container)
 	if err == nil {
 		pod, err = client.Wait(clientCtx, pod, name, dynamiccontainers.Started)
 	}
@@ -181,7 +180,11 @@ func (b *broker) run(ctx, clientCtx context.Context, container *v1.Container, pi
 		if errors.As(err, new(*dynamiccontainers.Failure)) {
 			result.Reason = api.ReasonNotStarted
 		}
-		_, removeErr := b.apply(ctx, name)
+		updated, removeErr := b.apply(ctx, name)
+		// A client must not get its slot back by disconnecting.
+		if clientCtx.Err() != nil && removeErr == nil {
+			_, removeErr = client.Wait(ctx, updated, name, dynamiccontainers.Removed)
+		}
 		return result, errors.Join(err, removeErr)
 	}
 
@@ -230,9 +233,12 @@ func (b *broker) stream(ctx context.Context, name string, pipes []*os.File) erro
 
 // apply sets the containers of a field manager. Each container has its own field manager, which
 // has the name of the container.
+//
+// If ctx is done, apply stops retrying, but lets the current request complete. The API server could
+// otherwise add the container after its removal.
 func (b *broker) apply(ctx context.Context, name string, containers ...v1.Container) (pod *v1.Pod, err error) {
 	err = dynamiccontainers.Retry(ctx, func(ctx context.Context) error {
-		pod, err = dynamiccontainers.Client{Pods: b.core, FieldManager: name, ReadinessExempt: true}.Apply(ctx, b.pod, containers...)
+		pod, err = dynamiccontainers.Client{Pods: b.core, FieldManager: name, ReadinessExempt: true}.Apply(context.WithoutCancel(ctx), b.pod, containers...)
 		return err
 	})
 	return pod, err

@@ -21,6 +21,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -28,13 +29,17 @@ import (
 
 	"github.com/distribution/reference"
 	v1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/api/resource"
 	"k8s.io/apimachinery/pkg/util/rand"
 	"k8s.io/utils/ptr"
 
 	"dynamic-containers/client/examples/broker/api"
+	"dynamic-containers/client/examples/internal/untrusted"
 	"dynamic-containers/client/internal/stdio"
 )
+
+// maxNameLength limits the values that runc repeats in its errors. An error that exceeds the 64 KiB
+// of a pipe blocks runc for two minutes.
+const maxNameLength = 1024
 
 // policy is what the operator allows clients to run.
 type policy struct {
@@ -44,7 +49,7 @@ type policy struct {
 	maxPerUser   int
 }
 
-// validate checks the flags against the broker's pod.
+// validate checks the flags and the broker's pod.
 func (p *policy) validate(pod *v1.Pod) error {
 	if strings.HasPrefix(pod.Spec.Containers[0].Name, p.namePrefix) {
 		return fmt.Errorf("--name-prefix=%q matches the pod's first container: use another prefix", p.namePrefix)
@@ -60,7 +65,7 @@ func (p *policy) validate(pod *v1.Pod) error {
 			return fmt.Errorf("--volume-mount=%q: specify a volume of the pod and an absolute path", flag)
 		}
 	}
-	return nil
+	return untrusted.ValidatePod(pod)
 }
 
 func parseMount(flag string) v1.VolumeMount {
@@ -79,6 +84,13 @@ func (p *policy) newContainer(pod *v1.Pod, request *api.Request, user *syscall.U
 	if len(request.Command) == 0 {
 		return nil, errors.New("the request has no command")
 	}
+	if len(request.Command[0]) > maxNameLength {
+		return nil, fmt.Errorf("the path of the command is too long: use at most %d bytes", maxNameLength)
+	}
+	limits, err := untrusted.ParseLimits(request.CPU, request.Memory)
+	if err != nil {
+		return nil, err
+	}
 	container := &v1.Container{
 		Name:  fmt.Sprintf("%s%d-%s", p.namePrefix, user.Uid, rand.String(10)),
 		Image: image,
@@ -87,7 +99,7 @@ func (p *policy) newContainer(pod *v1.Pod, request *api.Request, user *syscall.U
 		Stdin:         request.Attach,
 		RestartPolicy: ptr.To(v1.ContainerRestartPolicyNever),
 		Resources: v1.ResourceRequirements{
-			Limits: v1.ResourceList{},
+			Limits: limits,
 			// The pod-level requests reserve the capacity, and the client's scheduler allocates it.
 			Requests: v1.ResourceList{v1.ResourceCPU: {}, v1.ResourceMemory: {}},
 		},
@@ -98,16 +110,6 @@ func (p *policy) newContainer(pod *v1.Pod, request *api.Request, user *syscall.U
 			Capabilities:             &v1.Capabilities{Drop: []v1.Capability{"ALL"}},
 		},
 	}
-	for name, value := range map[v1.ResourceName]string{v1.ResourceCPU: request.CPU, v1.ResourceMemory: request.Memory} {
-		if value == "" {
-			continue
-		}
-		limit, err := resource.ParseQuantity(value)
-		if err != nil || limit.Sign() <= 0 {
-			return nil, fmt.Errorf("the %s limit %q is invalid: specify a positive Kubernetes quantity", name, value)
-		}
-		container.Resources.Limits[name] = limit
-	}
 	for _, flag := range p.volumeMounts {
 		container.VolumeMounts = append(container.VolumeMounts, parseMount(flag))
 	}
@@ -116,9 +118,17 @@ func (p *policy) newContainer(pod *v1.Pod, request *api.Request, user *syscall.U
 	for _, arg := range request.Command {
 		container.Command = append(container.Command, escape(arg))
 	}
+	// Server-side apply fails for a repeated name, with an error that looks transient.
+	env := map[string]string{}
 	for _, variable := range request.Env {
 		name, value, _ := strings.Cut(variable, "=")
-		container.Env = append(container.Env, v1.EnvVar{Name: name, Value: escape(value)})
+		if len(name) > maxNameLength || strings.ContainsRune(variable, 0) {
+			return nil, fmt.Errorf("the variable %.40q is invalid: use a name of at most %d bytes, and no NUL", name, maxNameLength)
+		}
+		env[name] = value
+	}
+	for _, name := range slices.Sorted(maps.Keys(env)) {
+		container.Env = append(container.Env, v1.EnvVar{Name: name, Value: escape(env[name])})
 	}
 	if request.Attach {
 		return stdio.Hold(container)

@@ -50,16 +50,27 @@ func TestNewContainer(t *testing.T) {
 		"other registry":          {api.Request{Image: "evil.example/example.com/team/a"}, "is not allowed"},
 		"digest behind a tag":     {api.Request{Image: "busybox:1.37" + digest}, "is not allowed"},
 		"path traversal":          {api.Request{Image: "example.com/team/.."}, "is not an image name"},
-		"malformed limit":         {api.Request{Memory: "400MB"}, `the memory limit "400MB" is invalid`},
-		"zero would be unlimited": {api.Request{CPU: "0"}, `the cpu limit "0" is invalid`},
+		"malformed limit":         {api.Request{Memory: "400MB"}, `memory: "400MB" is not a positive quantity`},
+		"NUL in a variable":       {api.Request{Env: []string{"A=\x00"}}, "no NUL"},
+		"long command":            {api.Request{Command: []string{strings.Repeat("x", 1025)}}, "too long"},
+		"exponent":                {api.Request{Memory: "1e2000000000"}, "is not a positive quantity"},
+		"bytes":                   {request: api.Request{Memory: "2199023255552", CPU: "0.3333333333333333"}},
+		"zero would be unlimited": {api.Request{CPU: "0"}, `cpu: "0" is not a positive quantity`},
 	} {
 		t.Run(name, func(t *testing.T) {
-			test.request.Command = []string{"true"}
+			test.request.Command = append(test.request.Command, "true")
 			_, err := p.newContainer(testPod, &test.request, &syscall.Ucred{Uid: 1})
 			if (err == nil) != (test.wantErr == "") || err != nil && !strings.Contains(err.Error(), test.wantErr) {
 				t.Errorf("got error %v, want %q", err, test.wantErr)
 			}
 		})
+	}
+}
+
+func TestLastValueOfAVariableApplies(t *testing.T) {
+	c, err := (&policy{}).newContainer(testPod, &api.Request{Command: []string{"true"}, Env: []string{"A=1", "A=2"}}, &syscall.Ucred{Uid: 1})
+	if err != nil || len(c.Env) != 1 || c.Env[0].Value != "2" {
+		t.Errorf("got container %v and error %v", c, err)
 	}
 }
 
@@ -76,6 +87,14 @@ func TestValidate(t *testing.T) {
 		if p.validate(testPod) == nil {
 			t.Errorf("%+v is valid, want an error", p)
 		}
+	}
+}
+
+func TestPodWithAutomountedTokenIsInvalid(t *testing.T) {
+	pod := testPod.DeepCopy()
+	pod.Spec.Volumes[0].Name = "kube-api-access-x7k2q"
+	if err := (&policy{namePrefix: "task-"}).validate(pod); err == nil {
+		t.Error("got no error")
 	}
 }
 

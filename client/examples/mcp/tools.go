@@ -22,8 +22,8 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"maps"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -31,21 +31,18 @@ import (
 
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 
-	v1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
 
 	"dynamic-containers/client/dynamiccontainers"
+	"dynamic-containers/client/examples/internal/untrusted"
 )
 
 const (
 	defaultTimeout = time.Minute
 	maxTimeout     = time.Hour
 )
-
-// quantity excludes exponents, which can take very long to parse.
-var quantity = regexp.MustCompile(`^[0-9.]{1,12}[A-Za-z]{0,2}$`)
 
 // server implements the tools. All of its state is in the cluster, so another server can continue a
 // workspace.
@@ -123,19 +120,11 @@ func (s *server) runCommand(ctx context.Context, in runInput) (result, error) {
 		return result{}, fmt.Errorf("timeoutSeconds: must be between 1 and %v", maxTimeout.Seconds())
 	}
 	c.timeout = cmp.Or(time.Duration(in.TimeoutSeconds)*time.Second, c.timeout)
-	for name, value := range map[v1.ResourceName]string{v1.ResourceCPU: in.CPU, v1.ResourceMemory: in.Memory} {
-		if value == "" {
-			continue
-		}
-		var limit resource.Quantity
-		if quantity.MatchString(value) {
-			limit, _ = resource.ParseQuantity(value)
-		}
-		if limit.Sign() <= 0 {
-			return result{}, fmt.Errorf("%s: %q is not a positive quantity, such as 500m or 128Mi", name, value)
-		}
-		c.limits[name] = limit
+	limits, err := untrusted.ParseLimits(in.CPU, in.Memory)
+	if err != nil {
+		return result{}, err
 	}
+	maps.Copy(c.limits, limits)
 	return s.runIn(ctx, in.Workspace, c)
 }
 

@@ -33,6 +33,8 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/wait"
 	corev1client "k8s.io/client-go/kubernetes/typed/core/v1"
+
+	"dynamic-containers/client/examples/internal/untrusted"
 )
 
 // A workspace is a pod of the pool in pool.yaml. Its ID is the pod's name and UID, so that an agent
@@ -72,9 +74,8 @@ func (s *server) createWorkspace(ctx context.Context, _ struct{}) (ref workspace
 			if pod.Labels[label] != idle || !isReady(pod) {
 				continue
 			}
-			// Admission mounts a pod's token into every added container.
-			if slices.ContainsFunc(pod.Spec.Volumes, func(v v1.Volume) bool { return strings.HasPrefix(v.Name, "kube-api-access-") }) {
-				return false, fmt.Errorf("pod %s has a service account token; set automountServiceAccountToken to false in the pool", pod.Name)
+			if err := untrusted.ValidatePod(pod); err != nil {
+				return false, err
 			}
 			// The resource version prevents two servers from claiming the same pod.
 			err := s.renew(ctx, pod, map[string]any{"resourceVersion": pod.ResourceVersion, "labels": map[string]string{label: claimed}},

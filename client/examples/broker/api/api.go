@@ -29,7 +29,7 @@ type Request struct {
 	// Image defaults to the image of the pod's first container.
 	Image   string   `json:"image,omitempty"`
 	Command []string `json:"command"`
-	// Env has entries of the form NAME=value.
+	// Env has entries of the form NAME=value. If a name repeats, its last value applies.
 	Env []string `json:"env,omitempty"`
 	// CPU and Memory are limits, as Kubernetes quantities. They default to the pod-level limits.
 	CPU    string `json:"cpu,omitempty"`

@@ -1,0 +1,62 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+// Package untrusted has the checks of a server that adds containers for clients without API
+// credentials.
+package untrusted
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	v1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
+)
+
+// plainQuantity excludes exponents, which can occupy the API server for a very long time.
+var plainQuantity = regexp.MustCompile(`^[0-9.]{1,24}[A-Za-z]{0,2}$`)
+
+// ParseLimits returns the given CPU and memory limits, without those that are empty. It returns an
+// error unless each is a positive Kubernetes quantity without an exponent.
+func ParseLimits(cpu, memory string) (v1.ResourceList, error) {
+	limits := v1.ResourceList{}
+	for name, value := range map[v1.ResourceName]string{v1.ResourceCPU: cpu, v1.ResourceMemory: memory} {
+		if value == "" {
+			continue
+		}
+		var limit resource.Quantity
+		if plainQuantity.MatchString(value) {
+			// An invalid quantity is zero.
+			limit, _ = resource.ParseQuantity(value)
+		}
+		if limit.Sign() <= 0 {
+			return nil, fmt.Errorf("%s: %.40q is not a positive quantity, such as 500m or 128Mi", name, value)
+		}
+		limits[name] = limit
+	}
+	return limits, nil
+}
+
+// ValidatePod returns an error if admission would mount the pod's service account token in every
+// added container.
+func ValidatePod(pod *v1.Pod) error {
+	if slices.ContainsFunc(pod.Spec.Volumes, func(v v1.Volume) bool { return strings.HasPrefix(v.Name, "kube-api-access-") }) {
+		return fmt.Errorf("pod %s has a service account token that every added container would mount; set automountServiceAccountToken to false", pod.Name)
+	}
+	return nil
+}
