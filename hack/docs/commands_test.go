@@ -45,8 +45,6 @@ spec:
 
 // placeholders replaces the example values in the pages with values that work in the test.
 var placeholders = strings.NewReplacer(
-	"--namespace=team", "--namespace=$NAMESPACE",
-	"label namespace team", "label namespace $NAMESPACE",
 	"/usr/local/bin/", ".",
 	"hack/local-up-cluster.sh", `"$LOCAL_UP_CLUSTER"`,
 	"kubectl apply --namespace=monitoring -f -", "kubectl label --local -f - a=b -o json | jq --exit-status .spec | promtool check rules",

@@ -1,16 +1,12 @@
-# The recommended policies for untrusted users of pods/dynamic. They apply to namespaces with the
-# label example.com/untrusted=true. See ../threat-model.md.
+# The recommended setup for untrusted users of pods/dynamic. See ../threat-model.md.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
+namespace: team
 resources:
-  - allowed-fields.yaml
-  # List your registries in this file.
-  - allowed-images.yaml
+  # Your settings are in this file.
+  - untrusted-namespace.yaml
+  - untrusted-users.yaml
   - immutable-metadata.yaml
-  - limited-containers.yaml
-  - max-containers.yaml
-  - protected-container.yaml
-  - unprivileged-containers.yaml
 patches:
   - target:
       kind: ValidatingAdmissionPolicyBinding

@@ -30,7 +30,6 @@ import (
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	v1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/api/resource"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/yaml"
 	"k8s.io/client-go/kubernetes/scheme"
@@ -86,9 +85,6 @@ func TestDynamicPolicies(t *testing.T) {
 	addW := func(image string) request {
 		return request{"add a container with image " + image, "dynamic", fmt.Sprintf(`{"spec":{"containers":[{"name":"w","image":%q}]}}`, image)}
 	}
-	addWith := func(field, value string) request {
-		return request{"add a container with " + field + " " + value, "dynamic", fmt.Sprintf(`{"spec":{"containers":[{"name":"w","image":"image",%q:%s}]}}`, field, value)}
-	}
 	remove := func(name string) request {
 		return request{"remove " + name, "dynamic", fmt.Sprintf(`{"spec":{"containers":[{"name":%q,"$patch":"delete"}]}}`, name)}
 	}
@@ -98,37 +94,12 @@ func TestDynamicPolicies(t *testing.T) {
 	debug := func(image string) request {
 		return request{"add a debug container with image " + image, "ephemeralcontainers", fmt.Sprintf(`{"spec":{"ephemeralContainers":[{"name":"debug","image":%q}]}}`, image)}
 	}
-	removeLimits := func(subresource, name string) request {
-		none := `{"cpu":"0","memory":"0"}`
-		return request{"remove the limits of " + name + " through pods/" + subresource, subresource, fmt.Sprintf(`{"spec":{"containers":[{"name":%q,"resources":{"limits":%s,"requests":%s}}]}}`, name, none, none)}
-	}
 	label := func(subresource, value string) request {
 		return request{"label the pod " + value + " through pods/" + subresource, subresource, fmt.Sprintf(`{"metadata":{"labels":{"example.com/dynamic-containers":%q}}}`, value)}
-	}
-	const (
-		restartAll   = `"restartPolicy":"Never","restartPolicyRules":[{"action":"RestartAllContainers","exitCodes":{"operator":"In","values":[1]}}]`
-		unprivileged = `"securityContext":{"allowPrivilegeEscalation":false}`
-	)
-	addFields := func(fields string) request {
-		return request{"add a container with " + fields, "dynamic", `{"spec":{"containers":[{"name":"w","image":"image",` + fields + `}]}}`}
-	}
-	exemptW := func(r request) request {
-		r.patch = `{"metadata":{"annotations":{"readiness-exempt.dynamic-containers/w":"true"}},` + r.patch[1:]
-		return r
 	}
 	setMetadata := func(subresource, fields string) request {
 		return request{"set " + fields + " through pods/" + subresource, subresource, `{"metadata":{` + fields + `}}`}
 	}
-	swap := request{"swap", "dynamic", `{"spec":{"containers":[{"name":"b","$patch":"delete"},{"name":"w","image":"image"}]}}`}
-	withRequests := func(pod *v1.Pod) { pod.Spec.Containers[0].Resources = cpuRequests("100m") }
-	withContainers := func(names ...string) func(*v1.Pod) {
-		return func(pod *v1.Pod) {
-			for _, name := range names {
-				pod.Spec.Containers = append(pod.Spec.Containers, v1.Container{Name: name, Image: "image"})
-			}
-		}
-	}
-
 	bring := func(source string) request {
 		return request{"add a volume with " + source, "dynamic", addVolume(source)}
 	}
@@ -140,8 +111,6 @@ func TestDynamicPolicies(t *testing.T) {
 		message string
 		// exempt modifies a pod so that the policy allows all of the denied requests.
 		exempt func(*v1.Pod)
-		// alwaysDenied holds the requests that the policy denies for an exempt pod.
-		alwaysDenied []request
 	}{
 		"disable-dynamic-containers.yaml": {
 			denied:  []request{addW("image"), remove("b")},
@@ -156,30 +125,10 @@ func TestDynamicPolicies(t *testing.T) {
 			},
 			message: "immutable",
 		},
-		"allowed-fields.yaml": {
-			denied:  []request{addWith("ports", `[{"containerPort":80}]`), addWith("args", `["$(A)"]`), bring(`"secret":{"secretName":"s"}`)},
-			allowed: []request{addW("image"), remove("b"), setImage("dynamic", "a", "other"), bring(`"emptyDir":{}`), debug("image")},
-			message: "field not allowed: ",
-		},
 		"allowed-images.yaml": {
 			denied:  []request{addW("example.com/image"), addW("image"), setImage("dynamic", "a", "example.com/image"), setImage("", "a", "example.com/image"), debug("example.com/image"), bring(`"image":{"reference":"example.com/image"}`)},
 			allowed: []request{addW("registry.example.com/image"), addW("registry.k8s.io/pause:3.10"), remove("b"), setImage("dynamic", "a", "registry.example.com/image"), debug("registry.k8s.io/image"), bring(`"image":{"reference":"registry.k8s.io/image"}`)},
 			message: "container images must come from an allowed registry: ",
-		},
-		"protected-container.yaml": {
-			pod: withContainers("agent"),
-			denied: []request{remove("agent"), setImage("dynamic", "agent", "other"), setImage("", "agent", "other"),
-				addW("image"), exemptW(addFields(restartAll)), {"set a deadline", "dynamic", `{"spec":{"activeDeadlineSeconds":1}}`},
-				bring(`"emptyDir":{"sizeLimit":"1Ki"}`), bring(`"emptyDir":{"medium":"Memory"}`)},
-			allowed: []request{exemptW(addW("image")), bring(`"emptyDir":{}`), remove("b"), setImage("dynamic", "a", "other"), {"reorder", "dynamic", `{"spec":{"$setElementOrder/containers":[{"name":"agent"},{"name":"b"},{"name":"a"}]}}`}},
-			message: "container 'agent' is protected",
-		},
-		"max-containers.yaml": {
-			pod:     withContainers("c", "d", "e"),
-			denied:  []request{addW("image"), swap},
-			allowed: []request{remove("b"), setImage("dynamic", "a", "other")},
-			message: "the pod would have 6 regular containers, including terminating ones; at most 5 are allowed",
-			exempt:  withContainers("c", "d"),
 		},
 		"immutable-metadata.yaml": {
 			pod: func(pod *v1.Pod) {
@@ -196,38 +145,6 @@ func TestDynamicPolicies(t *testing.T) {
 			allowed: []request{addW("image"), remove("b"), setMetadata("dynamic", `"annotations":{"expiry.dynamic-containers/w":"x","readiness-exempt.dynamic-containers/w":"true"}`), setMetadata("", `"labels":{"tier":null}`)},
 			message: "cannot be changed through pods/dynamic",
 		},
-		"limited-containers.yaml": {
-			pod: func(pod *v1.Pod) {
-				withRequests(pod)
-				pod.Spec.Containers[1].Resources.Limits = v1.ResourceList{v1.ResourceCPU: resource.MustParse("1"), v1.ResourceMemory: resource.MustParse("100Mi")}
-			},
-			denied:       []request{removeLimits("dynamic", "b"), removeLimits("resize", "b"), addW("image"), addWith("resources", `{"requests":{"cpu":"100m","memory":"10Mi"}}`), addWith("resources", `{"limits":{"memory":"10Mi"}}`), addWith("resources", `{"limits":{"cpu":"0","memory":"0"}}`)},
-			alwaysDenied: []request{{"raise the pod-level limits", "dynamic", `{"spec":{"resources":{"limits":{"cpu":"2"},"requests":{"cpu":"2"}}}}`}},
-			allowed:      []request{addWith("resources", `{"limits":{"cpu":"100m","memory":"10Mi"}}`), remove("b"), setImage("dynamic", "a", "other")},
-			message:      "containers must have cpu and memory limits: ",
-			exempt: func(pod *v1.Pod) {
-				limits := v1.ResourceList{v1.ResourceCPU: resource.MustParse("1"), v1.ResourceMemory: resource.MustParse("100Mi")}
-				pod.Spec.Resources = &v1.ResourceRequirements{Limits: limits}
-			},
-		},
-		"unprivileged-containers.yaml": {
-			pod: func(pod *v1.Pod) {
-				pod.Spec.InitContainers = []v1.Container{{Name: "setup", Image: "image", SecurityContext: &v1.SecurityContext{Capabilities: &v1.Capabilities{Add: []v1.Capability{"SYS_ADMIN"}}}}}
-				pod.Spec.Containers[1].SecurityContext = &v1.SecurityContext{AllowPrivilegeEscalation: new(false)}
-				pod.Spec.Volumes = []v1.Volume{{Name: "host", VolumeSource: v1.VolumeSource{HostPath: &v1.HostPathVolumeSource{Path: "/"}}}}
-			},
-			denied: []request{
-				addW("image"), addWith("securityContext", `{"allowPrivilegeEscalation":true}`),
-				addWith("securityContext", `{"allowPrivilegeEscalation":false,"capabilities":{"add":["NET_ADMIN"]}}`),
-				addWith("securityContext", `{"allowPrivilegeEscalation":false,"seccompProfile":{"type":"Unconfined"}}`),
-				addWith("securityContext", `{"allowPrivilegeEscalation":false,"runAsUser":0}`),
-				addFields(unprivileged + `,"volumeMounts":[{"name":"host","mountPath":"/host"}]`), addFields(unprivileged + "," + restartAll),
-				setImage("dynamic", "a", "other"),
-				{"change the image of an init container", "dynamic", `{"spec":{"initContainers":[{"name":"setup","image":"other"}]}}`},
-			},
-			allowed: []request{addFields(unprivileged), addWith("securityContext", `{"allowPrivilegeEscalation":false,"capabilities":{"drop":["ALL"]}}`), remove("b"), setImage("dynamic", "b", "other")},
-			message: "added containers and changed images must ",
-		},
 		"labeled-pods-only.yaml": {
 			denied: []request{addW("image"), remove("b"), bring(`"emptyDir":{}`), label("dynamic", "allowed"),
 				{"label the pod and add a container", "dynamic", `{"metadata":{"labels":{"example.com/dynamic-containers":"allowed"}},"spec":{"containers":[{"name":"w","image":"image"}]}}`}},
@@ -240,7 +157,10 @@ func TestDynamicPolicies(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	files = slices.DeleteFunc(files, func(file os.DirEntry) bool { return file.Name() == "kustomization.yaml" })
+	// TestRecommendedSetup covers these files.
+	files = slices.DeleteFunc(files, func(file os.DirEntry) bool {
+		return file.Name() == "kustomization.yaml" || strings.HasPrefix(file.Name(), "untrusted-")
+	})
 	for _, file := range files {
 		t.Run(file.Name(), func(t *testing.T) {
 			tc, found := tests[file.Name()]
@@ -294,7 +214,6 @@ func TestDynamicPolicies(t *testing.T) {
 						t.Errorf("%s on an exempt pod: %v", r.name, err)
 					}
 				}
-				expectDenied(pod, tc.alwaysDenied)
 			}
 		})
 	}

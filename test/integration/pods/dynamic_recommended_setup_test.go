@@ -19,15 +19,11 @@ package pods
 import (
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
 	v1 "k8s.io/api/core/v1"
-	rbacv1 "k8s.io/api/rbac/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
 	featurestesting "k8s.io/kubernetes/pkg/features/testing"
 	"sigs.k8s.io/yaml"
@@ -68,45 +64,42 @@ spec:
   - {name: a, image: registry.k8s.io/a, securityContext: *restricted}
 `
 
-// recommendedPolicies returns the policies and bindings that the kustomization lists.
-func recommendedPolicies(t *testing.T) (objects []runtime.Object) {
-	t.Helper()
-	data, err := os.ReadFile(filepath.Join(samplePolicies, "kustomization.yaml"))
-	expectError(t, err, "")
-	var kustomization struct{ Resources []string }
-	expectError(t, yaml.Unmarshal(data, &kustomization), "")
-	for _, file := range kustomization.Resources {
-		objects = append(objects, readPolicy(t, filepath.Join(samplePolicies, file))...)
-	}
-	return objects
-}
-
 // Under the threat model's recommended setup, a user can run plain containers and nothing else.
 func TestRecommendedSetup(t *testing.T) {
 	featurestesting.SetDynamicVolumesDuringTest(t, true)
 	client, config := startDynamicServerWithFlags(t, true, []string{"--endpoint-reconciler-type=none", "--authorization-mode=RBAC"})
-	const namespace = "untrusted"
-	_, err := client.CoreV1().Namespaces().Create(t.Context(), &v1.Namespace{ObjectMeta: metav1.ObjectMeta{
-		Name: namespace, Labels: map[string]string{"pod-security.kubernetes.io/enforce": "restricted"},
-	}}, metav1.CreateOptions{})
+	const namespace = "team"
+	_, _, err := kubectl(t, config, namespace, "apply", "-k", samplePolicies)
 	expectError(t, err, "")
+	// These objects need controllers, which are not running.
+	expectError(t, client.CoreV1().ResourceQuotas(namespace).Delete(t.Context(), "untrusted", metav1.DeleteOptions{}), "")
 	_, err = client.CoreV1().ServiceAccounts(namespace).Create(t.Context(), &v1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Name: "default"}}, metav1.CreateOptions{})
 	expectError(t, err, "")
-	grantInNamespace(t, client, namespace, "tenant", []rbacv1.PolicyRule{{APIGroups: []string{""}, Resources: []string{"pods/dynamic"}, Verbs: []string{"get", "patch"}}})
-	tenant := impersonate(config, "tenant")
-	pod := createRunningPodWith(t, client, namespace, dynamicNode, func(pod *v1.Pod) {
-		pod.Spec.Containers = nil
-		expectError(t, yaml.Unmarshal([]byte(protectedPod), pod), "")
-	})
-	reportResources(t, client, namespace)
+	tenant := impersonate(config, "alice")
+	createPod := func(change func(*v1.Pod)) *v1.Pod {
+		waitFor(t, func() error {
+			probe := &v1.Pod{ObjectMeta: metav1.ObjectMeta{Name: "probe"}}
+			expectError(t, yaml.Unmarshal([]byte(protectedPod), probe), "")
+			_, err := client.CoreV1().Pods(namespace).Create(t.Context(), probe, metav1.CreateOptions{DryRun: dryRun.DryRun})
+			return err
+		})
+		defer reportResources(t, client, namespace)
+		return createRunningPodWith(t, client, namespace, dynamicNode, func(pod *v1.Pod) {
+			pod.Spec.Containers = nil
+			expectError(t, yaml.Unmarshal([]byte(protectedPod), pod), "")
+			change(pod)
+		})
+	}
+	pod := createPod(func(*v1.Pod) {})
 
 	// The patches are in YAML, without the outer braces.
-	send := func(t *testing.T, patch string) error {
+	sendTo := func(t *testing.T, pod *v1.Pod, patch string) error {
 		data, err := yaml.YAMLToJSON([]byte("{" + patch + "}"))
 		expectError(t, err, "")
 		_, err = patchPod(t, tenant, pod, string(data), dryRun, "dynamic")
 		return err
 	}
+	send := func(t *testing.T, patch string) error { return sendTo(t, pod, patch) }
 	const (
 		exemptW    = `metadata: {annotations: {readiness-exempt.dynamic-containers/w: "true"}}, `
 		restricted = `allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}`
@@ -145,7 +138,7 @@ func TestRecommendedSetup(t *testing.T) {
 		"the maximum containers": addMany(3),
 	}
 	denied := map[string]string{
-		// allowed-fields.yaml
+		// Fields
 		"a toleration":               `spec: {tolerations: [{operator: Exists}, {key: node.kubernetes.io/not-ready, operator: Exists, effect: NoExecute}, {key: node.kubernetes.io/unreachable, operator: Exists, effect: NoExecute}]}`,
 		"a downward API projection":  volume(`projected: {sources: [{downwardAPI: {items: [{path: a, fieldRef: {fieldPath: metadata.annotations}}]}}]}`),
 		"a copy of the token":        volume(`projected: {sources: [{serviceAccountToken: {path: token}}]}`),
@@ -175,10 +168,11 @@ func TestRecommendedSetup(t *testing.T) {
 		"mount propagation":          add(`volumeMounts: [{name: scratch, mountPath: /w, mountPropagation: HostToContainer}]`),
 		"many mounts":                add(`volumeMounts: [` + repeat(17, `{name: scratch, mountPath: /%d}`) + `]`),
 
-		// allowed-images.yaml
-		"another registry": strings.Replace(add(""), "registry.k8s.io", "10.0.0.1", 1),
+		// Images
+		"a longer registry name": strings.Replace(add(""), "registry.k8s.io", "registry.k8s.io.example.com", 1),
+		"another registry":       strings.Replace(add(""), "registry.k8s.io", "10.0.0.1", 1),
 
-		// immutable-metadata.yaml
+		// Metadata
 		"a label":                `metadata: {labels: {app: other}}`,
 		"a finalizer":            `metadata: {finalizers: [example.com/a]}`,
 		"a large annotation":     annotate(`expiry.dynamic-containers/a: ` + strings.Repeat("x", 100_000)),
@@ -186,13 +180,13 @@ func TestRecommendedSetup(t *testing.T) {
 		"the last applied state": annotate(`kubectl.kubernetes.io/last-applied-configuration: "{}"`),
 		"LimitRanger's note":     annotate(`kubernetes.io/limit-ranger: a`),
 
-		// limited-containers.yaml
+		// Limits
 		"higher pod-level limits": `spec: {resources: {requests: {memory: 1Gi}, limits: {memory: 1Gi}}}`,
 
-		// max-containers.yaml
+		// The number of containers
 		"too many containers": addMany(4),
 
-		// protected-container.yaml
+		// The protected container
 		"removal of the agent":         `spec: {containers: [{name: agent, $patch: delete}]}`,
 		"a new image for the agent":    `spec: {containers: [{name: agent, image: registry.k8s.io/other}]}`,
 		"a resize of the agent":        `spec: {containers: [{name: agent, resources: {limits: {memory: 1Mi}}}]}`,
@@ -210,13 +204,20 @@ func TestRecommendedSetup(t *testing.T) {
 		"an emptyDir with a sizeLimit": volume(`emptyDir: {sizeLimit: 1Ki}`),
 		"an emptyDir in memory":        volume(`emptyDir: {medium: Memory}`),
 
-		// unprivileged-containers.yaml
+		// Privileges
 		"a seccomp profile on the node":   addWithSecurity(`seccompProfile: {type: Localhost, localhostProfile: audit.json}`),
 		"an AppArmor profile on the node": addWithSecurity(`appArmorProfile: {type: Localhost, localhostProfile: other}`),
+		"a capability":                    strings.Replace(add(""), "drop: [ALL]", "drop: [ALL], add: [NET_BIND_SERVICE]", 1),
 		"an SELinux level":                addWithSecurity(`seLinuxOptions: {level: "s0:c1,c2"}`),
 	}
 
-	t.Run("without policies", func(t *testing.T) {
+	waitFor(t, func() error {
+		if send(t, denied["an SELinux level"]) == nil || send(t, denied["a label"]) == nil {
+			return errors.New("the policies are not in effect")
+		}
+		return send(t, add(""))
+	})
+	t.Run("built-in checks", func(t *testing.T) {
 		for patch, want := range map[string]string{
 			add(`livenessProbe: {httpGet: {host: 10.0.0.1, port: 80}}`):      "violates PodSecurity",
 			addWithSecurity(`runAsUser: 0`):                                  "violates PodSecurity",
@@ -233,15 +234,20 @@ func TestRecommendedSetup(t *testing.T) {
 		}
 	})
 
-	policies := recommendedPolicies(t)
-	replaceObjects(t, client, policies)
-	defer deleteObjects(t, client, policies)
-	// Wait until the last policy in the kustomization is in effect.
-	waitFor(t, func() error {
-		if send(t, denied["an SELinux level"]) == nil {
-			return errors.New("the policies are not in effect")
-		}
-		return nil
+	for want, change := range map[string]func(*v1.Pod){
+		"no container 'agent' to protect": func(pod *v1.Pod) { pod.Spec.Containers[0].Name = "main" },
+		"needs cpu and memory limits":     func(pod *v1.Pod) { pod.Spec.Resources = nil },
+		"spec.shareProcessNamespace":      func(pod *v1.Pod) { pod.Spec.ShareProcessNamespace = new(true) },
+	} {
+		unprotected := createPod(change)
+		t.Run("denies a pod with "+want, func(t *testing.T) { expectError(t, sendTo(t, unprotected, add("")), want) })
+	}
+	withUserNamespace := createPod(func(pod *v1.Pod) {
+		pod.Spec.HostUsers = new(false)
+		pod.Spec.Containers[0].VolumeDevices = nil
+	})
+	t.Run("denies root in a user namespace", func(t *testing.T) {
+		expectError(t, sendTo(t, withUserNamespace, addWithSecurity(`runAsUser: 0, runAsNonRoot: false`)), "cannot set runAsUser to 0")
 	})
 	for name, patch := range denied {
 		t.Run("denies "+name, func(t *testing.T) {
