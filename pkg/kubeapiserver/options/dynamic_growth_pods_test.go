@@ -87,6 +87,9 @@ func addItem(collection reflect.Value, i int) {
 	item := reflect.New(collection.Type().Elem()).Elem()
 	fill(item, i)
 	switch typed := item.Addr().Interface().(type) {
+	case *v1.Container:
+		// Two containers with the same name must not be equal, because a search ends at the first match.
+		typed.Args = []string{key(collection.Len())}
 	case *v1.ContainerPort:
 		typed.HostPort = typed.ContainerPort
 	case *v1.EnvFromSource:

@@ -25,6 +25,7 @@ import (
 	"reflect"
 	goruntime "runtime"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -66,7 +67,10 @@ import (
 	"k8s.io/kubernetes/plugin/pkg/admission/serviceaccount"
 )
 
-var bodySize = flag.Int("body-size", 0, "If set, TestDynamicUpdateGrowth grows each request to this many bytes, and compares times instead of allocations.")
+var (
+	fieldPrefix = flag.String("field", "", "Limits TestDynamicUpdateGrowth to the lists and maps below a field, such as Spec.Containers.")
+	bodySize    = flag.Int("body-size", 0, "If set, TestDynamicUpdateGrowth grows each request to this many bytes, and compares times instead of allocations.")
+)
 
 const (
 	// maxCostRatio is how much more a write to pods/dynamic may cost than sending the same body to the
@@ -93,6 +97,9 @@ func TestDynamicUpdateGrowth(t *testing.T) {
 	var worst float64
 	var slowest time.Duration
 	for _, c := range collections {
+		if !strings.HasPrefix(c.String(), *fieldPrefix) {
+			continue
+		}
 		for _, tc := range growthCases(s, c) {
 			base := s.baseline(tc)
 			for mode, chain := range map[string]admission.Interface{"fail-closed": s.plain, "create-equivalent": s.decorated} {
