@@ -413,7 +413,11 @@ func TestAllocateDynamicContainers(t *testing.T) {
 			for _, want := range tc.wantMessage {
 				assert.Contains(t, message, want)
 			}
-			assert.Equal(t, len(wantConditions), len(m.(*manager).recorder.(*record.FakeRecorder).Events), "events")
+			wantEvents := len(wantConditions)
+			if addsOrRemoves(initial, pod) {
+				wantEvents = 1
+			}
+			assert.Len(t, m.(*manager).recorder.(*record.FakeRecorder).Events, wantEvents, "events")
 			assert.Equal(t, tc.wantPending == v1.PodReasonDeferred, m.HasPendingResizes(), "update is queued for retry")
 
 			if tc.wantPending != "" {

@@ -41,12 +41,10 @@ func TestUnallocatedContainersDoNotCountForReadiness(t *testing.T) {
 	pod := &v1.Pod{Spec: v1.PodSpec{Containers: []v1.Container{{Name: "main"}, {Name: "w"}}}}
 	ready := v1.ContainerStatus{Name: "main", Ready: true, State: v1.ContainerState{Running: &v1.ContainerStateRunning{}}}
 	for name, tc := range map[string]struct {
-		gateDisabled bool
-		w            v1.ContainerStatus
-		want         v1.ConditionStatus
+		w    v1.ContainerStatus
+		want v1.ConditionStatus
 	}{
-		"unallocated":                {w: unallocatedStatus("w"), want: v1.ConditionTrue},
-		"unallocated, gate disabled": {gateDisabled: true, w: unallocatedStatus("w"), want: v1.ConditionFalse},
+		"unallocated": {w: unallocatedStatus("w"), want: v1.ConditionTrue},
 		"waiting for another reason": {
 			w:    v1.ContainerStatus{Name: "w", State: v1.ContainerState{Waiting: &v1.ContainerStateWaiting{Reason: "ImagePullBackOff"}}},
 			want: v1.ConditionFalse,
@@ -57,7 +55,6 @@ func TestUnallocatedContainersDoNotCountForReadiness(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			featurestesting.SetDynamicContainersDuringTest(t, !tc.gateDisabled)
 			cond := GenerateContainersReadyCondition(pod, &v1.PodStatus{}, []v1.ContainerStatus{ready, tc.w}, v1.PodRunning)
 			assert.Equal(t, tc.want, cond.Status, cond.Message)
 		})
