@@ -31,11 +31,13 @@ limitations under the License.
 package dynamiccontainers
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
+	"regexp"
 	"slices"
 	"time"
 
@@ -341,12 +343,17 @@ func IsRejected(err error) bool {
 	return errors.As(err, &status) && status.Status().Code < http.StatusInternalServerError || errors.Is(err, ErrNotServed)
 }
 
+// unsafeInYAML matches the characters that JSON allows unescaped, but that YAML rejects or changes.
+// The API server parses an apply patch as YAML.
+var unsafeInYAML = regexp.MustCompile(`[\x{7f}-\x{9f}\x{fffe}\x{ffff}]`)
+
 // patch sends a patch to the pods/dynamic subresource.
 func (c Client) patch(ctx context.Context, pod *v1.Pod, patchType types.PatchType, patch any) (*v1.Pod, error) {
 	data, err := json.Marshal(patch)
 	if err != nil {
 		return nil, err
 	}
+	data = unsafeInYAML.ReplaceAllFunc(data, func(char []byte) []byte { return fmt.Appendf(nil, `\u%04x`, bytes.Runes(char)[0]) })
 	options := metav1.PatchOptions{FieldManager: c.FieldManager}
 	if c.DryRun {
 		options.DryRun = []string{metav1.DryRunAll}

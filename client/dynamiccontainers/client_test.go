@@ -56,6 +56,19 @@ func describe(pod *v1.Pod) []string {
 	return containers
 }
 
+func TestApplyPreservesControlCharacters(t *testing.T) {
+	pod := newPod("main")
+	for _, arg := range []string{"a\u0085b", "\x7f\ufffe"} {
+		updated, err := Client{Pods: fake.NewClientset(pod).CoreV1(), FieldManager: "a"}.Apply(t.Context(), pod, v1.Container{Name: "x", Args: []string{arg}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := updated.Spec.Containers[1].Args[0]; got != arg {
+			t.Errorf("got %q, want %q", got, arg)
+		}
+	}
+}
+
 func TestApply(t *testing.T) {
 	pod := newPod("main")
 	clientset := fake.NewClientset(pod)

@@ -180,11 +180,7 @@ func (b *broker) run(ctx, clientCtx context.Context, container *v1.Container, pi
 		if errors.As(err, new(*dynamiccontainers.Failure)) {
 			result.Reason = api.ReasonNotStarted
 		}
-		updated, removeErr := b.apply(ctx, name)
-		// A client must not get its slot back by disconnecting.
-		if clientCtx.Err() != nil && removeErr == nil {
-			_, removeErr = client.Wait(ctx, updated, name, dynamiccontainers.Removed)
-		}
+		_, removeErr := b.terminate(ctx, name)
 		return result, errors.Join(err, removeErr)
 	}
 
@@ -203,12 +199,13 @@ func (b *broker) run(ctx, clientCtx context.Context, container *v1.Container, pi
 	case <-clientCtx.Done():
 	}
 
-	updated, removeErr := b.apply(ctx, name)
-	if clientCtx.Err() != nil && removeErr == nil {
-		if pod, err = client.Wait(ctx, updated, name, dynamiccontainers.Removed); err == nil {
-			<-streamed
-			err = streamErr
-		}
+	var removeErr error
+	if err == nil && clientCtx.Err() == nil {
+		// The container has exited.
+		_, removeErr = b.apply(ctx, name)
+	} else if pod, removeErr = b.terminate(ctx, name); removeErr == nil && clientCtx.Err() != nil {
+		<-streamed
+		err = streamErr
 	}
 	if err := errors.Join(err, removeErr); err != nil {
 		return api.Result{}, err
@@ -219,6 +216,16 @@ func (b *broker) run(ctx, clientCtx context.Context, container *v1.Container, pi
 	}
 	exit := dynamiccontainers.LastExit(status)
 	return api.Result{ExitCode: int(exit.ExitCode), Reason: exit.Reason}, nil
+}
+
+// terminate removes a container that may be running, and waits until it has stopped. Its client
+// keeps the slot until then, however it has ended the request.
+func (b *broker) terminate(ctx context.Context, name string) (*v1.Pod, error) {
+	pod, err := b.apply(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	return dynamiccontainers.Client{Pods: b.core}.Wait(ctx, pod, name, dynamiccontainers.Removed)
 }
 
 // stream connects the container to the pipes, if there are any, until its output ends.

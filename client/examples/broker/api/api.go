@@ -36,7 +36,7 @@ type Request struct {
 	Memory string `json:"memory,omitempty"`
 	// Attach makes the broker first send one byte with pipes to the container's stdin, stdout and
 	// stderr. The image then needs a shell, and a restart of the kubelet or of the API server fails
-	// the request.
+	// the request. The Result follows the output, so read or close the pipes.
 	Attach bool `json:"attach,omitempty"`
 }
 
