@@ -25,13 +25,14 @@ spec:
     # "kubectl dynamic" writes these annotations.
     - name: exemptPrefixes
       expression: "['expiry.dynamic-containers/', 'readiness-exempt.dynamic-containers/']"
-    # The metadata fields that this request claims with server-side apply.
-    - name: applied
+    # The field managers that have claimed other metadata with server-side apply.
+    - name: claims
       expression: >-
         dyn(object.metadata).?managedFields.orValue([]).filter(entry,
           entry.operation == 'Apply' && entry.?subresource.orValue('') == 'dynamic' &&
-          !(entry in dyn(oldObject.metadata).?managedFields.orValue([])))
-          .map(entry, entry.?fieldsV1[?'f:metadata'].orValue({}))
+          entry.?fieldsV1[?'f:metadata'].optMap(fields, !fields.all(field, field == 'f:annotations' &&
+            fields[field].all(key, variables.exemptPrefixes.exists(prefix, key.startsWith('f:' + prefix)))))
+            .orValue(false))
   validations:
     - expression: object.metadata.?labels.orValue({}) == oldObject.metadata.?labels.orValue({})
       message: "metadata.labels cannot be changed through pods/dynamic"
@@ -56,9 +57,7 @@ spec:
     - expression: object.metadata.?ownerReferences.orValue([]) == oldObject.metadata.?ownerReferences.orValue([])
       message: "metadata.ownerReferences cannot be changed through pods/dynamic"
     # If a user applies the current value of a field, its owner can no longer remove it with apply.
-    - expression: >-
-        variables.applied.all(fields, fields.all(field, field == 'f:annotations' &&
-          fields[field].all(key, variables.exemptPrefixes.exists(prefix, key.startsWith('f:' + prefix)))))
+    - expression: variables.claims.all(entry, entry in dyn(oldObject.metadata).?managedFields.orValue([]))
       message: "metadata cannot be applied through pods/dynamic; omit labels, annotations, finalizers and owner references"
 ---
 apiVersion: admissionregistration.k8s.io/v1

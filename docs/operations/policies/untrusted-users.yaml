@@ -57,6 +57,9 @@ spec:
         ['cpu', 'memory'].all(name,
           quantity(variables.oldSpec.?resources.?limits[?name].orValue('0')).isGreaterThan(quantity('0')))
       message: "the pod needs cpu and memory limits in spec.resources"
+    - expression: >-
+        variables.protectedContainers.exists(c, c.?resources.?limits[?'ephemeral-storage'].hasValue())
+      message: "the protected container needs an ephemeral-storage limit, which applies to the whole pod"
     - expression: "!variables.oldSpec.?shareProcessNamespace.orValue(false)"
       message: "the pod must not set spec.shareProcessNamespace"
 

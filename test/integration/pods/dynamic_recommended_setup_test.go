@@ -57,7 +57,7 @@ spec:
     image: registry.k8s.io/agent
     securityContext: *restricted
     ports: [{name: http, containerPort: 8080}]
-    resources: {claims: [{name: gpu}]}
+    resources: {claims: [{name: gpu}], limits: {ephemeral-storage: 1Gi}}
     env: [{name: A, valueFrom: {fileKeyRef: {volumeName: env, path: env, key: A}}}]
     volumeMounts: [{name: data, mountPath: /data}, {name: token, mountPath: /token}]
     volumeDevices: [{name: block, devicePath: /dev/block}]
@@ -235,12 +235,13 @@ func TestRecommendedSetup(t *testing.T) {
 	})
 
 	for want, change := range map[string]func(*v1.Pod){
-		"no container 'agent' to protect": func(pod *v1.Pod) { pod.Spec.Containers[0].Name = "main" },
-		"needs cpu and memory limits":     func(pod *v1.Pod) { pod.Spec.Resources = nil },
-		"spec.shareProcessNamespace":      func(pod *v1.Pod) { pod.Spec.ShareProcessNamespace = new(true) },
+		"no container 'agent' to protect":  func(pod *v1.Pod) { pod.Spec.Containers[0].Name = "main" },
+		"needs cpu and memory limits":      func(pod *v1.Pod) { pod.Spec.Resources = nil },
+		"needs an ephemeral-storage limit": func(pod *v1.Pod) { pod.Spec.Containers[0].Resources.Limits = nil },
+		"spec.shareProcessNamespace":       func(pod *v1.Pod) { pod.Spec.ShareProcessNamespace = new(true) },
 	} {
 		unprotected := createPod(change)
-		t.Run("denies a pod with "+want, func(t *testing.T) { expectError(t, sendTo(t, unprotected, add("")), want) })
+		t.Run("denies a pod: "+want, func(t *testing.T) { expectError(t, sendTo(t, unprotected, add("")), want) })
 	}
 	withUserNamespace := createPod(func(pod *v1.Pod) {
 		pod.Spec.HostUsers = new(false)

@@ -73,7 +73,7 @@ func useDynamicError[T any](specPath *field.Path, list string, removed []*T, nam
 		for _, item := range removed {
 			names = append(names, strconv.Quote(nameOf(item)))
 		}
-		advice = fmt.Sprintf("this update would remove %s, which cannot be undone; unless you intend that, list the existing %s too, or patch with --type=strategic; then %s",
+		advice = fmt.Sprintf("this update would remove %s, which cannot be undone; unless you intend that, patch with --type=strategic, or copy the existing %s from the pod; then %s",
 			strings.Join(names, ", "), list, advice)
 	}
 	return field.ErrorList{field.Forbidden(specPath.Child(list), "pod updates may not add or remove "+list+"; "+advice)}
