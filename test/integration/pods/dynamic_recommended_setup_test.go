@@ -187,7 +187,6 @@ func TestRecommendedSetup(t *testing.T) {
 		"too many containers": addMany(4),
 
 		// The protected container
-		"removal of the agent":         `spec: {containers: [{name: agent, $patch: delete}]}`,
 		"a new image for the agent":    `spec: {containers: [{name: agent, image: registry.k8s.io/other}]}`,
 		"a resize of the agent":        `spec: {containers: [{name: agent, resources: {limits: {memory: 1Mi}}}]}`,
 		"a new init image":             `spec: {initContainers: [{name: setup, image: registry.k8s.io/other}]}`,
@@ -224,6 +223,7 @@ func TestRecommendedSetup(t *testing.T) {
 			add(`resources: {limits: {ephemeral-storage: 1Ki}}`):             "can only request cpu and memory",
 			add(`resources: {limits: {example.com/gpu: 1}}`):                 "can only request cpu and memory",
 			add(`resources: {limits: {memory: 1Gi}, requests: {memory: 0}}`): "pod limits",
+			`spec: {containers: [{name: agent, $patch: delete}]}`:            "cannot be removed from a running pod",
 			`spec: {terminationGracePeriodSeconds: 100000}`:                  "cannot be changed on an existing pod",
 			`spec: {volumes: [{name: data, $patch: delete}]}`:                "cannot be removed while these containers mount it",
 			`spec: {volumes: [{name: env, $patch: delete}]}`:                 "fileKeyRef",
