@@ -144,8 +144,8 @@ func (kl *Kubelet) backfillPodResizeConditions(pods []*v1.Pod, pending []types.U
 }
 
 // withRemovalInProgress adds PodResizeInProgress to the pod's resize conditions while removed
-// containers terminate. Unlike the condition of a resize, this one is not cached, so its end emits no
-// event.
+// containers terminate. Unlike the condition of a resize, this one is not cached, so its end emits
+// no event.
 func withRemovalInProgress(conditions []*v1.PodCondition, pod *v1.Pod, podStatus *kubecontainer.PodStatus, previous *v1.PodStatus, podIsTerminal bool) []*v1.PodCondition {
 	isResizing := slices.ContainsFunc(conditions, func(c *v1.PodCondition) bool { return c.Type == v1.PodResizeInProgress })
 	if isResizing || podIsTerminal || len(podStatus.TerminatingStatuses()) == 0 {

@@ -146,8 +146,8 @@ spec:
           c.?volumeMounts.orValue([]).all(m, m.all(field, field in ['name', 'mountPath', 'readOnly'])))
       message: "a container can have 16 volumeMounts, with only name, mountPath and readOnly"
 
-    # Volumes. No limit covers the memory of secret and projected volumes, or the disk space of image
-    # volumes. Exceeding a sizeLimit evicts the whole Pod.
+    # Volumes. No limit covers the memory of secret and projected volumes, or the disk space of
+    # image volumes. Exceeding a sizeLimit evicts the whole Pod.
     - expression: >-
         variables.spec.?volumes.orValue([]).all(v,
           v in variables.oldSpec.?volumes.orValue([]) || has(v.emptyDir) && v.emptyDir.all(field, false))

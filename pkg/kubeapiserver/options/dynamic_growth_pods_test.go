@@ -104,7 +104,8 @@ func addItem(collection reflect.Value, i int) {
 	if collection.IsNil() {
 		collection.Set(reflect.MakeMap(collection.Type()))
 	}
-	// This key is valid for labels, annotations and resources, and also means something to pods/dynamic.
+	// This key is valid for labels, annotations and resources, and also means something to
+	// pods/dynamic.
 	if item.Kind() == reflect.String {
 		item.SetString("true")
 	}

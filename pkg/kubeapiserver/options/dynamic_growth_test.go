@@ -83,9 +83,10 @@ const (
 	maxDuration = 2 * time.Second
 )
 
-// TestDynamicUpdateGrowth grows every list and map in a pod, and compares the cost of the write with
-// what Kubernetes 1.37 does for the same body. It runs decoding, admission and the strategy. The
-// steps that it omits, such as managed fields, cost the same for each request and would hide a ratio.
+// TestDynamicUpdateGrowth grows every list and map in a pod, and compares the cost of the write
+// with what Kubernetes 1.37 does for the same body. It runs decoding, admission and the strategy.
+// The steps that it omits, such as managed fields, cost the same for each request and would hide a
+// ratio.
 //
 // TestRemovalsWhilePending in the node authorizer covers what remains after a series of writes.
 func TestDynamicUpdateGrowth(t *testing.T) {

@@ -223,8 +223,8 @@ func describeWait(pod *v1.Pod, podStatus *kubecontainer.PodStatus, held []v1.Con
 	return message + ": " + strings.Join(names, ", ")
 }
 
-// differsFromAllocation returns true if the cgroup of a dynamic pod has yet to be resized, or one of
-// its containers that runs or is starting.
+// differsFromAllocation returns true if the cgroup of a dynamic pod has yet to be resized, or one
+// of its containers that runs or is starting.
 func (m *kubeGenericRuntimeManager) differsFromAllocation(pod *v1.Pod, podStatus *kubecontainer.PodStatus) bool {
 	if podStatus == nil || !podStatus.Dynamic {
 		return false

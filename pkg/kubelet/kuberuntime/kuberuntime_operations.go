@@ -265,7 +265,8 @@ func (m *kubeGenericRuntimeManager) runStart(ctx context.Context, pod *v1.Pod, p
 }
 
 // isNewContainer returns true if an added or ephemeral container of a dynamic pod has never been
-// created. It must not inherit the backoff or the restart count of a removed container with its name.
+// created. It must not inherit the backoff or the restart count of a removed container with its
+// name.
 func isNewContainer(pod *v1.Pod, podStatus *kubecontainer.PodStatus, spec *startSpec) bool {
 	name := spec.container.Name
 	generation := podStatus.AddedContainers[name]
@@ -281,9 +282,9 @@ func isNewContainer(pod *v1.Pod, podStatus *kubecontainer.PodStatus, spec *start
 	return reported == nil || reported.ContainerID == "" && reported.RestartCount == 0
 }
 
-// failedInPreviousSandbox returns true if the runtime rejected the container's last start in another
-// sandbox. A dynamic pod sees an exit so early that it can attempt a restart while the sandbox is
-// dying. That failure must not delay the start in the next sandbox.
+// failedInPreviousSandbox returns true if the runtime rejected the container's last start in
+// another sandbox. A dynamic pod sees an exit so early that it can attempt a restart while the
+// sandbox is dying. That failure must not delay the start in the next sandbox.
 func failedInPreviousSandbox(podStatus *kubecontainer.PodStatus, start *kubecontainer.ContainerOperation) bool {
 	last := podStatus.Operations.Get(start.Name)
 	return podStatus.Dynamic && last != nil && last.Value.SandboxID != start.SandboxID &&

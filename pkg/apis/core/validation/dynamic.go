@@ -64,7 +64,7 @@ func validateNoDynamicChanges(newPod, oldPod *core.Pod, specPath *field.Path) fi
 	return nil
 }
 
-// useDynamicError names what pods/dynamic would remove, because a JSON merge patch or an outdated
+// useDynamicError names what pods/dynamic would remove, because a JSON merge patch or a stale
 // manifest removes every item that it omits.
 func useDynamicError[T any](specPath *field.Path, list string, removed []*T, nameOf func(*T) string) field.ErrorList {
 	advice := "use the pods/dynamic subresource (kubectl edit, patch or replace with --subresource=dynamic)"

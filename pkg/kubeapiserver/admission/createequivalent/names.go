@@ -25,8 +25,8 @@ import (
 	api "k8s.io/kubernetes/pkg/apis/core"
 )
 
-// This package runs before validation, so a list can have any length. Look up names in an index, and
-// never in a loop over a list.
+// This package runs before validation, so a list can have any length. Look up names in an index,
+// and never in a loop over a list.
 
 func containerName(c *api.Container) string { return c.Name }
 func volumeName(v *api.Volume) string       { return v.Name }

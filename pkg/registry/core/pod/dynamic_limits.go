@@ -48,7 +48,8 @@ const (
 	maxDynamicImageLength = 1024
 )
 
-// maxDynamicErrors limits the errors in a response. Joining them into a message takes quadratic time.
+// maxDynamicErrors limits the errors in a response. Joining them into a message takes quadratic
+// time.
 const maxDynamicErrors = 100
 
 // maxTotalResources limits the sum of the containers' requests, and the sum of their limits. The

@@ -29,8 +29,8 @@ import (
 )
 
 // Quota and the scheduler charge a pod the larger of its spec and its pod-level status. The kubelet
-// may have allocated a spec without having reported that yet. If an update replaces such a spec, the
-// API server keeps its totals in the status until the kubelet has seen the update.
+// may have allocated a spec without having reported that yet. If an update replaces such a spec,
+// the API server keeps its totals in the status until the kubelet has seen the update.
 
 // reportPendingResources raises the pod-level status to the totals of the spec that the update
 // replaces, unless the kubelet cannot have allocated that spec.
@@ -69,8 +69,8 @@ func preservePendingResources(newPod, oldPod *api.Pod) {
 	}
 }
 
-// raiseResources raises the pod-level status to the given values. It does not add a limit, because a
-// missing limit is the highest one. It replaces the fields, which the stored pod may share.
+// raiseResources raises the pod-level status to the given values. It does not add a limit, because
+// a missing limit is the highest one. It replaces the fields, which the stored pod may share.
 func raiseResources(status *api.PodStatus, requests, limits api.ResourceList) {
 	status.AllocatedResources = status.AllocatedResources.DeepCopy()
 	for name, request := range requests {

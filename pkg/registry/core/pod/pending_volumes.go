@@ -86,7 +86,8 @@ func preserveOmittedVolumeStatuses(ctx context.Context, newPod, oldPod *api.Pod)
 	}
 }
 
-// ensureVolumeStatuses lists each named volume as pending, unless it has a status. It modifies names.
+// ensureVolumeStatuses lists each named volume as pending, unless it has a status. It modifies
+// names.
 func ensureVolumeStatuses(pod *api.Pod, names sets.Set[string]) {
 	for _, status := range pod.Status.VolumeStatuses {
 		names.Delete(status.Name)

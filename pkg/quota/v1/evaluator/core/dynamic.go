@@ -127,8 +127,8 @@ func isUpdating(pod *corev1.Pod) bool {
 	})
 }
 
-// podCgroupLimit returns the limit in the pod-level status. It returns zero if a container without a
-// limit keeps the pod cgroup from having one, because the status can then retain an old value.
+// podCgroupLimit returns the limit in the pod-level status. It returns zero if a container without
+// a limit keeps the pod cgroup from having one, because the status can then retain an old value.
 func podCgroupLimit(pod *corev1.Pod, name corev1.ResourceName) resource.Quantity {
 	lacksLimit := func(r *corev1.ResourceRequirements) bool { return r.Limits.Name(name, resource.DecimalSI).IsZero() }
 	isUnlimited := func(s corev1.ContainerStatus) bool { return s.Resources != nil && lacksLimit(s.Resources) }

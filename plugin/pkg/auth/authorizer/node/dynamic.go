@@ -32,9 +32,9 @@ import (
 // loses its access as soon as a container or a volume leaves the spec.
 const maxRemovedReferences = 5000
 
-// removal is a container or a volume that was removed from a pod's spec, and that the node may still
-// use. The kubelet can restart such a container or refresh such a volume until it allocates the
-// removal, so the node keeps its access to the secrets and config maps that they reference.
+// removal is a container or a volume that was removed from a pod's spec, and that the node may
+// still use. The kubelet can restart such a container or refresh such a volume until it allocates
+// the removal, so the node keeps its access to the secrets and config maps that they reference.
 //
 // Each removal has its own pod vertex, so that later updates of the pod do not add its references
 // again. A removal lasts only while the pod's status lists it.

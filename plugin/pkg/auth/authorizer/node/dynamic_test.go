@@ -379,8 +379,8 @@ func TestUpdateRemovals(t *testing.T) {
 	}
 }
 
-// A series of additions and removals must not make later ones more expensive, and must leave nothing
-// behind once the kubelet has seen that the containers never ran.
+// A series of additions and removals must not make later ones more expensive, and must leave
+// nothing behind once the kubelet has seen that the containers never ran.
 func TestRemovalsWhilePending(t *testing.T) {
 	const cycles, references = 40, 500
 	for name, kubeletReports := range map[string]bool{"the kubelet reports": true, "the kubelet is down": false} {
