@@ -312,8 +312,8 @@ func withoutIncreases(desired, current *v1.ResourceRequirements) v1.ResourceRequ
 	result := desired.DeepCopy()
 	for _, field := range resourceFields {
 		list := field.list(result)
-		limit := field.list(current)[field.name]
-		if limit.IsZero() {
+		// A request of 0 must stay, because a missing request defaults to the limit.
+		if limit, ok := field.list(current)[field.name]; !ok {
 			delete(list, field.name)
 		} else if limit.Cmp(list[field.name]) < 0 {
 			list[field.name] = limit
