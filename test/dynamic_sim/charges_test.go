@@ -146,7 +146,8 @@ func (p *podHistory) observeStatusGaps() {
 		p.lacksLimit[i] = reported[i] == 0 || reported[i] == unlimitedMemory || hasUnlimitedContainer || p.lacksLimit[i] && isStale
 	}
 	_, resizing := podutil.GetPodCondition(&p.pod.Status, v1.PodResizeInProgress)
-	p.inPlainResize = resizing != nil && (!p.isDynamic() || p.inPlainResize && isStale)
+	// If the pod is deleted first, the condition ends although the resize was never applied.
+	p.inPlainResize = resizing != nil && (!p.isDynamic() || p.inPlainResize && isStale) || p.inPlainResize && p.pod.DeletionTimestamp != nil
 }
 
 // checkCharge checks that the pod is charged for what it can use. It runs after every write to the

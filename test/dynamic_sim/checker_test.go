@@ -58,7 +58,9 @@ type checker struct {
 	// observed has the observations since the last compared step of a neighbor trace. causeAt is when
 	// that step took effect.
 	observed map[string][]observation
-	causeAt  time.Time
+	// renumbered has the sidecars for which observation.IsRenumbered is true.
+	renumbered []string
+	causeAt    time.Time
 	// subscriptions counts the kubelet's calls to GetContainerEvents.
 	subscriptions int
 	// subresource is that of the user's update in progress.

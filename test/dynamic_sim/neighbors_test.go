@@ -22,6 +22,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -59,12 +60,20 @@ type observation struct {
 	HasExitedAttempt bool
 	// SidecarTimeout is the timeout of a sidecar's stop, in seconds. Detail omits it.
 	SidecarTimeout int
+	// IsRenumbered is true for a sidecar that the kubelet has tried to restart in a dead sandbox. In
+	// any pod, the sidecar is then in backoff while its old attempts are deleted, and starts from 0.
+	IsRenumbered bool
 }
+
+var attemptNumber = regexp.MustCompile(`attempt=\d+`)
 
 // matches returns true if both runs have made the same call, or reached the same status. In any
 // pod, the kubelet subtracts a sidecar's wait for the other containers from its timeout in whole
 // seconds. One millisecond of latency can therefore change that timeout by one second.
 func (o observation) matches(other observation) bool {
+	if o.IsRenumbered || other.IsRenumbered {
+		o.Detail, other.Detail = attemptNumber.ReplaceAllString(o.Detail, ""), attemptNumber.ReplaceAllString(other.Detail, "")
+	}
 	return o.Detail == other.Detail && max(o.SidecarTimeout-other.SidecarTimeout, other.SidecarTimeout-o.SidecarTimeout) <= 1
 }
 
@@ -134,8 +143,11 @@ func (k *checker) observeNeighbor(c *call) {
 	// A relist is not atomic, so in any pod it can show a ready sandbox that has died. The runtime
 	// then rejects the call, and only the next one counts.
 	isRejected := c.method == "CreateContainer" && k.w.runtime.readySandbox(c.pod) == nil
+	if isRejected && podcontainers.Find(k.pods[c.pod].pod.Spec.InitContainers, name) != nil {
+		k.renumbered = append(k.renumbered, name)
+	}
 	if k.observed != nil && isOriginal && c.method != "RemoveContainer" && !isRejected {
-		o := observation{Detail: fmt.Sprintf("%s %s %s", c.method, c.subject, c.argument), After: time.Since(k.causeAt)}
+		o := observation{Detail: fmt.Sprintf("%s %s %s", c.method, c.subject, c.argument), After: time.Since(k.causeAt), IsRenumbered: slices.Contains(k.renumbered, name)}
 		o.HasExitedAttempt = c.method == "StopContainer" && slices.ContainsFunc(k.w.runtime.containers, func(other *container) bool {
 			return other != c.container && other.name() == name && !other.isRunning()
 		})
