@@ -46,15 +46,6 @@ import (
 	"k8s.io/utils/ptr"
 )
 
-// allocatedSpec returns a copy of the pod spec to checkpoint, or nil if the kubelet allocates only
-// the resources of the pod.
-func allocatedSpec(pod *v1.Pod) *v1.PodSpec {
-	if !kubecontainer.AllocatesPodSpec(pod) {
-		return nil
-	}
-	return pod.Spec.DeepCopy()
-}
-
 // flushInterval is how often the manager retries failed checkpoint writes and updates the shared
 // checkpoint that a kubelet without this feature reads.
 const flushInterval = 5 * time.Second
@@ -78,7 +69,8 @@ func (m *manager) flushAllocations(ctx context.Context) {
 // checkpointAllocation checkpoints the pod's spec and resources as its allocation.
 func (m *manager) checkpointAllocation(logger klog.Logger, pod *v1.Pod) error {
 	info := ResourceInfoForPod(pod)
-	if info.AllocatedSpec = allocatedSpec(pod); info.AllocatedSpec != nil {
+	if kubecontainer.AllocatesPodSpec(pod) {
+		info.AllocatedSpec = pod.Spec.DeepCopy()
 		current, _ := m.allocated.GetPodResourceInfo(pod.UID)
 		info.ContainerGenerations = kubecontainer.NextContainerGenerations(current.AllocatedSpec, current.ContainerGenerations, pod)
 		info.ReadinessExempt = nextReadinessExemptions(current, pod)

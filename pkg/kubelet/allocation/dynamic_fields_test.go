@@ -191,7 +191,7 @@ func differingPods(change func(spec *v1.PodSpec, seed int)) (allocated, desired 
 // applyAllocation returns the desired pod with the allocation applied.
 func applyAllocation(allocated, desired *v1.Pod) *v1.Pod {
 	info := ResourceInfoForPod(allocated)
-	info.AllocatedSpec = allocatedSpec(allocated)
+	info.AllocatedSpec = allocated.Spec.DeepCopy()
 	pod, _ := updatePodFromAllocation(desired, info)
 	return pod
 }

@@ -180,7 +180,7 @@ func TestUpdatePodFromAllocationWithDynamicContainers(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			featurestesting.SetDynamicContainersDuringTest(t, true)
 			info := ResourceInfoForPod(allocated)
-			info.AllocatedSpec = allocatedSpec(allocated)
+			info.AllocatedSpec = allocated.Spec.DeepCopy()
 			if tc.mutateCheckpoint != nil {
 				tc.mutateCheckpoint(&info)
 			}
