@@ -637,8 +637,15 @@ func (k *checker) expectPodState(p *podHistory, specs []*specHistory) {
 	if cgroup := k.w.cgroups[p.pod.UID]; cgroup != nil && claimsResized {
 		if current, desired := limitsOfPodCgroup(cgroup), limitsOfPodCgroup(newPodCgroup(p.allocated())); current != desired {
 			k.expect(p, "G5/PodCgroupMismatch", fmt.Sprintf("the pod cgroup to change from %v to %v", current, desired), promptBound)
-		} else {
+		} else if !slices.ContainsFunc(specs, hasUnconfirmedResize) {
 			k.expectSettledCharge(p)
 		}
 	}
+}
+
+// hasUnconfirmedResize returns true if a resize took effect although its call failed. The status
+// and the charge then have the container's actual resources.
+func hasUnconfirmedResize(s *specHistory) bool {
+	a := s.running()
+	return a != nil && a.assumedLimits() != limitsOf(a.resources)
 }
