@@ -268,6 +268,14 @@ func (k *checker) checkProgress(p *podHistory) {
 		return p.isDynamic() && !s.removed && last != nil && last.hasExited() && (!last.stopBeganAt.IsZero() || last.stoppedAfterExit) &&
 			!last.terminalStatusSeen && k.mayDelayStart(p, s)
 	}
+	// If the kubelet had seen the pod complete, it would have stopped a container that it has started
+	// since then.
+	outlivesCompletion := func(s *specHistory) bool {
+		a := s.running()
+		return a != nil && s.kind == podutil.Containers && !s.removed && !a.failedLiveness && a.stopBeganAt.IsZero() &&
+			a.sandbox.isReady() && time.Since(a.startedAt) > time.Minute && !k.isRecovering()
+	}
+	p.mayBeTerminal = p.mayBeTerminal && !slices.ContainsFunc(specs, outlivesCompletion)
 	switch {
 	case !p.deletedAt.IsZero():
 		k.expectEventually(p, "Progress/DeletionLate", "the deletion of the pod")
