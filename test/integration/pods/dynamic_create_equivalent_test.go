@@ -264,7 +264,7 @@ func testEquivalentMutation(t *testing.T, client clientset.Interface) {
 			wantErr: "metadata.annotations['container.apparmor"},
 		"referenced annotation": {rule: createPods, mutations: []string{injectAnnotation, add("/spec/containers/2/env", `[{"name":"A","valueFrom":{"fieldRef":{"fieldPath":"metadata.annotations['injected']"}}}]`)},
 			wantErr: "metadata.annotations['injected']"},
-		"label that could select a policy":         {rule: createPods, mutations: []string{injectLabel}, wantErr: "changes metadata.labels[injected]"},
+		"label that could select a policy":         {rule: createPods, mutations: []string{injectLabel}, wantErr: "--overwrite injected=true"},
 		"name of the sidecar":                      {rule: createPods, mutations: []string{add("/spec/containers/-", `{"name":"w","image":"other"}`)}, wantErr: "injects; use another name"},
 		"renamed container":                        {rule: createPods, mutations: []string{add("/spec/containers/2/name", `"other"`)}, wantErr: `webhook "interceptor.example.com" removes or renames added container "w"`},
 		"UPDATE does not mutate the addition":      {rule: updatePods, mutations: []string{add("/spec/containers/2/image", `"mirror"`)}},

@@ -52,7 +52,8 @@ func (c *creation) checkDependencies(pod, oldPod *api.Pod) error {
 	}
 	// Labels select the network and admission policies that apply to an addition.
 	if paths := c.discarded(pod, changedLabels); len(paths) > 0 {
-		return c.deny(fmt.Errorf("%s changes %s in new pods; make the same change in this pod, or create a new pod instead", c.mutatorOfChange(paths[0], changedLabels), paths[0]))
+		return c.deny(fmt.Errorf("%s changes %s in new pods; create a new pod instead or, if the change is safe for a running pod, run: kubectl label pod %s --namespace=%s --overwrite %s",
+			c.mutatorOfChange(paths[0], changedLabels), paths[0], pod.Name, pod.Namespace, c.labelArgument(paths[0])))
 	}
 	added := addedContainers(pod, oldPod)
 	if len(added) == 0 {
@@ -100,6 +101,15 @@ func changedLabels(pod, mutated *api.Pod) (paths []string) {
 		paths = append(paths, fmt.Sprintf("metadata.labels[%s]", key))
 	}
 	return paths
+}
+
+// labelArgument returns the argument of "kubectl label" for a result of changedLabels.
+func (c *creation) labelArgument(path string) string {
+	key := strings.TrimSuffix(strings.TrimPrefix(path, "metadata.labels["), "]")
+	if value, ok := c.pod.Labels[key]; ok {
+		return key + "=" + value
+	}
+	return key + "-"
 }
 
 // changedPodFields returns the changes that affect every container.
