@@ -116,6 +116,11 @@ func (p *podHistory) runningAmounts(cgroup limits) (total amounts) {
 
 // isCharged returns true if quota and the scheduler must count the pod.
 func (k *checker) isCharged(p *podHistory) bool {
+	// A plain pod loses its resize conditions after its deletion has stopped its sandbox. The pod can
+	// then run nothing.
+	if p.pod.DeletionTimestamp != nil && !p.isDynamic() && k.w.runtime.readySandbox(p.name) == nil && p.runningLimits() == (limits{}) {
+		return false
+	}
 	return !p.gone && p.allocated() != nil && k.w.cgroups[p.pod.UID] != nil && quotacore.QuotaV1Pod(p.pod, clock.RealClock{})
 }
 
@@ -146,8 +151,7 @@ func (p *podHistory) observeStatusGaps() {
 		p.lacksLimit[i] = reported[i] == 0 || reported[i] == unlimitedMemory || hasUnlimitedContainer || p.lacksLimit[i] && isStale
 	}
 	_, resizing := podutil.GetPodCondition(&p.pod.Status, v1.PodResizeInProgress)
-	// If the pod is deleted first, the condition ends although the resize was never applied.
-	p.inPlainResize = resizing != nil && (!p.isDynamic() || p.inPlainResize && isStale) || p.inPlainResize && p.pod.DeletionTimestamp != nil
+	p.inPlainResize = resizing != nil && (!p.isDynamic() || p.inPlainResize && isStale)
 }
 
 // checkCharge checks that the pod is charged for what it can use. It runs after every write to the
