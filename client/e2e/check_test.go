@@ -36,6 +36,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"dynamic-containers/client/dynamiccontainers"
+	"dynamic-containers/client/e2e/framework"
 	"dynamic-containers/client/internal/preflight"
 )
 
@@ -43,20 +44,20 @@ import (
 
 // runCheck returns the results and the exit code of "kubectl dynamic check".
 func runCheck(f *fixture, args ...string) ([]preflight.Result, int) {
-	f.t.Helper()
+	f.T.Helper()
 	stdout, stderr, code := f.plugin("", append([]string{"check", "-o", "json"}, args...)...)
 	var output struct{ Results []preflight.Result }
 	if err := json.Unmarshal([]byte(stdout), &output); err != nil {
-		f.t.Fatalf("invalid output: %v\n%s%s", err, stdout, stderr)
+		f.T.Fatalf("invalid output: %v\n%s%s", err, stdout, stderr)
 	}
 	return output.Results, code
 }
 
 // isPatchedServer returns true if the API server is from this project.
 func isPatchedServer(f *fixture) bool {
-	f.t.Helper()
-	info, err := f.client.Discovery().ServerVersion()
-	f.must(err)
+	f.T.Helper()
+	info, err := f.Client.Discovery().ServerVersion()
+	f.Must(err)
 	return strings.Contains(info.GitVersion, "+dynamic")
 }
 
@@ -67,7 +68,7 @@ func TestCheckExitCodes(t *testing.T) {
 		healthy = 0
 	}
 	// Earlier tests can leave removals in progress.
-	f.eventually("a cluster without unsafe pods", func() bool {
+	f.Eventually("a cluster without unsafe pods", func() bool {
 		results, _ := runCheck(f)
 		return slices.ContainsFunc(results, func(r preflight.Result) bool { return r.Check == "pods" && r.Status == preflight.OK })
 	})
@@ -169,21 +170,21 @@ func createForTest[T metav1.Object](f *fixture, client interface {
 	Create(context.Context, T, metav1.CreateOptions) (T, error)
 	Delete(context.Context, string, metav1.DeleteOptions) error
 }, object T) {
-	f.t.Helper()
-	_, err := client.Create(f.t.Context(), object, metav1.CreateOptions{})
-	f.must(err)
-	f.t.Cleanup(func() { f.must(client.Delete(context.Background(), object.GetName(), metav1.DeleteOptions{})) })
+	f.T.Helper()
+	_, err := client.Create(f.T.Context(), object, metav1.CreateOptions{})
+	f.Must(err)
+	f.T.Cleanup(func() { f.Must(client.Delete(context.Background(), object.GetName(), metav1.DeleteOptions{})) })
 }
 
 // createInterceptor creates a pod, and a webhook or policy that selects only that pod and always
 // fails to run. It returns the name that "kubectl dynamic check" prints for the webhook or binding.
 func createInterceptor(f *fixture, kind, podName string, tc admissionCase, failurePolicy admissionv1.FailurePolicyType) string {
-	f.t.Helper()
-	pod := newPod("main")
+	f.T.Helper()
+	pod := framework.NewPod("main")
 	pod.ObjectMeta = metav1.ObjectMeta{Name: podName, Labels: map[string]string{"case": podName}}
 	pod.Spec.SchedulerName = "none"
-	_, err := f.pods.Create(f.t.Context(), pod, metav1.CreateOptions{})
-	f.must(err)
+	_, err := f.Pods.Create(f.T.Context(), pod, metav1.CreateOptions{})
+	f.Must(err)
 
 	resolve := func(rules admissionRules) admissionRules {
 		rules = slices.Clone(rules)
@@ -194,8 +195,8 @@ func createInterceptor(f *fixture, kind, podName string, tc admissionCase, failu
 		}
 		return rules
 	}
-	meta := metav1.ObjectMeta{Name: f.namespace + "-" + podName}
-	namespaces := &metav1.LabelSelector{MatchLabels: map[string]string{v1.LabelMetadataName: f.namespace}}
+	meta := metav1.ObjectMeta{Name: f.Namespace + "-" + podName}
+	namespaces := &metav1.LabelSelector{MatchLabels: map[string]string{v1.LabelMetadataName: f.Namespace}}
 	pods := &metav1.LabelSelector{MatchLabels: pod.Labels}
 	constraints := &admissionv1.MatchResources{NamespaceSelector: namespaces, ObjectSelector: pods, ResourceRules: resolve(tc.rules), ExcludeResourceRules: resolve(tc.excluded)}
 	var resources *admissionv1.MatchResources
@@ -211,7 +212,7 @@ func createInterceptor(f *fixture, kind, podName string, tc admissionCase, failu
 		webhook.Rules = append(webhook.Rules, rule.RuleWithOperations)
 	}
 
-	api := f.client.AdmissionregistrationV1()
+	api := f.Client.AdmissionregistrationV1()
 	switch kind {
 	case "ValidatingWebhookConfiguration":
 		createForTest(f, api.ValidatingWebhookConfigurations(), &admissionv1.ValidatingWebhookConfiguration{ObjectMeta: meta, Webhooks: []admissionv1.ValidatingWebhook{webhook}})
@@ -252,13 +253,13 @@ func TestCheckAgreesWithAdmission(t *testing.T) {
 				objects[name] = createInterceptor(f, kind, name, tc, admissionv1.Ignore)
 			}
 			update := func(pod string) error {
-				_, err := f.pods.Patch(t.Context(), pod, types.MergePatchType, []byte("{}"), metav1.PatchOptions{DryRun: []string{metav1.DryRunAll}}, "dynamic")
+				_, err := f.Pods.Patch(t.Context(), pod, types.MergePatchType, []byte("{}"), metav1.PatchOptions{DryRun: []string{metav1.DryRunAll}}, "dynamic")
 				return err
 			}
 			// The API server loads objects in order, so it has loaded all cases once an update of the pod
 			// "barrier" fails.
 			createInterceptor(f, kind, "barrier", admissionCase{rules: admissionRule("UPDATE", "pods/dynamic")}, admissionv1.Fail)
-			f.eventually("the API server to load the configuration", func() bool { return update("barrier") != nil })
+			f.Eventually("the API server to load the configuration", func() bool { return update("barrier") != nil })
 
 			patched := isPatchedServer(f)
 			results, code := runCheck(f)
@@ -290,26 +291,26 @@ func TestCheckAgreesWithAdmission(t *testing.T) {
 func TestCheckAgreesWithRBAC(t *testing.T) {
 	f := newFixture(t)
 	resources := []string{"pods", "pods/*", "*", "*/dynamic", "pods/dynamic"}
-	user := func(i int) string { return fmt.Sprintf("%s-%d", f.namespace, i) }
+	user := func(i int) string { return fmt.Sprintf("%s-%d", f.Namespace, i) }
 	for i, resource := range resources {
 		meta := metav1.ObjectMeta{Name: user(i)}
-		_, err := f.client.RbacV1().Roles(f.namespace).Create(t.Context(), &rbacv1.Role{
+		_, err := f.Client.RbacV1().Roles(f.Namespace).Create(t.Context(), &rbacv1.Role{
 			ObjectMeta: meta, Rules: []rbacv1.PolicyRule{{Verbs: []string{"patch"}, APIGroups: []string{""}, Resources: []string{resource}}},
 		}, metav1.CreateOptions{})
-		f.must(err)
-		_, err = f.client.RbacV1().RoleBindings(f.namespace).Create(t.Context(), &rbacv1.RoleBinding{
+		f.Must(err)
+		_, err = f.Client.RbacV1().RoleBindings(f.Namespace).Create(t.Context(), &rbacv1.RoleBinding{
 			ObjectMeta: meta, RoleRef: rbacv1.RoleRef{Kind: "Role", Name: meta.Name}, Subjects: []rbacv1.Subject{{Kind: "User", Name: meta.Name}},
 		}, metav1.CreateOptions{})
-		f.must(err)
+		f.Must(err)
 	}
 	allowed := func(i int) bool {
-		review, err := f.client.AuthorizationV1().SubjectAccessReviews().Create(t.Context(), &authorizationv1.SubjectAccessReview{Spec: authorizationv1.SubjectAccessReviewSpec{
-			User: user(i), ResourceAttributes: &authorizationv1.ResourceAttributes{Namespace: f.namespace, Verb: "patch", Resource: "pods", Subresource: "dynamic"},
+		review, err := f.Client.AuthorizationV1().SubjectAccessReviews().Create(t.Context(), &authorizationv1.SubjectAccessReview{Spec: authorizationv1.SubjectAccessReviewSpec{
+			User: user(i), ResourceAttributes: &authorizationv1.ResourceAttributes{Namespace: f.Namespace, Verb: "patch", Resource: "pods", Subresource: "dynamic"},
 		}}, metav1.CreateOptions{})
-		f.must(err)
+		f.Must(err)
 		return review.Status.Allowed
 	}
-	f.eventually("the authorizer to load the last binding", func() bool { return allowed(len(resources) - 1) })
+	f.Eventually("the authorizer to load the last binding", func() bool { return allowed(len(resources) - 1) })
 	results, _ := runCheck(f)
 	for i, resource := range resources {
 		reported := slices.ContainsFunc(results, func(r preflight.Result) bool { return r.Object == "User/"+user(i) })
@@ -321,20 +322,20 @@ func TestCheckAgreesWithRBAC(t *testing.T) {
 
 func TestCheckReportsUnsafePods(t *testing.T) {
 	f := newFixture(t)
-	pod := newPod("main", "writer")
+	pod := framework.NewPod("main", "writer")
 	pod.Spec.TerminationGracePeriodSeconds = ptr.To[int64](600)
 	pod.Spec.Volumes = []v1.Volume{{Name: "data"}}
 	pod.Spec.Containers[1].VolumeMounts = []v1.VolumeMount{{Name: "data", MountPath: "/data"}}
 	// As PID 1, sleep ignores SIGTERM, so the removal lasts for the grace period.
 	pod.Spec.Containers[1].Command = []string{"sleep", "86400"}
-	pod = f.start(pod)
-	t.Cleanup(func() { f.must(f.pods.Delete(context.Background(), pod.Name, *metav1.NewDeleteOptions(1))) })
+	pod = f.Start(pod)
+	t.Cleanup(func() { f.Must(f.Pods.Delete(context.Background(), pod.Name, *metav1.NewDeleteOptions(1))) })
 	expect := func(want ...string) {
 		t.Helper()
 		results, _ := runCheck(f)
 		var got []string
 		for _, result := range results {
-			if result.Object == f.namespace+"/"+pod.Name {
+			if result.Object == f.Namespace+"/"+pod.Name {
 				got = append(got, result.Message)
 			}
 		}
@@ -343,7 +344,7 @@ func TestCheckReportsUnsafePods(t *testing.T) {
 		}
 	}
 	expect()
-	_, err := dynamiccontainers.Client{Pods: f.client.CoreV1()}.Remove(t.Context(), pod, "writer")
-	f.must(err)
+	_, err := dynamiccontainers.Client{Pods: f.Client.CoreV1()}.Remove(t.Context(), pod, "writer")
+	f.Must(err)
 	expect("removal might not be complete: writer", "emptyDir volumes might hold data of removed containers: data")
 }

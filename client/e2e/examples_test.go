@@ -35,6 +35,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"dynamic-containers/client/dynamiccontainers"
+	"dynamic-containers/client/e2e/framework"
 	steps "dynamic-containers/client/examples/steps/runner"
 	warmpool "dynamic-containers/client/examples/warmpool/pool"
 )
@@ -43,24 +44,24 @@ var workMount = v1.VolumeMount{Name: "work", MountPath: "/work"}
 
 func step(name, script string) steps.Step {
 	return steps.Step{Container: v1.Container{
-		Name: name, Image: busybox, Command: []string{"sh", "-c", script}, WorkingDir: workMount.MountPath, VolumeMounts: []v1.VolumeMount{workMount},
+		Name: name, Image: framework.Busybox, Command: []string{"sh", "-c", script}, WorkingDir: workMount.MountPath, VolumeMounts: []v1.VolumeMount{workMount},
 	}}
 }
 
 // newRunner returns a runner for a new pod, and the results that the runner has reported.
 func newRunner(f *fixture, groups ...[]steps.Step) (*steps.Runner, *[]steps.Result) {
-	pod := newPod("idle")
+	pod := framework.NewPod("idle")
 	pod.Spec.Volumes = []v1.Volume{{Name: workMount.Name, VolumeSource: v1.VolumeSource{EmptyDir: &v1.EmptyDirVolumeSource{}}}}
 	pod.Spec.Containers[0].VolumeMounts = []v1.VolumeMount{workMount}
 	var results []steps.Result
 	report := func(result steps.Result) { results = append(results, result) }
-	return &steps.Runner{Pods: f.client.CoreV1(), Pod: f.start(pod), Groups: groups, Report: report}, &results
+	return &steps.Runner{Pods: f.Client.CoreV1(), Pod: f.Start(pod), Groups: groups, Report: report}, &results
 }
 
 func TestStepsRunOnceAfterCrash(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
-	ctx, cancel := context.WithTimeout(t.Context(), timeout)
+	ctx, cancel := context.WithTimeout(t.Context(), framework.Timeout)
 	defer cancel()
 	runner, results := newRunner(f,
 		[]steps.Step{step("first", "echo first >>runs; until [ -e go ]; do sleep 0.1; done")},
@@ -78,20 +79,20 @@ func TestStepsRunOnceAfterCrash(t *testing.T) {
 	if err := <-crashed; !errors.Is(err, context.Canceled) || len(*results) > 0 {
 		t.Fatalf("got error %v and results %v, want a cancellation and no results", err, *results)
 	}
-	f.must(f.command("kubectl", "exec", runner.Pod.Name, "--container=idle", "--", "touch", "/work/go").Run())
+	f.Must(f.Command("kubectl", "exec", runner.Pod.Name, "--container=idle", "--", "touch", "/work/go").Run())
 
-	f.must(runner.Run(ctx))
+	f.Must(runner.Run(ctx))
 	if got := *results; len(got) != 4 || got[0].Step != "first" || !cmp.Equal(got[3], steps.Result{Step: "last", Log: []byte("first\n")}) {
 		t.Errorf("got results %+v, want four steps, of which the last shows that the first ran once", got)
 	}
-	f.must(runner.CleanUp(ctx))
+	f.Must(runner.CleanUp(ctx))
 	f.expectContainers(runner.Pod, "idle")
 }
 
 func TestStepsStopAtFirstFailure(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
-	ctx, cancel := context.WithTimeout(t.Context(), timeout)
+	ctx, cancel := context.WithTimeout(t.Context(), framework.Timeout)
 	defer cancel()
 	runner, _ := newRunner(f,
 		[]steps.Step{step("endless", "touch started; sleep 3600"), step("failing", "until [ -e started ]; do sleep 0.1; done; echo sorry; exit 7")},
@@ -104,7 +105,7 @@ func TestStepsStopAtFirstFailure(t *testing.T) {
 	if diff := cmp.Diff(steps.ExitError{Step: "failing", ExitCode: 7, Log: []byte("sorry\n")}, *exit); diff != "" {
 		t.Errorf("unexpected error (-want +got):\n%s", diff)
 	}
-	f.must(runner.CleanUp(ctx))
+	f.Must(runner.CleanUp(ctx))
 	f.expectContainers(runner.Pod, "idle")
 	if pod := f.waitFor(runner.Pod, "endless", dynamiccontainers.Removed); dynamiccontainers.FindStatus(pod, "never") != nil {
 		t.Error("the step after the failed step was added")
@@ -116,7 +117,7 @@ func TestStepsStopAtFirstFailure(t *testing.T) {
 	if err := runner.Run(ctx); err == nil || !strings.Contains(err.Error(), "timed out after 1s") {
 		t.Errorf("got error %v, want a timeout", err)
 	}
-	f.must(runner.CleanUp(ctx))
+	f.Must(runner.CleanUp(ctx))
 	f.expectContainers(runner.Pod, "idle")
 	f.waitFor(runner.Pod, "late", dynamiccontainers.Removed)
 }
@@ -125,34 +126,34 @@ var idle = labels.Set{warmpool.Label: warmpool.Idle}
 
 // newPool creates a Deployment with the given selector, and waits for its pods.
 func newPool(f *fixture, size int, selector labels.Set) *warmpool.Pool {
-	_, err := f.client.AppsV1().Deployments(f.namespace).Create(f.t.Context(), &appsv1.Deployment{
+	_, err := f.Client.AppsV1().Deployments(f.Namespace).Create(f.T.Context(), &appsv1.Deployment{
 		ObjectMeta: metav1.ObjectMeta{Name: "warm"},
 		Spec: appsv1.DeploymentSpec{
 			Replicas: new(int32(size)),
 			Selector: &metav1.LabelSelector{MatchLabels: selector},
-			Template: v1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: labels.Merge(selector, idle)}, Spec: newPod("idle").Spec},
+			Template: v1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: labels.Merge(selector, idle)}, Spec: framework.NewPod("idle").Spec},
 		},
 	}, metav1.CreateOptions{})
-	f.must(err)
+	f.Must(err)
 	waitForIdlePods(f, size)
-	pool, err := warmpool.New(f.t.Context(), f.client, f.namespace)
-	f.must(err)
+	pool, err := warmpool.New(f.T.Context(), f.Client, f.Namespace)
+	f.Must(err)
 	return pool
 }
 
 func waitForIdlePods(f *fixture, size int) {
-	f.t.Helper()
-	f.eventually("the idle pods", func() bool {
-		return len(slices.DeleteFunc(f.list(idle.String()), func(pod v1.Pod) bool { return !isReady(&pod) })) == size
+	f.T.Helper()
+	f.Eventually("the idle pods", func() bool {
+		return len(slices.DeleteFunc(f.List(idle.String()), func(pod v1.Pod) bool { return !framework.IsReady(&pod) })) == size
 	})
 }
 
 // claim runs the script in a pod of the pool, and returns the time until its first output.
 func claim(ctx context.Context, pool *warmpool.Pool, name, script string) (*v1.Pod, time.Duration, error) {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+	ctx, cancel := context.WithTimeout(ctx, framework.Timeout)
 	defer cancel()
 	start := time.Now()
-	pod, err := pool.Claim(ctx, v1.Container{Name: name, Image: busybox, Command: []string{"sh", "-c", script}})
+	pod, err := pool.Claim(ctx, v1.Container{Name: name, Image: framework.Busybox, Command: []string{"sh", "-c", script}})
 	if err != nil {
 		return nil, 0, err
 	}
@@ -176,13 +177,13 @@ func TestWarmPoolIsRefilled(t *testing.T) {
 		})
 	}
 	wg.Wait()
-	f.must(errors.Join(errs[:]...))
+	f.Must(errors.Join(errs[:]...))
 	waitForIdlePods(f, size)
 	claimed := sets.New[string]()
 	for i, pod := range pods {
 		claimed.Insert(pod.Name)
 		f.waitFor(pod, fmt.Sprintf("work-%d", i), dynamiccontainers.Ready)
-		f.expectUntouched(pod, "idle")
+		f.ExpectUntouched(pod, "idle")
 	}
 	if len(claimed) != len(pods) {
 		t.Errorf("%d claims got only the pods %v", len(pods), sets.List(claimed))
@@ -190,16 +191,16 @@ func TestWarmPoolIsRefilled(t *testing.T) {
 
 	// A completed workload must not be restarted.
 	pod, _, err := claim(t.Context(), pool, "work", "echo working")
-	f.must(err)
+	f.Must(err)
 	completed := f.waitFor(pod, "work", dynamiccontainers.Exited)
 	time.Sleep(5 * time.Second)
-	f.expectUntouched(completed, "idle", "work")
+	f.ExpectUntouched(completed, "idle", "work")
 }
 
 // claimAndRelease claims a pod from the pool at each interval and releases the pod after the first
 // output. It verifies that no claim causes a new pod to be created.
 func claimAndRelease(f *fixture, pool *warmpool.Pool, claims int, interval time.Duration) {
-	before := f.list("app=warm")
+	before := f.List("app=warm")
 	latencies := make([]time.Duration, claims)
 	errs := make([]error, claims)
 	var wg sync.WaitGroup
@@ -207,21 +208,21 @@ func claimAndRelease(f *fixture, pool *warmpool.Pool, claims int, interval time.
 		wg.Go(func() {
 			name := "work-" + rand.String(8)
 			var pod *v1.Pod
-			if pod, latencies[i], errs[i] = claim(f.t.Context(), pool, name, "echo working"); errs[i] == nil {
-				errs[i] = pool.Release(f.t.Context(), pod, name)
+			if pod, latencies[i], errs[i] = claim(f.T.Context(), pool, name, "echo working"); errs[i] == nil {
+				errs[i] = pool.Release(f.T.Context(), pod, name)
 			}
 		})
 		time.Sleep(interval)
 	}
 	wg.Wait()
-	f.must(errors.Join(errs...))
+	f.Must(errors.Join(errs...))
 	slices.Sort(latencies)
-	f.t.Logf("Latency from claim to first output: median %s, 95th percentile %s, maximum %s", latencies[claims/2], latencies[claims*95/100], latencies[claims-1])
-	if after := f.list("app=warm"); len(after) != len(before) {
-		f.t.Errorf("got %d pods, want %d", len(after), len(before))
+	f.T.Logf("Latency from claim to first output: median %s, 95th percentile %s, maximum %s", latencies[claims/2], latencies[claims*95/100], latencies[claims-1])
+	if after := f.List("app=warm"); len(after) != len(before) {
+		f.T.Errorf("got %d pods, want %d", len(after), len(before))
 	}
 	for _, pod := range before {
-		f.expectUntouched(&pod, "idle")
+		f.ExpectUntouched(&pod, "idle")
 	}
 }
 
@@ -232,9 +233,9 @@ func TestWarmPoolIsReused(t *testing.T) {
 	claimAndRelease(f, pool, 6, 0)
 
 	// Release a pod before the kubelet can report a status for the workload.
-	pod, err := pool.Claim(t.Context(), sleeper("canceled"))
-	f.must(err)
-	f.must(pool.Release(t.Context(), pod, "canceled"))
+	pod, err := pool.Claim(t.Context(), framework.Sleeper("canceled"))
+	f.Must(err)
+	f.Must(pool.Release(t.Context(), pod, "canceled"))
 	f.expectContainers(pod, "idle")
 }
 

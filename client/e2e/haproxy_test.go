@@ -28,6 +28,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"dynamic-containers/client/dynamiccontainers"
+	"dynamic-containers/client/e2e/framework"
 )
 
 const (
@@ -38,10 +39,10 @@ const (
 
 // kubectl runs kubectl, and returns its output. The test fails if the command fails.
 func (f *fixture) kubectl(args ...string) string {
-	f.t.Helper()
-	output, err := f.command("kubectl", args...).CombinedOutput()
+	f.T.Helper()
+	output, err := f.Command("kubectl", args...).CombinedOutput()
 	if err != nil {
-		f.t.Fatalf("kubectl %v: %v\n%s", args, err, output)
+		f.T.Fatalf("kubectl %v: %v\n%s", args, err, output)
 	}
 	return string(output)
 }
@@ -49,10 +50,10 @@ func (f *fixture) kubectl(args ...string) string {
 // expectPlugin runs kubectl-dynamic. The test fails unless the exit code is wantExitCode, and the
 // regular expression wantOutput matches stdout followed by stderr.
 func (f *fixture) expectPlugin(wantExitCode int, wantOutput string, args ...string) {
-	f.t.Helper()
+	f.T.Helper()
 	stdout, stderr, exitCode := f.plugin("", args...)
 	if exitCode != wantExitCode || !regexp.MustCompile(wantOutput).MatchString(stdout+stderr) {
-		f.t.Fatalf("%v: got exit code %d, want %d and output %q:\n%s%s", args, exitCode, wantExitCode, wantOutput, stdout, stderr)
+		f.T.Fatalf("%v: got exit code %d, want %d and output %q:\n%s%s", args, exitCode, wantExitCode, wantOutput, stdout, stderr)
 	}
 }
 
@@ -60,20 +61,20 @@ func (f *fixture) expectPlugin(wantExitCode int, wantOutput string, args ...stri
 // Consecutive versions differ in their image and health port.
 func sidecarFiles(f *fixture, version int) (templateFile, containerFile string) {
 	data, err := os.ReadFile(haproxyExample + "proxy.yaml")
-	f.must(err)
+	f.Must(err)
 	text := strings.ReplaceAll(string(data), "proxy-1", fmt.Sprint("proxy-", version))
 	if version%2 == 0 {
 		text = strings.NewReplacer("haproxy:2.6", "haproxy:3.0", "8404", "8405").Replace(text)
 	}
 	var template v1.PodTemplate
-	f.must(yaml.UnmarshalStrict([]byte(text), &template))
+	f.Must(yaml.UnmarshalStrict([]byte(text), &template))
 	container, err := yaml.Marshal(template.Template.Spec.Containers[0])
-	f.must(err)
-	dir := f.t.TempDir()
+	f.Must(err)
+	dir := f.T.TempDir()
 	templateFile = filepath.Join(dir, "template.yaml")
 	containerFile = filepath.Join(dir, "container.yaml")
-	f.must(os.WriteFile(templateFile, []byte(text), 0o600))
-	f.must(os.WriteFile(containerFile, container, 0o600))
+	f.Must(os.WriteFile(templateFile, []byte(text), 0o600))
+	f.Must(os.WriteFile(containerFile, container, 0o600))
 	return templateFile, containerFile
 }
 
@@ -81,8 +82,8 @@ func sidecarFiles(f *fixture, version int) (templateFile, containerFile string) 
 func applySidecar(f *fixture, version int) {
 	template, _ := sidecarFiles(f, version)
 	f.kubectl("apply", "-f", template)
-	f.eventually("the policy to add the sidecar", func() bool {
-		output, _ := f.command("kubectl", "run", "test", "--image=none", "--labels=example.com/sidecar=proxy", "--dry-run=server", "-o=yaml",
+	f.Eventually("the policy to add the sidecar", func() bool {
+		output, _ := f.Command("kubectl", "run", "test", "--image=none", "--labels=example.com/sidecar=proxy", "--dry-run=server", "-o=yaml",
 			`--overrides={"spec":{"volumes":[{"name":"haproxy-config"},{"name":"haproxy-socket"}]}}`).Output()
 		return strings.Contains(string(output), fmt.Sprint("name: proxy-", version))
 	})
@@ -91,7 +92,7 @@ func applySidecar(f *fixture, version int) {
 func scaleShop(f *fixture, replicas int) []v1.Pod {
 	f.kubectl("scale", "deployment/shop", fmt.Sprint("--replicas=", replicas))
 	f.kubectl("rollout", "status", "deployment/shop", "--timeout=3m")
-	return f.list("app=shop")
+	return f.List("app=shop")
 }
 
 // TestHAProxy validates that the Service of client/examples/haproxy loses no request while
@@ -133,13 +134,13 @@ func TestHAProxy(t *testing.T) {
 		}
 		f.expectPlugin(1, "keeps running", swap(f, last+1, "--image="+notHAProxy)...)
 		for i := range runs {
-			f.expectPlugin(i%2, "^hello\n(?s:.*)using pod/"+pod.Name, "run", "deployment/shop", "--image="+busybox, "--", "sh", "-c", fmt.Sprint("echo hello; exit ", i%2))
+			f.expectPlugin(i%2, "^hello\n(?s:.*)using pod/"+pod.Name, "run", "deployment/shop", "--image="+framework.Busybox, "--", "sh", "-c", fmt.Sprint("echo hello; exit ", i%2))
 		}
-		f.expectPlugin(125, "ErrImagePull|ImagePullBackOff", "run", pod.Name, "--image="+missingImage, "--", "true")
+		f.expectPlugin(125, "ErrImagePull|ImagePullBackOff", "run", pod.Name, "--image="+framework.MissingImage, "--", "true")
 
-		f.expectPlugin(0, "^pod/.* added\n"+regexp.QuoteMeta(f.exemptionWarning())+"$", "add", pod.Name, "crashing", "--image="+busybox, "--readiness-exempt", "--", "false")
-		f.eventually("a restart", func() bool {
-			status := dynamiccontainers.FindStatus(f.get(pod), "crashing")
+		f.expectPlugin(0, "^pod/.* added\n"+regexp.QuoteMeta(f.exemptionWarning())+"$", "add", pod.Name, "crashing", "--image="+framework.Busybox, "--readiness-exempt", "--", "false")
+		f.Eventually("a restart", func() bool {
+			status := dynamiccontainers.FindStatus(f.Get(pod), "crashing")
 			return status != nil && status.RestartCount > 0 && !status.Ready
 		})
 		for want, args := range map[string][]string{
@@ -147,13 +148,13 @@ func TestHAProxy(t *testing.T) {
 			" 1/1 ": {"get", "deployment/shop"},
 			" 2/3 ": {"get", "pods"},
 		} {
-			f.eventually(fmt.Sprintf("%q in the output of kubectl %v", want, args), func() bool { return strings.Contains(f.kubectl(args...), want) })
+			f.Eventually(fmt.Sprintf("%q in the output of kubectl %v", want, args), func() bool { return strings.Contains(f.kubectl(args...), want) })
 		}
 		f.expectPlugin(0, "removed", "remove", pod.Name, "crashing", "--wait")
 
 		f.expectContainers(pod, "app", fmt.Sprint("proxy-", last))
-		f.expectUntouched(pod, "app")
-		for key := range f.get(pod).Annotations {
+		f.ExpectUntouched(pod, "app")
+		for key := range f.Get(pod).Annotations {
 			if strings.HasPrefix(key, dynamiccontainers.ReadinessExemptAnnotationPrefix) {
 				t.Errorf("the pod still has the annotation %s", key)
 			}
@@ -169,7 +170,7 @@ func TestHAProxy(t *testing.T) {
 			f.expectContainers(&pod, "app", "proxy-2")
 		}
 		for _, pod := range pods {
-			f.expectUntouched(&pod, "app")
+			f.ExpectUntouched(&pod, "app")
 		}
 	})
 
@@ -179,6 +180,6 @@ func TestHAProxy(t *testing.T) {
 		applySidecar(f, 2)
 		f.expectPlugin(1, "rolled back to container proxy-1-swap-", swap(f, 2, "--in-place", "--image="+notHAProxy)...)
 		f.expectPlugin(0, "container proxy-1-swap-..... replaced by proxy-2", swap(f, 2)...)
-		f.expectUntouched(&pods[0], "app")
+		f.ExpectUntouched(&pods[0], "app")
 	})
 }

@@ -30,6 +30,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"dynamic-containers/client/dynamiccontainers"
+	"dynamic-containers/client/e2e/framework"
 )
 
 // TestConcurrentWriters validates that writers do not overwrite each other's changes. Half of the
@@ -37,19 +38,19 @@ import (
 func TestConcurrentWriters(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
-	pod := f.start(newPod("main"))
+	pod := f.Start(framework.NewPod("main"))
 
 	const writers, rounds = 10, 5
 	var wg, background sync.WaitGroup
-	want := containerNames(pod)
+	want := framework.ContainerNames(pod)
 	for w := range writers {
 		want = append(want, fmt.Sprintf("w%d-%d", w, rounds-1))
 		wg.Go(func() {
-			writer := dynamiccontainers.Client{Pods: f.client.CoreV1(), FieldManager: fmt.Sprintf("writer-%d", w)}
+			writer := dynamiccontainers.Client{Pods: f.Client.CoreV1(), FieldManager: fmt.Sprintf("writer-%d", w)}
 			var previous []string
 			for round := range rounds {
 				// Only the API is under test, so do not load the node with running containers.
-				container := v1.Container{Name: fmt.Sprintf("w%d-%d", w, round), Image: missingImage, ImagePullPolicy: v1.PullNever}
+				container := v1.Container{Name: fmt.Sprintf("w%d-%d", w, round), Image: framework.MissingImage, ImagePullPolicy: v1.PullNever}
 				var err error
 				if w%2 == 0 {
 					_, err = writer.Apply(t.Context(), pod, container)
@@ -67,7 +68,7 @@ func TestConcurrentWriters(t *testing.T) {
 	background.Go(func() {
 		for i := 0; ctx.Err() == nil; i++ {
 			patch := fmt.Appendf(nil, `{"status":{"message":"%d"}}`, i)
-			if _, err := f.pods.Patch(t.Context(), pod.Name, types.StrategicMergePatchType, patch, metav1.PatchOptions{}, "status"); err != nil {
+			if _, err := f.Pods.Patch(t.Context(), pod.Name, types.StrategicMergePatchType, patch, metav1.PatchOptions{}, "status"); err != nil {
 				t.Error(err)
 				return
 			}
@@ -76,7 +77,7 @@ func TestConcurrentWriters(t *testing.T) {
 	wg.Wait()
 	stop()
 	background.Wait()
-	if diff := cmp.Diff(want, slices.Sorted(slices.Values(containerNames(f.get(pod))))); diff != "" {
+	if diff := cmp.Diff(want, slices.Sorted(slices.Values(framework.ContainerNames(f.Get(pod))))); diff != "" {
 		t.Errorf("unexpected containers (-want +got):\n%s", diff)
 	}
 }
@@ -86,14 +87,14 @@ func TestConcurrentWriters(t *testing.T) {
 func TestManagedFieldsAreCleanedUp(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
-	pod := f.start(newPod("main"))
+	pod := f.Start(framework.NewPod("main"))
 	for i := range 3 {
-		writer := dynamiccontainers.Client{Pods: f.client.CoreV1(), FieldManager: fmt.Sprintf("step-%d", i)}
-		for _, containers := range [][]v1.Container{{sleeper(fmt.Sprintf("w%d", i))}, nil, nil} {
+		writer := dynamiccontainers.Client{Pods: f.Client.CoreV1(), FieldManager: fmt.Sprintf("step-%d", i)}
+		for _, containers := range [][]v1.Container{{framework.Sleeper(fmt.Sprintf("w%d", i))}, nil, nil} {
 			got, err := writer.Apply(t.Context(), pod, containers...)
-			f.must(err)
+			f.Must(err)
 			if want := 1 + len(containers); len(got.Spec.Containers) != want {
-				t.Errorf("got containers %v, want %d", containerNames(got), want)
+				t.Errorf("got containers %v, want %d", framework.ContainerNames(got), want)
 			}
 			hasEntry := slices.ContainsFunc(got.ManagedFields, func(entry metav1.ManagedFieldsEntry) bool { return entry.Manager == writer.FieldManager })
 			if hasEntry != (len(containers) > 0) {
@@ -107,17 +108,17 @@ func TestManagedFieldsAreCleanedUp(t *testing.T) {
 func TestRemoveRightAfterAdd(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
-	pod := f.start(newPod("main"))
-	client := dynamiccontainers.Client{Pods: f.client.CoreV1(), FieldManager: "test"}
+	pod := f.Start(framework.NewPod("main"))
+	client := dynamiccontainers.Client{Pods: f.Client.CoreV1(), FieldManager: "test"}
 	for _, name := range []string{"a", "b", "c"} {
-		_, err := client.Add(t.Context(), pod, sleeper(name))
-		f.must(err)
+		_, err := client.Add(t.Context(), pod, framework.Sleeper(name))
+		f.Must(err)
 		removed, err := client.Remove(t.Context(), pod, name)
-		f.must(err)
-		ctx, cancel := context.WithTimeout(t.Context(), timeout)
+		f.Must(err)
+		ctx, cancel := context.WithTimeout(t.Context(), framework.Timeout)
 		_, err = client.Wait(ctx, removed, name, dynamiccontainers.Removed)
 		cancel()
-		f.must(err)
+		f.Must(err)
 	}
 	f.expectContainers(pod, "main")
 }
@@ -125,16 +126,16 @@ func TestRemoveRightAfterAdd(t *testing.T) {
 func TestUpdateOfDeletedPod(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
-	pod := f.start(newPod("a", "b"))
+	pod := f.Start(framework.NewPod("a", "b"))
 	replaced := pod.DeepCopy()
 	missing := pod.DeepCopy()
 	replaced.UID = "other"
 	missing.Name = "missing"
 
-	writer := dynamiccontainers.Client{Pods: f.client.CoreV1(), FieldManager: "writer"}
+	writer := dynamiccontainers.Client{Pods: f.Client.CoreV1(), FieldManager: "writer"}
 	for name, update := range map[string]func(*v1.Pod) (*v1.Pod, error){
-		"Apply":  func(pod *v1.Pod) (*v1.Pod, error) { return writer.Apply(t.Context(), pod, sleeper("w")) },
-		"Add":    func(pod *v1.Pod) (*v1.Pod, error) { return writer.Add(t.Context(), pod, sleeper("w")) },
+		"Apply":  func(pod *v1.Pod) (*v1.Pod, error) { return writer.Apply(t.Context(), pod, framework.Sleeper("w")) },
+		"Add":    func(pod *v1.Pod) (*v1.Pod, error) { return writer.Add(t.Context(), pod, framework.Sleeper("w")) },
 		"Remove": func(pod *v1.Pod) (*v1.Pod, error) { return writer.Remove(t.Context(), pod, "b") },
 	} {
 		if _, err := update(replaced); !apierrors.IsNotFound(err) {

@@ -111,10 +111,10 @@ type load struct {
 // startLoad waits until the Service has the replicas. It then sends GETs and POSTs, on new and on
 // keep-alive connections, through the Service's node port.
 func startLoad(f *fixture, serviceName string, replicas int) *load {
-	f.t.Helper()
-	service, err := f.client.CoreV1().Services(f.namespace).Get(f.t.Context(), serviceName, metav1.GetOptions{})
-	f.must(err)
-	hostIP := f.list("")[0].Status.HostIP
+	f.T.Helper()
+	service, err := f.Client.CoreV1().Services(f.Namespace).Get(f.T.Context(), serviceName, metav1.GetOptions{})
+	f.Must(err)
+	hostIP := f.List("")[0].Status.HostIP
 	address := net.JoinHostPort(hostIP, fmt.Sprint(service.Spec.Ports[0].NodePort))
 	// On loopback, a connection that kube-proxy rejects before it knows an endpoint leaves a conntrack
 	// entry without NAT for two minutes. A later connection from the same address and port would be
@@ -123,18 +123,18 @@ func startLoad(f *fixture, serviceName string, replicas int) *load {
 	if net.ParseIP(hostIP).IsLoopback() {
 		poller.dialer.LocalAddr = &net.TCPAddr{IP: net.IPv4(127, 0, 0, 2)}
 	}
-	slices := f.client.DiscoveryV1().EndpointSlices(f.namespace)
+	slices := f.Client.DiscoveryV1().EndpointSlices(f.Namespace)
 	selector := metav1.ListOptions{LabelSelector: discoveryv1.LabelServiceName + "=" + serviceName}
-	f.eventually("the Service to respond", func() bool {
-		list, err := slices.List(f.t.Context(), metav1.ListOptions{LabelSelector: selector.LabelSelector})
-		f.must(err)
+	f.Eventually("the Service to respond", func() bool {
+		list, err := slices.List(f.T.Context(), metav1.ListOptions{LabelSelector: selector.LabelSelector})
+		f.Must(err)
 		selector.ResourceVersion = list.ResourceVersion
 		return len(list.Items) == 1 && readyEndpoints(&list.Items[0]) == replicas && poller.echo(http.MethodGet, "x") == nil
 	})
-	watcher, err := slices.Watch(f.t.Context(), selector)
-	f.must(err)
+	watcher, err := slices.Watch(f.T.Context(), selector)
+	f.Must(err)
 
-	ctx, cancel := context.WithCancel(f.t.Context())
+	ctx, cancel := context.WithCancel(f.T.Context())
 	var wg sync.WaitGroup
 	l := &load{f: f, began: time.Now(), minReady: replicas}
 	wg.Go(func() {
@@ -144,7 +144,7 @@ func startLoad(f *fixture, serviceName string, replicas int) *load {
 			}
 		}
 		if ctx.Err() == nil {
-			f.t.Error("the watch of the EndpointSlice was closed")
+			f.T.Error("the watch of the EndpointSlice was closed")
 		}
 	})
 	for i := range loadClients {
@@ -155,7 +155,7 @@ func startLoad(f *fixture, serviceName string, replicas int) *load {
 			time.Sleep(time.Duration(i) * loadInterval / loadClients)
 			for tick := time.Tick(loadInterval); ctx.Err() == nil; <-tick {
 				if err := client.echo(method, fmt.Sprint(l.requests.Add(1))); err != nil && l.failures.Add(1) <= 5 {
-					f.t.Logf("%s: %s with keepAlive=%t: %v", time.Now().Format(time.StampMilli), method, client.keepAlive, err)
+					f.T.Logf("%s: %s with keepAlive=%t: %v", time.Now().Format(time.StampMilli), method, client.keepAlive, err)
 				}
 			}
 		})
@@ -164,7 +164,7 @@ func startLoad(f *fixture, serviceName string, replicas int) *load {
 		cancel()
 		watcher.Stop()
 		wg.Wait()
-		f.t.Logf("%d requests, %d failed; at least %d ready endpoints", l.requests.Load(), l.failures.Load(), l.minReady)
+		f.T.Logf("%d requests, %d failed; at least %d ready endpoints", l.requests.Load(), l.failures.Load(), l.minReady)
 	}
 	return l
 }
@@ -175,11 +175,11 @@ func (l *load) expectNoFailure(minReady int) {
 	rate := float64(l.requests.Load()) / time.Since(l.began).Seconds()
 	l.stop()
 	if l.failures.Load() > 0 || l.minReady < minReady {
-		l.f.t.Error("the Service was disrupted")
+		l.f.T.Error("the Service was disrupted")
 	}
 	// The short tests share the machine with builds.
 	if rate < minLoadRate && !testing.Short() {
-		l.f.t.Errorf("the load was %.0f requests per second, want at least %d", rate, minLoadRate)
+		l.f.T.Errorf("the load was %.0f requests per second, want at least %d", rate, minLoadRate)
 	}
 }
 

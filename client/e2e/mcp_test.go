@@ -40,6 +40,7 @@ import (
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
 
 	"dynamic-containers/client/dynamiccontainers"
+	"dynamic-containers/client/e2e/framework"
 )
 
 // buildMCPServer builds the example once, and returns the path of the binary.
@@ -53,7 +54,7 @@ var buildMCPServer = sync.OnceValues(func() (string, error) {
 
 // agent is a client of an MCP server that has only the permissions in pool.yaml.
 type agent struct {
-	*fixture
+	*framework.Fixture
 	session *mcp.ClientSession
 	server  *exec.Cmd
 }
@@ -75,34 +76,34 @@ type toolResult struct {
 	ExitCode          int
 }
 
-func newMCPFixture(t testing.TB) *fixture {
-	f := newFixture(t)
-	if output, err := f.command("kubectl", "apply", "-f", "../examples/mcp/pool.yaml").CombinedOutput(); err != nil {
+func newMCPFixture(t testing.TB) *framework.Fixture {
+	f := framework.New(t)
+	if output, err := f.Command("kubectl", "apply", "-f", "../examples/mcp/pool.yaml").CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, output)
 	}
 	return f
 }
 
-func startAgent(f *fixture, flags ...string) *agent {
+func startAgent(f *framework.Fixture, flags ...string) *agent {
 	binary, err := buildMCPServer()
-	f.must(err)
-	token, err := f.client.CoreV1().ServiceAccounts(f.namespace).CreateToken(f.t.Context(), "mcp", &authenticationv1.TokenRequest{}, metav1.CreateOptions{})
-	f.must(err)
+	f.Must(err)
+	token, err := f.Client.CoreV1().ServiceAccounts(f.Namespace).CreateToken(f.T.Context(), "mcp", &authenticationv1.TokenRequest{}, metav1.CreateOptions{})
+	f.Must(err)
 	config, err := clientcmd.LoadFromFile(os.Getenv("CLIENT_KUBECONFIG"))
-	f.must(err)
-	f.must(clientcmd.ResolveLocalPaths(config))
+	f.Must(err)
+	f.Must(clientcmd.ResolveLocalPaths(config))
 	current := config.Contexts[config.CurrentContext]
-	current.Namespace = f.namespace
+	current.Namespace = f.Namespace
 	config.AuthInfos[current.AuthInfo] = &clientcmdapi.AuthInfo{Token: token.Status.Token}
-	kubeconfig := filepath.Join(f.t.TempDir(), "kubeconfig")
-	f.must(clientcmd.WriteToFile(*config, kubeconfig))
+	kubeconfig := filepath.Join(f.T.TempDir(), "kubeconfig")
+	f.Must(clientcmd.WriteToFile(*config, kubeconfig))
 
-	a := &agent{fixture: f, server: exec.Command(binary, append(flags, imageFlag, "--image="+pause)...)}
+	a := &agent{Fixture: f, server: exec.Command(binary, append(flags, "--image="+framework.Busybox, "--image="+framework.Pause)...)}
 	a.server.Env = append(os.Environ(), "KUBECONFIG="+kubeconfig)
-	a.server.Stderr = f.t.Output()
-	a.session, err = mcp.NewClient(&mcp.Implementation{Name: "test"}, nil).Connect(f.t.Context(), &mcp.CommandTransport{Command: a.server}, nil)
-	f.must(err)
-	f.t.Cleanup(func() { _ = a.session.Close() })
+	a.server.Stderr = f.T.Output()
+	a.session, err = mcp.NewClient(&mcp.Implementation{Name: "test"}, nil).Connect(f.T.Context(), &mcp.CommandTransport{Command: a.server}, nil)
+	f.Must(err)
+	f.T.Cleanup(func() { _ = a.session.Close() })
 	return a
 }
 
@@ -121,9 +122,9 @@ func (a *agent) try(ctx context.Context, tool string, args arguments) (r toolRes
 }
 
 func (a *agent) call(tool string, args arguments) toolResult {
-	a.t.Helper()
-	r, err := a.try(a.t.Context(), tool, args)
-	a.must(err)
+	a.T.Helper()
+	r, err := a.try(a.T.Context(), tool, args)
+	a.Must(err)
 	return r
 }
 
@@ -131,7 +132,7 @@ func (a *agent) call(tool string, args arguments) toolResult {
 func (a *agent) createWorkspace() (string, *v1.Pod) {
 	id := a.call("create_workspace", arguments{}).Workspace
 	name, _, _ := strings.Cut(id, "/")
-	return id, a.get(&v1.Pod{ObjectMeta: metav1.ObjectMeta{Name: name}})
+	return id, a.Get(&v1.Pod{ObjectMeta: metav1.ObjectMeta{Name: name}})
 }
 
 func shell(workspace, script string) arguments {
@@ -140,9 +141,9 @@ func shell(workspace, script string) arguments {
 
 // waitForNoCommands waits until no container other than the idle one is in the spec or running.
 func (a *agent) waitForNoCommands(pod *v1.Pod) {
-	a.t.Helper()
-	a.eventually("the removal of all commands", func() bool {
-		current := a.get(pod)
+	a.T.Helper()
+	a.Eventually("the removal of all commands", func() bool {
+		current := a.Get(pod)
 		return len(current.Spec.Containers) == 1 && current.Status.ObservedGeneration == current.Generation &&
 			!slices.ContainsFunc(current.Status.ContainerStatuses, func(s v1.ContainerStatus) bool {
 				return dynamiccontainers.StateOf(current, &s) == dynamiccontainers.StateRemoving
@@ -194,7 +195,7 @@ func TestMCPTools(t *testing.T) {
 		args       arguments
 	}{
 		{"run_command", `"other" is not allowed`, with(shell(id, "true"), "image", "other")},
-		{"run_command", "/bin/sh", with(shell(id, "true"), "image", pause)},
+		{"run_command", "/bin/sh", with(shell(id, "true"), "image", framework.Pause)},
 		{"run_command", "memory: ", with(shell(id, "true"), "memory", "lots")},
 		{"run_command", "memory: ", with(shell(id, "true"), "memory", "1e-99999999")},
 		{"write_file", "NUL", arguments{"workspace": id, "path": "a\x00b", "text": ""}},
@@ -215,7 +216,7 @@ func TestMCPTools(t *testing.T) {
 		t.Errorf("a new workspace has the files %q", r.Stdout.Text)
 	}
 	a.call("release_workspace", arguments{"workspace": id})
-	a.eventually("the deletion of the workspace", func() bool { return len(a.list("workspace=claimed")) == 1 })
+	a.Eventually("the deletion of the workspace", func() bool { return len(a.List("workspace=claimed")) == 1 })
 }
 
 // Every tenth call is canceled, either while its container starts or while it runs.
@@ -249,14 +250,14 @@ func TestMCPConcurrentCalls(t *testing.T) {
 	a.waitForNoCommands(pod)
 	// The processes of a local node are visible here.
 	commands, err := filepath.Glob("/proc/[0-9]*/cmdline")
-	a.must(err)
+	a.Must(err)
 	for _, path := range commands {
 		if data, _ := os.ReadFile(path); strings.Contains(strings.ReplaceAll(string(data), "\x00", " "), sleep) {
 			t.Errorf("%s is left: %q", path, data)
 		}
 	}
 	a.call("release_workspace", arguments{"workspace": id})
-	a.eventually("the deletion of the workspace", func() bool { return len(a.list("workspace=claimed")) == 0 })
+	a.Eventually("the deletion of the workspace", func() bool { return len(a.List("workspace=claimed")) == 0 })
 }
 
 func TestMCPServerIsKilled(t *testing.T) {
@@ -269,24 +270,24 @@ func TestMCPServerIsKilled(t *testing.T) {
 	// A running command keeps its workspace from expiring.
 	time.Sleep(2 * expireAfter)
 	second := startAgent(f, "--expire-after="+expireAfter.String())
-	f.must(first.server.Process.Kill())
+	f.Must(first.server.Process.Kill())
 
 	if r := second.call("read_file", arguments{"workspace": id, "path": "file"}); r.Text != "data\n" {
 		t.Errorf("another server read %q", r.Text)
 	}
-	if containers := containerNames(f.get(pod)); len(containers) != 2 {
+	if containers := framework.ContainerNames(f.Get(pod)); len(containers) != 2 {
 		t.Errorf("got containers %v, want the idle one and the command of the killed server", containers)
 	}
-	f.eventually("the expiry of the workspace", func() bool { return len(f.list("workspace=claimed")) == 0 })
+	f.Eventually("the expiry of the workspace", func() bool { return len(f.List("workspace=claimed")) == 0 })
 }
 
 // BenchmarkMCPRoundTrip reports the median time that a command needs on top of its own 300 ms.
 func BenchmarkMCPRoundTrip(b *testing.B) {
 	a := startAgent(newMCPFixture(b))
 	id, _ := a.createWorkspace()
-	pod := a.start(newPod("main"))
-	reportOverheads(b, map[string]func(){
+	pod := a.Start(framework.NewPod("main"))
+	framework.ReportOverheads(b, map[string]func(){
 		"mcp":          func() { a.call("run_command", arguments{"workspace": id, "command": []string{"sleep", "0.3"}}) },
-		"kubectl-exec": func() { a.must(a.command("kubectl", "exec", pod.Name, "--", "sleep", "0.3").Run()) },
+		"kubectl-exec": func() { a.Must(a.Command("kubectl", "exec", pod.Name, "--", "sleep", "0.3").Run()) },
 	})
 }

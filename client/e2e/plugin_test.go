@@ -28,14 +28,15 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"dynamic-containers/client/dynamiccontainers"
+	"dynamic-containers/client/e2e/framework"
 )
 
-const imageFlag = "--image=" + busybox
+const imageFlag = "--image=" + framework.Busybox
 
 func TestRun(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
-	pod := f.start(newPod("main"))
+	pod := f.Start(framework.NewPod("main"))
 	for name, tc := range map[string]struct {
 		args         []string
 		stdin        string
@@ -49,20 +50,20 @@ func TestRun(t *testing.T) {
 		"command reads stdin":          {args: []string{imageFlag, "-i", "--", "sh", "-c", "echo before; cat"}, stdin: "some\ninput\n", wantOutput: "before\nsome\ninput\n"},
 		"-it without a terminal":       {args: []string{imageFlag, "-it", "--", "sh"}, stdin: "echo out\n", wantOutput: "out\n"},
 		"command does not exist":       {args: []string{imageFlag, "--", "/no/such/command"}, wantError: "/no/such/command", wantExitCode: 127},
-		"image does not exist":         {args: []string{"--image=" + missingImage}, wantError: "ErrImagePull|ImagePullBackOff", wantExitCode: 125},
+		"image does not exist":         {args: []string{"--image=" + framework.MissingImage}, wantError: "ErrImagePull|ImagePullBackOff", wantExitCode: 125},
 		"command is not executable":    {args: []string{imageFlag, "--", "/etc/hosts"}, wantExitCode: 126},
 		"unknown flag":                 {args: []string{"--missing"}, wantError: "unknown flag", wantExitCode: 125},
 		"output is exact":              {args: []string{imageFlag, "--", "printf", `a\r\nb\r\n\377`}, wantOutput: "a\r\nb\r\n\xff", wantError: "^$"},
 		"arguments arrive as typed":    {args: []string{imageFlag, "--env=A=$$ $(HOSTNAME)", "--", "sh", "-c", `echo "$A" "$0"`, "$$ $(A)"}, wantOutput: "$$ $(HOSTNAME) $$ $(A)\n"},
 		"output from the logs":         {args: []string{imageFlag, "--streams=logs", "--", "sh", "-c", "echo err >&2; exit 7"}, wantOutput: "err\n", wantExitCode: 7},
 		"logs, command does not exist": {args: []string{imageFlag, "--streams=logs", "--", "/no/such/command"}, wantExitCode: 127},
-		"image has no shell":           {args: []string{"named", "--image=" + pause, "--", "/pause", "-v"}, wantOutput: "pause.c v3.10.2-dynamic\n", wantError: "no usable /bin/sh; using the container's logs"},
-		"image has no shell, exact":    {args: []string{"--image=" + pause, "--streams=exact", "--", "/pause", "-v"}, wantError: "no usable /bin/sh", wantExitCode: 125},
+		"image has no shell":           {args: []string{"named", "--image=" + framework.Pause, "--", "/pause", "-v"}, wantOutput: "pause.c v3.10.2-dynamic\n", wantError: "no usable /bin/sh; using the container's logs"},
+		"image has no shell, exact":    {args: []string{"--image=" + framework.Pause, "--streams=exact", "--", "/pause", "-v"}, wantError: "no usable /bin/sh", wantExitCode: 125},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := *f
-			f.t = t
-			stdout, stderr, exitCode := f.plugin(tc.stdin, append([]string{"run", pod.Name, "--timeout=" + timeout.String()}, tc.args...)...)
+			f.T = t
+			stdout, stderr, exitCode := f.plugin(tc.stdin, append([]string{"run", pod.Name, "--timeout=" + framework.Timeout.String()}, tc.args...)...)
 			stderr = strings.TrimPrefix(stderr, f.exemptionWarning())
 			// The plugin reports its progress if the node or the API server is slow.
 			stderr = regexp.MustCompile(`(?m)^waiting for container \S+ (no status reported yet|Unallocated|ContainerCreating)\n`).ReplaceAllString(stderr, "")
@@ -85,21 +86,21 @@ func TestRunIsInterrupted(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newFixture(t)
-			pod := f.start(newPod("main"))
+			pod := f.Start(framework.NewPod("main"))
 			// Polling would be too slow to interrupt the command before the container has a status.
-			watcher, err := f.pods.Watch(t.Context(), metav1.ListOptions{TimeoutSeconds: new(int64(timeout.Seconds()))})
-			f.must(err)
+			watcher, err := f.Pods.Watch(t.Context(), metav1.ListOptions{TimeoutSeconds: new(int64(framework.Timeout.Seconds()))})
+			f.Must(err)
 			defer watcher.Stop()
 			var stderr bytes.Buffer
-			command := f.command("kubectl-dynamic", "run", pod.Name, "w", imageFlag, "--", "sleep", "3600")
+			command := f.Command("kubectl-dynamic", "run", pod.Name, "w", imageFlag, "--", "sleep", "3600")
 			command.Stderr = &stderr
-			f.must(command.Start())
+			f.Must(command.Start())
 			for event := range watcher.ResultChan() {
 				if pod, ok := event.Object.(*v1.Pod); ok && when(pod) {
 					break
 				}
 			}
-			f.must(command.Process.Signal(os.Interrupt))
+			f.Must(command.Process.Signal(os.Interrupt))
 			if err := command.Wait(); command.ProcessState.ExitCode() != 130 {
 				t.Errorf("got %v, want exit code 130\n%s", err, &stderr)
 			}
@@ -111,14 +112,14 @@ func TestRunIsInterrupted(t *testing.T) {
 func TestRunWithClosedStdout(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
-	pod := f.start(newPod("main"))
-	command := f.command("kubectl-dynamic", "run", pod.Name, imageFlag, "--", "sh", "-c", "while echo out; do sleep 1; done")
+	pod := f.Start(framework.NewPod("main"))
+	command := f.Command("kubectl-dynamic", "run", pod.Name, imageFlag, "--", "sh", "-c", "while echo out; do sleep 1; done")
 	stdout, err := command.StdoutPipe()
-	f.must(err)
-	f.must(command.Start())
+	f.Must(err)
+	f.Must(command.Start())
 	_, err = stdout.Read(make([]byte, len("out\n")))
-	f.must(err)
-	f.must(stdout.Close())
+	f.Must(err)
+	f.Must(stdout.Close())
 	if err := command.Wait(); command.ProcessState.ExitCode() != 125 {
 		t.Errorf("got %v, want exit code 125", err)
 	}
@@ -128,8 +129,8 @@ func TestRunWithClosedStdout(t *testing.T) {
 func TestCommands(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
-	pod := f.start(newPod("a", "b"))
-	placeholders := strings.NewReplacer("POD", pod.Name, "BUSYBOX", busybox, "MISSING", missingImage, "PULL", "(ErrImagePull|ImagePullBackOff)")
+	pod := f.Start(framework.NewPod("a", "b"))
+	placeholders := strings.NewReplacer("POD", pod.Name, "BUSYBOX", framework.Busybox, "MISSING", framework.MissingImage, "PULL", "(ErrImagePull|ImagePullBackOff)")
 	matches := func(pattern, text string) bool {
 		return regexp.MustCompile(placeholders.Replace(pattern)).MatchString(text)
 	}
@@ -169,10 +170,10 @@ func TestCommands(t *testing.T) {
 		{command: "list POD", wantOutput: `\nb +Removed +false +0 +0 .* Completed`, want: "a w3-swap-....."},
 	} {
 		if step.settle {
-			f.eventually("the pod to become ready", func() bool {
+			f.Eventually("the pod to become ready", func() bool {
 				pod := f.waitFor(pod, "w2", dynamiccontainers.Removed)
 				ready, _ := dynamiccontainers.Ready(pod, pod.Spec.Containers[2].Name)
-				return ready && isReady(pod)
+				return ready && framework.IsReady(pod)
 			})
 		}
 		stdout, stderr, exitCode := f.plugin("", strings.Split(placeholders.Replace(step.command), " ")...)
@@ -182,15 +183,15 @@ func TestCommands(t *testing.T) {
 		if !matches(step.wantOutput, stdout) {
 			t.Errorf("%s: got output\n%s\nwant %q", step.command, stdout, step.wantOutput)
 		}
-		current := f.get(pod)
-		if names := strings.Join(containerNames(current), " "); !matches("^"+step.want+"$", names) {
+		current := f.Get(pod)
+		if names := strings.Join(framework.ContainerNames(current), " "); !matches("^"+step.want+"$", names) {
 			t.Fatalf("%s: the pod has containers %s, want %s", step.command, names, step.want)
 		}
 		if ready, _ := dynamiccontainers.Ready(current, step.wantReady); step.wantReady != "" && !ready {
 			t.Errorf("%s: container %s is not ready", step.command, step.wantReady)
 		}
 	}
-	f.expectUntouched(pod, "a")
+	f.ExpectUntouched(pod, "a")
 }
 
 // TestRemoveTargetOfEphemeralContainer validates that the removal either succeeds, or fails with an
@@ -199,8 +200,8 @@ func TestCommands(t *testing.T) {
 func TestRemoveTargetOfEphemeralContainer(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
-	pod := f.start(newPod("main", "w"))
-	if output, err := f.command("kubectl", "debug", pod.Name, "--container=debugger", "--target=w", "--profile=baseline", imageFlag, "--", "true").CombinedOutput(); err != nil {
+	pod := f.Start(framework.NewPod("main", "w"))
+	if output, err := f.Command("kubectl", "debug", pod.Name, "--container=debugger", "--target=w", "--profile=baseline", imageFlag, "--", "true").CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, output)
 	}
 	_, stderr, exitCode := f.plugin("", "remove", pod.Name, "w")
@@ -214,18 +215,18 @@ func TestRemoveTargetOfEphemeralContainer(t *testing.T) {
 func TestAddWithoutPermission(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
-	pod := f.start(newPod("main"))
+	pod := f.Start(framework.NewPod("main"))
 	for user, resources := range map[string][]string{"reader": {"pods"}, "writer": {"pods", "pods/dynamic"}} {
 		meta := metav1.ObjectMeta{Name: user}
-		_, err := f.client.RbacV1().Roles(f.namespace).Create(t.Context(), &rbacv1.Role{
+		_, err := f.Client.RbacV1().Roles(f.Namespace).Create(t.Context(), &rbacv1.Role{
 			ObjectMeta: meta, Rules: []rbacv1.PolicyRule{{Verbs: []string{"get", "patch"}, APIGroups: []string{""}, Resources: resources}},
 		}, metav1.CreateOptions{})
-		f.must(err)
-		_, err = f.client.RbacV1().RoleBindings(f.namespace).Create(t.Context(), &rbacv1.RoleBinding{
+		f.Must(err)
+		_, err = f.Client.RbacV1().RoleBindings(f.Namespace).Create(t.Context(), &rbacv1.RoleBinding{
 			ObjectMeta: meta, RoleRef: rbacv1.RoleRef{Kind: "Role", Name: user}, Subjects: []rbacv1.Subject{{Kind: rbacv1.UserKind, Name: user}},
 		}, metav1.CreateOptions{})
-		f.must(err)
-		f.eventually("the role binding to take effect", func() bool { return f.command("kubectl", "get", "pod", pod.Name, "--as="+user).Run() == nil })
+		f.Must(err)
+		f.Eventually("the role binding to take effect", func() bool { return f.Command("kubectl", "get", "pod", pod.Name, "--as="+user).Run() == nil })
 	}
 	if _, stderr, _ := f.plugin("", "add", pod.Name, "w", imageFlag, "--as=reader"); !strings.Contains(stderr, "grant the patch verb on pods/dynamic") {
 		t.Errorf("got error %q, want an error that names the missing permission", stderr)

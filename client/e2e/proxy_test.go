@@ -39,10 +39,10 @@ type faultyProxy struct {
 // start serves until the end of the test, and returns the proxy's address.
 func (p *faultyProxy) start(f *fixture) string {
 	config, err := clientcmd.BuildConfigFromFlags("", os.Getenv("CLIENT_KUBECONFIG"))
-	f.must(err)
+	f.Must(err)
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	f.must(err)
-	f.t.Cleanup(func() { _ = listener.Close() })
+	f.Must(err)
+	f.T.Cleanup(func() { _ = listener.Close() })
 	go func() {
 		for {
 			client, err := listener.Accept()

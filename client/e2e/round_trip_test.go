@@ -17,27 +17,25 @@ limitations under the License.
 package e2e
 
 import (
-	"math/rand/v2"
 	"os"
 	"path/filepath"
-	"slices"
 	"testing"
-	"time"
 
 	v1 "k8s.io/api/core/v1"
 
 	"dynamic-containers/client/dynamiccontainers"
+	"dynamic-containers/client/e2e/framework"
 )
 
 // BenchmarkRoundTrip reports the median time that each way to run "sleep 0.3" needs on top of the
 // command's 300 ms. hack/bench.sh runs it.
 func BenchmarkRoundTrip(b *testing.B) {
 	f := newFixture(b)
-	pod := f.start(newPod("main"))
-	client := dynamiccontainers.Client{Pods: f.client.CoreV1()}
+	pod := f.Start(framework.NewPod("main"))
+	client := dynamiccontainers.Client{Pods: f.Client.CoreV1()}
 	command := func(binary string, args ...string) func() {
 		return func() {
-			if output, err := f.command(binary, append(args, "--", "sleep", "0.3")...).CombinedOutput(); err != nil {
+			if output, err := f.Command(binary, append(args, "--", "sleep", "0.3")...).CombinedOutput(); err != nil {
 				b.Fatalf("%s: %v\n%s", binary, err, output)
 			}
 		}
@@ -47,42 +45,23 @@ func BenchmarkRoundTrip(b *testing.B) {
 		"plugin":       command("kubectl-dynamic", "run", pod.Name, imageFlag, "--streams=exact"),
 		// kubectl starts first, and then executes the plugin.
 		"kubectl-dynamic-run": func() {
-			run := f.command("kubectl-dynamic", "run", pod.Name, imageFlag, "--streams=exact", "--", "sleep", "0.3")
+			run := f.Command("kubectl-dynamic", "run", pod.Name, imageFlag, "--streams=exact", "--", "sleep", "0.3")
 			run.Path, run.Args = filepath.Join(os.Getenv("GO_OUT"), "kubectl"), append([]string{"kubectl", "dynamic"}, run.Args[1:]...)
 			run.Env = append(run.Env, "PATH="+os.Getenv("GO_OUT"))
-			f.must(run.Run())
+			f.Must(run.Run())
 		},
 		"new-pod": func() {
 			command("kubectl", "run", dynamiccontainers.GenerateName(pod, "new-"), imageFlag, "--rm", "--attach", "--restart=Never")()
 		},
 		"go-client": func() {
 			name := dynamiccontainers.GenerateName(pod, "w-")
-			added, err := client.Add(b.Context(), pod, v1.Container{Name: name, Image: busybox, Command: []string{"sleep", "0.3"}, RestartPolicy: new(v1.ContainerRestartPolicyNever)})
-			f.must(err)
+			added, err := client.Add(b.Context(), pod, v1.Container{Name: name, Image: framework.Busybox, Command: []string{"sleep", "0.3"}, RestartPolicy: new(v1.ContainerRestartPolicyNever)})
+			f.Must(err)
 			_, err = client.Wait(b.Context(), added, name, dynamiccontainers.Exited)
-			f.must(err)
+			f.Must(err)
 			_, err = client.Remove(b.Context(), pod, name)
-			f.must(err)
+			f.Must(err)
 		},
 	}
-	reportOverheads(b, methods)
-}
-
-// reportOverheads reports the median time that each method needs on top of 300 ms.
-func reportOverheads(b *testing.B, methods map[string]func()) {
-	// Interleave the methods, so that a change in the speed of the machine affects them equally.
-	overheads := map[string][]time.Duration{}
-	for b.Loop() {
-		for name, run := range methods {
-			time.Sleep(250*time.Millisecond + rand.N(500*time.Millisecond))
-			start := time.Now()
-			run()
-			overheads[name] = append(overheads[name], time.Since(start)-300*time.Millisecond)
-		}
-	}
-	b.ReportMetric(0, "ns/op")
-	for name, values := range overheads {
-		slices.Sort(values)
-		b.ReportMetric(values[len(values)/2].Seconds()*1000, "ms/"+name)
-	}
+	framework.ReportOverheads(b, methods)
 }

@@ -38,6 +38,8 @@ import (
 
 	v1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"dynamic-containers/client/e2e/framework"
 )
 
 // runCase is a command that must behave the same through "kubectl dynamic run" and as a plain
@@ -205,7 +207,7 @@ func (c runCase) observe(f *fixture, command *exec.Cmd, stdin []byte, readDelay 
 	var stdout, stderr bytes.Buffer
 	if c.keys != nil {
 		terminal, err := pty.StartWithSize(command, &pty.Winsize{Rows: 31, Cols: 97})
-		f.must(err)
+		f.Must(err)
 		defer terminal.Close() //nolint:errcheck
 		output := bufio.NewReader(io.TeeReader(terminal, &stdout))
 		for line := ""; err == nil && !strings.HasPrefix(line, "ready"); {
@@ -221,7 +223,7 @@ func (c runCase) observe(f *fixture, command *exec.Cmd, stdin []byte, readDelay 
 		}
 		command.Stdout = &stallingWriter{&stdout, readDelay}
 		command.Stderr = &stderr
-		f.must(command.Start())
+		f.Must(command.Start())
 	}
 	_ = command.Wait()
 	result := outcome{stdout.String(), stderr.String(), command.ProcessState.ExitCode()}
@@ -256,7 +258,7 @@ var (
 
 // throughRun runs the case with "kubectl dynamic run".
 func (c runCase) throughRun(f *fixture, pod *v1.Pod) outcome {
-	args := append([]string{"run", pod.Name, imageFlag, "--timeout=" + timeout.String()}, c.flags...)
+	args := append([]string{"run", pod.Name, imageFlag, "--timeout=" + framework.Timeout.String()}, c.flags...)
 	stdin := c.stdin
 	if c.keys != nil {
 		args = append(args, "-it")
@@ -268,8 +270,8 @@ func (c runCase) throughRun(f *fixture, pod *v1.Pod) outcome {
 		stdin = append([]byte(c.definition), stdin...)
 	}
 	if c.envFrom {
-		configMap, err := f.client.CoreV1().ConfigMaps(f.namespace).Create(f.t.Context(), &v1.ConfigMap{ObjectMeta: metav1.ObjectMeta{GenerateName: "env-"}, Data: c.env}, metav1.CreateOptions{})
-		f.must(err)
+		configMap, err := f.Client.CoreV1().ConfigMaps(f.Namespace).Create(f.T.Context(), &v1.ConfigMap{ObjectMeta: metav1.ObjectMeta{GenerateName: "env-"}, Data: c.env}, metav1.CreateOptions{})
+		f.Must(err)
 		args = append(args, "-f", "-")
 		stdin = fmt.Appendf(nil, "envFrom: [{configMapRef: {name: %s}}]", configMap.Name)
 	} else {
@@ -280,7 +282,7 @@ func (c runCase) throughRun(f *fixture, pod *v1.Pod) outcome {
 	if c.proxy != nil {
 		args = append(args, "--server=https://"+c.proxy.start(f), "--tls-server-name=kubernetes")
 	}
-	result := c.observe(f, f.command("kubectl-dynamic", slices.Concat(args, []string{"--"}, c.command)...), stdin, c.readDelay)
+	result := c.observe(f, f.Command("kubectl-dynamic", slices.Concat(args, []string{"--"}, c.command)...), stdin, c.readDelay)
 	if result.stderr = notices.ReplaceAllString(result.stderr, ""); c.keys != nil {
 		result.stdout = notices.ReplaceAllString(result.stdout, "")
 	}
@@ -289,7 +291,7 @@ func (c runCase) throughRun(f *fixture, pod *v1.Pod) outcome {
 
 // asPlainProcess runs the case on the host, with the applets in the directory.
 func (c runCase) asPlainProcess(f *fixture, applets string) outcome {
-	command := exec.CommandContext(f.t.Context(), filepath.Join(applets, c.command[0]), c.command[1:]...)
+	command := exec.CommandContext(f.T.Context(), filepath.Join(applets, c.command[0]), c.command[1:]...)
 	command.Args[0] = c.command[0]
 	command.Env = []string{"PATH=" + applets}
 	for name, value := range c.env {
@@ -304,12 +306,12 @@ func TestRunMatrix(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
 	applets := t.TempDir()
-	f.must(exec.Command("busybox", "--install", "-s", applets).Run())
+	f.Must(exec.Command("busybox", "--install", "-s", applets).Run())
 	// A background job ignores some signals, and the plain processes would inherit that.
 	resetIgnoredSignals(t)
-	shared := newPod("main")
+	shared := framework.NewPod("main")
 	shared.Spec.ShareProcessNamespace = new(true)
-	pods := map[bool]*v1.Pod{false: f.start(newPod("main")), true: f.start(shared)}
+	pods := map[bool]*v1.Pod{false: f.Start(framework.NewPod("main")), true: f.Start(shared)}
 
 	cases := slices.Concat(redirectionCases(), processCases(), environmentCases(), terminalCases(), connectionCases(), flagCases(t))
 	slices.SortFunc(cases, func(a, b runCase) int { return strings.Compare(a.name, b.name) })
@@ -320,7 +322,7 @@ func TestRunMatrix(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
 			f := *f
-			f.t = t
+			f.T = t
 			got := c.throughRun(&f, pods[c.sharePIDs])
 			want := c.asPlainProcess(&f, applets)
 			if got != want && c.mayFail && got.exitCode == 125 && strings.Contains(got.stderr, "error: ") {

@@ -35,6 +35,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"dynamic-containers/client/dynamiccontainers"
+	"dynamic-containers/client/e2e/framework"
 )
 
 // slowWriter blocks once, at the end of the output, for longer than any timeout of the runtime.
@@ -53,7 +54,7 @@ func (w *slowWriter) Write(data []byte) (int, error) {
 func TestRunStreamsLargeOutputExactly(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
-	pod := f.start(newPod("main"))
+	pod := f.Start(framework.NewPod("main"))
 	size := int64(100e6)
 	runs := 10
 	if testing.Short() {
@@ -63,7 +64,7 @@ func TestRunStreamsLargeOutputExactly(t *testing.T) {
 	for run := range runs {
 		// The command copies its input to stdout, and writes a transformed copy to stderr. Without
 		// --quiet, a slow start would add a progress message to stderr.
-		command := f.command("kubectl-dynamic", "run", pod.Name, "-i", "--quiet", imageFlag, "--", "sh", "-c", "mkfifo /tmp/copy; tr a b </tmp/copy >&2 & tee /tmp/copy; wait")
+		command := f.Command("kubectl-dynamic", "run", pod.Name, "-i", "--quiet", imageFlag, "--", "sh", "-c", "mkfifo /tmp/copy; tr a b </tmp/copy >&2 & tee /tmp/copy; wait")
 		wantOut := sha256.New()
 		wantErrOut := sha256.New()
 		out := sha256.New()
@@ -89,15 +90,15 @@ func (w replacingWriter) Write(data []byte) (int, error) {
 // startRun runs a container named w that exits with 0 on SIGTERM or after the given time. It
 // returns after the command has started.
 func (f *fixture) startRun(pod *v1.Pod, seconds int) (wait func() (exitCode int, stderr string), kill func() error) {
-	f.t.Helper()
-	command := f.command("kubectl-dynamic", "run", pod.Name, "w", imageFlag, "--", "sh", "-c", fmt.Sprintf("trap 'exit 0' TERM; echo started; sleep %d & wait", seconds))
+	f.T.Helper()
+	command := f.Command("kubectl-dynamic", "run", pod.Name, "w", imageFlag, "--", "sh", "-c", fmt.Sprintf("trap 'exit 0' TERM; echo started; sleep %d & wait", seconds))
 	var stderr bytes.Buffer
 	command.Stderr = &stderr
 	stdout, err := command.StdoutPipe()
-	f.must(err)
-	f.must(command.Start())
+	f.Must(err)
+	f.Must(command.Start())
 	_, err = bufio.NewReader(stdout).ReadString('\n')
-	f.must(err)
+	f.Must(err)
 	return func() (int, string) {
 		_ = command.Wait()
 		return command.ProcessState.ExitCode(), stderr.String()
@@ -108,32 +109,32 @@ func TestRunIsStoppedFromOutside(t *testing.T) {
 	t.Parallel()
 	patch := func(patch string, subresources ...string) func(*fixture, *v1.Pod) error {
 		return func(f *fixture, pod *v1.Pod) error {
-			_, err := f.pods.Patch(f.t.Context(), pod.Name, types.StrategicMergePatchType, []byte(patch), metav1.PatchOptions{}, subresources...)
+			_, err := f.Pods.Patch(f.T.Context(), pod.Name, types.StrategicMergePatchType, []byte(patch), metav1.PatchOptions{}, subresources...)
 			return err
 		}
 	}
 	for name, stop := range map[string]func(*fixture, *v1.Pod) error{
 		"deadline":     patch(`{"spec":{"activeDeadlineSeconds":1}}`),
-		"image update": patch(`{"spec":{"containers":[{"name":"w","image":"` + pause + `"}]}}`),
+		"image update": patch(`{"spec":{"containers":[{"name":"w","image":"` + framework.Pause + `"}]}}`),
 		"removal":      patch(`{"spec":{"containers":[{"name":"w","$patch":"delete"}]}}`, "dynamic"),
 		"deletion": func(f *fixture, pod *v1.Pod) error {
-			return f.pods.Delete(f.t.Context(), pod.Name, metav1.DeleteOptions{})
+			return f.Pods.Delete(f.T.Context(), pod.Name, metav1.DeleteOptions{})
 		},
 		"eviction": func(f *fixture, pod *v1.Pod) error {
-			return f.pods.EvictV1(f.t.Context(), &policyv1.Eviction{ObjectMeta: metav1.ObjectMeta{Name: pod.Name}})
+			return f.Pods.EvictV1(f.T.Context(), &policyv1.Eviction{ObjectMeta: metav1.ObjectMeta{Name: pod.Name}})
 		},
 		"storage limit": func(f *fixture, pod *v1.Pod) error {
-			return f.command("kubectl", "exec", pod.Name, "--container=main", "--", "sh", "-c", "head -c 3000000 /dev/zero >/proc/1/fd/1").Run()
+			return f.Command("kubectl", "exec", pod.Name, "--container=main", "--", "sh", "-c", "head -c 3000000 /dev/zero >/proc/1/fd/1").Run()
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			f := newFixture(t)
-			pod := newPod("main")
+			pod := framework.NewPod("main")
 			pod.Spec.Containers[0].Resources.Limits = v1.ResourceList{v1.ResourceEphemeralStorage: resource.MustParse("2Mi")}
-			pod = f.start(pod)
+			pod = f.Start(pod)
 			wait, _ := f.startRun(pod, 3600)
-			f.must(stop(f, pod))
+			f.Must(stop(f, pod))
 			if exitCode, stderr := wait(); exitCode != 125 || strings.Contains(stderr, "kubectl dynamic remove") {
 				t.Errorf("got exit code %d, want 125 and no advice to remove the container:\n%s", exitCode, stderr)
 			}
@@ -145,16 +146,16 @@ func TestRunIsStoppedFromOutside(t *testing.T) {
 func TestTerminatedRunWaitsForItsCommand(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
-	pod := newPod("main")
+	pod := framework.NewPod("main")
 	pod.Spec.TerminationGracePeriodSeconds = new(int64(60))
-	pod = f.start(pod)
-	command := f.command("kubectl-dynamic", "run", pod.Name, imageFlag, "--", "sh", "-c", "trap 'sleep 3; echo last >/dev/shm/file; exit' TERM; echo started; sleep 3600 & wait")
+	pod = f.Start(pod)
+	command := f.Command("kubectl-dynamic", "run", pod.Name, imageFlag, "--", "sh", "-c", "trap 'sleep 3; echo last >/dev/shm/file; exit' TERM; echo started; sleep 3600 & wait")
 	stdout, err := command.StdoutPipe()
-	f.must(err)
-	f.must(command.Start())
+	f.Must(err)
+	f.Must(command.Start())
 	_, err = bufio.NewReader(stdout).ReadString('\n')
-	f.must(err)
-	f.must(command.Process.Signal(syscall.SIGTERM))
+	f.Must(err)
+	f.Must(command.Process.Signal(syscall.SIGTERM))
 	if err := command.Wait(); command.ProcessState.ExitCode() != 130 {
 		t.Errorf("got %v, want exit code 130", err)
 	}
@@ -166,15 +167,15 @@ func TestTerminatedRunWaitsForItsCommand(t *testing.T) {
 func TestKilledRunExpires(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
-	pruned := f.start(newPod("main"))
-	reused := f.start(newPod("main"))
+	pruned := f.Start(framework.NewPod("main"))
+	reused := f.Start(framework.NewPod("main"))
 	for _, pod := range []*v1.Pod{reused, pruned} {
 		wait, kill := f.startRun(pod, 1)
-		f.must(kill())
+		f.Must(kill())
 		wait()
 		f.waitFor(pod, "w", dynamiccontainers.Exited)
 	}
-	f.eventually("prune to remove the container", func() bool {
+	f.Eventually("prune to remove the container", func() bool {
 		stdout, stderr, exitCode := f.plugin("", "prune", pruned.Name)
 		if exitCode != 0 {
 			t.Fatal(stderr)
@@ -187,7 +188,7 @@ func TestKilledRunExpires(t *testing.T) {
 	}
 	for _, pod := range []*v1.Pod{reused, pruned} {
 		f.expectContainers(pod, "main")
-		f.eventually("a ready pod without expiries", func() bool { pod = f.get(pod); return isReady(pod) && len(pod.Annotations) == 0 })
+		f.Eventually("a ready pod without expiries", func() bool { pod = f.Get(pod); return framework.IsReady(pod) && len(pod.Annotations) == 0 })
 	}
 }
 
@@ -205,17 +206,17 @@ func TestSwapVerifiesWithoutOldContainer(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			f := newFixture(t)
-			pod := newPod("old")
+			pod := framework.NewPod("old")
 			probe := []string{"wget", "-qO-", "127.0.0.1:8080"}
 			pod.Spec.Containers[0].Command = serve
 			pod.Spec.Containers[0].ReadinessProbe = &v1.Probe{PeriodSeconds: 2, TimeoutSeconds: 2, FailureThreshold: 4, ProbeHandler: v1.ProbeHandler{Exec: &v1.ExecAction{Command: probe}}}
-			pod = f.start(pod)
+			pod = f.Start(pod)
 			_, stderr, exitCode := f.plugin("", append([]string{"swap", pod.Name, "old", "new"}, tc.args...)...)
-			if names := containerNames(f.get(pod)); (exitCode == 0) != (tc.wantName == "new") || len(names) != 1 || !strings.HasPrefix(names[0], tc.wantName) {
+			if names := framework.ContainerNames(f.Get(pod)); (exitCode == 0) != (tc.wantName == "new") || len(names) != 1 || !strings.HasPrefix(names[0], tc.wantName) {
 				t.Fatalf("got exit code %d and containers %v, want %s:\n%s", exitCode, names, tc.wantName, stderr)
 			}
-			f.eventually("the server", func() bool {
-				return f.command("kubectl", append([]string{"exec", pod.Name, "--"}, probe...)...).Run() == nil
+			f.Eventually("the server", func() bool {
+				return f.Command("kubectl", append([]string{"exec", pod.Name, "--"}, probe...)...).Run() == nil
 			})
 		})
 	}

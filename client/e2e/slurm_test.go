@@ -38,10 +38,11 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"dynamic-containers/client/dynamiccontainers"
+	"dynamic-containers/client/e2e/framework"
 )
 
 const (
-	inBusybox = "--container=" + busybox
+	inBusybox = "--container=" + framework.Busybox
 	// slurmSleep identifies the processes of tasks that run until they are canceled.
 	slurmSleep = "sleep 56056"
 	// untilCanceled is a script that prints its job ID, and exits with code 99 on SIGTERM.
@@ -50,7 +51,7 @@ const (
 
 // slurm is a namespace with the pod of client/examples/slurm.
 type slurm struct {
-	*fixture
+	*framework.Fixture
 	pod *v1.Pod
 }
 
@@ -59,10 +60,10 @@ func TestSlurm(t *testing.T) {
 	if os.Getenv("SLURM_RUNTIME_ENDPOINT") == "" {
 		t.Skip("requires the Slurm image; run make test-slurm")
 	}
-	f := newFixture(t)
-	(&slurm{fixture: f}).mustRun(f.command("kubectl", "apply", "--filename=../examples/slurm/slurm.yaml"))
+	f := framework.New(t)
+	(&slurm{Fixture: f}).mustRun(f.Command("kubectl", "apply", "--filename=../examples/slurm/slurm.yaml"))
 	pod := &v1.Pod{ObjectMeta: metav1.ObjectMeta{Name: "slurm"}}
-	f.eventually("Slurm to become ready", func() bool { pod = f.get(pod); return isReady(pod) })
+	f.Eventually("Slurm to become ready", func() bool { pod = f.Get(pod); return framework.IsReady(pod) })
 
 	for _, test := range []struct {
 		name string
@@ -78,36 +79,36 @@ func TestSlurm(t *testing.T) {
 		{"BrokerRestart", (*slurm).testBrokerRestart},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			s := &slurm{&fixture{t: t, client: f.client, namespace: f.namespace, pods: f.pods}, pod}
+			s := &slurm{&framework.Fixture{T: t, Client: f.Client, Namespace: f.Namespace, Pods: f.Pods}, pod}
 			test.run(s)
 			s.expectNothingLeft()
-			s.expectUntouched(pod, "slurm")
+			s.ExpectUntouched(pod, "slurm")
 		})
 	}
 }
 
 func (s *slurm) as(user string, args ...string) *exec.Cmd {
-	return s.command("kubectl", slices.Concat([]string{"exec", "--stdin", "slurm", "--", "run-as", user}, args)...)
+	return s.Command("kubectl", slices.Concat([]string{"exec", "--stdin", "slurm", "--", "run-as", user}, args)...)
 }
 
 func (s *slurm) mustRun(command *exec.Cmd) string {
-	s.t.Helper()
+	s.T.Helper()
 	output, err := command.CombinedOutput()
 	if err != nil {
-		s.t.Fatalf("%v: %v\n%s", command, err, output)
+		s.T.Fatalf("%v: %v\n%s", command, err, output)
 	}
 	return string(output)
 }
 
 // expect runs the command, and checks its exit code, its whole stdout and a part of its stderr.
 func (s *slurm) expect(command *exec.Cmd, wantCode int, wantOut, wantErr string) {
-	s.t.Helper()
+	s.T.Helper()
 	var stdout, stderr bytes.Buffer
 	command.Stdout = &stdout
 	command.Stderr = &stderr
 	_ = command.Run()
 	if code := command.ProcessState.ExitCode(); code != wantCode || stdout.String() != wantOut || !strings.Contains(stderr.String(), wantErr) {
-		s.t.Errorf("%q:\n got exit code %d, stdout %.500q, stderr %q\nwant exit code %d, stdout %.500q, stderr with %q",
+		s.T.Errorf("%q:\n got exit code %d, stdout %.500q, stderr %q\nwant exit code %d, stdout %.500q, stderr with %q",
 			command.Args[7:], code, &stdout, &stderr, wantCode, wantOut, wantErr)
 	}
 }
@@ -136,14 +137,14 @@ func (s *slurm) startSrun(args ...string) (firstLine string, wait func() (int, s
 
 // leftovers lists what remains of tasks in the API, in the runtime, on the host and in Slurm.
 func (s *slurm) leftovers() []string {
-	pod := s.get(s.pod)
-	left := containerNames(pod)[2:]
+	pod := s.Get(s.pod)
+	left := framework.ContainerNames(pod)[2:]
 	for _, entry := range pod.ManagedFields {
 		if strings.HasPrefix(entry.Manager, "task-") {
 			left = append(left, "field manager "+entry.Manager)
 		}
 	}
-	if pods := s.list(""); len(pods) != 1 {
+	if pods := s.List(""); len(pods) != 1 {
 		left = append(left, fmt.Sprintf("%d pods", len(pods)))
 	}
 	running := s.mustRun(exec.Command(filepath.Join(os.Getenv("GO_OUT"), "crictl"), "--config=/dev/null", "--runtime-endpoint="+os.Getenv("SLURM_RUNTIME_ENDPOINT"),
@@ -152,7 +153,7 @@ func (s *slurm) leftovers() []string {
 		left = append(left, "running containers "+running)
 	}
 	files, err := filepath.Glob("/proc/[0-9]*/cmdline")
-	s.must(err)
+	s.Must(err)
 	for _, file := range files {
 		if cmdline, _ := os.ReadFile(file); strings.ReplaceAll(string(cmdline), "\x00", " ") == slurmSleep+" " {
 			left = append(left, "process "+file)
@@ -166,14 +167,14 @@ func (s *slurm) leftovers() []string {
 }
 
 func (s *slurm) expectNothingLeft() {
-	s.t.Helper()
+	s.T.Helper()
 	for start := time.Now(); ; time.Sleep(time.Second) {
 		left := s.leftovers()
 		if len(left) == 0 {
 			return
 		}
 		if time.Since(start) > time.Minute {
-			s.t.Fatalf("left behind: %q", left)
+			s.T.Fatalf("left behind: %q", left)
 		}
 	}
 }
@@ -182,15 +183,15 @@ func (s *slurm) expectNothingLeft() {
 // output.
 func (s *slurm) testPage() {
 	page, err := os.ReadFile("../../docs/tasks/run-slurm.md")
-	s.must(err)
+	s.Must(err)
 	blocks := regexp.MustCompile("```shell\n([^`]*)```\n\n```text\n([^`]*)```").FindAllStringSubmatch(string(page), -1)
 	// The blocks in "Before you begin" and "Clean up" have no output.
 	if want := strings.Count(string(page), "```shell") - 2; len(blocks) != want {
-		s.t.Fatalf("found %d blocks with expected output, want %d", len(blocks), want)
+		s.T.Fatalf("found %d blocks with expected output, want %d", len(blocks), want)
 	}
 	var script, want string
 	for _, block := range blocks {
-		script += strings.ReplaceAll(block[1], "--namespace=slurm", "--namespace="+s.namespace)
+		script += strings.ReplaceAll(block[1], "--namespace=slurm", "--namespace="+s.Namespace)
 		want += block[2]
 	}
 	command := exec.Command("timeout", "2m", "bash", "-c", script)
@@ -199,7 +200,7 @@ func (s *slurm) testPage() {
 		return regexp.MustCompile(`(?m)(task-\d+-)\w+| +$`).ReplaceAllString(text, "$1")
 	}
 	if diff := cmp.Diff(normalize(want), normalize(s.mustRun(command))); diff != "" {
-		s.t.Errorf("unexpected output (-want +got):\n%s", diff)
+		s.T.Errorf("unexpected output (-want +got):\n%s", diff)
 	}
 }
 
@@ -211,7 +212,7 @@ func (s *slurm) testSteps() {
 	s.expect(s.as("alice", "sh", "-c", "PATH=/home/alice/bin:$PATH srun "+inBusybox+" /home/alice/bin/hostname"), 0, "own\n", "")
 	// Only this image has the file.
 	s.expect(s.as("alice", "srun", "--container=registry.k8s.io/e2e-test-images/agnhost:2.66.1", "ls", "/agnhost"), 0, "/agnhost\n", "")
-	s.expect(s.as("alice", "srun", "--container="+missingImage, "true"), 125, "", "is not allowed")
+	s.expect(s.as("alice", "srun", "--container="+framework.MissingImage, "true"), 125, "", "is not allowed")
 	s.expect(s.as("alice", "srun", "--container=localhost/missing:1", "true"), 125, "", "ErrImagePull")
 
 	args := []string{"it's", "'", `'"'"'`, "' '", "':x", "", "a\nb", "$(HOME)", "$$", "`id`", `\`, "# '", "%b", "é"}
@@ -247,7 +248,7 @@ func (s *slurm) testIsolation() {
 
 	// The token exists, but neither a plain step nor a container step can find it.
 	const findToken = `find /run /var/run/ /proc/[0-9]*/root/run/ /proc/[0-9]*/root/var/run/ -name token 2>/dev/null | grep -q . && echo found; true`
-	s.expect(s.command("kubectl", "exec", "--container=broker", "slurm", "--", "env", "--", "sh", "-c", findToken), 0, "found\n", "")
+	s.expect(s.Command("kubectl", "exec", "--container=broker", "slurm", "--", "env", "--", "sh", "-c", findToken), 0, "found\n", "")
 	s.expect(s.as("alice", "srun", "sh", "-c", findToken), 0, "", "")
 	s.expect(s.as("alice", "srun", inBusybox, "sh", "-c", findToken), 0, "", "")
 	s.expect(s.as("alice", "srun", "rm", "/run/broker/socket"), 1, "", "Read-only file system")
@@ -258,7 +259,7 @@ func (s *slurm) testIsolation() {
 	s.expect(s.as("alice", "srun", inBusybox, "ls", "/home/bob"), 1, "", "Permission denied")
 	// A user who runs the hook with forged input keeps the same UID.
 	s.expect(s.as("alice", "srun", "sh", "-c", `printf 'SLURM_JOB_UID=0\0SLURM_JOB_GID=0\0USER=root\0' >forged; slurm-dynamic forged "$0"`,
-		"# 'sh' '-c' '"+`echo $(id -u) $(id -G)`+"':"+busybox), 0, "1001 1001\n", "")
+		"# 'sh' '-c' '"+`echo $(id -u) $(id -G)`+"':"+framework.Busybox), 0, "1001 1001\n", "")
 
 	// One user's idle connections do not affect another user.
 	job, wait := s.startSrun("perl", "-MIO::Socket::UNIX", "-e",
@@ -277,9 +278,9 @@ func (s *slurm) testIsolation() {
 		"patch pod/slurm --subresource=dynamic": "yes", "patch pod/other --subresource=dynamic": "no",
 		"patch pod/slurm": "no", "create pod/slurm --subresource=exec": "no", "create pods": "no", "get secrets": "no",
 	} {
-		got, _ := s.command("kubectl", append([]string{"auth", "can-i", "--as=system:serviceaccount:" + s.namespace + ":slurm"}, strings.Fields(request)...)...).Output()
+		got, _ := s.Command("kubectl", append([]string{"auth", "can-i", "--as=system:serviceaccount:" + s.Namespace + ":slurm"}, strings.Fields(request)...)...).Output()
 		if strings.TrimSpace(string(got)) != want {
-			s.t.Errorf("can-i %s: got %q, want %q", request, got, want)
+			s.T.Errorf("can-i %s: got %q, want %q", request, got, want)
 		}
 	}
 }
@@ -288,26 +289,26 @@ func (s *slurm) testCancel() {
 	job, wait := s.startSrun(inBusybox, "sh", "-c", untilCanceled)
 	// A running task must show up in each check, or else expectNothingLeft proves nothing.
 	if left := s.leftovers(); len(left) != 5 {
-		s.t.Errorf("got %q, want a container, a field manager, a runtime container, a process and a job", left)
+		s.T.Errorf("got %q, want a container, a field manager, a runtime container, a process and a job", left)
 	}
 	s.expect(s.as("bob", "scancel", job), 210, "", "Access/permission denied")
 	s.mustRun(s.as("alice", "scancel", job))
 	if code, output := wait(); code != 99 || !strings.Contains(output, "terminating\n") {
-		s.t.Errorf("got exit code %d and %q, want the SIGTERM handler to run", code, output)
+		s.T.Errorf("got exit code %d and %q, want the SIGTERM handler to run", code, output)
 	}
 
 	// This command ignores SIGTERM.
 	job, wait = s.startSrun(inBusybox, "-n2", "sh", "-c", "trap '' TERM; echo $SLURM_JOB_ID; exec "+slurmSleep)
 	s.mustRun(s.as("alice", "scancel", job))
 	if code, output := wait(); code != 137 {
-		s.t.Errorf("got exit code %d and %q, want 137", code, output)
+		s.T.Errorf("got exit code %d and %q, want 137", code, output)
 	}
 
 	// Cancel jobs as soon as their containers are in the spec, typically before the containers start.
 	for range 5 {
 		s.expectNothingLeft()
 		job = strings.TrimSpace(s.mustRun(s.as("alice", "sbatch", "--parsable", inBusybox, "--wrap="+untilCanceled)))
-		s.eventually("the task's container", func() bool { return len(s.get(s.pod).Spec.Containers) > 2 })
+		s.Eventually("the task's container", func() bool { return len(s.Get(s.pod).Spec.Containers) > 2 })
 		s.mustRun(s.as("alice", "scancel", job))
 	}
 }
@@ -316,16 +317,16 @@ func (s *slurm) testCancel() {
 func (s *slurm) testTimeLimit() {
 	_, wait := s.startSrun(inBusybox, "--time=1", "sh", "-c", untilCanceled)
 	if code, output := wait(); code != 99 || !strings.Contains(output, "DUE TO TIME LIMIT") {
-		s.t.Errorf("got exit code %d and %q, want 99 and a time limit", code, output)
+		s.T.Errorf("got exit code %d and %q, want 99 and a time limit", code, output)
 	}
 }
 
 func (s *slurm) testBrokerRestart() {
 	_, wait := s.startSrun(inBusybox, "sh", "-c", untilCanceled)
 	// The exec session can be killed together with the container.
-	_ = s.command("kubectl", "exec", "--container=broker", "slurm", "--", "kill", "1").Run()
+	_ = s.Command("kubectl", "exec", "--container=broker", "slurm", "--", "kill", "1").Run()
 	if code, output := wait(); code != 125 {
-		s.t.Errorf("got exit code %d and %q, want 125", code, output)
+		s.T.Errorf("got exit code %d and %q, want 125", code, output)
 	}
 	s.expectNothingLeft()
 	s.expect(s.as("alice", "srun", inBusybox, "echo", "again"), 0, "again\n", "")
@@ -351,7 +352,7 @@ func (s *slurm) test200Steps() {
 				}
 				s.expect(s.as("alice", args...), 0, "", "")
 				if code, output := wait(); code != want {
-					s.t.Errorf("step %d: got exit code %d and %q, want %d", i, code, output, want)
+					s.T.Errorf("step %d: got exit code %d and %q, want %d", i, code, output, want)
 				}
 			}
 		})
@@ -365,21 +366,21 @@ func (s *slurm) testLatency() {
 	// Use one shell, so that the times do not include kubectl exec.
 	shell := s.as("alice", "sh")
 	stdin, err := shell.StdinPipe()
-	s.must(err)
+	s.Must(err)
 	pipe, err := shell.StdoutPipe()
-	s.must(err)
-	s.must(shell.Start())
+	s.Must(err)
+	s.Must(shell.Start())
 	defer func() { _ = stdin.Close(); _ = shell.Wait() }()
 	stdout := bufio.NewReader(pipe)
 	srun := func(flags string) string {
 		_, err := fmt.Fprintf(stdin, "echo $(srun --quiet %s --mem=64M -c1 echo hello </dev/null 2>&1; echo $?)\n", flags)
-		s.must(err)
+		s.Must(err)
 		line, err := stdout.ReadString('\n')
-		s.must(err)
+		s.Must(err)
 		return line
 	}
 	runPod := func() string {
-		pod := newPod("step")
+		pod := framework.NewPod("step")
 		pod.Spec.RestartPolicy = v1.RestartPolicyNever
 		pod.Spec.AutomountServiceAccountToken = new(false)
 		pod.Spec.Containers[0].Command = []string{"echo", "hello"}
@@ -387,16 +388,16 @@ func (s *slurm) testLatency() {
 			Limits:   v1.ResourceList{v1.ResourceCPU: resource.MustParse("1"), v1.ResourceMemory: resource.MustParse("64Mi")},
 			Requests: v1.ResourceList{v1.ResourceCPU: {}, v1.ResourceMemory: {}},
 		}
-		pod, err := s.pods.Create(s.t.Context(), pod, metav1.CreateOptions{})
-		s.must(err)
-		pod, err = dynamiccontainers.Client{Pods: s.client.CoreV1()}.Wait(s.t.Context(), pod, "step", func(pod *v1.Pod, name string) (bool, error) {
+		pod, err := s.Pods.Create(s.T.Context(), pod, metav1.CreateOptions{})
+		s.Must(err)
+		pod, err = dynamiccontainers.Client{Pods: s.Client.CoreV1()}.Wait(s.T.Context(), pod, "step", func(pod *v1.Pod, name string) (bool, error) {
 			status := dynamiccontainers.FindStatus(pod, name)
 			return status != nil && status.State.Terminated != nil, nil
 		})
-		s.must(err)
-		log, err := s.pods.GetLogs(pod.Name, &v1.PodLogOptions{}).DoRaw(s.t.Context())
-		s.must(err)
-		s.must(s.pods.Delete(s.t.Context(), pod.Name, metav1.DeleteOptions{}))
+		s.Must(err)
+		log, err := s.Pods.GetLogs(pod.Name, &v1.PodLogOptions{}).DoRaw(s.T.Context())
+		s.Must(err)
+		s.Must(s.Pods.Delete(s.T.Context(), pod.Name, metav1.DeleteOptions{}))
 		return fmt.Sprintln(strings.TrimSpace(string(log)), pod.Status.ContainerStatuses[0].State.Terminated.ExitCode)
 	}
 	methods := []struct {
@@ -414,16 +415,16 @@ func (s *slurm) testLatency() {
 		for i := range methods {
 			start := time.Now()
 			if got := methods[i].run(); got != "hello 0\n" {
-				s.t.Fatalf("%s: got %q", methods[i].name, got)
+				s.T.Fatalf("%s: got %q", methods[i].name, got)
 			}
 			if round > 0 {
 				methods[i].times = append(methods[i].times, time.Since(start).Round(time.Millisecond))
 			}
 		}
-		s.eventually("the pod's deletion", func() bool { return len(s.list("")) == 1 })
+		s.Eventually("the pod's deletion", func() bool { return len(s.List("")) == 1 })
 	}
 	for _, method := range methods {
 		slices.Sort(method.times)
-		s.t.Logf("%-16s median %v, minimum %v, maximum %v (%d runs)", method.name, method.times[rounds/2], method.times[0], method.times[rounds-1], rounds)
+		s.T.Logf("%-16s median %v, minimum %v, maximum %v (%d runs)", method.name, method.times[rounds/2], method.times[0], method.times[rounds-1], rounds)
 	}
 }

@@ -33,13 +33,13 @@ import (
 // changed its pods.
 func deployHAProxy(f *fixture, replicas int, modify func(*v1.PodSpec)) []v1.Pod {
 	data, err := os.ReadFile(haproxyExample + "native.yaml")
-	f.must(err)
+	f.Must(err)
 	before, rest, _ := strings.Cut(string(data), "apiVersion: apps/v1")
 	deployment, service, _ := strings.Cut(rest, "---")
 	var parsed struct {
 		Spec struct{ Template v1.PodTemplateSpec }
 	}
-	f.must(yaml.Unmarshal([]byte(deployment), &parsed))
+	f.Must(yaml.Unmarshal([]byte(deployment), &parsed))
 	pod := &v1.Pod{Spec: parsed.Spec.Template.Spec}
 	pod.Spec.Containers[0].Name = "main"
 	modify(&pod.Spec)
@@ -78,7 +78,7 @@ func TestSwapUnderLoad(t *testing.T) {
 			}
 			f := newFixture(t)
 			if tc.restricted {
-				f.kubectl("label", "namespace", f.namespace, "pod-security.kubernetes.io/enforce=restricted", "--overwrite")
+				f.kubectl("label", "namespace", f.Namespace, "pod-security.kubernetes.io/enforce=restricted", "--overwrite")
 			}
 			pods := deployHAProxy(f, replicas, func(spec *v1.PodSpec) {
 				if tc.restricted {
@@ -119,7 +119,7 @@ func TestSwapUnderLoad(t *testing.T) {
 // restrict makes a pod Guaranteed, and fit for the restricted Pod Security level.
 func restrict(f *fixture, spec *v1.PodSpec) {
 	for _, c := range []*v1.Container{&spec.InitContainers[0], &spec.Containers[0]} {
-		f.must(yaml.Unmarshal([]byte(`
+		f.Must(yaml.Unmarshal([]byte(`
 resources: {limits: {cpu: 200m, memory: 128Mi}}
 securityContext:
   runAsUser: 1000
@@ -147,7 +147,7 @@ func TestSwapNodeExporter(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newFixture(t)
-			f.kubectl("label", "namespace", f.namespace, "pod-security.kubernetes.io/enforce=privileged", "--overwrite")
+			f.kubectl("label", "namespace", f.Namespace, "pod-security.kubernetes.io/enforce=privileged", "--overwrite")
 			f.apply(fmt.Sprintf(`
 apiVersion: apps/v1
 kind: DaemonSet
@@ -161,7 +161,7 @@ spec:
       containers:
       - {name: exporter, image: %q, args: ["--web.listen-address=:%s"], %s}`, newImage, tc.port, tc.fields))
 			f.kubectl("rollout", "status", "daemonset/exporter", "--timeout=3m")
-			pods := f.list("")
+			pods := f.List("")
 			if len(pods) != 2 {
 				t.Fatalf("got %d pods, want one on each of two workers", len(pods))
 			}
@@ -197,7 +197,7 @@ func closedDuring(f *fixture, pods []v1.Pod, port string, action func()) []time.
 	done := make(chan struct{})
 	var pollers sync.WaitGroup
 	for i, pod := range pods {
-		f.eventually("the port to open", func() bool { return isOpen(pod) })
+		f.Eventually("the port to open", func() bool { return isOpen(pod) })
 		pollers.Go(func() {
 			for last := time.Now(); ; last = time.Now() {
 				select {
@@ -215,7 +215,7 @@ func closedDuring(f *fixture, pods []v1.Pod, port string, action func()) []time.
 	defer close(done)
 	action()
 	for _, pod := range pods {
-		f.eventually("the port to open", func() bool { return isOpen(pod) })
+		f.Eventually("the port to open", func() bool { return isOpen(pod) })
 	}
 	return closed
 }

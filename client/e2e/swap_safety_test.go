@@ -31,11 +31,12 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"dynamic-containers/client/dynamiccontainers"
+	"dynamic-containers/client/e2e/framework"
 )
 
 // server returns a container that serves port 8080, and keeps it for some seconds after SIGTERM.
 func server(name string, stopSeconds int) v1.Container {
-	c := sleeper(name)
+	c := framework.Sleeper(name)
 	c.Command = []string{"sh", "-c", fmt.Sprintf("trap 'sleep %d; exit 0' TERM; httpd -f -p 8080 -h /etc & wait $!", stopSeconds)}
 	return c
 }
@@ -55,33 +56,33 @@ func shortened(short, long int) int {
 func TestSwapWatchesTheApplication(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
-	template := newPod("main")
+	template := framework.NewPod("main")
 	template.Spec.Containers[0].ReadinessProbe = execProbe("wget", "-qO/dev/null", "127.0.0.1:8080/passwd")
 	template.Spec.Containers = append(template.Spec.Containers, server("old", 0))
 	pods := f.deploy(3, template, nil)
 
 	f.expectPlugin(1, "container main did not stay ready; rolled back", "swap", "deployment/web", "old", "new", "--image="+agnhost, "--", "sleep", "3600")
 
-	f.expectSwapped(&pods[0], busybox)
-	f.expectUntouched(&pods[1], "main", "old")
-	f.expectUntouched(&pods[2], "main", "old")
+	f.expectSwapped(&pods[0], framework.Busybox)
+	f.ExpectUntouched(&pods[1], "main", "old")
+	f.ExpectUntouched(&pods[2], "main", "old")
 }
 
 func TestSwapHonorsMinReadySeconds(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
-	pods := f.deploy(2, newPod("main", "old"), func(spec *appsv1.DeploymentSpec) { spec.MinReadySeconds = int32(shortened(12, 60)) })
+	pods := f.deploy(2, framework.NewPod("main", "old"), func(spec *appsv1.DeploymentSpec) { spec.MinReadySeconds = int32(shortened(12, 60)) })
 
 	f.expectPlugin(1, "container new did not stay ready", "swap", "deployment/web", "old", "new", "--image="+agnhost, "--", "sleep", fmt.Sprint(shortened(10, 40)))
 
-	f.expectSwapped(&pods[0], busybox)
-	f.expectUntouched(&pods[1], "main", "old")
+	f.expectSwapped(&pods[0], framework.Busybox)
+	f.ExpectUntouched(&pods[1], "main", "old")
 }
 
 func TestSwapHonorsDisruptionBudget(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
-	template := newPod("main", "old")
+	template := framework.NewPod("main", "old")
 	template.Spec.Containers[0].ReadinessProbe = execProbe("test", "!", "-e", "/tmp/down")
 	pods := f.deploy(3, template, nil)
 	f.kubectl("create", "poddisruptionbudget", "web", "--selector=app=web", "--min-available=2")
@@ -90,8 +91,8 @@ func TestSwapHonorsDisruptionBudget(t *testing.T) {
 
 	f.expectPlugin(1, "PodDisruptionBudget web allows no disruption", "swap", "deployment/web", "old", "new", "--in-place", "--max-concurrency=2", "--timeout=15s")
 
-	f.expectUntouched(&pods[0], "main", "old")
-	f.expectUntouched(&pods[1], "main", "old")
+	f.ExpectUntouched(&pods[0], "main", "old")
+	f.ExpectUntouched(&pods[1], "main", "old")
 	f.expectContainers(&pods[2], "main", "new")
 }
 
@@ -101,24 +102,24 @@ func TestSwapWaitsForThePort(t *testing.T) {
 		t.Run(string(policy), func(t *testing.T) {
 			t.Parallel()
 			f := newFixture(t)
-			pod := newPod("main")
+			pod := framework.NewPod("main")
 			pod.Spec.Containers = append(pod.Spec.Containers, server("old", shortened(5, 20)))
 			pod.Spec.RestartPolicy, pod.Spec.TerminationGracePeriodSeconds = policy, new(int64(25))
 			if policy == v1.RestartPolicyAlways {
-				pod = f.start(pod)
+				pod = f.Start(pod)
 			} else {
-				_, err := f.client.BatchV1().Jobs(f.namespace).Create(t.Context(), &batchv1.Job{
+				_, err := f.Client.BatchV1().Jobs(f.Namespace).Create(t.Context(), &batchv1.Job{
 					ObjectMeta: metav1.ObjectMeta{Name: "job"}, Spec: batchv1.JobSpec{Template: v1.PodTemplateSpec{Spec: pod.Spec}},
 				}, metav1.CreateOptions{})
-				f.must(err)
+				f.Must(err)
 				f.kubectl("wait", "--for=jsonpath={.status.ready}=1", "job/job", "--timeout=3m")
-				pod = &f.list("")[0]
+				pod = &f.List("")[0]
 			}
 
 			f.expectPlugin(0, "replaced by new", "swap", pod.Name, "old", "new", "--in-place", "--image="+agnhost, "--timeout=40s")
 
 			f.expectSwapped(pod, agnhost)
-			if status := dynamiccontainers.FindStatus(f.get(pod), "new"); status.RestartCount > 0 {
+			if status := dynamiccontainers.FindStatus(f.Get(pod), "new"); status.RestartCount > 0 {
 				t.Errorf("the new container has restarted %d times", status.RestartCount)
 			}
 		})
@@ -128,15 +129,15 @@ func TestSwapWaitsForThePort(t *testing.T) {
 func TestSwapSkipsPods(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
-	pending, unrelated, pod := newPod("main", "old"), newPod("main"), newPod("main", "old")
+	pending, unrelated, pod := framework.NewPod("main", "old"), framework.NewPod("main"), framework.NewPod("main", "old")
 	pending.Spec.NodeSelector = map[string]string{"no": "node"}
 	for name, pod := range map[string]*v1.Pod{"a": pending, "b": unrelated, "c": pod} {
 		pod.Name, pod.Labels = name, map[string]string{"app": "web"}
 	}
-	_, err := f.pods.Create(t.Context(), pending, metav1.CreateOptions{})
-	f.must(err)
-	f.start(unrelated)
-	f.start(pod)
+	_, err := f.Pods.Create(t.Context(), pending, metav1.CreateOptions{})
+	f.Must(err)
+	f.Start(unrelated)
+	f.Start(pod)
 	// Without exemptions, the unavailable pod would block the upgrade.
 	swap := []string{"swap", "--selector=app=web", "old", "new", "--max-concurrency=2", "--timeout=20s"}
 
@@ -150,14 +151,14 @@ func TestSwapSkipsPods(t *testing.T) {
 func TestSwapRejectsWrongNames(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
-	pod := f.start(newPod("main", "proxy"))
+	pod := f.Start(framework.NewPod("main", "proxy"))
 	file := filepath.Join(t.TempDir(), "proxy.yaml")
-	f.must(os.WriteFile(file, []byte(fmt.Sprintf("{image: %q, command: [sleep, '3600']}", busybox)), 0o600))
+	f.Must(os.WriteFile(file, []byte(fmt.Sprintf("{image: %q, command: [sleep, '3600']}", framework.Busybox)), 0o600))
 	for _, flags := range [][]string{nil, {"--env=A=B"}, {"--image=" + agnhost}, {"-f", file}} {
 		f.expectPlugin(1, `no container "proxy-2", and container proxy is not the requested one`, append([]string{"swap", pod.Name, "proxy-2", "proxy"}, flags...)...)
 	}
 	f.expectPlugin(1, "expected either a pod", "swap", "", "proxy", "--image="+agnhost)
-	f.expectUntouched(pod, "main", "proxy")
+	f.ExpectUntouched(pod, "main", "proxy")
 
 	// The stored container has defaults and a token that the file lacks.
 	f.expectPlugin(0, "replaced by proxy-2", "swap", pod.Name, "proxy", "proxy-2", "-f", file)
@@ -167,9 +168,9 @@ func TestSwapRejectsWrongNames(t *testing.T) {
 func TestSwapUpdatesTheDefaultContainer(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
-	pod := newPod("main", "old")
+	pod := framework.NewPod("main", "old")
 	pod.Annotations = map[string]string{"kubectl.kubernetes.io/default-container": "old"}
-	pod = f.start(pod)
+	pod = f.Start(pod)
 
 	f.expectPlugin(0, "replaced by new", "swap", pod.Name, "old", "new", "--env=VERSION=2")
 
@@ -179,14 +180,14 @@ func TestSwapUpdatesTheDefaultContainer(t *testing.T) {
 func TestSwapNamesTheMethodThatWorks(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
-	pod := newPod("main")
-	pod.Spec.InitContainers = []v1.Container{sleeper("istio-proxy")}
+	pod := framework.NewPod("main")
+	pod.Spec.InitContainers = []v1.Container{framework.Sleeper("istio-proxy")}
 	pod.Spec.InitContainers[0].RestartPolicy = new(v1.ContainerRestartPolicyAlways)
-	pod = f.start(pod)
+	pod = f.Start(pod)
 
 	f.expectPlugin(1, "native sidecar, .* omit the new name", "swap", pod.Name, "istio-proxy", "new", "--image="+agnhost)
 	f.expectPlugin(0, `\(Restart: pull the image; change the image; verify\) \(server dry run\)`, "swap", pod.Name, "istio-proxy", "--image="+agnhost, "--dry-run=server")
-	f.expectSwapped(pod, busybox)
+	f.expectSwapped(pod, framework.Busybox)
 	f.expectPlugin(0, "container istio-proxy restarted", "swap", pod.Name, "istio-proxy", "--image="+agnhost)
 	f.expectSwapped(pod, agnhost)
 }
@@ -195,7 +196,7 @@ func TestSwapNamesTheMethodThatWorks(t *testing.T) {
 func TestSwapChecksThePeakQuota(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
-	template := newPod("old")
+	template := framework.NewPod("old")
 	template.Spec.Containers[0].Resources.Limits = v1.ResourceList{v1.ResourceCPU: resource.MustParse("50m"), v1.ResourceMemory: resource.MustParse("100Mi")}
 	f.deploy(2, template, nil)
 	f.expose(2)
@@ -214,13 +215,13 @@ func TestSwapInACompletingPod(t *testing.T) {
 	}
 	t.Parallel()
 	f := newFixture(t)
-	pod := newPod("main")
+	pod := framework.NewPod("main")
 	pod.Spec.RestartPolicy = v1.RestartPolicyNever
 	pod.Spec.Containers[0].Command = []string{"sh", "-c", "until [ -e /dev/shm/agnhost ]; do sleep 0.1; done"}
 	pod.Spec.InitContainers = []v1.Container{{
-		Name: "sidecar", Image: busybox, RestartPolicy: new(v1.ContainerRestartPolicyAlways), Command: []string{"sh", "-c", "[ ! -e /agnhost ] || touch /dev/shm/agnhost; sleep 3600"},
+		Name: "sidecar", Image: framework.Busybox, RestartPolicy: new(v1.ContainerRestartPolicyAlways), Command: []string{"sh", "-c", "[ ! -e /agnhost ] || touch /dev/shm/agnhost; sleep 3600"},
 	}}
-	pod = f.start(pod)
+	pod = f.Start(pod)
 
 	f.expectPlugin(0, "", "swap", pod.Name, "sidecar", "--image="+agnhost)
 

@@ -23,6 +23,8 @@ import (
 	v1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	"k8s.io/apimachinery/pkg/util/intstr"
+
+	"dynamic-containers/client/e2e/framework"
 )
 
 // shape has the properties of a default manifest that matter for an upgrade.
@@ -36,8 +38,8 @@ type shape struct {
 }
 
 func (s shape) pod(port int32) *v1.Pod {
-	pod := newPod("main")
-	c := sleeper("sidecar")
+	pod := framework.NewPod("main")
+	c := framework.Sleeper("sidecar")
 	c.Command = []string{"sh", "-c", fmt.Sprintf("trap 'exit 0' TERM; httpd -f -p %d -h /etc & wait $!", port)}
 	c.Ports = []v1.ContainerPort{{Name: "http", ContainerPort: port}}
 	c.SecurityContext = &v1.SecurityContext{Privileged: &s.privileged}
@@ -109,14 +111,14 @@ func TestSwapPopularSidecars(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			f := newFixture(t)
-			f.kubectl("label", "namespace", f.namespace, "pod-security.kubernetes.io/enforce=privileged", "--overwrite")
-			f.eventually("the label to take effect", func() bool {
-				return f.command("kubectl", "run", "test", "--image=none", "--privileged", "--dry-run=server").Run() == nil
+			f.kubectl("label", "namespace", f.Namespace, "pod-security.kubernetes.io/enforce=privileged", "--overwrite")
+			f.Eventually("the label to take effect", func() bool {
+				return f.Command("kubectl", "run", "test", "--image=none", "--privileged", "--dry-run=server").Run() == nil
 			})
-			pod := f.start(pod)
+			pod := f.Start(pod)
 			f.expectPlugin(0, "container sidecar restarted", "swap", pod.Name, "sidecar", "--image="+agnhost)
 			f.expectSwapped(pod, agnhost)
-			f.expectPlugin(1, "rolled back to container sidecar", "swap", pod.Name, "sidecar", "--image="+pause)
+			f.expectPlugin(1, "rolled back to container sidecar", "swap", pod.Name, "sidecar", "--image="+framework.Pause)
 			f.expectSwapped(pod, agnhost)
 		})
 	}

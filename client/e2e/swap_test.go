@@ -30,6 +30,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"dynamic-containers/client/dynamiccontainers"
+	"dynamic-containers/client/e2e/framework"
 )
 
 // TestSwapWorkloads validates that swap updates the pods of a workload, and no other pod that has
@@ -39,36 +40,36 @@ func TestSwapWorkloads(t *testing.T) {
 	meta := metav1.ObjectMeta{Name: "web"}
 	labels := map[string]string{"app": "web"}
 	selector := &metav1.LabelSelector{MatchLabels: labels}
-	template := v1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: labels}, Spec: newPod("main", "old").Spec}
+	template := v1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: labels}, Spec: framework.NewPod("main", "old").Spec}
 	for kind, create := range map[string]func(f *fixture) (any, error){
 		"deployment": func(f *fixture) (any, error) {
-			return f.client.AppsV1().Deployments(f.namespace).Create(f.t.Context(), &appsv1.Deployment{ObjectMeta: meta, Spec: appsv1.DeploymentSpec{Replicas: new(int32(2)), Selector: selector, Template: template}}, metav1.CreateOptions{})
+			return f.Client.AppsV1().Deployments(f.Namespace).Create(f.T.Context(), &appsv1.Deployment{ObjectMeta: meta, Spec: appsv1.DeploymentSpec{Replicas: new(int32(2)), Selector: selector, Template: template}}, metav1.CreateOptions{})
 		},
 		"statefulset": func(f *fixture) (any, error) {
-			return f.client.AppsV1().StatefulSets(f.namespace).Create(f.t.Context(), &appsv1.StatefulSet{ObjectMeta: meta, Spec: appsv1.StatefulSetSpec{Replicas: new(int32(2)), Selector: selector, Template: template}}, metav1.CreateOptions{})
+			return f.Client.AppsV1().StatefulSets(f.Namespace).Create(f.T.Context(), &appsv1.StatefulSet{ObjectMeta: meta, Spec: appsv1.StatefulSetSpec{Replicas: new(int32(2)), Selector: selector, Template: template}}, metav1.CreateOptions{})
 		},
 		"daemonset": func(f *fixture) (any, error) {
-			return f.client.AppsV1().DaemonSets(f.namespace).Create(f.t.Context(), &appsv1.DaemonSet{ObjectMeta: meta, Spec: appsv1.DaemonSetSpec{Selector: selector, Template: template}}, metav1.CreateOptions{})
+			return f.Client.AppsV1().DaemonSets(f.Namespace).Create(f.T.Context(), &appsv1.DaemonSet{ObjectMeta: meta, Spec: appsv1.DaemonSetSpec{Selector: selector, Template: template}}, metav1.CreateOptions{})
 		},
 	} {
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()
 			f := newFixture(t)
-			other := newPod("main", "old")
+			other := framework.NewPod("main", "old")
 			// The owner keeps the workload from adopting the pod. A namespace exists as long as the test.
-			namespace, err := f.client.CoreV1().Namespaces().Get(t.Context(), f.namespace, metav1.GetOptions{})
-			f.must(err)
+			namespace, err := f.Client.CoreV1().Namespaces().Get(t.Context(), f.Namespace, metav1.GetOptions{})
+			f.Must(err)
 			other.Labels = labels
 			other.OwnerReferences = []metav1.OwnerReference{*metav1.NewControllerRef(namespace, v1.SchemeGroupVersion.WithKind("Namespace"))}
-			other = f.start(other)
+			other = f.Start(other)
 			_, err = create(f)
-			f.must(err)
+			f.Must(err)
 			f.kubectl("rollout", "status", kind+"/web", "--timeout=3m")
 
 			f.expectPlugin(0, "new pods still get container old", "swap", kind+"/web", "old", "new", "--max-concurrency=2")
 
 			f.expectContainers(other, "main", "old")
-			for _, pod := range f.list("app=web") {
+			for _, pod := range f.List("app=web") {
 				if pod.UID != other.UID {
 					f.expectContainers(&pod, "main", "new")
 				}
@@ -84,7 +85,7 @@ func TestSwapCustomWorkload(t *testing.T) {
 	}
 	t.Parallel()
 	f := newFixture(t)
-	group := f.namespace + ".example.com"
+	group := f.Namespace + ".example.com"
 	f.apply(`
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
@@ -104,13 +105,13 @@ spec:
 	for name, selector := range map[string]string{"web": "app=web", "unknown": ""} {
 		f.apply(fmt.Sprintf(`{apiVersion: %s/v1, kind: Pool, metadata: {name: %s}, spec: {size: 1}, status: {pods: %q}}`, group, name, selector))
 	}
-	pod := newPod("main", "old")
+	pod := framework.NewPod("main", "old")
 	pod.Labels = map[string]string{"app": "web"}
-	pod = f.start(pod)
+	pod = f.Start(pod)
 
 	f.expectPlugin(1, "use --selector", "swap", "pools."+group+"/unknown", "old", imageFlag)
 	f.expectPlugin(0, "restarted with image", "swap", "pools."+group+"/web", "old", "--image="+agnhost)
-	f.expectUntouched(pod, "main")
+	f.ExpectUntouched(pod, "main")
 }
 
 // TestSwapIsKilled kills the command after each of its updates, as the generated cases of the
@@ -123,11 +124,11 @@ func TestSwapIsKilled(t *testing.T) {
 		isSlow    bool
 	}{
 		"Restart":             {args: []string{"--image=" + agnhost}, wantImage: agnhost, isSlow: true},
-		"Restart, bad image":  {args: []string{"--image=" + pause}, wantImage: busybox, isSlow: true},
+		"Restart, bad image":  {args: []string{"--image=" + framework.Pause}, wantImage: framework.Busybox, isSlow: true},
 		"Overlap":             {args: []string{"new", "--image=" + agnhost, "--volume=emptydir:/scratch"}, wantImage: agnhost, isSlow: true},
-		"Overlap, late crash": {args: []string{"new", "--image=" + agnhost, "--min-ready=20s", "--", "sleep", "10"}, wantImage: busybox, isSlow: true},
+		"Overlap, late crash": {args: []string{"new", "--image=" + agnhost, "--min-ready=20s", "--", "sleep", "10"}, wantImage: framework.Busybox, isSlow: true},
 		"Replace":             {args: []string{"new", "--in-place", "--image=" + agnhost, "--volume=emptydir:/scratch"}, wantImage: agnhost, isSlow: true},
-		"Replace, bad image":  {args: []string{"new", "--in-place", "--image=" + pause, "--volume=emptydir:/scratch"}, wantImage: busybox},
+		"Replace, bad image":  {args: []string{"new", "--in-place", "--image=" + framework.Pause, "--volume=emptydir:/scratch"}, wantImage: framework.Busybox},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if tc.isSlow && testing.Short() {
@@ -135,12 +136,12 @@ func TestSwapIsKilled(t *testing.T) {
 			}
 			t.Parallel()
 			f := newFixture(t)
-			pods := f.deploy(2, newPod("main", "old"), nil)
+			pods := f.deploy(2, framework.NewPod("main", "old"), nil)
 			f.expose(2)
 			generations := func() (sum int64) {
 				unready := 0
-				for _, pod := range f.list("app=web") {
-					if sum += pod.Generation; !isReady(&pod) {
+				for _, pod := range f.List("app=web") {
+					if sum += pod.Generation; !framework.IsReady(&pod) {
 						unready++
 					}
 				}
@@ -152,21 +153,21 @@ func TestSwapIsKilled(t *testing.T) {
 			kills, exitCode := -1, -1
 			for ; exitCode < 0; kills++ {
 				before := generations()
-				command := f.command("kubectl-dynamic", append([]string{"swap", "deployment/web", "--drain-delay=1s", "old"}, tc.args...)...)
+				command := f.Command("kubectl-dynamic", append([]string{"swap", "deployment/web", "--drain-delay=1s", "old"}, tc.args...)...)
 				command.Stderr = t.Output()
-				f.must(command.Start())
+				f.Must(command.Start())
 				exited := make(chan error, 1)
 				go func() { exited <- command.Wait() }()
-				f.eventually("an update", func() bool { return len(exited) > 0 || generations() > before })
+				f.Eventually("an update", func() bool { return len(exited) > 0 || generations() > before })
 				_ = command.Process.Kill()
 				<-exited
 				exitCode = command.ProcessState.ExitCode()
 				// After a rollback, the same command would try again.
-				if tc.wantImage == busybox && !slices.ContainsFunc(f.list("app=web"), func(pod v1.Pod) bool { return len(pod.Annotations) > 0 }) {
+				if tc.wantImage == framework.Busybox && !slices.ContainsFunc(f.List("app=web"), func(pod v1.Pod) bool { return len(pod.Annotations) > 0 }) {
 					exitCode = max(exitCode, 0)
 				}
 			}
-			if kills < 2 || tc.wantImage != busybox && exitCode != 0 {
+			if kills < 2 || tc.wantImage != framework.Busybox && exitCode != 0 {
 				t.Errorf("got exit code %d after %d kills", exitCode, kills)
 			}
 			for _, pod := range pods {
@@ -175,7 +176,7 @@ func TestSwapIsKilled(t *testing.T) {
 				if tc.wantImage == agnhost && len(tc.args) > 1 {
 					wantVolumes++
 				}
-				if got := f.get(&pod).Spec.Volumes; len(got) != wantVolumes {
+				if got := f.Get(&pod).Spec.Volumes; len(got) != wantVolumes {
 					t.Errorf("pod %s has the volumes %v", pod.Name, got)
 				}
 			}
@@ -193,23 +194,25 @@ func TestSwapAndPrune(t *testing.T) {
 		t.Run(placeholder, func(t *testing.T) {
 			t.Parallel()
 			f := newFixture(t)
-			template := newPod("main", "old")
+			template := framework.NewPod("main", "old")
 			template.Spec.Containers[1].Command = []string{"sleep", "3600"}
 			template.Spec.TerminationGracePeriodSeconds = new(int64(5))
 			pods := f.deploy(2, template, nil)
 			f.expose(2)
-			hasPlaceholder := func() bool { return strings.Contains(fmt.Sprint(containerNames(f.get(&pods[0]))), placeholder) }
+			hasPlaceholder := func() bool {
+				return strings.Contains(fmt.Sprint(framework.ContainerNames(f.Get(&pods[0]))), placeholder)
+			}
 			swap := []string{"swap", "deployment/web", "old", "new", "--in-place", "--image=" + agnhost}
-			command := f.command("kubectl-dynamic", swap...)
-			f.must(command.Start())
-			f.eventually("the placeholder", hasPlaceholder)
-			f.must(command.Process.Kill())
+			command := f.Command("kubectl-dynamic", swap...)
+			f.Must(command.Start())
+			f.Eventually("the placeholder", hasPlaceholder)
+			f.Must(command.Process.Kill())
 			_ = command.Wait()
 			time.Sleep(32 * time.Second)
 
 			f.expectPlugin(0, "", "prune")
 			if hasPlaceholder() == isPruned {
-				t.Errorf("got the containers %v", containerNames(f.get(&pods[0])))
+				t.Errorf("got the containers %v", framework.ContainerNames(f.Get(&pods[0])))
 			}
 			f.expectPlugin(0, "2 upgraded", swap...)
 			f.expectSwapped(&pods[0], agnhost)
@@ -221,19 +224,19 @@ func TestSwapAndPrune(t *testing.T) {
 func TestSwapKeepsOnlyEffectiveExemptions(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
-	pod := newPod("old")
+	pod := framework.NewPod("old")
 	pod.Annotations = map[string]string{dynamiccontainers.ReadinessExemptAnnotationPrefix + "old": "true"}
-	pod = f.start(pod)
+	pod = f.Start(pod)
 	f.expectPlugin(0, "replaced by new", "swap", pod.Name, "old", "new")
-	if dynamiccontainers.HasReadinessExemption(f.get(pod), "new") {
+	if dynamiccontainers.HasReadinessExemption(f.Get(pod), "new") {
 		t.Error("the replacement of a container that counts is exempt")
 	}
 
 	f.expectPlugin(0, "added", "add", pod.Name, "exempt", imageFlag, "--readiness-exempt", "--wait", "--", "sleep", "3600")
 	_, stderr, exitCode := f.plugin("", "swap", pod.Name, "exempt", "next")
 	// Kubernetes 1.38 has no exemptions.
-	if exitCode != 0 || dynamiccontainers.HasReadinessExemption(f.get(pod), "next") == strings.Contains(stderr, "cannot exempt") {
-		t.Errorf("got exit code %d and the annotations %v, want an exempt replacement:\n%s", exitCode, f.get(pod).Annotations, stderr)
+	if exitCode != 0 || dynamiccontainers.HasReadinessExemption(f.Get(pod), "next") == strings.Contains(stderr, "cannot exempt") {
+		t.Errorf("got exit code %d and the annotations %v, want an exempt replacement:\n%s", exitCode, f.Get(pod).Annotations, stderr)
 	}
 }
 
@@ -241,38 +244,38 @@ func TestSwapKeepsOnlyEffectiveExemptions(t *testing.T) {
 func TestSwapIsInterrupted(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
-	pods := f.deploy(2, newPod("main", "old"), nil)
-	command := f.command("kubectl-dynamic", "swap", "deployment/web", "old", "--image="+agnhost)
+	pods := f.deploy(2, framework.NewPod("main", "old"), nil)
+	command := f.Command("kubectl-dynamic", "swap", "deployment/web", "old", "--image="+agnhost)
 	stderr, err := command.StderrPipe()
-	f.must(err)
-	f.must(command.Start())
+	f.Must(err)
+	f.Must(command.Start())
 	lines := bufio.NewScanner(stderr)
 	for lines.Scan() && !strings.Contains(lines.Text(), "verifying") {
 	}
-	f.must(command.Process.Signal(os.Interrupt))
+	f.Must(command.Process.Signal(os.Interrupt))
 	for lines.Scan() {
 	}
 	if err := command.Wait(); command.ProcessState.ExitCode() != 130 {
 		t.Errorf("got %v, want exit code 130", err)
 	}
 	f.expectSwapped(&pods[0], agnhost)
-	f.expectUntouched(&pods[1], "main", "old")
+	f.ExpectUntouched(&pods[1], "main", "old")
 }
 
 // apply applies a manifest in the test's namespace.
 func (f *fixture) apply(manifest string) {
-	f.t.Helper()
-	command := f.command("kubectl", "apply", "-f", "-")
+	f.T.Helper()
+	command := f.Command("kubectl", "apply", "-f", "-")
 	command.Stdin = strings.NewReader("# Not JSON.\n" + manifest)
 	if output, err := command.CombinedOutput(); err != nil {
-		f.t.Fatalf("%v\n%s", err, output)
+		f.T.Fatalf("%v\n%s", err, output)
 	}
 }
 
 // deploy creates the Deployment web, and returns its pods by name after they are available. modify
 // can be nil.
 func (f *fixture) deploy(replicas int32, pod *v1.Pod, modify func(*appsv1.DeploymentSpec)) []v1.Pod {
-	f.t.Helper()
+	f.T.Helper()
 	labels := map[string]string{"app": "web"}
 	deployment := &appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Name: "web"}, Spec: appsv1.DeploymentSpec{
 		Replicas: &replicas, Selector: &metav1.LabelSelector{MatchLabels: labels},
@@ -281,17 +284,17 @@ func (f *fixture) deploy(replicas int32, pod *v1.Pod, modify func(*appsv1.Deploy
 	if modify != nil {
 		modify(&deployment.Spec)
 	}
-	_, err := f.client.AppsV1().Deployments(f.namespace).Create(f.t.Context(), deployment, metav1.CreateOptions{})
-	f.must(err)
+	_, err := f.Client.AppsV1().Deployments(f.Namespace).Create(f.T.Context(), deployment, metav1.CreateOptions{})
+	f.Must(err)
 	f.kubectl("rollout", "status", "deployment/web", "--timeout=3m")
-	return f.list("app=web")
+	return f.List("app=web")
 }
 
 // expose creates a Service for the Deployment web, and waits until it has the replicas.
 func (f *fixture) expose(replicas int) {
-	f.t.Helper()
+	f.T.Helper()
 	f.kubectl("expose", "deployment/web", "--port=80")
-	f.eventually("the endpoints", func() bool {
+	f.Eventually("the endpoints", func() bool {
 		return strings.Count(f.kubectl("get", "endpointslices", "-o=jsonpath={..serving}"), "true") == replicas
 	})
 }
@@ -299,18 +302,18 @@ func (f *fixture) expose(replicas int) {
 // expectSwapped checks that the pod is Ready with the image in the only container other than main,
 // that main has kept running, and that swap has left nothing behind.
 func (f *fixture) expectSwapped(before *v1.Pod, image string) {
-	f.t.Helper()
-	f.eventually("pod "+before.Name+" to be Ready", func() bool { return isReady(f.get(before)) })
-	pod := f.get(before)
+	f.T.Helper()
+	f.Eventually("pod "+before.Name+" to be Ready", func() bool { return framework.IsReady(f.Get(before)) })
+	pod := f.Get(before)
 	var images []string
 	for _, c := range slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers) {
 		if c.Name == "main" {
-			f.expectUntouched(before, c.Name)
+			f.ExpectUntouched(before, c.Name)
 		} else {
 			images = append(images, c.Image)
 		}
 	}
 	if !slices.Equal(images, []string{image}) || len(pod.Annotations) != len(before.Annotations) || pod.UID != before.UID {
-		f.t.Errorf("pod %s has the images %v and the annotations %v, want only %s", pod.Name, images, pod.Annotations, image)
+		f.T.Errorf("pod %s has the images %v and the annotations %v, want only %s", pod.Name, images, pod.Annotations, image)
 	}
 }
