@@ -117,7 +117,7 @@ test-e2e-kind: kind-image ## Run e2e specs on a kind cluster (FOCUS=<regexp>)
 	@LOCAL_UP_CLUSTER=hack/kind.sh hack/test-e2e.sh $(if $(FOCUS),'$(FOCUS)')
 
 .PHONY: test-client
-test-client: build ## Test the client library, the plugin and the examples on the local cluster (FLAGS=<flags>)
+test-client: build ## Test the client library, the plugin and the integrations on the local cluster (FLAGS=<flags>)
 	@hack/test-client.sh $(FLAGS)
 
 .PHONY: test-swap
@@ -150,7 +150,7 @@ test-policy-engines: tree ## Test admission with real webhooks (ENGINES='gatekee
 	@hack/test-policy-engines.sh $(ENGINES)
 
 .PHONY: test-slurm
-test-slurm: build ## Test the Slurm example and its task page on the local cluster (FLAGS=<flags>)
+test-slurm: build ## Test the Slurm integration and its task page on the local cluster (FLAGS=<flags>)
 	@hack/slurm.sh test $(FLAGS)
 
 .PHONY: test-ray

@@ -3,7 +3,7 @@ updates:
 # The root module and hack/overrides are omitted, because 'go mod tidy' would drop their pins. See
 # docs/development/bump.md. For hack/tools, Go marks every pin as indirect, so name the tools.
 - package-ecosystem: gomod
-  directory: /client
+  directories: [/client, /integrations]
   schedule:
     interval: monthly
   ignore:

@@ -97,6 +97,6 @@ if grep --quiet '^plain ' "${OUT}/dynamic_perf.txt"; then
 fi
 if grep --quiet '^exit ' "${OUT}/dynamic_perf.txt"; then
   log::step "measuring the round trip of 'sleep 0.3', excluding its 300 ms"
-  CLIENT_KUBECONFIG=$(jq --raw-output .kubeconfig <<<"${cluster}") GO_OUT=${GO_OUT} \
-    run go test -C "${REPO_ROOT}/client" -vet=off -run='^$' -bench=RoundTrip -benchtime=20x ./e2e > >(tee "${OUT}/round_trip.txt")
+  CLIENT_KUBECONFIG=$(jq --raw-output .kubeconfig <<<"${cluster}") GO_OUT=${GO_OUT} GOWORK=$(go::workspace) \
+    run go test -C "${REPO_ROOT}" -vet=off -run='^$' -bench=RoundTrip -benchtime=20x ./{client,integrations}/e2e > >(tee "${OUT}/round_trip.txt")
 fi

@@ -14,7 +14,7 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# Builds binaries and images from the composed tree, client and hack/tools.
+# Builds binaries and images from the composed tree, client, integrations and hack/tools.
 #
 # Usage: hack/build.sh [target...]
 #
@@ -29,6 +29,7 @@
 #               metrics-server and the CNI plugins (hack/tools/<name>/go.mod pins
 #               the versions), and crun with RUNTIME=crun
 #   images      pause, busybox and agnhost as docker-archives
+#   integrations  mcp and, for Linux, broker and slurm-dynamic
 #   haproxy     localhost/haproxy:2.6 and 3.0, for docs/tasks/upgrade-sidecar.md and its tests
 #
 # The other scripts build the remaining tools in hack/tools by name, when they need them.
@@ -289,6 +290,13 @@ build::plugin() {
   install "${REPO_ROOT}/client/cmd/kubectl-dynamic/kubectl_complete-dynamic" "${GO_OUT}/"
 }
 
+build::integrations() {
+  build::go integrations build "${REPO_ROOT}/integrations" -ldflags '-s -w' -o "${GO_OUT}/" ./...
+  if [[ -f ${GO_OUT}/slurm ]]; then
+    mv "${GO_OUT}"/slurm{,-dynamic}
+  fi
+}
+
 # build::tree builds the named Kubernetes binaries.
 build::tree() {
   local name packages=()
@@ -315,7 +323,7 @@ build::tree() {
 }
 
 build::main() {
-  local target kubernetes=() e2e=() tools=() early=() late=() images='' haproxy=''
+  local target kubernetes=() e2e=() tools=() early=() late=() images='' haproxy='' integrations=''
   if (( $# == 0 )); then
     set -- tools kubernetes e2e images haproxy
   fi
@@ -327,6 +335,7 @@ build::main() {
       tools) tools+=("${TOOLS[@]}") ;;
       images) images=yes ;;
       haproxy) haproxy=yes ;;
+      integrations) integrations=yes ;;
       *)
         if [[ " ${KUBERNETES[*]} kubectl-convert " == *" ${target} "* ]]; then
           kubernetes+=("${target}")
@@ -335,7 +344,7 @@ build::main() {
         elif [[ " ${TOOLS[*]} ${OPTIONAL[*]} " == *" ${target} "* ]]; then
           tools+=("${target}")
         else
-          log::die "unknown target '${target}'; groups: cluster kubernetes e2e tools images haproxy; binaries: ${KUBERNETES[*]} ${E2E[*]} ${TOOLS[*]} ${OPTIONAL[*]}"
+          log::die "unknown target '${target}'; groups: cluster kubernetes e2e tools images haproxy integrations; binaries: ${KUBERNETES[*]} ${E2E[*]} ${TOOLS[*]} ${OPTIONAL[*]}"
         fi ;;
     esac
   done
@@ -362,6 +371,9 @@ build::main() {
     build::go images build "${TREE}" -ldflags "-s -w -X=main.Version=${agnhost_version}" -o "${IMAGES_OUT}/agnhost" ./test/images/agnhost
     go build -C "${REPO_ROOT}" -o "${IMAGES_OUT}/assemble" ./build/images
     "${IMAGES_OUT}/assemble" -tree "${TREE}" -agnhost "${IMAGES_OUT}/agnhost" -out "${IMAGES_OUT}"
+  fi
+  if [[ -n ${integrations} ]]; then
+    build::integrations
   fi
   [[ -z ${haproxy} ]] || { build::haproxy bookworm 2.6; build::haproxy trixie 3.0; }
   log::step "built into ${GO_OUT}"

@@ -30,7 +30,7 @@ source "${REPO_ROOT}/hack/lib/image.sh"
 
 RAY_VERSION=${RAY_VERSION:-2.61.0}
 OTHER_RAY_VERSION=2.59.0
-EXAMPLE=${REPO_ROOT}/client/examples/ray
+INTEGRATION=${REPO_ROOT}/integrations/ray
 OUT=${REPO_ROOT}/_output/ray/${RAY_VERSION}
 CLUSTER=${REPO_ROOT}/hack/local-up-cluster.sh
 SITE=usr/local/lib/python3.11/dist-packages
@@ -52,7 +52,7 @@ ray::pack() {
 ray::build() {
   local config='{"User": "1000", "Env": ["PATH=/usr/bin:/bin", "HOME=/tmp"]}'
   deps::require iproute2 python3-venv
-  [[ -x venv/bin/pytest ]] || { /usr/bin/python3 -m venv venv && venv/bin/pip install --quiet --no-compile "ray==${RAY_VERSION}" --editable="${EXAMPLE}[test]"; }
+  [[ -x venv/bin/pytest ]] || { /usr/bin/python3 -m venv venv && venv/bin/pip install --quiet --no-compile "ray==${RAY_VERSION}" --editable="${INTEGRATION}[test]"; }
   if [[ ! -f debian.tar ]]; then
     log::step "downloading Python from Debian 12"
     image::debian packages.tar extract bookworm base-files,bash,busybox-static,libstdc++6,python-is-python3
@@ -69,10 +69,10 @@ ray::build() {
   fi
   rm -rf plugin
   mkdir -p plugin/usr/bin "plugin/${SITE}"
-  cp -r "${EXAMPLE}/ray_worker_container" "plugin/${SITE}"
+  cp -r "${INTEGRATION}/ray_worker_container" "plugin/${SITE}"
   # The script that pip generates names the host's interpreter.
   printf '#!/usr/bin/python\nfrom ray.scripts.scripts import main\nmain()\n' | install /dev/stdin plugin/usr/bin/ray
-  go build -C "${REPO_ROOT}/client" -ldflags='-s -w' -o "${OUT}/plugin/usr/bin/" ./examples/broker
+  go build -C "${REPO_ROOT}/integrations" -ldflags='-s -w' -o "${OUT}/plugin/usr/bin/" ./broker
   ray::pack plugin
   image::write image-node.tar localhost/ray:node "${config}" debian.tar ray.tar plugin.tar
   [[ -f image-humanize.tar ]] || image::write image-humanize.tar localhost/ray:humanize "${config}" debian.tar ray.tar humanize.tar
@@ -84,10 +84,10 @@ ray::demo() {
   kubectl create namespace ray
   kubectl label namespace ray pod-security.kubernetes.io/enforce=restricted
   kubectl create secret generic ray-token --namespace=ray --from-literal=token="$(</proc/sys/kernel/random/uuid)"
-  kubectl apply --namespace=ray -f "${EXAMPLE}/ray.yaml"
+  kubectl apply --namespace=ray -f "${INTEGRATION}/ray.yaml"
   kubectl wait --namespace=ray --for=condition=Ready pod/ray --timeout=5m
-  log::step "running client/examples/ray/demo.py"
-  kubectl exec --stdin --namespace=ray ray -- python -u - <"${EXAMPLE}/demo.py"
+  log::step "running integrations/ray/demo.py"
+  kubectl exec --stdin --namespace=ray ray -- python -u - <"${INTEGRATION}/demo.py"
   kubectl dynamic list --namespace=ray ray
 }
 
@@ -98,7 +98,7 @@ ray::shell() {
 
 ray::test() {
   local -x PATH=${OUT}/venv/bin:${PATH} PYTHONDONTWRITEBYTECODE=1
-  cd "${EXAMPLE}"
+  cd "${INTEGRATION}"
   ruff check --no-cache
   ruff format --no-cache --check
   mypy --cache-dir="${OUT}/mypy"

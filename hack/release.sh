@@ -20,7 +20,9 @@
 #                                         usable with 'kind build node-image --type file'
 #   kubernetes-client-<platform>.tar.gz   kubectl, kubectl-convert and kubectl-dynamic
 #   kubernetes-<platform>.spdx.json       software bill of materials
-#   kubectl-dynamic-src.tar.gz            the client module
+#   integrations-<platform>.tar.gz        mcp and, for Linux, broker and slurm-dynamic
+#   ray_worker_container-*.whl            the plugin for Ray
+#   kubectl-dynamic-src.tar.gz            the modules client and integrations
 #   kubectl-dynamic-<platform>.tar.gz     the plugin, and dynamic.yaml, its manifest for krew
 #   SHA256SUMS
 #
@@ -76,8 +78,8 @@ release::source() {
   realpath "${TREE}/.git/objects" >"${repository}/objects/info/alternates"
   git -C "${repository}" update-ref "refs/tags/${KUBE_GIT_VERSION}" "$(git -C "${TREE}" rev-parse "composed^{commit}")"
   git -C "${repository}" archive "refs/tags/${KUBE_GIT_VERSION}" | release::compress >"${archive}"
-  # The release also has kubectl-dynamic, whose source is not in the composed tree.
-  git -C "${REPO_ROOT}" archive HEAD client LICENSE | release::compress >"${RELEASE_OUT}/kubectl-dynamic-src.tar.gz"
+  # The release also has binaries whose source is not in the composed tree.
+  git -C "${REPO_ROOT}" archive HEAD client integrations LICENSE | release::compress >"${RELEASE_OUT}/kubectl-dynamic-src.tar.gz"
   tar --extract --to-stdout --file="${archive}" hack/lib/version.sh | grep --fixed-strings "'tag: ${KUBE_GIT_VERSION}'" >/dev/null ||
     log::die "hack/lib/version.sh in the source archive does not contain the tag ${KUBE_GIT_VERSION}"
 }
@@ -106,7 +108,7 @@ release::images() {
 release::licenses() {
   local module directory
   install -D --mode=644 --target-directory="$2/vendor/golang.org/std" "$(go env GOROOT)"/{LICENSE,PATENTS}
-  go version -m "$1" | awk '$1 == "dep" && $3 ~ /^v/ { print $2 "@" $3 }' | sort -u | xargs go -C / mod download -json |
+  go version -m "$1" | awk '$1 == "dep" && $3 ~ /^v/ && $2 != "'"${REPOSITORY}"'/client" { print $2 "@" $3 }' | sort -u | xargs go -C / mod download -json |
     jq --raw-output '"\(.Path) \(.Dir)"' | while read -r module directory; do
       find "${directory}" -maxdepth 1 -type f -iregex '.*/\(licen[cs]e\|copying\|notice\|copyright\|patents\)[^/]*' -print0 |
         xargs -0 install -D --mode=644 --target-directory="$2/vendor/${module}" || log::die "${module} has no license file"
@@ -138,6 +140,23 @@ release::krew() {
 END
 }
 
+# release::integrations builds the archive of the integrations for platform $1. It also links their
+# binaries into the directory $2, so that the SBOM lists their modules.
+release::integrations() {
+  local name=integrations-${1/\//-}
+  local bin=${WORK}/${name}/integrations/bin
+  GOOS=${1%/*} GOARCH=${1#*/} GO_OUT=${bin} "${REPO_ROOT}/hack/build.sh" integrations
+  release::licenses "${bin}" "${WORK}/${name}/integrations/LICENSES"
+  git -C "${REPO_ROOT}" archive HEAD 'integrations/*.md' 'integrations/*.yaml' | tar --extract --directory="${WORK}/${name}"
+  release::archive "${name}" "${WORK}/${name}"
+  cp --link "${bin}"/* "$2"
+}
+
+release::wheel() {
+  /usr/bin/python3 -m venv "${WORK}/python"
+  "${WORK}/python/bin/pip" wheel --quiet --no-deps --wheel-dir="${RELEASE_OUT}" "${REPO_ROOT}/integrations/ray"
+}
+
 # release::platform builds the archives for one platform, such as linux/arm64.
 release::platform() {
   local platform=$1 tag=${1/\//-}
@@ -150,6 +169,7 @@ release::platform() {
   cp --link "${bin}"/kubectl* "${client}/kubernetes/client/bin/"
   release::archive "kubernetes-client-${tag}" "${client}"
   release::krew "${bin}" "${platform}"
+  release::integrations "${platform}" "${bin}"
 
   if [[ ${platform} == linux/* ]]; then
     cp -r "${client}/kubernetes/LICENSES" "${server}/kubernetes/"
@@ -176,12 +196,13 @@ if [[ $* == publish ]]; then
   make -C "${REPO_ROOT}" kind-image # Runs here to use the same GOTOOLCHAIN as the archives.
 fi
 [[ -z $(git -C "${REPO_ROOT}" status --porcelain) ]] || log::warn "the working tree has uncommitted changes, so this release is not reproducible"
-deps::require jq pigz iptables nftables ipset kmod
+deps::require jq pigz iptables nftables ipset kmod python3-venv
 log::step "building ${KUBE_GIT_VERSION} with $(go env GOVERSION)"
 "${REPO_ROOT}/hack/build.sh" syft
 rm -rf "${RELEASE_OUT}" "${WORK}"
 mkdir -p "${RELEASE_OUT}" "${WORK}"
 release::source
+release::wheel
 # krew ignores build metadata after a plus sign, so it would never detect an upgrade.
 sed "s/VERSION/${KUBE_GIT_VERSION/+/-}/" "${REPO_ROOT}/build/krew.yaml" >"${RELEASE_OUT}/dynamic.yaml"
 for platform in "${platforms[@]}"; do

@@ -31,9 +31,9 @@ new=$1 old=$(sed -n 's/^module //p' go.mod)
 
 # Skip the annotation keys and the paths on nodes that also contain the project's name.
 git grep -z --files-with-matches --fixed-strings "${old}" -- '*.go' '*.md' '*go.mod' ':!hack/tree' |
-  xargs -0 sed -i -E "s#(^|[ \"=\`])${old//./\\.}/(client|hack)\b#\1${new}/\2#g"
+  xargs -0 sed -i -E "s#(^|[ \"=\`])${old//./\\.}/(client|hack|integrations)\b#\1${new}/\2#g"
 go mod edit -module="${new}"
-gofmt -w client
+gofmt -w client integrations
 sed -i "s#^go install .*#go install ${new}/client/cmd/kubectl-dynamic@latest#" README.md client/README.md
 sed -i "s#homepage: .*#homepage: https://${new}#" build/krew.yaml
 sed -i "s#^Security contact: .*#Security contact: <$2>#" SECURITY.md

@@ -20,8 +20,8 @@
 #        hack/slurm.sh test [go test flag...]
 #
 # 'demo' starts Slurm in the namespace slurm of the running cluster, runs a job step, and leaves
-# Slurm running. 'test' runs the Slurm tests in client/e2e, which include docs/tasks/run-slurm.md.
-# If the cluster is not running, 'test' starts it and stops it afterward.
+# Slurm running. 'test' runs the Slurm tests in integrations/e2e, which include
+# docs/tasks/run-slurm.md. If the cluster is not running, 'test' starts it and stops it afterward.
 
 set -o errexit -o nounset -o pipefail
 
@@ -29,7 +29,7 @@ source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 source "${REPO_ROOT}/hack/lib/image.sh"
 
 # slurm::image builds _output/slurm/image.tar from Debian's Slurm packages and
-# client/examples/slurm. To update the packages, delete that directory.
+# integrations/slurm. To update the packages, delete that directory.
 slurm::image() (
   out=${REPO_ROOT}/_output/slurm
   work=${out}/work
@@ -48,8 +48,8 @@ slurm::image() (
   log::step "building the hook and the broker"
   root=${work}/root
   mkdir -p "${root}"/{etc,run/munge,usr/bin,usr/sbin,usr/local/bin,var/lib/slurm}
-  go build -C "${REPO_ROOT}/client" -ldflags='-s -w' -o "${root}/usr/bin/" ./examples/broker ./examples/slurm
-  mv "${root}"/usr/bin/slurm{,-dynamic}
+  GO_OUT=${work} "${REPO_ROOT}/hack/build.sh" integrations
+  mv "${work}"/{broker,slurm-dynamic} "${root}/usr/bin/"
   tar -xOf "${out}/debian.tar" ./usr/bin/busybox >"${work}/busybox"
   chmod +x "${work}/busybox"
   for applet in $("${work}/busybox" --list | grep -vxE 'busybox|sh'); do
@@ -85,12 +85,12 @@ cluster::ctr images import "${REPO_ROOT}/_output/slurm/image.tar" >/dev/null
 
 if [[ $1 == test ]]; then
   CLIENT_KUBECONFIG=${KUBECONFIG} SLURM_RUNTIME_ENDPOINT=$(cluster::get .runtimeEndpoint) GO_OUT=${GO_OUT} \
-    go test -C "${REPO_ROOT}/client" -count=1 -vet=off -timeout=30m -v -run=TestSlurm "${@:2}" ./e2e
+    go test -C "${REPO_ROOT}/integrations" -count=1 -vet=off -timeout=30m -v -run=TestSlurm "${@:2}" ./e2e
   exit
 fi
 
 kubectl create namespace slurm --dry-run=client -o yaml | kubectl apply -f -
-kubectl apply --namespace=slurm -f "${REPO_ROOT}/client/examples/slurm/slurm.yaml"
+kubectl apply --namespace=slurm -f "${REPO_ROOT}/integrations/slurm/slurm.yaml"
 kubectl wait --namespace=slurm --for=condition=Ready pod/slurm --timeout=3m
 set -o xtrace
 kubectl exec --namespace=slurm slurm -- run-as alice \

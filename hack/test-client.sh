@@ -14,8 +14,8 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# Runs the client module's unit tests, and the tests in client/e2e against a cluster. By default,
-# that is the local cluster. If it is not running, the script starts it and stops it afterward.
+# Runs the tests of the modules client and integrations. By default, their e2e tests use the local
+# cluster. If it is not running, the script starts it and stops it afterward.
 #
 # Usage: hack/test-client.sh [go test flag...]
 #
@@ -36,10 +36,11 @@ if [[ -z ${CLIENT_KUBECONFIG:-} ]]; then
 fi
 # The tests run in another directory.
 CLIENT_KUBECONFIG=$(realpath "${CLIENT_KUBECONFIG}")
-export CLIENT_KUBECONFIG GO_OUT
-cd "${REPO_ROOT}/client"
+GOWORK=$(go::workspace)
+export CLIENT_KUBECONFIG GO_OUT GOWORK
+cd "${REPO_ROOT}"
 log::step "running the client tests"
 # Skip vet, which is slow with a cold cache. 'make verify' runs it. The e2e tests mostly wait, so
 # run more of them concurrently than there are cores.
 GOGC=${COMPILER_GOGC} "${GO_OUT}/gotestsum" --format=pkgname --format-hide-empty-pkg --junitfile="${TEST_OUT}/client.xml" -- \
-  -count=1 -vet=off -parallel=4 -timeout=30m "$@" ./...
+  -count=1 -vet=off -parallel=4 -timeout=30m "$@" ./{client,integrations}/...

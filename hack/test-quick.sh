@@ -82,9 +82,10 @@ elif [[ -n ${saved} ]]; then
   go run ./hack/tree compose
 fi
 # Unlike the check of each package, this also covers go.mod and the importers of a deleted package.
-if grep --quiet '^client/' <<<"${changes}"; then
-  log::step "running go vet: client"
+if grep --quiet -E '^(client|integrations)/' <<<"${changes}"; then
+  log::step "running go vet: client, integrations"
   go vet -C client ./...
+  go vet -C integrations ./...
 fi
 mapfile -t in_tree < <(printf '%s\n' "${unsaved}" "${saved}" | quick::packages "${TREE}")
 mapfile -t in_place < <(grep -vE "${OVERLAY}" <<<"${changes}" | quick::packages .)

@@ -18,7 +18,7 @@
 #   model               the spec fuzzer with a fixed seed, on the local cluster
 #   sim-runtime         the contract of the simulator's runtime, against containerd
 #   e2e                 e2e specs on the local cluster
-#   client              the client module's tests, on the local cluster
+#   client              the tests of client and integrations, on the local cluster
 #   docs                the commands in the documentation, on the local cluster
 #   verify              the checks of 'make verify'
 #   e2e-disk            e2e specs for disk pressure, on the local cluster

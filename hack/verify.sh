@@ -70,7 +70,12 @@ verify::tools() {
 }
 
 verify::client() {
-  ! gofmt -l client | grep . && go -C client mod tidy -diff && go -C client vet ./...
+  local module
+  for module in client integrations; do
+    ! gofmt -l "${module}" | grep . || log::die "these files are not formatted; run: gofmt -w ${module}"
+    go -C "${module}" mod tidy -diff
+    go -C "${module}" vet ./...
+  done
 }
 
 verify::sysctls() { hack/lib/cluster/host_test.sh sysctls; }
@@ -113,11 +118,15 @@ verify::platforms() {
   go run -C "${TREE}" ./test/typecheck --platform=windows/amd64,darwin/arm64 ./cmd/kubelet ./cmd/kubectl ./pkg/kubelet/kuberuntime ./test/e2e
 }
 
-# verify::client-platforms builds the client module for Windows and macOS, which takes minutes with
-# a cold cache. Upstream's faster typecheck does not work here, because it ignores errors in a
-# package whose import path has no dot.
+# verify::client-platforms builds client and integrations for Windows and macOS, which takes
+# minutes with a cold cache. Upstream's faster typecheck does not work here, because it ignores
+# errors in a package whose import path has no dot.
 verify::client-platforms() {
-  GOOS=windows GOARCH=amd64 go -C client build ./... && GOOS=darwin GOARCH=arm64 go -C client build ./...
+  local module
+  for module in client integrations; do
+    GOOS=windows GOARCH=amd64 go -C "${module}" build ./...
+    GOOS=darwin GOARCH=arm64 go -C "${module}" build ./...
+  done
 }
 
 # verify::lint runs golangci-lint with upstream's configuration on the lines that the overlay adds.
@@ -225,7 +234,8 @@ verify::vulnerabilities() {
   # Use the release toolchain, because the standard library is scanned too.
   scan() { GOTOOLCHAIN=$(version::toolchain) "${GO_OUT}/govulncheck" -C "$1" -db="file://${database}/data/osv" -format=json "${@:2}"; }
   found=$(
-    { scan "${TREE}" ./cmd/kube{-apiserver,-controller-manager,-scheduler,-proxy,let,adm,ctl,ctl-convert} && scan "${REPO_ROOT}/client" ./...; } |
+    { scan "${TREE}" ./cmd/kube{-apiserver,-controller-manager,-scheduler,-proxy,let,adm,ctl,ctl-convert} && scan "${REPO_ROOT}/client" ./... &&
+      scan "${REPO_ROOT}/integrations" ./...; } |
       jq --raw-output --slurp '
         (map(.osv // empty | {key: .id, value: .summary}) | from_entries) as $summaries |
         map(.finding // empty | select(.trace[0].function)) | unique_by(.osv, .trace[0].module)[] |

@@ -78,6 +78,16 @@ version::toolchain() {
   fi
 }
 
+# go::workspace prints a value for GOWORK, with which one command can test the modules client and
+# integrations.
+go::workspace() {
+  local workspace=${REPO_ROOT}/_output/workspaces/client/go.work
+  mkdir -p "${workspace%/*}"
+  rm -f "${workspace}"
+  GOWORK=${workspace} go work init "${REPO_ROOT}"/{client,integrations}
+  echo "${workspace}"
+}
+
 # eventually retries a command for two minutes, and prints its output only if it never succeeds.
 eventually() {
   local output deadline=$((SECONDS + 120))

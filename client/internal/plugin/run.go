@@ -47,7 +47,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"dynamic-containers/client/dynamiccontainers"
-	"dynamic-containers/client/internal/stdio"
+	"dynamic-containers/client/stdio"
 )
 
 var (

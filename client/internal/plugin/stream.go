@@ -34,7 +34,7 @@ import (
 	"k8s.io/kubectl/pkg/cmd/exec"
 	"k8s.io/kubectl/pkg/util/interrupt"
 
-	"dynamic-containers/client/internal/stdio"
+	"dynamic-containers/client/stdio"
 )
 
 // exitReportDelay is how long to wait for the pod status to report an exit after a stream closed.

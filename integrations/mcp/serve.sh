@@ -22,7 +22,7 @@
 set -o errexit -o nounset -o pipefail
 
 dir=$(dirname "$(realpath "${BASH_SOURCE[0]}")")
-binary=${dir}/../../../_output/bin/mcp
+binary=${dir}/../../_output/bin/mcp
 
 # Only the server may use stdin and stdout.
 {

@@ -34,7 +34,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 	corev1client "k8s.io/client-go/kubernetes/typed/core/v1"
 
-	"dynamic-containers/client/examples/internal/untrusted"
+	"dynamic-containers/integrations/internal/untrusted"
 )
 
 // A workspace is a pod of the pool in pool.yaml. Its ID is the pod's name and UID, so that an agent

@@ -32,9 +32,9 @@ import (
 	"k8s.io/apimachinery/pkg/util/rand"
 	"k8s.io/utils/ptr"
 
-	"dynamic-containers/client/examples/broker/api"
-	"dynamic-containers/client/examples/internal/untrusted"
-	"dynamic-containers/client/internal/stdio"
+	"dynamic-containers/integrations/broker/api"
+	"dynamic-containers/integrations/internal/untrusted"
+	"dynamic-containers/client/stdio"
 )
 
 // maxNameLength limits the values that runc repeats in its errors. An error that exceeds the 64 KiB

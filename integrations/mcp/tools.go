@@ -36,7 +36,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"dynamic-containers/client/dynamiccontainers"
-	"dynamic-containers/client/examples/internal/untrusted"
+	"dynamic-containers/integrations/internal/untrusted"
 )
 
 const (

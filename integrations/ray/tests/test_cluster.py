@@ -19,7 +19,7 @@ import re
 import subprocess
 
 import pytest
-from conftest import EXAMPLE, eventually
+from conftest import INTEGRATION, eventually
 
 ACTORS = """
 @ray.remote(runtime_env=LIMITED, num_cpus=0)
@@ -81,7 +81,7 @@ print("got", ray.get(read.remote()))
 
 
 def test_whole_job_in_containers(node):
-    page = (EXAMPLE / "../../../docs/tasks/run-ray.md").read_text()
+    page = (INTEGRATION / "../../docs/tasks/run-ray.md").read_text()
     runtime_env = re.search("```json\n(.*?)```", page, re.DOTALL)[1]
     limit = "cat /sys/fs/cgroup/memory.max /sys/fs/cgroup/memory/memory.limit_in_bytes; true"
     output = node.shell(f"ray job submit --runtime-env-json='{runtime_env}' -- sh -c '{limit}'")
@@ -410,12 +410,12 @@ def test_speed(node):
 
 
 def test_page(namespace):
-    page = (EXAMPLE / "../../../docs/tasks/run-ray.md").read_text()
+    page = (INTEGRATION / "../../docs/tasks/run-ray.md").read_text()
     # The first block starts the cluster.
     script = "".join(re.findall("```shell\n(.*?)```", page, re.DOTALL)[1:])
     output = subprocess.check_output(
         ["bash", "-ec", script],
-        cwd=EXAMPLE / "../../..",
+        cwd=INTEGRATION / "../..",
         stderr=subprocess.STDOUT,
         text=True,
         timeout=400,

@@ -25,7 +25,7 @@ import (
 
 	v1 "k8s.io/api/core/v1"
 
-	"dynamic-containers/client/examples/broker/api"
+	"dynamic-containers/integrations/broker/api"
 )
 
 var testPod = &v1.Pod{Spec: v1.PodSpec{

@@ -49,7 +49,7 @@ const (
 	untilCanceled = `trap 'echo terminating; exit 99' TERM; ` + slurmSleep + ` & echo $SLURM_JOB_ID; wait`
 )
 
-// slurm is a namespace with the pod of client/examples/slurm.
+// slurm is a namespace with the pod of integrations/slurm.
 type slurm struct {
 	*framework.Fixture
 	pod *v1.Pod
@@ -61,7 +61,7 @@ func TestSlurm(t *testing.T) {
 		t.Skip("requires the Slurm image; run make test-slurm")
 	}
 	f := framework.New(t)
-	(&slurm{Fixture: f}).mustRun(f.Command("kubectl", "apply", "--filename=../examples/slurm/slurm.yaml"))
+	(&slurm{Fixture: f}).mustRun(f.Command("kubectl", "apply", "--filename=../slurm/slurm.yaml"))
 	pod := &v1.Pod{ObjectMeta: metav1.ObjectMeta{Name: "slurm"}}
 	f.Eventually("Slurm to become ready", func() bool { pod = f.Get(pod); return framework.IsReady(pod) })
 

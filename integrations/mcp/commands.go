@@ -36,7 +36,7 @@ import (
 	"k8s.io/client-go/tools/remotecommand"
 
 	"dynamic-containers/client/dynamiccontainers"
-	"dynamic-containers/client/internal/stdio"
+	"dynamic-containers/client/stdio"
 )
 
 const (

@@ -37,7 +37,7 @@ import (
 	"syscall"
 	"unicode/utf8"
 
-	"dynamic-containers/client/examples/broker/api"
+	"dynamic-containers/integrations/broker/api"
 )
 
 // rlimitRSS is RLIMIT_RSS, which package syscall lacks.

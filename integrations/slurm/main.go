@@ -20,7 +20,7 @@ limitations under the License.
 // runs slurmd. See docs/tasks/run-slurm.md.
 //
 // Slurm starts the hook as the job's user, so the hook cannot have API credentials. The hook sends
-// the task to the broker in examples/broker.
+// the task to the broker in integrations/broker.
 package main
 
 import (

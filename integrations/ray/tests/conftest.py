@@ -25,7 +25,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-EXAMPLE = Path(__file__).parent.parent
+INTEGRATION = Path(__file__).parent.parent
 PRELUDE = """
 import os, sys, time, ray
 from ray_worker_container import worker_container
@@ -48,7 +48,7 @@ class Node:
     def __init__(self, namespace, name, change=lambda spec: None):
         self.namespace, self.name = namespace, name
         self.second = None
-        objects = list(yaml.safe_load_all((EXAMPLE / "ray.yaml").read_text()))
+        objects = list(yaml.safe_load_all((INTEGRATION / "ray.yaml").read_text()))
         account, role, binding, pod = objects
         role["metadata"]["name"] = binding["metadata"]["name"] = binding["roleRef"]["name"] = name
         pod["metadata"]["name"] = name

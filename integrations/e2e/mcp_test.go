@@ -14,6 +14,7 @@ See the License for the specific language governing permissions and
 limitations under the License.
 */
 
+// Package e2e tests the integrations against the cluster that CLIENT_KUBECONFIG names.
 package e2e
 
 import (
@@ -43,10 +44,10 @@ import (
 	"dynamic-containers/client/e2e/framework"
 )
 
-// buildMCPServer builds the example once, and returns the path of the binary.
+// buildMCPServer builds the server once, and returns the path of the binary.
 var buildMCPServer = sync.OnceValues(func() (string, error) {
 	path := filepath.Join(os.Getenv("GO_OUT"), "mcp")
-	if output, err := exec.Command("go", "build", "-o", path, "../examples/mcp").CombinedOutput(); err != nil {
+	if output, err := exec.Command("go", "build", "-o", path, "../mcp").CombinedOutput(); err != nil {
 		return "", fmt.Errorf("%w: %s", err, output)
 	}
 	return path, nil
@@ -78,7 +79,7 @@ type toolResult struct {
 
 func newMCPFixture(t testing.TB) *framework.Fixture {
 	f := framework.New(t)
-	if output, err := f.Command("kubectl", "apply", "-f", "../examples/mcp/pool.yaml").CombinedOutput(); err != nil {
+	if output, err := f.Command("kubectl", "apply", "-f", "../mcp/pool.yaml").CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, output)
 	}
 	return f
