@@ -29,7 +29,8 @@
 #               metrics-server and the CNI plugins (hack/tools/<name>/go.mod pins
 #               the versions), and crun with RUNTIME=crun
 #   images      pause, busybox and agnhost as docker-archives
-#   integrations  mcp and, for Linux, broker and slurm-dynamic
+#   integrations
+#               mcp and, for Linux, broker and slurm-dynamic
 #   haproxy     localhost/haproxy:2.6 and 3.0, for docs/tasks/upgrade-sidecar.md and its tests
 #
 # The other scripts build the remaining tools in hack/tools by name, when they need them.

@@ -84,7 +84,7 @@ ray::demo() {
   kubectl create namespace ray
   kubectl label namespace ray pod-security.kubernetes.io/enforce=restricted
   kubectl create secret generic ray-token --namespace=ray --from-literal=token="$(</proc/sys/kernel/random/uuid)"
-  kubectl apply --namespace=ray -f "${INTEGRATION}/ray.yaml"
+  kubectl apply --namespace=ray --filename="${INTEGRATION}"/{../broker/rbac,ray}.yaml
   kubectl wait --namespace=ray --for=condition=Ready pod/ray --timeout=5m
   log::step "running integrations/ray/demo.py"
   kubectl exec --stdin --namespace=ray ray -- python -u - <"${INTEGRATION}/demo.py"

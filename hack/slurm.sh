@@ -90,7 +90,7 @@ if [[ $1 == test ]]; then
 fi
 
 kubectl create namespace slurm --dry-run=client -o yaml | kubectl apply -f -
-kubectl apply --namespace=slurm -f "${REPO_ROOT}/integrations/slurm/slurm.yaml"
+kubectl apply --namespace=slurm --filename="${REPO_ROOT}"/integrations/{broker/rbac,slurm/slurm}.yaml
 kubectl wait --namespace=slurm --for=condition=Ready pod/slurm --timeout=3m
 set -o xtrace
 kubectl exec --namespace=slurm slurm -- run-as alice \

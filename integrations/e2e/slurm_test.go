@@ -61,7 +61,7 @@ func TestSlurm(t *testing.T) {
 		t.Skip("requires the Slurm image; run make test-slurm")
 	}
 	f := framework.New(t)
-	(&slurm{Fixture: f}).mustRun(f.Command("kubectl", "apply", "--filename=../slurm/slurm.yaml"))
+	(&slurm{Fixture: f}).mustRun(f.Command("kubectl", "apply", "--filename=../broker/rbac.yaml,../slurm/slurm.yaml"))
 	pod := &v1.Pod{ObjectMeta: metav1.ObjectMeta{Name: "slurm"}}
 	f.Eventually("Slurm to become ready", func() bool { pod = f.Get(pod); return framework.IsReady(pod) })
 

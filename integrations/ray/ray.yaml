@@ -1,30 +1,12 @@
 # A one-node Ray cluster whose workers can run as added containers. The Pod meets the restricted Pod
-# Security level. See docs/tasks/run-ray.md.
-apiVersion: v1
-kind: ServiceAccount
-metadata: {name: ray}
-automountServiceAccountToken: false
----
-apiVersion: rbac.authorization.k8s.io/v1
-kind: Role
-metadata: {name: ray}
-rules:
-- {apiGroups: [""], resourceNames: [ray], resources: [pods], verbs: [get, watch]}
-- {apiGroups: [""], resourceNames: [ray], resources: [pods/dynamic], verbs: [patch]}
----
-apiVersion: rbac.authorization.k8s.io/v1
-kind: RoleBinding
-metadata: {name: ray}
-roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: ray}
-subjects: [{kind: ServiceAccount, name: ray}]
----
+# Security level. Apply ../broker/rbac.yaml first. See docs/tasks/run-ray.md.
 apiVersion: v1
 kind: Pod
 metadata:
   name: ray
   annotations: {kubectl.kubernetes.io/default-container: ray}
 spec:
-  serviceAccountName: ray
+  serviceAccountName: container-broker
   enableServiceLinks: false
   # A worker exits if it cannot see the raylet, and the raylet kills workers by process ID.
   shareProcessNamespace: true

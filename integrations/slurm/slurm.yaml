@@ -1,24 +1,5 @@
-# A single-node Slurm cluster whose job steps can run as added containers. See
-# docs/tasks/run-slurm.md.
-apiVersion: v1
-kind: ServiceAccount
-metadata: {name: slurm}
-automountServiceAccountToken: false
----
-apiVersion: rbac.authorization.k8s.io/v1
-kind: Role
-metadata: {name: slurm}
-rules:
-- {apiGroups: [""], resourceNames: [slurm], resources: [pods], verbs: [get, watch]}
-- {apiGroups: [""], resourceNames: [slurm], resources: [pods/dynamic], verbs: [patch]}
-- {apiGroups: [""], resourceNames: [slurm], resources: [pods/attach], verbs: [create]}
----
-apiVersion: rbac.authorization.k8s.io/v1
-kind: RoleBinding
-metadata: {name: slurm}
-roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: slurm}
-subjects: [{kind: ServiceAccount, name: slurm}]
----
+# A single-node Slurm cluster whose job steps can run as added containers. Apply ../broker/rbac.yaml
+# first. See docs/tasks/run-slurm.md.
 apiVersion: v1
 kind: ConfigMap
 metadata: {name: slurm}
@@ -74,7 +55,7 @@ metadata:
   name: slurm
   annotations: {kubectl.kubernetes.io/default-container: slurm}
 spec:
-  serviceAccountName: slurm
+  serviceAccountName: container-broker
   enableServiceLinks: false
   # A canceled task has this much time to handle SIGTERM.
   terminationGracePeriodSeconds: 5

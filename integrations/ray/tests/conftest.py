@@ -48,14 +48,10 @@ class Node:
     def __init__(self, namespace, name, change=lambda spec: None):
         self.namespace, self.name = namespace, name
         self.second = None
-        objects = list(yaml.safe_load_all((INTEGRATION / "ray.yaml").read_text()))
-        account, role, binding, pod = objects
-        role["metadata"]["name"] = binding["metadata"]["name"] = binding["roleRef"]["name"] = name
+        pod = yaml.safe_load((INTEGRATION / "ray.yaml").read_text())
         pod["metadata"]["name"] = name
-        for rule in role["rules"]:
-            rule["resourceNames"] = [name]
         change(pod["spec"])
-        self.kubectl("apply", "-f", "-", input=yaml.safe_dump_all(objects))
+        self.kubectl("apply", "-f", "-", input=yaml.safe_dump(pod))
         self.wait_until_ready()
 
     def kubectl(self, *args, input=None):
@@ -130,6 +126,7 @@ def namespace():
     for args in (
         ["create", "namespace", name],
         ["label", "namespace", name, "pod-security.kubernetes.io/enforce=restricted"],
+        ["apply", "-n", name, "-f", INTEGRATION / "../broker/rbac.yaml"],
         [
             "create",
             "secret",
