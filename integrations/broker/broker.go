@@ -38,8 +38,8 @@ import (
 	"k8s.io/klog/v2"
 
 	"dynamic-containers/client/dynamiccontainers"
-	"dynamic-containers/integrations/broker/api"
 	"dynamic-containers/client/stdio"
+	"dynamic-containers/integrations/broker/api"
 )
 
 // maxRequestSize exceeds the size of any container that fits in a pod.

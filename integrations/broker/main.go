@@ -39,6 +39,7 @@ func main() {
 	pflag.StringVar(&p.namePrefix, "name-prefix", "task-", "Prefix of the added containers' names. At startup, the broker removes such containers.")
 	pflag.StringArrayVar(&p.images, "allow-image", nil, "Image that clients may run, in addition to the image of the pod's first container. * matches within a path segment. May be repeated.")
 	pflag.StringArrayVar(&p.volumeMounts, "volume-mount", nil, "Pod volume that each container mounts, as VOLUME:PATH[:ro]. May be repeated.")
+	pflag.StringArrayVar(&p.claims, "claim", nil, "Entry of the pod's spec.resourceClaims whose devices each container gets. May be repeated.")
 	pflag.IntVar(&p.maxPerUser, "max-containers-per-user", 32, "Limit on the connections of one UID, so that a user cannot exhaust the broker's file descriptors.")
 	pflag.Parse()
 	if *namespace == "" || *pod == "" || pflag.NArg() > 0 {

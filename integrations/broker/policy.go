@@ -32,9 +32,9 @@ import (
 	"k8s.io/apimachinery/pkg/util/rand"
 	"k8s.io/utils/ptr"
 
+	"dynamic-containers/client/stdio"
 	"dynamic-containers/integrations/broker/api"
 	"dynamic-containers/integrations/internal/untrusted"
-	"dynamic-containers/client/stdio"
 )
 
 // maxNameLength limits the values that runc repeats in its errors. An error that exceeds the 64 KiB
@@ -46,6 +46,7 @@ type policy struct {
 	namePrefix   string
 	images       []string
 	volumeMounts []string
+	claims       []string
 	maxPerUser   int
 }
 
@@ -63,6 +64,11 @@ func (p *policy) validate(pod *v1.Pod) error {
 		mount := parseMount(flag)
 		if !path.IsAbs(mount.MountPath) || !slices.ContainsFunc(pod.Spec.Volumes, func(v v1.Volume) bool { return v.Name == mount.Name }) {
 			return fmt.Errorf("--volume-mount=%q: specify a volume of the pod and an absolute path", flag)
+		}
+	}
+	for _, name := range p.claims {
+		if !slices.ContainsFunc(pod.Spec.ResourceClaims, func(c v1.PodResourceClaim) bool { return c.Name == name }) {
+			return fmt.Errorf("--claim=%q: specify a name from the pod's spec.resourceClaims", name)
 		}
 	}
 	return untrusted.ValidatePod(pod)
@@ -112,6 +118,9 @@ func (p *policy) newContainer(pod *v1.Pod, request *api.Request, user *syscall.U
 	}
 	for _, flag := range p.volumeMounts {
 		container.VolumeMounts = append(container.VolumeMounts, parseMount(flag))
+	}
+	for _, name := range p.claims {
+		container.Resources.Claims = append(container.Resources.Claims, v1.ResourceClaim{Name: name})
 	}
 	// The kubelet would expand $(NAME).
 	escape := strings.NewReplacer("$", "$$").Replace

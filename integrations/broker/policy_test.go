@@ -80,6 +80,7 @@ func TestValidate(t *testing.T) {
 	}
 	for _, p := range []policy{
 		{namePrefix: ""},
+		{namePrefix: "task-", claims: []string{"missing"}},
 		{namePrefix: "task-", images: []string{"["}},
 		{namePrefix: "task-", volumeMounts: []string{"data"}},
 		{namePrefix: "task-", volumeMounts: []string{"other:/data"}},
@@ -95,6 +96,27 @@ func TestPodWithAutomountedTokenIsInvalid(t *testing.T) {
 	pod.Spec.Volumes[0].Name = "kube-api-access-x7k2q"
 	if err := (&policy{namePrefix: "task-"}).validate(pod); err == nil {
 		t.Error("got no error")
+	}
+}
+
+func TestPodThatKueueWouldDeleteIsInvalid(t *testing.T) {
+	pod := testPod.DeepCopy()
+	pod.Labels = map[string]string{"kueue.x-k8s.io/managed": "true"}
+	if err := (&policy{namePrefix: "task-"}).validate(pod); err == nil {
+		t.Error("got no error")
+	}
+}
+
+func TestContainerGetsTheClaims(t *testing.T) {
+	p := &policy{namePrefix: "task-", claims: []string{"gpus"}}
+	pod := testPod.DeepCopy()
+	pod.Spec.ResourceClaims = []v1.PodResourceClaim{{Name: "gpus"}, {Name: "other"}}
+	if err := p.validate(pod); err != nil {
+		t.Error(err)
+	}
+	c, err := p.newContainer(pod, &api.Request{Command: []string{"true"}}, &syscall.Ucred{Uid: 1})
+	if err != nil || len(c.Resources.Claims) != 1 || c.Resources.Claims[0].Name != "gpus" {
+		t.Errorf("got container %v and error %v", c, err)
 	}
 }
 

@@ -125,6 +125,9 @@ func (o *AddOptions) Complete(f cmdutil.Factory, cmd *cobra.Command, args []stri
 
 // Run adds the container.
 func (o *AddOptions) Run(ctx context.Context) error {
+	if err := o.validate(ctx, o.Pod, o.Client.EffectsOfAdding(o.Pod, o.Container), o.Container); err != nil {
+		return err
+	}
 	pod, err := o.replace(ctx, nil, *o.Container)
 	if err != nil {
 		return err

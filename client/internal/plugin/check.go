@@ -48,9 +48,9 @@ var (
 	checkLong = templates.LongDesc(i18n.T(`
 		Check whether the cluster is ready to use dynamic containers, and safe to upgrade or downgrade.
 
-		The command reports whether the API server serves pods/dynamic, which nodes declare the feature, which webhooks and
-		policies block it, who can use it, and which pods are unsafe to upgrade to Kubernetes 1.38 or to downgrade. The
-		command only reads, and always covers all namespaces. It cannot see webhooks and policies in static manifests.
+		The command reports whether the API server serves pods/dynamic, which nodes declare the feature, which webhooks,
+		policies and LimitRanges block it, who can use it, and which pods are unsafe to update, to upgrade to Kubernetes 1.38
+		or to downgrade. The command only reads, and always covers all namespaces. It cannot see webhooks and policies in static manifests.
 
 		The exit code is 0 if there are no warnings, 1 if there are warnings, and 2 if a check could not run or the usage is
 		invalid.`))

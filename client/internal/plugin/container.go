@@ -45,6 +45,7 @@ type containerFlags struct {
 	Limits       map[string]string
 	VolumeMounts []string
 	Volumes      []string
+	Claims       []string
 }
 
 func (f *containerFlags) addFlags(cmd *cobra.Command) {
@@ -56,6 +57,7 @@ func (f *containerFlags) addFlags(cmd *cobra.Command) {
 	flags.StringToStringVar(&f.Limits, "limits", f.Limits, i18n.T("The resource limits of the container, for example cpu=200m,memory=128Mi."))
 	flags.StringArrayVar(&f.VolumeMounts, "volume-mount", f.VolumeMounts, i18n.T("An existing pod volume to mount, as VOLUME:PATH or VOLUME:PATH:ro. Can be repeated."))
 	flags.StringArrayVar(&f.Volumes, "volume", f.Volumes, i18n.T("A volume to add and remove together with the container, as "+volumeFormats+". Can be repeated."))
+	flags.StringArrayVar(&f.Claims, "claim", f.Claims, i18n.T("An entry of the pod's spec.resourceClaims whose devices the container gets, as NAME or NAME/REQUEST. Can be repeated."))
 	flags.StringVarP(&f.Filename, "filename", "f", f.Filename, i18n.T("A YAML or JSON file that defines the container, in the format of a spec.containers entry. Use - for standard input. Other flags override the file."))
 }
 
@@ -139,6 +141,9 @@ func (f *containerFlags) applyTo(container *corev1.Container, command []string) 
 			return fmt.Errorf("invalid --volume-mount %q: expected VOLUME:PATH or VOLUME:PATH:ro", mount)
 		}
 		container.VolumeMounts = append(container.VolumeMounts, corev1.VolumeMount{Name: parts[0], MountPath: parts[1], ReadOnly: len(parts) == 3})
+	}
+	if err := setClaims(container, f.Claims); err != nil {
+		return err
 	}
 	if err := setResources(&container.Resources.Requests, f.Requests, "--requests"); err != nil {
 		return err

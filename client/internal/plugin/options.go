@@ -75,6 +75,8 @@ type updateOptions struct {
 	Timeout        time.Duration
 	// Quiet suppresses the messages that do not affect the result.
 	Quiet bool
+	// AllowPodDeletion allows an update that the pod's controller answers by deleting the pod.
+	AllowPodDeletion bool
 
 	Config    *rest.Config
 	Clientset kubernetes.Interface
@@ -97,6 +99,8 @@ func newUpdateOptions(streams genericiooptions.IOStreams, timeout time.Duration)
 // addFlags adds the flags that are common to the commands that update a pod.
 func (o *updateOptions) addFlags(cmd *cobra.Command, timeoutUsage string) {
 	cmd.Flags().DurationVar(&o.Timeout, "timeout", o.Timeout, timeoutUsage+" Zero means no timeout.")
+	cmd.Flags().BoolVar(&o.AllowPodDeletion, "allow-pod-deletion", o.AllowPodDeletion,
+		"If true, update the pod even if its controller, such as Kueue, can then delete the pod.")
 	cmdutil.AddFieldManagerFlagVar(cmd, &o.Client.FieldManager, "kubectl-dynamic")
 }
 
@@ -171,6 +175,18 @@ func (o *updateOptions) completeOutput(cmd *cobra.Command) error {
 	o.DryRunStrategy, err = cmdutil.GetDryRunStrategy(cmd)
 	o.Client.DryRun = o.DryRunStrategy == cmdutil.DryRunServer
 	return err
+}
+
+// validate returns an error for an update that the API server would accept, but that would not do
+// what the user expects. added can be nil.
+func (o *updateOptions) validate(ctx context.Context, pod *corev1.Pod, effects dynamiccontainers.Effects, added *corev1.Container) error {
+	if risk := dynamiccontainers.FindDeletionRisk(pod, effects); risk != nil && !o.AllowPodDeletion {
+		return fmt.Errorf("pod %s was not updated: %w; to proceed anyway, use --allow-pod-deletion", pod.Name, risk)
+	}
+	if added == nil {
+		return nil
+	}
+	return o.validateClaims(ctx, pod, added)
 }
 
 // replace removes and adds containers in a single update. A client-side dry run returns a modified

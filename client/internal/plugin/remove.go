@@ -105,6 +105,9 @@ func (o *RemoveOptions) Run(ctx context.Context) error {
 			return err
 		}
 	}
+	if err := o.validate(ctx, o.Pod, dynamiccontainers.Effects{}, nil); err != nil {
+		return err
+	}
 	pod, err := o.replace(ctx, o.Names)
 	if err != nil {
 		return err

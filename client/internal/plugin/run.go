@@ -73,6 +73,9 @@ var (
 		# Start an interactive shell with a memory limit
 		kubectl dynamic run web -it --image=busybox --limits=memory=64Mi -- sh
 
+		# Run a command with the device of the request first in the pod's claim gpus
+		kubectl dynamic run worker --image=cuda:13 --claim=gpus/first -- nvidia-smi
+
 		# Run a script that reads a pod volume, and do not remove the container afterward
 		kubectl dynamic run web report --image=python:3 --volume-mount=data:/data:ro --rm=false -- python /data/report.py`))
 )
@@ -230,6 +233,9 @@ func firstDocument(in io.Reader) (io.Reader, error) {
 
 // Run runs the container. If the command fails, Run returns a CodeExitError with its exit code.
 func (o *RunOptions) Run(ctx context.Context) error {
+	if err := o.validate(ctx, o.Pod, o.Client.EffectsOfAdding(o.Pod, o.Container), o.Container); err != nil {
+		return err
+	}
 	if pod, removed, err := o.Client.Prune(ctx, o.Pod, o.Clock.now()); err != nil {
 		o.warn("failed to remove expired containers: %v", err)
 	} else if o.Pod = pod; len(removed) > 0 && !o.Quiet {

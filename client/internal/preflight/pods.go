@@ -57,11 +57,15 @@ var hazards = []struct {
 	affectsFinished: true,
 }}
 
-// checkPods reports the pods that are unsafe to upgrade to Kubernetes 1.38 or to downgrade.
+// checkPods reports the pods that are unsafe to update, to upgrade to Kubernetes 1.38 or to
+// downgrade.
 func checkPods(ctx context.Context, client kubernetes.Interface) []Result {
 	var results []Result
 	err := each(ctx, client.CoreV1().Pods(metav1.NamespaceAll).List, func(pod *corev1.Pod) {
 		finished := pod.DeletionTimestamp != nil || pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodFailed
+		if risk := dynamiccontainers.FindDeletionRisk(pod, dynamiccontainers.Effects{Restart: true, Unready: true}); risk != nil && !finished {
+			results = append(results, Result{Status: Warning, Object: pod.Namespace + "/" + pod.Name, Message: risk.Reason, Fix: "To update such a pod safely, " + risk.Fix + "."})
+		}
 		for _, hazard := range hazards {
 			if names := hazard.find(pod); len(names) > 0 && (!finished || hazard.affectsFinished) {
 				results = append(results, Result{

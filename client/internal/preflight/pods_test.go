@@ -104,6 +104,10 @@ func TestCheckPods(t *testing.T) {
 			[]podOption{initContainer, debugger(""), debugger("main"), debugger("init"), debugger("a")},
 			[]string{"ephemeral containers target removed containers: debug-a"},
 		},
+		"queued pod": {
+			[]podOption{func(pod *corev1.Pod) { pod.Labels = map[string]string{"kueue.x-k8s.io/managed": "true"} }},
+			[]string{"Kueue deletes a queued pod after any change to its containers"},
+		},
 		"terminating pod": {[]podOption{func(pod *corev1.Pod) { pod.DeletionTimestamp = &metav1.Time{} }, status("a", running)}, nil},
 		"terminal pod is unsafe only for the API server": {
 			[]podOption{phase(corev1.PodFailed), container("b"), status("b", unallocated), debugger("a")},

@@ -62,6 +62,9 @@ type Cluster struct {
 	Selects   func(*v1.Pod) bool
 	// Workload gets the pods' controller.
 	Workload func() (Workload, error)
+	// Validate runs before the dry runs of each pod. If it returns an error, the pod is skipped.
+	// added is nil if the method adds no container.
+	Validate func(ctx context.Context, pod *v1.Pod, added *v1.Container) error
 
 	// isPatched is true if the API server is that of this project.
 	isPatched bool
@@ -193,6 +196,14 @@ func (c *Cluster) check(ctx context.Context, request *Request, r *result) (err e
 	client, pod := c.Client, r.step.pod
 	client.DryRun = true
 	r.admitted = nil
+	var added *v1.Container
+	if request.Method != Restart {
+		added = find(r.step.checks[0].pod, request.New)
+	}
+	if err := c.Validate(ctx, pod, added); err != nil {
+		// Retry would repeat any error but a rejection.
+		return apierrors.NewBadRequest(err.Error())
+	}
 	for _, check := range r.step.checks {
 		admitted := check.pod
 		if !c.Offline {

@@ -26,6 +26,8 @@ import (
 
 	v1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
+
+	"dynamic-containers/client/dynamiccontainers"
 )
 
 // plainQuantity excludes exponents, which can occupy the API server for a very long time.
@@ -53,8 +55,12 @@ func ParseLimits(cpu, memory string) (v1.ResourceList, error) {
 }
 
 // ValidatePod returns an error if admission would mount the pod's service account token in every
-// added container.
+// added container, or if the pod's controller would answer an addition by deleting the pod.
 func ValidatePod(pod *v1.Pod) error {
+	// The added containers never restart, and are exempt from pod readiness.
+	if risk := dynamiccontainers.FindDeletionRisk(pod, dynamiccontainers.Effects{}); risk != nil {
+		return fmt.Errorf("cannot add containers to pod %s: %w", pod.Name, risk)
+	}
 	if slices.ContainsFunc(pod.Spec.Volumes, func(v v1.Volume) bool { return strings.HasPrefix(v.Name, "kube-api-access-") }) {
 		return fmt.Errorf("pod %s has a service account token that every added container would mount; set automountServiceAccountToken to false", pod.Name)
 	}

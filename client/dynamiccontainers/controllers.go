@@ -1,0 +1,76 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package dynamiccontainers
+
+import (
+	"fmt"
+
+	v1 "k8s.io/api/core/v1"
+)
+
+// Effects describes what an update can cause, in addition to the change of spec.containers.
+type Effects struct {
+	// Restart is true if a container can restart, because its image changes or because an added
+	// container has a restart policy other than Never.
+	Restart bool
+	// Unready is true if the pod can become not Ready.
+	Unready bool
+}
+
+// EffectsOfAdding returns the effects of adding the container to the pod.
+func (c Client) EffectsOfAdding(pod *v1.Pod, container *v1.Container) Effects {
+	policy := string(pod.Spec.RestartPolicy)
+	if container.RestartPolicy != nil {
+		policy = string(*container.RestartPolicy)
+	}
+	return Effects{Restart: policy != string(v1.RestartPolicyNever) || len(container.RestartPolicyRules) > 0, Unready: !c.ReadinessExempt}
+}
+
+// DeletionRisk says why a controller would delete a pod after an update.
+type DeletionRisk struct {
+	// Reason names the controller, and Fix says how to avoid the deletion.
+	Reason, Fix string
+}
+
+func (r *DeletionRisk) Error() string { return fmt.Sprintf("%s; %s", r.Reason, r.Fix) }
+
+// FindDeletionRisk returns nil unless a known controller would answer an update with these effects
+// by deleting the pod. It recognizes the controllers by the pod's labels. The methods of Client do
+// not call it. See docs/operations/third-party-software.md.
+func FindDeletionRisk(pod *v1.Pod, effects Effects) *DeletionRisk {
+	// Kueue compares the containers of a single pod with its Workload, but not those of a group. Newer
+	// releases name the group in an annotation.
+	const group = "kueue.x-k8s.io/pod-group-name"
+	switch {
+	case pod.Labels["kueue.x-k8s.io/managed"] == "true" && pod.Labels[group] == "" && pod.Annotations[group] == "":
+		return &DeletionRisk{
+			Reason: "Kueue deletes a queued pod after any change to its containers",
+			Fix:    "use a Job, a StatefulSet or a pod group instead of a single pod or a Deployment",
+		}
+	case effects.Restart && pod.Labels["leaderworkerset.sigs.k8s.io/name"] != "":
+		return &DeletionRisk{
+			Reason: "LeaderWorkerSet recreates all pods of the group after any container restarts, unless its restartPolicy is None",
+			Fix:    "change the template instead, or only add containers with restartPolicy Never, as \"kubectl dynamic run\" does",
+		}
+	case effects.Unready && pod.Labels["agents.x-k8s.io/warm-pool-sandbox"] != "":
+		return &DeletionRisk{
+			Reason: "agent-sandbox deletes a pod of a warm pool that is not Ready",
+			Fix:    "claim the Sandbox first, or only add containers that are exempt from pod readiness",
+		}
+	}
+	return nil
+}

@@ -1,0 +1,70 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package plugin
+
+import (
+	"strings"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/cli-runtime/pkg/genericiooptions"
+)
+
+func TestNoUpdateIfTheControllerWouldDeleteThePod(t *testing.T) {
+	const managed, group = "kueue.x-k8s.io/managed", "kueue.x-k8s.io/pod-group-name"
+	type metadata = map[string]string
+	add := func(o updateOptions, policy *corev1.ContainerRestartPolicy, exempt bool) error {
+		o.Client.ReadinessExempt, o.Quiet = exempt, true
+		return (&AddOptions{updateOptions: o, Container: &corev1.Container{Name: "new", Image: "new:1", RestartPolicy: policy}}).Run(t.Context())
+	}
+	commands := map[string]func(updateOptions) error{
+		"add":        func(o updateOptions) error { return add(o, nil, false) },
+		"add-never":  func(o updateOptions) error { return add(o, new(corev1.ContainerRestartPolicyNever), false) },
+		"add-exempt": func(o updateOptions) error { return add(o, nil, true) },
+		"remove": func(o updateOptions) error {
+			return (&RemoveOptions{updateOptions: o, Names: []string{"sidecar"}}).Run(t.Context())
+		},
+	}
+	for name, test := range map[string]struct {
+		labels, annotations metadata
+		allow               bool
+		wantRejected        string
+	}{
+		"no controller":                {},
+		"Kueue":                        {labels: metadata{managed: "true"}, wantRejected: "add add-never add-exempt remove"},
+		"Kueue, with the flag":         {labels: metadata{managed: "true"}, allow: true},
+		"Kueue group in a label":       {labels: metadata{managed: "true", group: "g"}},
+		"Kueue group in an annotation": {labels: metadata{managed: "true"}, annotations: metadata{group: "g"}},
+		"LeaderWorkerSet":              {labels: metadata{"leaderworkerset.sigs.k8s.io/name": "a"}, wantRejected: "add add-exempt"},
+		"agent-sandbox":                {labels: metadata{"agents.x-k8s.io/warm-pool-sandbox": "a"}, wantRejected: "add add-never"},
+	} {
+		for command, run := range commands {
+			t.Run(name+"/"+command, func(t *testing.T) {
+				pod := newPod("main", "sidecar")
+				pod.Labels, pod.Annotations = test.labels, test.annotations
+				node := newFakeNode(t, pod)
+				o := node.options(genericiooptions.NewTestIOStreamsDiscard())
+				o.AllowPodDeletion = test.allow
+				err := run(o)
+				wantRejected := strings.Contains(" "+test.wantRejected+" ", " "+command+" ")
+				if isUnchanged := len(node.containers()) == 2; isUnchanged != wantRejected || (err != nil) != wantRejected {
+					t.Errorf("got containers %v and error %v, want rejected=%v", node.containers(), err, wantRejected)
+				}
+			})
+		}
+	}
+}
