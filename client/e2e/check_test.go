@@ -31,6 +31,7 @@ import (
 	v1 "k8s.io/api/core/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/ptr"
@@ -347,4 +348,34 @@ func TestCheckReportsUnsafePods(t *testing.T) {
 	_, err := dynamiccontainers.Client{Pods: f.Client.CoreV1()}.Remove(t.Context(), pod, "writer")
 	f.Must(err)
 	expect("removal might not be complete: writer", "emptyDir volumes might hold data of removed containers: data")
+}
+
+func TestCheckAgreesWithLimitRanger(t *testing.T) {
+	for name, test := range map[string]struct {
+		limit       string
+		wantBlocked bool
+	}{
+		"default":         {"{type: Container, default: {ephemeral-storage: 1Gi}}", true},
+		"only a maximum":  {"{type: Container, max: {ephemeral-storage: 1Gi}}", true},
+		"only a minimum":  {"{type: Container, min: {ephemeral-storage: 1Mi}}", true},
+		"memory":          {"{type: Container, default: {memory: 64Mi}}", false},
+		"the advised fix": {"{type: Pod, max: {ephemeral-storage: 1Gi}}", false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t)
+			f.apply("{apiVersion: v1, kind: LimitRange, metadata: {name: limits}, spec: {limits: [" + test.limit + "]}}")
+			pod := framework.NewPod("main")
+			pod.Spec.Containers[0].Resources.Limits = v1.ResourceList{v1.ResourceEphemeralStorage: resource.MustParse("1Gi"), v1.ResourceMemory: resource.MustParse("64Mi")}
+			_, stderr, code := f.plugin("", "add", f.Start(pod).Name, "tool", imageFlag, "--dry-run=server")
+			results, _ := runCheck(f)
+			reported := slices.ContainsFunc(results, func(r preflight.Result) bool {
+				return r.Object == f.Namespace+"/limits" && r.Status == preflight.Warning
+			})
+			if blocked := code != 0; blocked != test.wantBlocked || reported != test.wantBlocked {
+				t.Errorf("got blocked=%v and reported=%v, want %v\n%s", blocked, reported, test.wantBlocked, stderr)
+			}
+			// The deletion of the namespace takes a while, and the next test expects no warning.
+			f.kubectl("delete", "limitrange", "limits")
+		})
+	}
 }

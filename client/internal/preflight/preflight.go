@@ -61,8 +61,9 @@ func Run(ctx context.Context, client kubernetes.Interface) []Result {
 		finish("api", api, ""),
 		finish("nodes", checkNodes(ctx, client), "the cluster has no nodes"),
 		finish("admission", checkAdmission(ctx, client, enforcement), "no webhook or policy in the API intercepts pods"),
+		finish("limitranges", checkLimitRanges(ctx, client), "no LimitRange blocks additions"),
 		finish("access", checkAccess(ctx, client), "no RBAC binding allows writing pods/dynamic"),
-		finish("pods", checkPods(ctx, client), "no pod is unsafe to upgrade or downgrade"),
+		finish("pods", checkPods(ctx, client), "no pod is unsafe to update, upgrade or downgrade"),
 	)
 }
 

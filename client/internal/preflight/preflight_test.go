@@ -73,6 +73,7 @@ func TestRunReportsChecksThatCannotRun(t *testing.T) {
 		"validatingadmissionpolicybindings": "admission",
 		"mutatingadmissionpolicies":         "admission",
 		"mutatingadmissionpolicybindings":   "admission",
+		"limitranges":                       "limitranges",
 		"clusterroles":                      "access",
 		"roles":                             "access",
 		"clusterrolebindings":               "access",
@@ -94,7 +95,7 @@ func TestRunReportsChecksThatCannotRun(t *testing.T) {
 				}
 				got[result.Check] = result.Status
 			}
-			want := map[string]Status{"api": OK, "nodes": OK, "admission": OK, "access": OK, "pods": OK}
+			want := map[string]Status{"api": OK, "nodes": OK, "admission": OK, "limitranges": OK, "access": OK, "pods": OK}
 			want[wantCheck] = Error
 			if diff := cmp.Diff(want, got); diff != "" {
 				t.Errorf("unexpected statuses (-want +got):\n%s", diff)
