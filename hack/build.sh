@@ -24,7 +24,7 @@
 #   cluster     the binaries that hack/local-up-cluster.sh runs, and the images
 #   kubernetes  kube-apiserver kubelet kube-controller-manager kube-scheduler
 #               kube-proxy kubectl kubectl-dynamic kubeadm
-#   e2e         e2e.test ginkgo dynamic_perf dynamic_model dynamic_sim
+#   e2e         e2e.test ginkgo dra-test-driver dynamic_perf dynamic_model dynamic_sim
 #   tools       etcd containerd containerd-shim-runc-v2 ctr runc crictl gotestsum
 #               metrics-server and the CNI plugins (hack/tools/<name>/go.mod pins
 #               the versions), and crun with RUNTIME=crun
@@ -52,7 +52,7 @@ source "${REPO_ROOT}/hack/lib/image.sh"
 
 COMPONENTS=(kube-apiserver kubelet kube-controller-manager kube-scheduler kube-proxy kubectl kubectl-dynamic)
 KUBERNETES=("${COMPONENTS[@]}" kubeadm)
-E2E=(ginkgo e2e.test dynamic_perf dynamic_model dynamic_sim)
+E2E=(ginkgo e2e.test dra-test-driver dynamic_perf dynamic_model dynamic_sim)
 CONTAINERD=(containerd containerd-shim-runc-v2 ctr)
 CLUSTER_TOOLS=(etcd "${CONTAINERD[@]}" runc crictl cni)
 TOOLS=("${CLUSTER_TOOLS[@]}" gotestsum metrics-server)
@@ -304,6 +304,7 @@ build::tree() {
   for name in "$@"; do
     case "${name}" in
       ginkgo) packages+=(github.com/onsi/ginkgo/v2/ginkgo) ;;
+      dra-test-driver) packages+=(./test/e2e/dra/test-driver) ;;
       dynamic_perf) packages+=(./test/dynamic_perf) ;;
       kubectl-dynamic) ;;
       kube*) packages+=("./cmd/${name}") ;;
@@ -317,6 +318,7 @@ build::tree() {
   for name in "$@"; do
     case "${name}" in
       kubectl-dynamic) build::plugin ;;
+      dra-test-driver) ln --force "${GO_OUT}"/{,dra-}test-driver ;;
       e2e.test) build::test e2e.test ./test/e2e ;;
       dynamic_model|dynamic_sim) build::test "${name}.test" "./test/${name}" ;;
     esac

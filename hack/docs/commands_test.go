@@ -129,7 +129,7 @@ func run(t *testing.T, root, commands string) string {
 	if err := os.WriteFile(filepath.Join(dir, "web.yaml"), []byte(web), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	for _, name := range []string{"_output", "client", "docs", "integrations", "test"} {
+	for _, name := range []string{"_output", "client", "docs", "hack", "integrations", "test"} {
 		if err := os.Symlink(filepath.Join(root, name), filepath.Join(dir, name)); err != nil {
 			t.Fatal(err)
 		}
