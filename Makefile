@@ -157,8 +157,17 @@ test-slurm: build ## Test the Slurm integration and its task page on the local c
 # With runc, a new actor misses the test's limit for its start time.
 test-ray: export RUNTIME ?= crun
 test-ray: tree ## Test the Ray plugin and its task page on a temporary cluster (FLAGS=<pytest flags>)
-	@hack/build.sh cluster
+	@hack/build.sh cluster dra-test-driver
 	@hack/ray.sh test $(FLAGS)
+
+.PHONY: test-kuberay
+test-kuberay: kind-image ## Test the Ray plugin with KubeRay and Kueue on a temporary kind cluster
+	@hack/ray.sh kuberay $(FLAGS)
+
+.PHONY: test-controllers
+test-controllers: tree ## Test the plugin with Kueue, LeaderWorkerSet and agent-sandbox (FLAGS=<flags>)
+	@hack/build.sh cluster gotestsum
+	@hack/test-controllers.sh $(FLAGS)
 
 .PHONY: test-gvisor
 test-gvisor: build ## Build gVisor and test it on the local cluster (STEPS='page e2e')

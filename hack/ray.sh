@@ -18,7 +18,9 @@
 # cluster. Ray contacts cloud metadata addresses when it starts, so the cluster runs in a network
 # namespace that has no route out.
 #
-# Usage: hack/ray.sh demo | shell | test [pytest flag...]
+# Usage: hack/ray.sh demo | shell | test [pytest flag...] | kuberay [pytest flag...]
+#
+# 'kuberay' tests KubeRay and Kueue on a temporary kind cluster, whose nodes have no route out.
 #
 # Environment:
 #   RAY_VERSION   the release from PyPI (default: 2.61.0)
@@ -26,7 +28,8 @@
 set -o errexit -o nounset -o pipefail
 
 source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
-source "${REPO_ROOT}/hack/lib/image.sh"
+source "${REPO_ROOT}/hack/lib/controllers.sh"
+source "${REPO_ROOT}/hack/lib/kind.sh"
 
 RAY_VERSION=${RAY_VERSION:-2.61.0}
 OTHER_RAY_VERSION=2.59.0
@@ -61,11 +64,12 @@ ray::build() {
     echo 'ray:x:1000:1000::/tmp:/bin/bash' >debian/etc/passwd
     ray::pack debian
   fi
-  if [[ ! -f ray.tar ]]; then
+  if [[ ! -f serve.tar ]]; then
     log::step "downloading Ray ${RAY_VERSION} from PyPI"
     ray::layer humanize humanize==4.12.3
     ray::layer other-ray --no-deps "ray==${OTHER_RAY_VERSION}"
-    ray::layer ray "ray[default]==${RAY_VERSION}"
+    rm -f image-*.tar
+    ray::layer serve "ray[serve]==${RAY_VERSION}"
   fi
   rm -rf plugin
   mkdir -p plugin/usr/bin "plugin/${SITE}"
@@ -74,8 +78,8 @@ ray::build() {
   printf '#!/usr/bin/python\nfrom ray.scripts.scripts import main\nmain()\n' | install /dev/stdin plugin/usr/bin/ray
   go build -C "${REPO_ROOT}/integrations" -ldflags='-s -w' -o "${OUT}/plugin/usr/bin/" ./broker
   ray::pack plugin
-  image::write image-node.tar localhost/ray:node "${config}" debian.tar ray.tar plugin.tar
-  [[ -f image-humanize.tar ]] || image::write image-humanize.tar localhost/ray:humanize "${config}" debian.tar ray.tar humanize.tar
+  image::write image-node.tar localhost/ray:node "${config}" debian.tar serve.tar plugin.tar
+  [[ -f image-humanize.tar ]] || image::write image-humanize.tar localhost/ray:humanize "${config}" debian.tar serve.tar humanize.tar
   [[ -f image-no-python.tar ]] || image::write image-no-python.tar localhost/ray:no-python "${config}" humanize.tar
   [[ -f image-other.tar ]] || image::write image-other.tar "localhost/ray:${OTHER_RAY_VERSION}" "${config}" debian.tar other-ray.tar
 }
@@ -102,15 +106,53 @@ ray::test() {
   ruff check --no-cache
   ruff format --no-cache --check
   mypy --cache-dir="${OUT}/mypy"
-  pytest -p no:cacheprovider --verbose -rP --durations=0 "$@"
+  pytest -p no:cacheprovider --verbose -rP --durations=0 --ignore=tests/test_kuberay.py "$@"
+}
+
+# ray::isolate_kind leaves the nodes of the kind cluster with routes only to each other, and stops
+# CoreDNS from forwarding queries.
+ray::isolate_kind() {
+  local node
+  for node in $(kind::run get nodes --name="${DYNAMIC_CLUSTER_NAME}"); do
+    # A process on the node needs some route to a Service before kube-proxy's rules apply.
+    docker exec "${node}" sh -ec 'ip route add 10.96.0.0/16 dev eth0; ip route del default; ip -6 route flush default'
+    if docker exec "${node}" ip route get 169.254.169.254 &>/dev/null; then
+      log::die "node ${node} still has a route out"
+    fi
+  done
+  kubectl get configmap coredns --namespace=kube-system --output=json |
+    jq '.data.Corefile |= sub("forward [^}]*}"; "")' | kubectl replace --filename=- >/dev/null
+  kubectl delete pods --namespace=kube-system --selector=k8s-app=kube-dns >/dev/null
+}
+
+ray::kuberay() {
+  export DYNAMIC_CLUSTER_NAME=kuberay KIND_DIR=${REPO_ROOT}/_output/kind-kuberay NODES=3
+  export KUBECONFIG=${KIND_DIR}/kubeconfig PATH=${OUT}/venv/bin:${GO_OUT}:${PATH} KUBERAY=true PYTHONDONTWRITEBYTECODE=1
+  local archive
+  controllers::build kuberay kueue
+  trap '"${REPO_ROOT}/hack/kind.sh" down' EXIT
+  "${REPO_ROOT}/hack/kind.sh" up
+  ray::isolate_kind
+  kind::enable_create_equivalent_admission
+  log::step "importing the images"
+  for archive in "${OUT}"/image-{node,humanize}.tar "${CONTROLLERS_OUT}"/{kuberay,kueue}.tar; do
+    kind::run load image-archive --name=kuberay --nodes=kuberay-worker,kuberay-worker2 "${archive}"
+  done
+  # Kueue looks for KubeRay's CRDs when it starts.
+  controllers::install kuberay kueue
+  pytest -p no:cacheprovider --verbose --durations=0 "${INTEGRATION}/tests/test_kuberay.py" "$@"
 }
 
 if [[ ${1:-} != --isolated ]]; then
-  [[ ${1:-} =~ ^(demo|shell|test)$ ]] || log::die "usage: hack/ray.sh demo | shell | test [pytest flag...]"
+  [[ ${1:-} =~ ^(demo|shell|test|kuberay)$ ]] || log::die "usage: hack/ray.sh demo | shell | test | kuberay"
   (( EUID == 0 )) || log::die "must run as root, to start a cluster"
-  ! cluster::exists || log::die "the local cluster is running, but Ray needs one without a route out; run: make down"
   mkdir -p "${OUT}"
   (cd "${OUT}"; umask 022; ray::build)
+  if [[ $1 == kuberay ]]; then
+    ray::kuberay "${@:2}"
+    exit
+  fi
+  ! cluster::exists || log::die "the local cluster is running, but Ray needs one without a route out; run: make down"
   exec unshare --net "$0" --isolated "$@"
 fi
 shift

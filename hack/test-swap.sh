@@ -41,19 +41,6 @@ load_node_exporter() (
   kind::run load image-archive --name="${DYNAMIC_CLUSTER_NAME}" "node-exporter-$1.tar"
 )
 
-is_create_equivalent() {
-  "${GO_OUT}/kubectl" get --raw /flagz 2>/dev/null | grep --quiet 'enable-create-equivalent-admission.*true'
-}
-
-# enable_create_equivalent_admission also applies a policy that the default mode would answer with a
-# denial of every update.
-enable_create_equivalent_admission() {
-  docker exec "${DYNAMIC_CLUSTER_NAME}-control-plane" \
-    sed -i 's/^\( *\)- kube-apiserver$/&\n\1- --enable-create-equivalent-admission/' /etc/kubernetes/manifests/kube-apiserver.yaml
-  eventually is_create_equivalent
-  "${GO_OUT}/kubectl" apply -f "${REPO_ROOT}/client/e2e/testdata/require-limits.yaml"
-}
-
 # run_tests runs the tests that match $2 as the group $1, and prints their measurements.
 run_tests() {
   export TEST_OUT=${RESULTS}/$1 GOTESTSUM_JSONFILE=${RESULTS}/$1/client.json
@@ -68,6 +55,8 @@ trap '"${REPO_ROOT}/hack/kind.sh" down' EXIT
 load_node_exporter bookworm
 load_node_exporter trixie
 run_tests default 'TestSwapUnderLoad|TestSwapNodeExporter'
-enable_create_equivalent_admission
+kind::enable_create_equivalent_admission
+# In the default mode, this policy would block every update.
+"${GO_OUT}/kubectl" apply -f "${REPO_ROOT}/client/e2e/testdata/require-limits.yaml"
 run_tests create 'TestSwapUnderLoad/restricted'
 test::summary "The results are in ${RESULTS}."

@@ -20,9 +20,11 @@ jobs:
         - test TEST_LONG=true
         - test-client
         - test-conformance
+        - test-controllers
         - test-e2e FOCUS='Dynamic.Containers.*Slow'
         - test-e2e-vm
         - test-gvisor
+        - test-kuberay
         - test-model FLAGS="-duration=30m -seed=${GITHUB_RUN_NUMBER}000"
         - test-policy-engines
         - test-ray

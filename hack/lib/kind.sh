@@ -82,6 +82,17 @@ kind::has_booted() {
   docker logs --since="$(docker inspect --format='{{.State.StartedAt}}' "$1")" "$1" 2>&1 | grep 'Reached target.*Multi-User'
 }
 
+kind::is_create_equivalent() {
+  "${GO_OUT}/kubectl" get --raw /flagz 2>/dev/null | grep --quiet 'enable-create-equivalent-admission.*true'
+}
+
+# kind::enable_create_equivalent_admission restarts the API server of ${DYNAMIC_CLUSTER_NAME}.
+kind::enable_create_equivalent_admission() {
+  docker exec "${DYNAMIC_CLUSTER_NAME}-control-plane" \
+    sed -i 's/^\( *\)- kube-apiserver$/&\n\1- --enable-create-equivalent-admission/' /etc/kubernetes/manifests/kube-apiserver.yaml
+  eventually kind::is_create_equivalent
+}
+
 # kind::debian builds a Debian image named $1. The remaining arguments are packages to install.
 kind::debian() (
   local packages lock

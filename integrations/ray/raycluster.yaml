@@ -1,44 +1,28 @@
-# The Pod of ray.yaml as the head of a KubeRay cluster. To add worker groups, give them the same
-# template. See docs/tasks/run-ray.md.
-apiVersion: v1
-kind: ServiceAccount
-metadata: {name: ray}
-automountServiceAccountToken: false
----
-apiVersion: rbac.authorization.k8s.io/v1
-kind: Role
-metadata: {name: ray}
-# KubeRay generates the names of the Pods, so these rules cover the whole namespace. Run nothing
-# else in that namespace.
-rules:
-- {apiGroups: [""], resources: [pods], verbs: [get, watch]}
-- {apiGroups: [""], resources: [pods/dynamic], verbs: [patch]}
----
-apiVersion: rbac.authorization.k8s.io/v1
-kind: RoleBinding
-metadata: {name: ray}
-roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: ray}
-subjects: [{kind: ServiceAccount, name: ray}]
----
+# A KubeRay cluster whose workers can run as added containers. The Pods meet the restricted Pod
+# Security level. Apply ../broker/rbac.yaml first. See docs/tasks/run-ray.md.
 apiVersion: ray.io/v1
 kind: RayCluster
 metadata: {name: ray}
 spec:
+  rayVersion: 2.61.0
+  authOptions: {mode: token}
   headGroupSpec:
-    rayStartParams:
+    rayStartParams: &parameters
       disable-usage-stats: "true"
+      # KubeRay would take these two values from the Ray container's resources. Use the pod-level
+      # limits instead, less the 2Gi of that container.
       num-cpus: "2"
-      object-store-memory: "268435456"
-      # The pod-level limit, less the 2Gi of the Ray container.
       memory: "4294967296"
-    template:
+      object-store-memory: "268435456"
+    template: &template
       spec:
-        serviceAccountName: ray
+        serviceAccountName: container-broker
         enableServiceLinks: false
         # A worker exits if it cannot see the raylet, and the raylet kills workers by process ID.
         shareProcessNamespace: true
         terminationGracePeriodSeconds: 5
-        # Workers request nothing, so the Pod reserves the capacity for all of them.
+        # Workers request nothing, so the Pod reserves the capacity for all of them. Kueue charges
+        # these requests.
         resources:
           requests: {cpu: 500m, memory: 6Gi}
           limits: {cpu: "2", memory: 6Gi}
@@ -57,8 +41,6 @@ spec:
             value: '[{"class": "ray_worker_container.plugin.WorkerContainerPlugin"}]'
           # Otherwise, a page of the object store counts against the first worker that touches it.
           - {name: RAY_preallocate_plasma_memory, value: "1"}
-          - {name: RAY_AUTH_MODE, value: token}
-          - {name: RAY_AUTH_TOKEN_PATH, value: /run/ray/token}
           resources:
             requests: {memory: 2Gi}
             limits: {memory: 2Gi}
@@ -67,8 +49,6 @@ spec:
             capabilities: {drop: [ALL]}
           volumeMounts:
           - {name: ray, mountPath: /tmp/ray}
-          - {name: object-store, mountPath: /dev/shm}
-          - {name: ray-token, mountPath: /run/ray, readOnly: true}
           - {name: broker, mountPath: /run/broker, readOnly: true}
         - name: broker
           image: localhost/ray:node
@@ -95,11 +75,14 @@ spec:
           - {name: token, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true}
         volumes:
         - {name: ray, emptyDir: {}}
-        - {name: object-store, emptyDir: {medium: Memory}}
-        - {name: ray-token, secret: {secretName: ray-token}}
         - {name: broker, emptyDir: {}}
         - name: token
           projected:
             sources:
             - serviceAccountToken: {path: token}
             - configMap: {name: kube-root-ca.crt}
+  workerGroupSpecs:
+  - groupName: workers
+    replicas: 1
+    rayStartParams: *parameters
+    template: *template

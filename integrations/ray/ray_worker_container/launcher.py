@@ -40,6 +40,10 @@ BROKER_TIMEOUT_SECONDS = 15
 # For another image, this variable has the variables of the runtime_env as JSON.
 JOB_VARIABLES = "WORKER_CONTAINER_VARIABLES"
 
+# Prefixes of the node's variables that a worker in another image gets. Ray assigns GPUs from the
+# node's CUDA_VISIBLE_DEVICES, if that is set.
+INHERITED = ("RAY_", "SPT_", "CUDA_VISIBLE_DEVICES")
+
 
 class Config(TypedDict):
     """What the plugin passes to the launcher."""
@@ -158,11 +162,12 @@ def translate(config: Config, container: dict[str, Any], word: str) -> str:
 
 def environment(config: Config, image: dict[str, str]) -> dict[str, str]:
     """Returns the worker's variables. image has the variables of the new container."""
-    env = dict(os.environ)
+    # A device's driver can set variables in the new container.
+    env = image | dict(os.environ)
     if "image" in config["settings"]:
         # Variables such as PATH describe the node's image, so pass only Ray's and the job's.
         variables = json.loads(env[JOB_VARIABLES])
-        env = image | {key: value for key, value in env.items() if key.startswith(("RAY_", "SPT_"))}
+        env = image | {key: value for key, value in os.environ.items() if key.startswith(INHERITED)}
         for name, value in variables.items():
             env[name] = expand(value, env) if config["expand_variables"] else value
         # working_dir and py_modules set this variable.

@@ -15,6 +15,7 @@
 """The runtime_env plugin, which runs in the runtime_env agent of each Ray node."""
 
 # mypy: disable-error-code="assignment, method-assign"
+# ruff: noqa: E402
 
 import argparse
 import asyncio
@@ -26,6 +27,12 @@ import sys
 from typing import Any
 
 import ray
+
+from . import FIELD, GUARD, compatibility, launcher, validate
+
+# Verify first, because an ImportError would not name the supported versions.
+compatibility.verify()
+
 from ray._private.runtime_env.conda import CondaPlugin
 from ray._private.runtime_env.context import RuntimeEnvContext
 from ray._private.runtime_env.image_uri import ImageURIPlugin
@@ -33,8 +40,6 @@ from ray._private.runtime_env.java_jars import JavaJarsPlugin
 from ray._private.runtime_env.pip import PipPlugin
 from ray._private.runtime_env.plugin import RuntimeEnvPlugin
 from ray._private.runtime_env.uv import UvPlugin
-
-from . import FIELD, GUARD, launcher, validate
 
 
 class WorkerContainerPlugin(RuntimeEnvPlugin):

@@ -42,6 +42,20 @@ def eventually(get, want, seconds=90):
         time.sleep(0.5)
 
 
+def kubectl(namespace, *args, input=None):
+    """Runs a command that must succeed, and returns its stdout followed by its stderr."""
+    # In one pipe, a line of stdout could begin in the middle of a line of stderr.
+    result = subprocess.run(
+        ["kubectl", f"--namespace={namespace}", *args],
+        input=input,
+        capture_output=True,
+        text=True,
+        timeout=400,
+    )
+    assert result.returncode == 0, result.stdout + result.stderr
+    return result.stdout + result.stderr
+
+
 class Node:
     """A Pod from ray.yaml. change can edit the Pod's spec."""
 
@@ -55,16 +69,7 @@ class Node:
         self.wait_until_ready()
 
     def kubectl(self, *args, input=None):
-        result = subprocess.run(
-            ["kubectl", f"--namespace={self.namespace}", *args],
-            input=input,
-            stdout=subprocess.PIPE,
-            stderr=subprocess.STDOUT,
-            text=True,
-            timeout=400,
-        )
-        assert result.returncode == 0, result.stdout
-        return result.stdout
+        return kubectl(self.namespace, *args, input=input)
 
     def wait_until_ready(self):
         self.kubectl("wait", "--for=condition=Ready", f"pod/{self.name}", "--timeout=5m")
@@ -120,7 +125,7 @@ class Node:
 
 @pytest.fixture(scope="session")
 def namespace():
-    if "RAY_RUNTIME_ENDPOINT" not in os.environ:
+    if "RAY_RUNTIME_ENDPOINT" not in os.environ and "KUBERAY" not in os.environ:
         pytest.skip("requires a cluster without a route out; run make test-ray")
     name = "ray-" + secrets.token_hex(3)
     for args in (

@@ -19,7 +19,7 @@ import re
 import subprocess
 
 import pytest
-from conftest import INTEGRATION, eventually
+from conftest import INTEGRATION, eventually, kubectl
 
 ACTORS = """
 @ray.remote(runtime_env=LIMITED, num_cpus=0)
@@ -368,6 +368,118 @@ def test_two_nodes_pass_objects(node, join):
         assert first == last != middle and len(result) > 20 << 20
     """)
     eventually(second.workers, [])
+
+
+def test_serve_redeploys_one_of_two_images(node):
+    print(
+        node.run("""
+        import threading, urllib.request
+        from ray import serve
+        @serve.deployment
+        class Model:
+            def __init__(self, version):
+                self.version = version
+            def __call__(self):
+                import importlib.util
+                return f"{self.version} {bool(importlib.util.find_spec('humanize'))} {os.getpid()}"
+        def deploy(name, image, version):
+            runtime_env = worker_container(image=image, memory="500Mi")
+            options = {"runtime_env": runtime_env, "num_cpus": 0}
+            app = Model.options(ray_actor_options=options).bind(version)
+            serve.run(app, name=name, route_prefix="/" + name)
+            return get(name)
+        def get(name):
+            with urllib.request.urlopen("http://127.0.0.1:8000/" + name, timeout=30) as response:
+                return response.read().decode().split()
+        stable = deploy("stable", "localhost/ray:node", "v0")
+        assert stable[:2] == ["v0", "False"], stable
+        responses, done = [], threading.Event()
+        def send_requests():
+            while not done.wait(0.05):
+                try:
+                    responses.append(get("stable"))
+                except Exception as error:
+                    responses.append(repr(error))
+        sender = threading.Thread(target=send_requests, daemon=True)
+        sender.start()
+        replicas = [deploy("changing", "localhost/ray:humanize", f"v{i}") for i in range(11)]
+        done.set()
+        sender.join()
+        assert [r[:2] for r in replicas] == [[f"v{i}", "True"] for i in range(11)], replicas
+        assert len({r[2] for r in replicas}) == 11, replicas
+        failed = [response for response in responses if response != stable]
+        assert len(responses) > 100 and not failed, (len(responses), failed)
+        serve.shutdown()
+        print(f"{len(responses)} requests, {len(failed)} failed")
+    """).partition("\n")[0]
+    )
+
+
+GPUS = """
+apiVersion: resource.k8s.io/v1
+kind: ResourceClaim
+metadata: {name: gpus}
+spec:
+  devices:
+    requests:
+    - {name: first, exactly: {deviceClassName: dra.example.com}}
+    - {name: second, exactly: {deviceClassName: dra.example.com}}
+"""
+
+
+@pytest.fixture
+def dra_driver(namespace):
+    with subprocess.Popen([INTEGRATION / "../../hack/dra-test-driver.sh"]) as driver:
+        kubectl(namespace, "apply", "-f", "-", input=GPUS)
+        yield
+        driver.terminate()
+
+
+# The driver must outlast the Pod, so its fixture comes first.
+def test_gpus(dra_driver, head, join):
+    def with_gpus(spec):
+        # The Ray container has no claim, so a worker cannot inherit the driver's variables.
+        spec["resourceClaims"] = [{"name": "gpus", "resourceClaimName": "gpus"}]
+        spec["containers"][0]["command"].append("--num-gpus=2")
+        spec["containers"][1]["command"].append("--claim=gpus")
+
+    join(with_gpus)
+    head.run("""
+        @ray.remote(num_gpus=1)
+        def describe(own, other):
+            # Neither task returns before the other has started.
+            open("/tmp/ray/" + own, "w").close()
+            while not os.path.exists("/tmp/ray/" + other):
+                time.sleep(0.1)
+            devices = sorted(name for name in os.environ if name.startswith("claim_"))
+            return os.environ["CUDA_VISIBLE_DEVICES"], devices
+        tasks = [describe.options(runtime_env=LIMITED).remote("a", "b"),
+                 describe.options(runtime_env=OTHER_IMAGE).remote("b", "a")]
+        results = sorted(ray.get(tasks, timeout=120))
+        devices = ["claim_gpus_first", "claim_gpus_second"]
+        assert results == [("0", devices), ("1", devices)], results
+    """)
+
+
+def test_changed_ray_fails_at_startup(node):
+    output = node.shell("""
+        mkdir /tmp/changed && cd /tmp/changed
+        cat >sitecustomize.py <<END
+import sys
+if "runtime_env/agent" in " ".join(sys.orig_argv):
+    from ray._private.runtime_env.image_uri import ImageURIPlugin
+    ImageURIPlugin.create = lambda self, request: None
+END
+        # This command does not notice that its raylet has exited.
+        PYTHONPATH=$PWD ray start --address=localhost:6379 --num-cpus=0 --node-manager-port=6381 \\
+            --object-store-memory=80000000 --dashboard-agent-listen-port=0 &>/dev/null &
+        trap "kill $!" EXIT
+        cd /tmp/ray/session_latest/logs
+        until grep -qs 'runtime_env_agent failed' raylet*.out; do sleep 1; ((SECONDS < 90)); done
+        while (: </dev/tcp/127.0.0.1/6381); do sleep 1; ((SECONDS < 120)); done
+        cat runtime_env_agent*.err
+    """)
+    assert "supports Ray 2.60 and 2.61" in output
 
 
 def test_speed(node):

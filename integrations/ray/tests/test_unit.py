@@ -19,12 +19,13 @@ import logging
 import os
 import socket
 import subprocess
+import sys
 
 import pytest
 from ray._private.runtime_env.context import RuntimeEnvContext
 from ray._private.utils import update_envs
 
-from ray_worker_container import launcher, plugin, worker_container
+from ray_worker_container import compatibility, launcher, plugin, worker_container
 
 
 @pytest.mark.parametrize("memory", ["400Mi", "1.5Gi", "400M", 2**30])
@@ -65,6 +66,7 @@ def test_token_reaches_another_image(source, tmp_path, monkeypatch):
 @pytest.mark.parametrize("expand, want", [(True, "/job:/image"), (False, "/job:${PATH}")])
 def test_another_image_keeps_its_variables(expand, want, monkeypatch):
     node = {"HOME": "/none", "PATH": "/node", "LD_PRELOAD": "node.so", "PYTHONPATH": "/node"}
+    node["CUDA_VISIBLE_DEVICES"] = "2,3"
     monkeypatch.setattr(os, "environ", node)
     job = {"PATH": "/job:${PATH}", "PYTHONPATH": "/job:/node"}
     update_envs({launcher.JOB_VARIABLES: plugin._encode_variables(job)})
@@ -74,7 +76,29 @@ def test_another_image_keeps_its_variables(expand, want, monkeypatch):
         "PATH": want,
         "PYTHONPATH": "/job:/lib",
         "A": "image",
+        "CUDA_VISIBLE_DEVICES": "2,3",
     }
+
+
+@pytest.mark.parametrize(
+    "change",
+    [
+        "del image_uri.ImageURIPlugin",
+        "java_jars.JavaJarsPlugin.get_uris = lambda self, request: []",
+        "del plugin.RuntimeEnvPlugin.validate",
+        "sys.modules['ray._private.runtime_env.uv'] = None",
+    ],
+)
+def test_changed_ray_names_the_supported_versions(change):
+    program = f"""
+import sys
+from ray._private.runtime_env import image_uri, java_jars, plugin
+{change}
+import ray_worker_container.plugin
+"""
+    result = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True)
+    assert result.returncode == 1
+    assert f"supports Ray {compatibility.SUPPORTED_VERSIONS}" in result.stderr.splitlines()[-1]
 
 
 @pytest.mark.parametrize(
