@@ -274,11 +274,12 @@ func (s *slurm) testIsolation() {
 	s.expect(s.as("alice", "cat", "/etc/munge/munge.key"), 1, "", "Permission denied")
 	s.expect(s.as("alice", "sbatch", "--uid=bob", inBusybox, "--wrap=id"), 255, "", "--uid only permitted by root")
 
+	// TestBrokerCanUseOnlyItsOwnPod covers other pods, which admission denies.
 	for request, want := range map[string]string{
-		"patch pod/slurm --subresource=dynamic": "yes", "patch pod/other --subresource=dynamic": "no",
-		"patch pod/slurm": "no", "create pod/slurm --subresource=exec": "no", "create pods": "no", "get secrets": "no",
+		"patch pod/slurm --subresource=dynamic": "yes",
+		"patch pod/slurm":                       "no", "create pod/slurm --subresource=exec": "no", "create pods": "no", "get secrets": "no",
 	} {
-		got, _ := s.Command("kubectl", append([]string{"auth", "can-i", "--as=system:serviceaccount:" + s.Namespace + ":slurm"}, strings.Fields(request)...)...).Output()
+		got, _ := s.Command("kubectl", append([]string{"auth", "can-i", "--as=system:serviceaccount:" + s.Namespace + ":container-broker"}, strings.Fields(request)...)...).Output()
 		if strings.TrimSpace(string(got)) != want {
 			s.T.Errorf("can-i %s: got %q, want %q", request, got, want)
 		}
