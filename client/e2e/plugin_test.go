@@ -61,7 +61,7 @@ func TestRun(t *testing.T) {
 		"image has no shell, exact":    {args: []string{"--image=" + framework.Pause, "--streams=exact", "--", "/pause", "-v"}, wantError: "no usable /bin/sh", wantExitCode: 125},
 	} {
 		t.Run(name, func(t *testing.T) {
-			f := *f
+			f := fixture{new(*f.Fixture)}
 			f.T = t
 			stdout, stderr, exitCode := f.plugin(tc.stdin, append([]string{"run", pod.Name, "--timeout=" + framework.Timeout.String()}, tc.args...)...)
 			stderr = strings.TrimPrefix(stderr, f.exemptionWarning())

@@ -321,7 +321,7 @@ func TestRunMatrix(t *testing.T) {
 		}
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			f := *f
+			f := fixture{new(*f.Fixture)}
 			f.T = t
 			got := c.throughRun(&f, pods[c.sharePIDs])
 			want := c.asPlainProcess(&f, applets)
