@@ -145,6 +145,16 @@ func TestDynamicPolicies(t *testing.T) {
 			allowed: []request{addW("image"), remove("b"), setMetadata("dynamic", `"annotations":{"expiry.dynamic-containers/w":"x","readiness-exempt.dynamic-containers/w":"true"}`), setMetadata("", `"labels":{"tier":null}`)},
 			message: "cannot be changed through pods/dynamic",
 		},
+		// hack/test-controllers.sh tests both policies of this file with Kueue itself.
+		"kueue.yaml": {
+			pod:     func(pod *v1.Pod) { pod.Labels = map[string]string{"kueue.x-k8s.io/managed": "true"} },
+			denied:  []request{addW("image"), remove("b"), setImage("dynamic", "a", "other")},
+			allowed: []request{setMetadata("dynamic", `"annotations":{"owner":"a"}`), debug("image")},
+			message: "Kueue would delete the pod",
+			exempt: func(pod *v1.Pod) {
+				pod.Labels = map[string]string{"kueue.x-k8s.io/managed": "true", "kueue.x-k8s.io/pod-group-name": "group"}
+			},
+		},
 		"labeled-pods-only.yaml": {
 			denied: []request{addW("image"), remove("b"), bring(`"emptyDir":{}`), label("dynamic", "allowed"),
 				{"label the pod and add a container", "dynamic", `{"metadata":{"labels":{"example.com/dynamic-containers":"allowed"}},"spec":{"containers":[{"name":"w","image":"image"}]}}`}},
