@@ -25,7 +25,6 @@ import (
 	"reflect"
 	goruntime "runtime"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -67,10 +66,7 @@ import (
 	"k8s.io/kubernetes/plugin/pkg/admission/serviceaccount"
 )
 
-var (
-	fieldPrefix = flag.String("field", "", "Limits TestDynamicUpdateGrowth to the lists and maps below a field, such as Spec.Containers.")
-	bodySize    = flag.Int("body-size", 0, "If set, TestDynamicUpdateGrowth grows each request to this many bytes, and compares times instead of allocations.")
-)
+var bodySize = flag.Int("body-size", 0, "If set, TestDynamicUpdateGrowth grows each request to this many bytes, and compares times instead of allocations.")
 
 const (
 	// maxCostRatio is how much more a write to pods/dynamic may cost than sending the same body to the
@@ -98,32 +94,35 @@ func TestDynamicUpdateGrowth(t *testing.T) {
 	var worst float64
 	var slowest time.Duration
 	for _, c := range collections {
-		if !strings.HasPrefix(c.String(), *fieldPrefix) {
-			continue
-		}
-		for _, tc := range growthCases(s, c) {
-			base := s.baseline(tc)
-			for mode, chain := range map[string]admission.Interface{"fail-closed": s.plain, "create-equivalent": s.decorated} {
-				got := measure(func() error { return s.update(chain, tc.body, tc.stored, api.PodSubresourceDynamic) })
-				ratio := max(float64(got.objects)/float64(base.objects), float64(got.bytes)/float64(base.bytes))
-				if *bodySize == 0 && ratio > maxCostRatio {
-					t.Errorf("%s, %s, %s: %.0f times the allocations: got %+v, the same body otherwise needs %+v", c, tc.name, mode, ratio, got.cost, base)
-				}
-				if *bodySize > 0 && got.duration > maxDuration {
-					if upstream := s.upstreamCost(tc).duration; got.duration > upstream {
-						t.Errorf("%s, %s, %s: took %v, the same body otherwise takes %v", c, tc.name, mode, got.duration, upstream)
+		t.Run(c.String(), func(t *testing.T) {
+			for _, tc := range growthCases(s, c) {
+				base := s.baseline(tc)
+				for mode, chain := range map[string]admission.Interface{"fail-closed": s.plain, "create-equivalent": s.decorated} {
+					got := measure(func() error { return s.update(chain, tc.body, tc.stored, api.PodSubresourceDynamic) })
+					ratio := max(float64(got.objects)/float64(base.objects), float64(got.bytes)/float64(base.bytes))
+					if ratio > maxCostRatio {
+						t.Errorf("%s, %s: %.0f times the allocations: got %+v, the same body otherwise needs %+v", tc.name, mode, ratio, got.cost, base)
+					}
+					if *bodySize > 0 && got.duration > maxDuration {
+						upstream := s.upstreamDuration(tc, got.duration)
+						t.Logf("%s, %s: took %v, the same body otherwise takes at least %v", tc.name, mode, got.duration, upstream)
+						if got.duration > upstream {
+							t.Fail()
+						}
+					}
+					worst = max(worst, ratio)
+					slowest = max(slowest, got.duration)
+					if requests++; got.err == nil {
+						accepted++
 					}
 				}
-				worst = max(worst, ratio)
-				slowest = max(slowest, got.duration)
-				if requests++; got.err == nil {
-					accepted++
-				}
 			}
-		}
+		})
 	}
 	t.Logf("%d collections, %d requests, %d accepted, highest ratio %.1f, slowest %v", len(collections), requests, accepted, worst, slowest)
-	require.Greater(t, accepted, requests/10, "too few requests get past validation")
+	if *bodySize == 0 {
+		require.Greater(t, accepted, requests/10, "too few requests get past validation")
+	}
 }
 
 type growthCase struct {
@@ -145,8 +144,8 @@ func growthCases(s *podWriter, c collection) (cases []growthCase) {
 			n = n * *bodySize / len(toJSON(grown(n)))
 		}
 		var large *api.Pod
-		// A stored pod is at most half as large as a request.
-		if *bodySize <= 3<<19 {
+		// A stored pod is at most half as large as a request. Rejecting a large pod can take minutes.
+		if *bodySize <= 3<<19 && s.store(grown(itemCount)) != nil {
 			large = s.store(grown(n))
 		}
 		for _, added := range []int{0, addedCount} {
@@ -323,6 +322,20 @@ func (s *podWriter) upstreamCost(tc growthCase) cost {
 		return err
 	})
 	return cost{max(update.objects, create.objects), max(update.bytes, create.bytes), max(update.duration, create.duration)}
+}
+
+// upstreamDuration returns the duration of upstreamCost, or limit if that is shorter. It does not
+// wait for the requests in that case, because they can take hours.
+func (s *podWriter) upstreamDuration(tc growthCase, limit time.Duration) time.Duration {
+	done := make(chan time.Duration, 1)
+	go func() { done <- s.upstreamCost(tc).duration }()
+	select {
+	case duration := <-done:
+		return duration
+	case <-time.After(2 * limit):
+		// One of the two requests has taken at least half of that time.
+		return limit
+	}
 }
 
 // baseline is upstreamCost, unless the test compares times. A large body can take upstream minutes.
