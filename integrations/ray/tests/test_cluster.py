@@ -192,11 +192,15 @@ def setup_error(node, options):
         try:
             ray.get(ray.remote(lambda: 1).options({options}).remote(), timeout=60)
         except ray.exceptions.RuntimeEnvSetupError as error:
-            print("exception:", str(error).strip().splitlines()[-1])
+            # Ray's log thread prints to the same stream, so write the whole line at once.
+            sys.stdout.write("\\nexception: " + str(error).strip().splitlines()[-1] + "\\n")
+        else:
+            sys.exit("the task succeeded")
     """)
-    message = re.search("^exception: (.*)", output, re.MULTILINE)[1]
-    print(message)
-    return message
+    match = re.search("^exception: (.*)", output, re.MULTILINE)
+    assert match, output
+    print(match[1])
+    return match[1]
 
 
 @pytest.mark.parametrize(
