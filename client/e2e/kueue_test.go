@@ -105,7 +105,7 @@ func TestControllerKueueStatefulSet(t *testing.T) {
 			f.apply(workload("StatefulSet", metadata, sleepers))
 			pod := &f.readyPods(1)[0]
 			if metadata == "" {
-				_, stderr, _ := f.plugin("", "add", pod.Name, "tool", imageFlag)
+				_, stderr, _ := f.plugin("", "add", pod.Name, "tool", imageFlag, "--readiness-exempt")
 				fix := regexp.MustCompile(`run: kubectl (label .*) \(pods/dynamic`).FindStringSubmatch(stderr)
 				if fix == nil {
 					t.Fatalf("the error has no command: %s", stderr)
@@ -126,8 +126,9 @@ func TestControllerKueueJob(t *testing.T) {
 	f.apply(workload("Job", "", sleepers))
 	pod := &f.readyPods(1)[0]
 	f.expectPlugin(0, "hello", "run", pod.Name, imageFlag, "--", "echo", "hello")
+	f.expectPlugin(1, "Kueue evicts .*--readiness-exempt", "add", pod.Name, "tool", imageFlag, "--", "true")
 	// Without the policies, the pod can exceed the quota.
-	f.expectPlugin(0, "added", "add", pod.Name, "tool", imageFlag, "--requests=cpu=100m", "--wait", "--", "sleep", "3600")
+	f.expectPlugin(0, "added", "add", pod.Name, "tool", imageFlag, "--readiness-exempt", "--requests=cpu=100m", "--wait", "--", "sleep", "3600")
 	f.expectSurvives(*pod)
 	if got := resourcehelper.PodRequests(f.Get(pod), resourcehelper.PodResourcesOptions{})[v1.ResourceCPU]; !got.Equal(resource.MustParse("150m")) {
 		t.Errorf("the pod requests %v, want 150m", &got)
@@ -183,7 +184,8 @@ func TestControllerKueuePolicies(t *testing.T) {
 		}},
 		"not queued": {strings.Replace(workload("Pod", "", sleepers), queued, "labels: {}", 1), map[string]string{
 			add("1"): "",
-			`{"metadata": {"labels": {"kueue.x-k8s.io/managed": "true"}}}`: frozen,
+			`{"metadata": {"labels": {"kueue.x-k8s.io/managed": "true"}}}`:              frozen,
+			`{"metadata": {"annotations": {"kueue.x-k8s.io/pod-group-name": "other"}}}`: frozen,
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -198,4 +200,12 @@ func TestControllerKueuePolicies(t *testing.T) {
 			}
 		})
 	}
+	t.Run("waiting for quota", func(t *testing.T) {
+		f := newQueue(t, "queue")
+		f.apply(workload("Pod", "", strings.Replace(sleepers, "50m", "51m", 1)))
+		_, err := f.Pods.Patch(t.Context(), "a", types.StrategicMergePatchType, []byte(`{"spec": {"schedulingGates": null}}`), metav1.PatchOptions{}, "dynamic")
+		if err == nil || !strings.Contains(err.Error(), "has scheduling gates") {
+			t.Errorf("got error %v, want a denial", err)
+		}
+	})
 }

@@ -1,6 +1,6 @@
 # Policies for clusters with Kueue. See ../third-party-software.md#kueue.
 #
-# The first denies the updates that Kueue would answer by deleting the Pod.
+# The first policy denies the updates after which Kueue deletes the Pod.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -50,10 +50,12 @@ spec:
         operations:  ["UPDATE"]
         resources:   ["pods/dynamic"]
   matchConditions:
-    # Kueue labels each Pod of an admitted workload.
+    # Kueue labels each Pod of an admitted workload. An annotation can put any Pod into a group.
     - name: queued
       expression: >-
-        [oldObject, object].exists(pod, pod.metadata.?labels.orValue({}).exists(key, key.startsWith('kueue.x-k8s.io/')))
+        [oldObject, object].exists(pod,
+          pod.metadata.?labels.orValue({}).exists(key, key.startsWith('kueue.x-k8s.io/')) ||
+          pod.metadata.?annotations.orValue({}).exists(key, key.startsWith('kueue.x-k8s.io/')))
   variables:
     # Each variable is a list of the old and the new value.
     - name: annotations
@@ -70,6 +72,10 @@ spec:
         [oldObject, object].map(pod, ['cpu', 'memory'].transformMapEntry(i, name, {name: pod.spec.containers.map(
           c, quantity(c.?resources.?requests[?name].orValue('0')).asApproximateFloat()).sum()}))
   validations:
+    # Only a scheduling gate keeps a Pod that waits for quota from running.
+    - expression: oldObject.spec.?schedulingGates.orValue([]).size() == 0
+      message: the queued pod has scheduling gates; wait until Kueue has admitted it
+      reason: Forbidden
     # Otherwise, a user could hide the Pod from both policies, or detach it from its controller,
     # which would then create another Pod within the same charge.
     - expression: >-
