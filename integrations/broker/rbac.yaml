@@ -17,10 +17,13 @@ spec:
   - name: broker
     expression: request.userInfo.username.matches('^system:serviceaccount:[^:]+:container-broker$')
   validations:
-  # The API server rejects the token after its Pod is deleted, even if a new Pod has the same name.
+  # The API server accepts a token for up to ten seconds after its Pod was deleted, so also compare
+  # the UID. An attach request has no Pod to compare it with.
   - expression: >-
       request.userInfo.username.split(':')[2] == request.namespace &&
-      request.userInfo.?extra[?'authentication.kubernetes.io/pod-name'].orValue([]) == [request.name]
+      request.userInfo.?extra[?'authentication.kubernetes.io/pod-name'].orValue([]) == [request.name] &&
+      (request.operation == 'CONNECT' ||
+        request.userInfo.?extra[?'authentication.kubernetes.io/pod-uid'].orValue([]) == [oldObject.metadata.uid])
     message: a broker can use only the pod that its token was issued for
     reason: Forbidden
 ---

@@ -69,6 +69,15 @@ func TestBrokerCanUseOnlyItsOwnPod(t *testing.T) {
 	if err := add(unbound, own); !isDenied(err) {
 		t.Errorf("a token without a pod got error %v, want a denial", err)
 	}
+	predecessor, err := clientcmd.BuildConfigFromFlags("", os.Getenv("CLIENT_KUBECONFIG"))
+	f.Must(err)
+	predecessor.Impersonate = rest.ImpersonationConfig{
+		UserName: "system:serviceaccount:" + f.Namespace + ":" + account,
+		Extra:    map[string][]string{"authentication.kubernetes.io/pod-name": {own.Name}, "authentication.kubernetes.io/pod-uid": {"deleted"}},
+	}
+	if err := add(kubernetes.NewForConfigOrDie(predecessor), own); !isDenied(err) {
+		t.Errorf("the token of an earlier pod with the same name got error %v, want a denial", err)
+	}
 	if ownErr, otherErr := attach(own), attach(other); isDenied(ownErr) || !isDenied(otherErr) {
 		t.Errorf("got error %v for the broker's pod and %v for the other, want only the second to be a denial", ownErr, otherErr)
 	}
