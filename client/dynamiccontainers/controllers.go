@@ -18,6 +18,7 @@ package dynamiccontainers
 
 import (
 	"fmt"
+	"slices"
 
 	v1 "k8s.io/api/core/v1"
 )
@@ -29,6 +30,8 @@ type Effects struct {
 	Restart bool
 	// Unready is true if the pod can become not Ready.
 	Unready bool
+	// Reverts is true if the client reverts the update within minutes if the pod stays not Ready.
+	Reverts bool
 }
 
 // EffectsOfAdding returns the effects of adding the container to the pod.
@@ -38,6 +41,15 @@ func (c Client) EffectsOfAdding(pod *v1.Pod, container *v1.Container) Effects {
 		policy = string(*container.RestartPolicy)
 	}
 	return Effects{Restart: policy != string(v1.RestartPolicyNever) || len(container.RestartPolicyRules) > 0, Unready: !c.ReadinessExempt}
+}
+
+// EffectsOfRemoving returns the effects of removing the named containers from the pod.
+func EffectsOfRemoving(pod *v1.Pod, names ...string) Effects {
+	// A pod that has only exempt containers is not Ready.
+	counts := func(c v1.Container) bool {
+		return !slices.Contains(names, c.Name) && !HasReadinessExemption(pod, c.Name)
+	}
+	return Effects{Unready: !slices.ContainsFunc(pod.Spec.Containers, counts)}
 }
 
 // DeletionRisk says why a controller would delete a pod after an update.
@@ -61,6 +73,11 @@ func FindDeletionRisk(pod *v1.Pod, effects Effects) *DeletionRisk {
 			Reason: "Kueue deletes a queued pod after any change to its containers",
 			Fix:    "use a Job, a StatefulSet or a pod group instead of a single pod or a Deployment",
 		}
+	case effects.Unready && !effects.Reverts && pod.Labels["kueue.x-k8s.io/podset"] != "":
+		return &DeletionRisk{
+			Reason: "Kueue evicts the whole workload if a pod stays not Ready, by default for 30 minutes",
+			Fix:    "add containers with --readiness-exempt, and keep one container that is not exempt",
+		}
 	case effects.Restart && pod.Labels["leaderworkerset.sigs.k8s.io/name"] != "":
 		return &DeletionRisk{
 			Reason: "LeaderWorkerSet recreates all pods of the group after any container restarts, unless its restartPolicy is None",
@@ -69,7 +86,7 @@ func FindDeletionRisk(pod *v1.Pod, effects Effects) *DeletionRisk {
 	case effects.Unready && pod.Labels["agents.x-k8s.io/warm-pool-sandbox"] != "":
 		return &DeletionRisk{
 			Reason: "agent-sandbox deletes a pod of a warm pool that is not Ready",
-			Fix:    "claim the Sandbox first, or only add containers that are exempt from pod readiness",
+			Fix:    "claim the Sandbox first, or add containers with --readiness-exempt, and keep one container that is not exempt",
 		}
 	}
 	return nil

@@ -358,6 +358,7 @@ func TestCheckAgreesWithLimitRanger(t *testing.T) {
 		"default":         {"{type: Container, default: {ephemeral-storage: 1Gi}}", true},
 		"only a maximum":  {"{type: Container, max: {ephemeral-storage: 1Gi}}", true},
 		"only a minimum":  {"{type: Container, min: {ephemeral-storage: 1Mi}}", true},
+		"only a ratio":    {"{type: Container, maxLimitRequestRatio: {ephemeral-storage: 2}}", true},
 		"memory":          {"{type: Container, default: {memory: 64Mi}}", false},
 		"the advised fix": {"{type: Pod, max: {ephemeral-storage: 1Gi}}", false},
 	} {

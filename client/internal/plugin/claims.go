@@ -59,24 +59,27 @@ func (o *updateOptions) validateClaims(ctx context.Context, pod *corev1.Pod, con
 	}
 	for _, reference := range container.Resources.Claims {
 		object, ok := objects[reference.Name]
-		if !ok {
+		if len(names) == 0 {
+			return fmt.Errorf("pod %s has no spec.resourceClaims, and cannot get new claims; create a pod with the claim %q", pod.Name, reference.Name)
+		} else if !ok {
 			return fmt.Errorf("pod %s has no claim %q in spec.resourceClaims, and cannot get new claims; valid names: %q", pod.Name, reference.Name, names)
 		}
 		if reference.Request == "" {
 			continue
 		}
+		if object == "" {
+			return fmt.Errorf("claim %s of pod %s has no ResourceClaim yet; wait until the pod is Running", reference.Name, pod.Name)
+		}
+		claim, err := o.Clientset.ResourceV1().ResourceClaims(pod.Namespace).Get(ctx, object, metav1.GetOptions{})
+		if apierrors.IsForbidden(err) {
+			o.warn("cannot verify request %s, because you may not get resourceclaims; if the claim lacks it, the container gets no device", reference.Request)
+			continue
+		} else if err != nil {
+			return err
+		}
 		var requests []string
-		if object != "" {
-			claim, err := o.Clientset.ResourceV1().ResourceClaims(pod.Namespace).Get(ctx, object, metav1.GetOptions{})
-			if apierrors.IsForbidden(err) {
-				o.warn("cannot verify request %s, because you may not get resourceclaims; if the claim lacks it, the container gets no device", reference.Request)
-				continue
-			} else if err != nil {
-				return err
-			}
-			for _, request := range claim.Spec.Devices.Requests {
-				requests = append(requests, request.Name)
-			}
+		for _, request := range claim.Spec.Devices.Requests {
+			requests = append(requests, request.Name)
 		}
 		if !slices.Contains(requests, reference.Request) {
 			return fmt.Errorf("claim %s of pod %s has no request %q; valid names: %q", reference.Name, pod.Name, reference.Request, requests)

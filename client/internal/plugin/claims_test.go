@@ -38,6 +38,7 @@ func TestAddValidatesClaims(t *testing.T) {
 		"generated/first":  {},
 		"named/second":     {err: `has no request "second"; valid names: ["first"]`},
 		"generated/second": {err: `has no request "second"`},
+		"pending/first":    {err: "has no ResourceClaim yet"},
 		"missing":          {err: `has no claim "missing"`},
 		"named/":           {err: "expected NAME or NAME/REQUEST"},
 		"hidden/second":    {warning: "cannot verify request second"},
@@ -46,6 +47,7 @@ func TestAddValidatesClaims(t *testing.T) {
 			pod := newPod("main")
 			pod.Spec.ResourceClaims = []corev1.PodResourceClaim{
 				{Name: "named", ResourceClaimName: new("gpus")}, {Name: "hidden", ResourceClaimName: new("hidden")}, {Name: "generated", ResourceClaimTemplateName: new("template")},
+				{Name: "pending", ResourceClaimTemplateName: new("template")},
 			}
 			pod.Status.ResourceClaimStatuses = []corev1.PodResourceClaimStatus{{Name: "generated", ResourceClaimName: new("gpus")}}
 			node := newFakeNode(t, pod)

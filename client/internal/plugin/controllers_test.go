@@ -17,11 +17,14 @@ limitations under the License.
 package plugin
 
 import (
+	"maps"
 	"strings"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
+
+	"dynamic-containers/client/dynamiccontainers"
 )
 
 func TestNoUpdateIfTheControllerWouldDeleteThePod(t *testing.T) {
@@ -38,6 +41,10 @@ func TestNoUpdateIfTheControllerWouldDeleteThePod(t *testing.T) {
 		"remove": func(o updateOptions) error {
 			return (&RemoveOptions{updateOptions: o, Names: []string{"sidecar"}}).Run(t.Context())
 		},
+		"remove-main": func(o updateOptions) error {
+			return (&RemoveOptions{updateOptions: o, Names: []string{"main"}}).Run(t.Context())
+		},
+		"prune": func(o updateOptions) error { return (&PruneOptions{updateOptions: o}).Run(t.Context()) },
 	}
 	for name, test := range map[string]struct {
 		labels, annotations metadata
@@ -45,17 +52,23 @@ func TestNoUpdateIfTheControllerWouldDeleteThePod(t *testing.T) {
 		wantRejected        string
 	}{
 		"no controller":                {},
-		"Kueue":                        {labels: metadata{managed: "true"}, wantRejected: "add add-never add-exempt remove"},
+		"Kueue":                        {labels: metadata{managed: "true"}, wantRejected: "add add-never add-exempt remove remove-main prune"},
 		"Kueue, with the flag":         {labels: metadata{managed: "true"}, allow: true},
 		"Kueue group in a label":       {labels: metadata{managed: "true", group: "g"}},
 		"Kueue group in an annotation": {labels: metadata{managed: "true"}, annotations: metadata{group: "g"}},
+		"Kueue Job":                    {labels: metadata{"kueue.x-k8s.io/podset": "main"}, wantRejected: "add add-never remove-main"},
 		"LeaderWorkerSet":              {labels: metadata{"leaderworkerset.sigs.k8s.io/name": "a"}, wantRejected: "add add-exempt"},
-		"agent-sandbox":                {labels: metadata{"agents.x-k8s.io/warm-pool-sandbox": "a"}, wantRejected: "add add-never"},
+		"agent-sandbox":                {labels: metadata{"agents.x-k8s.io/warm-pool-sandbox": "a"}, wantRejected: "add add-never remove-main"},
 	} {
 		for command, run := range commands {
 			t.Run(name+"/"+command, func(t *testing.T) {
 				pod := newPod("main", "sidecar")
-				pod.Labels, pod.Annotations = test.labels, test.annotations
+				pod.Spec.Containers[1].Env = []corev1.EnvVar{dynamiccontainers.ExpiryMarker}
+				pod.Labels, pod.Annotations = test.labels, metadata{
+					dynamiccontainers.ReadinessExemptAnnotationPrefix + "sidecar": "true",
+					dynamiccontainers.ExpiryAnnotationPrefix + "sidecar":          "2000-01-01T00:00:00Z",
+				}
+				maps.Copy(pod.Annotations, test.annotations)
 				node := newFakeNode(t, pod)
 				o := node.options(genericiooptions.NewTestIOStreamsDiscard())
 				o.AllowPodDeletion = test.allow

@@ -96,9 +96,14 @@ func newUpdateOptions(streams genericiooptions.IOStreams, timeout time.Duration)
 	}
 }
 
-// addFlags adds the flags that are common to the commands that update a pod.
+// addFlags adds the flags of a command that updates a pod and can wait for the result.
 func (o *updateOptions) addFlags(cmd *cobra.Command, timeoutUsage string) {
 	cmd.Flags().DurationVar(&o.Timeout, "timeout", o.Timeout, timeoutUsage+" Zero means no timeout.")
+	o.addWriteFlags(cmd)
+}
+
+// addWriteFlags adds the flags of every command that updates a pod.
+func (o *updateOptions) addWriteFlags(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&o.AllowPodDeletion, "allow-pod-deletion", o.AllowPodDeletion,
 		"If true, update the pod even if its controller, such as Kueue, can then delete the pod.")
 	cmdutil.AddFieldManagerFlagVar(cmd, &o.Client.FieldManager, "kubectl-dynamic")

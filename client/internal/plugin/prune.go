@@ -20,6 +20,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -34,6 +35,8 @@ import (
 	"k8s.io/kubectl/pkg/util/completion"
 	"k8s.io/kubectl/pkg/util/i18n"
 	"k8s.io/kubectl/pkg/util/templates"
+
+	"dynamic-containers/client/dynamiccontainers"
 )
 
 var (
@@ -76,7 +79,7 @@ func NewCmdPrune(f cmdutil.Factory, streams genericiooptions.IOStreams) *cobra.C
 		},
 	}
 	cmd.Flags().BoolVarP(&o.AllNamespaces, "all-namespaces", "A", o.AllNamespaces, i18n.T("If true, prune the pods of all namespaces. The default is all pods of the current namespace."))
-	cmdutil.AddFieldManagerFlagVar(cmd, &o.Client.FieldManager, "kubectl-dynamic")
+	o.addWriteFlags(cmd)
 	return cmd
 }
 
@@ -101,6 +104,12 @@ func (o *PruneOptions) Run(ctx context.Context) error {
 	found := false
 	prune := func(object runtime.Object) error {
 		pod := object.(*corev1.Pod)
+		if slices.ContainsFunc(pod.Spec.Containers, canExpire) {
+			if err := o.validate(ctx, pod, dynamiccontainers.Effects{}, nil); err != nil {
+				errs = append(errs, err)
+				return nil
+			}
+		}
 		_, removed, err := o.Client.Prune(ctx, pod, o.Clock.now())
 		if err != nil && !apierrors.IsNotFound(err) {
 			errs = append(errs, fmt.Errorf("pod %s/%s: %w", pod.Namespace, pod.Name, withHint(err, pod)))
@@ -123,4 +132,8 @@ func (o *PruneOptions) Run(ctx context.Context) error {
 		fmt.Fprintln(o.ErrOut, "No expired containers found.") //nolint:errcheck
 	}
 	return err
+}
+
+func canExpire(container corev1.Container) bool {
+	return slices.Contains(container.Env, dynamiccontainers.ExpiryMarker)
 }

@@ -105,7 +105,7 @@ func (o *RemoveOptions) Run(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := o.validate(ctx, o.Pod, dynamiccontainers.Effects{}, nil); err != nil {
+	if err := o.validate(ctx, o.Pod, dynamiccontainers.EffectsOfRemoving(o.Pod, o.Names...), nil); err != nil {
 		return err
 	}
 	pod, err := o.replace(ctx, o.Names)

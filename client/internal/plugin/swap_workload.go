@@ -46,7 +46,7 @@ func (o *SwapOptions) completeCluster(f cmdutil.Factory, target string) (err err
 	c.Clientset, c.Client, c.Now, c.Offline = o.Clientset, o.Client, o.Clock.now, o.DryRunStrategy == cmdutil.DryRunClient
 	c.Validate = func(ctx context.Context, pod *corev1.Pod, added *corev1.Container) error {
 		// With every method, a bad version can restart and make the pod not Ready.
-		return o.validate(ctx, pod, dynamiccontainers.Effects{Restart: true, Unready: true}, added)
+		return o.validate(ctx, pod, dynamiccontainers.Effects{Restart: true, Unready: true, Reverts: true}, added)
 	}
 	var workload runtime.Object
 	var selector labels.Selector

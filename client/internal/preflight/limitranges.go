@@ -27,24 +27,24 @@ import (
 )
 
 // checkLimitRanges reports the LimitRanges that give each added container a resource that it cannot
-// have.
+// have, or that require such a resource.
 func checkLimitRanges(ctx context.Context, client kubernetes.Interface) []Result {
 	var results []Result
 	err := each(ctx, client.CoreV1().LimitRanges(metav1.NamespaceAll).List, func(limitRange *corev1.LimitRange) {
 		// The API server stores a maximum or a minimum as the default, if there is no other.
-		defaults := sets.New[corev1.ResourceName]()
+		names := sets.New[corev1.ResourceName]()
 		for _, item := range limitRange.Spec.Limits {
 			if item.Type == corev1.LimitTypeContainer {
-				defaults = defaults.Union(sets.KeySet(item.Default)).Union(sets.KeySet(item.DefaultRequest))
+				names = names.Union(sets.KeySet(item.Default)).Union(sets.KeySet(item.DefaultRequest)).Union(sets.KeySet(item.MaxLimitRequestRatio))
 			}
 		}
-		for _, name := range sets.List(defaults.Delete(corev1.ResourceCPU, corev1.ResourceMemory)) {
+		for _, name := range sets.List(names.Delete(corev1.ResourceCPU, corev1.ResourceMemory)) {
 			results = append(results, Result{
 				Status:  Warning,
 				Object:  limitRange.Namespace + "/" + limitRange.Name,
-				Message: fmt.Sprintf("blocks every addition in the namespace, because it has a default for %s", name),
-				Fix: "An added container can have only cpu and memory resources. Remove the resource from default, defaultRequest, max and min of the limit for " +
-					"containers. To still require and cap it, set max in a limit of type Pod, and set the resource in the pod template.",
+				Message: fmt.Sprintf("blocks every addition in the namespace, because it constrains the %s of each container", name),
+				Fix: "An added container can have only cpu and memory resources. Remove the resource from every field of the limit of type Container. " +
+					"To still require and cap it, set max in a limit of type Pod, and set the resource in the pod template.",
 			})
 		}
 	})

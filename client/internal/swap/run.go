@@ -63,7 +63,8 @@ type Cluster struct {
 	// Workload gets the pods' controller.
 	Workload func() (Workload, error)
 	// Validate runs before the dry runs of each pod. If it returns an error, the pod is skipped.
-	// added is nil if the method adds no container.
+	// added is nil if the method adds no container. Validate also runs before each update, because a
+	// resumed upgrade has no dry runs. An error then ends Run.
 	Validate func(ctx context.Context, pod *v1.Pod, added *v1.Container) error
 
 	// isPatched is true if the API server is that of this project.
@@ -154,6 +155,11 @@ func (c *Cluster) Run(interrupt context.Context, request *Request, report func(S
 func (c *Cluster) perform(ctx context.Context, request *Request, next *step) (_ *result, pod *v1.Pod, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, outageTimeout)
 	defer cancel()
+	if next.checks == nil {
+		if err := c.Validate(ctx, next.pod, nil); err != nil {
+			return nil, nil, err
+		}
+	}
 	r := &result{step: next}
 	// The resource version keeps a retry from repeating an update whose response was lost.
 	err := dynamiccontainers.Retry(ctx, func(ctx context.Context) (err error) {
