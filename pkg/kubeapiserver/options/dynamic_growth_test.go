@@ -90,14 +90,24 @@ func TestDynamicUpdateGrowth(t *testing.T) {
 	featurestesting.SetDynamicContainersDuringTest(t, true)
 	s := newPodWriter(t)
 	collections := slices.Concat(collectionsOf(reflect.TypeFor[metav1.ObjectMeta](), collection{"ObjectMeta"}), collectionsOf(reflect.TypeFor[v1.PodSpec](), collection{"Spec"}))
+	modes := map[string]admission.Interface{"fail-closed": s.plain, "create-equivalent": s.decorated}
+	addedCounts := []int{0, addedCount}
+	if *bodySize > 0 {
+		// All cases would take an hour, so run those that do the most work.
+		delete(modes, "fail-closed")
+		addedCounts = []int{addedCount}
+		// The API server discards the managed fields in a request to a subresource, which this test
+		// omits. Upstream's validation of that many takes hours.
+		collections = slices.DeleteFunc(collections, func(c collection) bool { return c.String() == "ObjectMeta.ManagedFields" })
+	}
 	var requests, accepted int
 	var worst float64
 	var slowest time.Duration
 	for _, c := range collections {
 		t.Run(c.String(), func(t *testing.T) {
-			for _, tc := range growthCases(s, c) {
+			for _, tc := range growthCases(s, c, addedCounts) {
 				base := s.baseline(tc)
-				for mode, chain := range map[string]admission.Interface{"fail-closed": s.plain, "create-equivalent": s.decorated} {
+				for mode, chain := range modes {
 					got := measure(func() error { return s.update(chain, tc.body, tc.stored, api.PodSubresourceDynamic) })
 					ratio := max(float64(got.objects)/float64(base.objects), float64(got.bytes)/float64(base.bytes))
 					if ratio > maxCostRatio {
@@ -132,7 +142,7 @@ type growthCase struct {
 }
 
 // growthCases returns updates that add, keep and remove the items of the collection.
-func growthCases(s *podWriter, c collection) (cases []growthCase) {
+func growthCases(s *podWriter, c collection, addedCounts []int) (cases []growthCase) {
 	for keys, repeated := range map[string]bool{"distinct": false, "repeated": true} {
 		grown := func(n int) *v1.Pod {
 			pod := basePod()
@@ -148,17 +158,17 @@ func growthCases(s *podWriter, c collection) (cases []growthCase) {
 		if *bodySize <= 3<<19 && s.store(grown(itemCount)) != nil {
 			large = s.store(grown(n))
 		}
-		for _, added := range []int{0, addedCount} {
+		for _, added := range addedCounts {
 			add := func(change string, stored *api.Pod, pod *v1.Pod) {
-				if stored != nil {
-					addContainers(pod, added)
-					pod.ResourceVersion = stored.ResourceVersion
-					cases = append(cases, growthCase{fmt.Sprintf("%d %s keys %s, %d added containers", n, keys, change, added), toJSON(pod), stored})
-				}
+				addContainers(pod, added)
+				pod.ResourceVersion = stored.ResourceVersion
+				cases = append(cases, growthCase{fmt.Sprintf("%d %s keys %s, %d added containers", n, keys, change, added), toJSON(pod), stored})
 			}
 			add("added", s.store(basePod()), asRead(grown(n)))
-			add("kept", large, asRead(grown(n)))
-			add("removed", large, asRead(basePod()))
+			if large != nil {
+				add("kept", large, asRead(grown(n)))
+				add("removed", large, asRead(basePod()))
+			}
 		}
 	}
 	return cases
