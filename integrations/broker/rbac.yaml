@@ -26,6 +26,13 @@ spec:
         request.userInfo.?extra[?'authentication.kubernetes.io/pod-uid'].orValue([]) == [oldObject.metadata.uid])
     message: a broker can use only the pod that its token was issued for
     reason: Forbidden
+  # Otherwise, a ReplicaSet could adopt the Pod, and delete one of its own.
+  - expression: >-
+      request.operation == 'CONNECT' ||
+      object.metadata.?labels == oldObject.metadata.?labels &&
+      object.metadata.?ownerReferences == oldObject.metadata.?ownerReferences
+    message: a broker cannot change the labels or owner references of its pod
+    reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

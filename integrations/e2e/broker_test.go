@@ -24,6 +24,7 @@ import (
 	authenticationv1 "k8s.io/api/authentication/v1"
 	v1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
@@ -68,6 +69,10 @@ func TestBrokerCanUseOnlyItsOwnPod(t *testing.T) {
 	f.Must(add(broker, own))
 	if err := add(unbound, own); !isDenied(err) {
 		t.Errorf("a token without a pod got error %v, want a denial", err)
+	}
+	_, err := broker.CoreV1().Pods(f.Namespace).Patch(t.Context(), own.Name, types.MergePatchType, []byte(`{"metadata": {"labels": {"app": "web"}}}`), metav1.PatchOptions{}, "dynamic")
+	if err == nil || !strings.Contains(err.Error(), "cannot change the labels") {
+		t.Errorf("a new label got error %v, want a denial", err)
 	}
 	predecessor, err := clientcmd.BuildConfigFromFlags("", os.Getenv("CLIENT_KUBECONFIG"))
 	f.Must(err)
