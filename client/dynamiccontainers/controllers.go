@@ -76,12 +76,12 @@ func FindDeletionRisk(pod *v1.Pod, effects Effects) *DeletionRisk {
 	case effects.Unready && !effects.Reverts && pod.Labels["kueue.x-k8s.io/podset"] != "":
 		return &DeletionRisk{
 			Reason: "Kueue evicts the whole workload if a pod stays not Ready, by default for 30 minutes",
-			Fix:    "add containers with --readiness-exempt, and keep one container that is not exempt",
+			Fix:    "use \"kubectl dynamic run\"; in a pod that does not complete, you can also add containers with --readiness-exempt, and keep one that is not exempt",
 		}
 	case effects.Restart && pod.Labels["leaderworkerset.sigs.k8s.io/name"] != "":
 		return &DeletionRisk{
 			Reason: "LeaderWorkerSet recreates all pods of the group after any container restarts, unless its restartPolicy is None",
-			Fix:    "change the template instead, or only add containers with restartPolicy Never, as \"kubectl dynamic run\" does",
+			Fix:    "change the template instead, or add only containers with restartPolicy Never, through run or add -f",
 		}
 	case effects.Unready && pod.Labels["agents.x-k8s.io/warm-pool-sandbox"] != "":
 		return &DeletionRisk{

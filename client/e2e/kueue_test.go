@@ -126,9 +126,9 @@ func TestControllerKueueJob(t *testing.T) {
 	f.apply(workload("Job", "", sleepers))
 	pod := &f.readyPods(1)[0]
 	f.expectPlugin(0, "hello", "run", pod.Name, imageFlag, "--", "echo", "hello")
-	f.expectPlugin(1, "Kueue evicts .*--readiness-exempt", "add", pod.Name, "tool", imageFlag, "--", "true")
+	f.expectPlugin(1, "Kueue evicts .*--allow-pod-deletion", "add", pod.Name, "tool", imageFlag, "--readiness-exempt")
 	// Without the policies, the pod can exceed the quota.
-	f.expectPlugin(0, "added", "add", pod.Name, "tool", imageFlag, "--readiness-exempt", "--requests=cpu=100m", "--wait", "--", "sleep", "3600")
+	f.expectPlugin(0, "added", "add", pod.Name, "tool", imageFlag, "--allow-pod-deletion", "--requests=cpu=100m", "--wait", "--", "sleep", "3600")
 	f.expectSurvives(*pod)
 	if got := resourcehelper.PodRequests(f.Get(pod), resourcehelper.PodResourcesOptions{})[v1.ResourceCPU]; !got.Equal(resource.MustParse("150m")) {
 		t.Errorf("the pod requests %v, want 150m", &got)

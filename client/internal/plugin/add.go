@@ -125,7 +125,12 @@ func (o *AddOptions) Complete(f cmdutil.Factory, cmd *cobra.Command, args []stri
 
 // Run adds the container.
 func (o *AddOptions) Run(ctx context.Context) error {
-	if err := o.validate(ctx, o.Pod, o.Client.EffectsOfAdding(o.Pod, o.Container), o.Container); err != nil {
+	effects := o.Client.EffectsOfAdding(o.Pod, o.Container)
+	if policy := o.Pod.Spec.RestartPolicy; policy == corev1.RestartPolicyNever || policy == corev1.RestartPolicyOnFailure {
+		// The container can outlive the others, and the pod is then neither Ready nor complete.
+		effects.Unready = true
+	}
+	if err := o.validate(ctx, o.Pod, effects, o.Container); err != nil {
 		return err
 	}
 	pod, err := o.replace(ctx, nil, *o.Container)

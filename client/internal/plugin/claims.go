@@ -37,6 +37,9 @@ func setClaims(container *corev1.Container, values []string) error {
 		if name == "" || hasRequest && request == "" {
 			return fmt.Errorf("invalid --claim %q: expected NAME or NAME/REQUEST", value)
 		}
+		if strings.Contains(value, ",") {
+			return fmt.Errorf("invalid --claim %q: repeat the flag for each claim or request", value)
+		}
 		claims = append(claims, corev1.ResourceClaim{Name: name, Request: request})
 		container.Resources.Claims = slices.DeleteFunc(container.Resources.Claims, func(c corev1.ResourceClaim) bool { return c.Name == name })
 	}

@@ -33,15 +33,16 @@ import (
 
 func TestAddValidatesClaims(t *testing.T) {
 	for flag, want := range map[string]struct{ err, warning string }{
-		"named":            {},
-		"named/first":      {},
-		"generated/first":  {},
-		"named/second":     {err: `has no request "second"; valid names: ["first"]`},
-		"generated/second": {err: `has no request "second"`},
-		"pending/first":    {err: "has no ResourceClaim yet"},
-		"missing":          {err: `has no claim "missing"`},
-		"named/":           {err: "expected NAME or NAME/REQUEST"},
-		"hidden/second":    {warning: "cannot verify request second"},
+		"named":                    {},
+		"named/first":              {},
+		"generated/first":          {},
+		"named/second":             {err: `has no request "second"; valid names: ["first"]`},
+		"generated/second":         {err: `has no request "second"`},
+		"pending/first":            {err: "has no ResourceClaim yet"},
+		"missing":                  {err: `has no claim "missing"`},
+		"named/first,named/second": {err: "repeat the flag"},
+		"named/":                   {err: "expected NAME or NAME/REQUEST"},
+		"hidden/second":            {warning: "cannot verify request second"},
 	} {
 		t.Run(flag, func(t *testing.T) {
 			pod := newPod("main")

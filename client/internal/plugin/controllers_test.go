@@ -28,7 +28,7 @@ import (
 )
 
 func TestNoUpdateIfTheControllerWouldDeleteThePod(t *testing.T) {
-	const managed, group = "kueue.x-k8s.io/managed", "kueue.x-k8s.io/pod-group-name"
+	const managed, group, podSet = "kueue.x-k8s.io/managed", "kueue.x-k8s.io/pod-group-name", "kueue.x-k8s.io/podset"
 	type metadata = map[string]string
 	add := func(o updateOptions, policy *corev1.ContainerRestartPolicy, exempt bool) error {
 		o.Client.ReadinessExempt, o.Quiet = exempt, true
@@ -48,6 +48,7 @@ func TestNoUpdateIfTheControllerWouldDeleteThePod(t *testing.T) {
 	}
 	for name, test := range map[string]struct {
 		labels, annotations metadata
+		restartPolicy       corev1.RestartPolicy
 		allow               bool
 		wantRejected        string
 	}{
@@ -56,13 +57,16 @@ func TestNoUpdateIfTheControllerWouldDeleteThePod(t *testing.T) {
 		"Kueue, with the flag":         {labels: metadata{managed: "true"}, allow: true},
 		"Kueue group in a label":       {labels: metadata{managed: "true", group: "g"}},
 		"Kueue group in an annotation": {labels: metadata{managed: "true"}, annotations: metadata{group: "g"}},
-		"Kueue Job":                    {labels: metadata{"kueue.x-k8s.io/podset": "main"}, wantRejected: "add add-never remove-main"},
+		"Kueue StatefulSet":            {labels: metadata{podSet: "main"}, wantRejected: "add add-never remove-main"},
+		"Kueue Job":                    {labels: metadata{podSet: "main"}, restartPolicy: corev1.RestartPolicyNever, wantRejected: "add add-never add-exempt remove-main"},
 		"LeaderWorkerSet":              {labels: metadata{"leaderworkerset.sigs.k8s.io/name": "a"}, wantRejected: "add add-exempt"},
 		"agent-sandbox":                {labels: metadata{"agents.x-k8s.io/warm-pool-sandbox": "a"}, wantRejected: "add add-never remove-main"},
 	} {
 		for command, run := range commands {
 			t.Run(name+"/"+command, func(t *testing.T) {
 				pod := newPod("main", "sidecar")
+				pod.Status.Phase = corev1.PodRunning
+				pod.Spec.RestartPolicy = test.restartPolicy
 				pod.Spec.Containers[1].Env = []corev1.EnvVar{dynamiccontainers.ExpiryMarker}
 				pod.Labels, pod.Annotations = test.labels, metadata{
 					dynamiccontainers.ReadinessExemptAnnotationPrefix + "sidecar": "true",

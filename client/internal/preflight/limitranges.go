@@ -44,7 +44,8 @@ func checkLimitRanges(ctx context.Context, client kubernetes.Interface) []Result
 				Object:  limitRange.Namespace + "/" + limitRange.Name,
 				Message: fmt.Sprintf("blocks every addition in the namespace, because it constrains the %s of each container", name),
 				Fix: "An added container can have only cpu and memory resources. Remove the resource from every field of the limit of type Container. " +
-					"To still require and cap it, set max in a limit of type Pod, and set the resource in the pod template.",
+					"To still require and cap it, set max in a limit of type Pod, and set the resource in the pod template. " +
+					"Then recreate the pods that lack it. A container that has the resource cannot be removed.",
 			})
 		}
 	})
