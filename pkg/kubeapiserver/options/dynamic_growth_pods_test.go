@@ -25,6 +25,7 @@ import (
 	v1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/intstr"
 	"k8s.io/component-helpers/podcontainers"
 )
 
@@ -117,6 +118,8 @@ func fill(value reflect.Value, i int) {
 	switch typed := value.Addr().Interface().(type) {
 	case *resource.Quantity:
 		*typed = resource.MustParse("1")
+	case *intstr.IntOrString:
+		*typed = intstr.FromInt32(80)
 	case *v1.Container:
 		*typed = v1.Container{Name: key(i), Image: "image"}
 	case *v1.EphemeralContainerCommon:

@@ -35,6 +35,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
+	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 	"k8s.io/apiserver/pkg/admission"
 	"k8s.io/apiserver/pkg/admission/initializer"
 	mutatingpolicy "k8s.io/apiserver/pkg/admission/plugin/policy/mutating"
@@ -175,7 +176,8 @@ func growthCases(s *podWriter, c collection, addedCounts []int) (cases []growthC
 }
 
 func toJSON(pod *v1.Pod) []byte {
-	data, _ := json.Marshal(pod)
+	data, err := json.Marshal(pod)
+	utilruntime.Must(err)
 	return data
 }
 
