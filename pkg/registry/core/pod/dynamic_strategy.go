@@ -162,14 +162,18 @@ func warningsForAdditions(ctx context.Context, newPod, oldPod *api.Pod) []string
 	for _, i := range corevalidation.DiffContainers(&newPod.Spec, &oldPod.Spec).Added {
 		prefixes = append(prefixes, field.NewPath("spec", "containers").Index(i).String())
 	}
+	// The search for overlapping paths in a volume takes quadratic time, so omit the existing volumes.
+	pod := *newPod
+	pod.Spec.Volumes = make([]api.Volume, len(newPod.Spec.Volumes))
 	for _, i := range pods.DiffVolumes(newPod.Spec.Volumes, oldPod.Spec.Volumes).Added {
+		pod.Spec.Volumes[i] = newPod.Spec.Volumes[i]
 		// Warnings about overlapping paths identify the volume by name.
 		prefixes = append(prefixes, field.NewPath("spec", "volumes").Index(i).String(), fmt.Sprintf("volume %q", newPod.Spec.Volumes[i].Name))
 	}
 	if len(prefixes) == 0 {
 		return nil
 	}
-	return slices.DeleteFunc(podutil.GetWarningsForPod(ctx, newPod, nil), func(warning string) bool {
+	return slices.DeleteFunc(podutil.GetWarningsForPod(ctx, &pod, nil), func(warning string) bool {
 		return !slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(warning, prefix) })
 	})
 }
