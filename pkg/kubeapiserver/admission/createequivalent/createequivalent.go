@@ -160,6 +160,9 @@ func checkSize(pod, oldPod *api.Pod) error {
 	if len(pod.Spec.Volumes) > registrypod.MaxDynamicVolumes && len(addedVolumes(pod, oldPod)) > 0 {
 		return fmt.Errorf("spec.volumes: pods/dynamic allows at most %d volumes; remove volumes first, or use another pod", registrypod.MaxDynamicVolumes)
 	}
+	if err := registrypod.ValidateDynamicPodSize(pod, oldPod); err != nil {
+		return err
+	}
 	return nil
 }
 

@@ -88,19 +88,29 @@ func validateDynamicLimits(newPod, oldPod *api.Pod) field.ErrorList {
 	if len(allErrs) == 0 {
 		allErrs = validateTotalResources(newPod, oldPod, specPath.Child("containers"))
 	}
+	if err := ValidateDynamicPodSize(newPod, oldPod); err != nil {
+		allErrs = append(allErrs, err)
+	}
+	return allErrs
+}
+
+// ValidateDynamicPodSize returns an error if an update grows the pod's metadata and spec beyond the
+// limit of pods/dynamic.
+func ValidateDynamicPodSize(newPod, oldPod *api.Pod) *field.Error {
+	specPath := field.NewPath("spec")
 	size, err := sizeWithoutStatus(newPod)
 	if err == nil && size > maxDynamicPodSize {
 		var oldSize int
 		if oldSize, err = sizeWithoutStatus(oldPod); err == nil && size > oldSize {
-			allErrs = append(allErrs, field.Forbidden(specPath, fmt.Sprintf(
+			return field.Forbidden(specPath, fmt.Sprintf(
 				"the metadata and spec of the pod would have %d bytes, but pods/dynamic allows at most %d; remove containers or annotations, or move large values to a ConfigMap",
-				size, maxDynamicPodSize)))
+				size, maxDynamicPodSize))
 		}
 	}
 	if err != nil {
-		allErrs = append(allErrs, field.InternalError(specPath, err))
+		return field.InternalError(specPath, err)
 	}
-	return allErrs
+	return nil
 }
 
 func countContainers(pod *api.Pod) int {
