@@ -17,6 +17,7 @@ limitations under the License.
 package e2e
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"testing"
@@ -28,10 +29,20 @@ import (
 )
 
 // BenchmarkRoundTrip reports the median time that each way to run "sleep 0.3" needs on top of the
-// command's 300 ms. hack/bench.sh runs it.
+// command's 300 ms, in a small and in a large pod. hack/bench.sh runs it.
 func BenchmarkRoundTrip(b *testing.B) {
+	for _, size := range []int{1, 100} {
+		b.Run(fmt.Sprint("containers=", size), func(b *testing.B) { benchmarkRoundTrip(b, size) })
+	}
+}
+
+func benchmarkRoundTrip(b *testing.B, size int) {
 	f := newFixture(b)
-	pod := f.Start(framework.NewPod("main"))
+	names := []string{"main"}
+	for i := 1; i < size; i++ {
+		names = append(names, fmt.Sprint("idle-", i))
+	}
+	pod := f.Start(framework.NewPod(names...))
 	client := dynamiccontainers.Client{Pods: f.Client.CoreV1()}
 	command := func(binary string, args ...string) func() {
 		return func() {

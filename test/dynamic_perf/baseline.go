@@ -78,20 +78,7 @@ func (b *benchmark) baselineOnce(ctx context.Context, scenario string, count int
 			return false, err
 		}
 	}
-	ids := make([]string, count)
-	samples := make([]sample, count)
-	// Use a timeout, because a container in a stopped sandbox never prints its timestamp.
-	baselineCtx, cancel := context.WithTimeout(ctx, 20*time.Second)
-	defer cancel()
-	group, groupCtx := errgroup.WithContext(baselineCtx)
-	start := time.Now()
-	for i := range samples {
-		group.Go(func() (err error) {
-			ids[i], samples[i], err = b.createAndStart(groupCtx, start, fmt.Sprintf("c%d", i), sandbox, sandboxConfig)
-			return err
-		})
-	}
-	err = group.Wait()
+	ids, started, err := b.startBaseline(ctx, count, sandbox, sandboxConfig)
 	sandboxStopped := b.isSandboxStopped(ctx, sandbox)
 	if err != nil && !sandboxStopped {
 		// The sandbox process exits shortly before the runtime reports the sandbox as stopped.
@@ -106,18 +93,67 @@ func (b *benchmark) baselineOnce(ctx context.Context, scenario string, count int
 	if err != nil || sandboxStopped {
 		return sandboxStopped, err
 	}
-	b.report.add(scenario, opBaseline, slowest(samples))
+	b.report.add(scenario, opBaseline, started)
 	if !kubeletPaused {
 		return false, nil
 	}
-	return false, b.stopBaseline(ctx, scenario, ids)
+	stopped, err := b.stopBaseline(ctx, ids)
+	if err == nil {
+		b.report.add(scenario, opStopBaseline, stopped)
+	}
+	return false, err
+}
+
+// startBaseline starts count containers concurrently, and returns their IDs.
+func (b *benchmark) startBaseline(ctx context.Context, count int, sandbox string, sandboxConfig *runtimeapi.PodSandboxConfig) ([]string, sample, error) {
+	ids := make([]string, count)
+	samples := make([]sample, count)
+	// Use a timeout, because a container in a stopped sandbox never prints its timestamp.
+	ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
+	defer cancel()
+	group, ctx := errgroup.WithContext(ctx)
+	start := time.Now()
+	for i := range samples {
+		group.Go(func() (err error) {
+			ids[i], samples[i], err = b.createAndStart(ctx, start, fmt.Sprintf("c%d", i), sandbox, sandboxConfig)
+			return err
+		})
+	}
+	err := group.Wait()
+	return ids, slowest(samples), err
+}
+
+// baselineInPod measures the runtime baseline for count containers in the sandbox of a pod. The
+// baseline grows with the pod, because containerd reads the status of each container in the sandbox
+// for each of its events. The kubelet's PID must be known.
+func (b *benchmark) baselineInPod(ctx context.Context, pod string, count int) (started, stopped sample, err error) {
+	_, id, _ := strings.Cut(b.watcher.latest(pod).Status.ContainerStatuses[0].ContainerID, "://")
+	neighbors, err := b.runtime.ListContainers(ctx, &runtimeapi.ContainerFilter{Id: id})
+	if err != nil || len(neighbors) != 1 {
+		return nil, nil, errors.Join(fmt.Errorf("cannot find the sandbox of pod %s", pod), err)
+	}
+	config, err := b.newSandboxConfig()
+	if err != nil {
+		return nil, nil, err
+	}
+	defer b.pauseKubelet()()
+	ids, started, err := b.startBaseline(ctx, count, neighbors[0].PodSandboxId, config)
+	if err != nil {
+		// The containers are deleted with the pod.
+		return nil, nil, err
+	}
+	stopped, err = b.stopBaseline(ctx, ids)
+	for _, id := range ids {
+		err = errors.Join(err, b.runtime.RemoveContainer(ctx, id))
+	}
+	return started, stopped, err
 }
 
 // stopBaseline lets the containers become idle, and measures the time that the container runtime
 // alone needs to stop them concurrently.
-func (b *benchmark) stopBaseline(ctx context.Context, scenario string, ids []string) error {
+func (b *benchmark) stopBaseline(ctx context.Context, ids []string) (sample, error) {
 	if err := sleep(ctx, min(b.options.pause, time.Second)); err != nil {
-		return err
+		return nil, err
 	}
 	// Do not leave the kubelet paused for a whole grace period.
 	ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
@@ -139,11 +175,8 @@ func (b *benchmark) stopBaseline(ctx context.Context, scenario string, ids []str
 			return err
 		})
 	}
-	if err := group.Wait(); err != nil {
-		return err
-	}
-	b.report.add(scenario, opStopBaseline, slowest(samples))
-	return nil
+	err := group.Wait()
+	return slowest(samples), err
 }
 
 // runtimeCycles measures how many containers per second the container runtime alone can create,
@@ -202,22 +235,26 @@ func (b *benchmark) timeCycles(ctx context.Context, count int) (elapsed time.Dur
 
 // newSandbox runs a sandbox directly through the CRI, bypassing the kubelet.
 func (b *benchmark) newSandbox(ctx context.Context) (string, *runtimeapi.PodSandboxConfig, error) {
-	name := b.newName("baseline")
-	logDirectory := filepath.Join(b.scratch, name)
-	if err := os.Mkdir(logDirectory, 0o755); err != nil {
+	config, err := b.newSandboxConfig()
+	if err != nil {
 		return "", nil, err
-	}
-	config := &runtimeapi.PodSandboxConfig{
-		Metadata:     &runtimeapi.PodSandboxMetadata{Name: name, Namespace: b.namespace, Uid: name},
-		Labels:       map[string]string{runLabel: b.namespace},
-		LogDirectory: logDirectory,
-		Linux:        &runtimeapi.LinuxPodSandboxConfig{CgroupParent: b.options.cgroupParent},
 	}
 	sandbox, err := b.runtime.RunPodSandbox(ctx, config, "")
 	if err != nil {
 		return "", nil, fmt.Errorf("run baseline sandbox: %w", err)
 	}
 	return sandbox, config, nil
+}
+
+func (b *benchmark) newSandboxConfig() (*runtimeapi.PodSandboxConfig, error) {
+	name := b.newName("baseline")
+	logDirectory := filepath.Join(b.scratch, name)
+	return &runtimeapi.PodSandboxConfig{
+		Metadata:     &runtimeapi.PodSandboxMetadata{Name: name, Namespace: b.namespace, Uid: name},
+		Labels:       map[string]string{runLabel: b.namespace},
+		LogDirectory: logDirectory,
+		Linux:        &runtimeapi.LinuxPodSandboxConfig{CgroupParent: b.options.cgroupParent},
+	}, os.Mkdir(logDirectory, 0o755)
 }
 
 // pauseKubelet suspends the kubelet process until resume is called. It does nothing if the

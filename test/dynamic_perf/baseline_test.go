@@ -67,9 +67,11 @@ func (f *fakeRuntime) StopPodSandbox(ctx context.Context, id string) error {
 	return f.FakeRuntimeService.StopPodSandbox(ctx, id)
 }
 
-func (f *fakeRuntime) RunPodSandbox(ctx context.Context, config *runtimeapi.PodSandboxConfig, handler string) (string, error) {
-	f.logDirectory = config.LogDirectory
-	return f.FakeRuntimeService.RunPodSandbox(ctx, config, handler)
+func (f *fakeRuntime) CreateContainer(ctx context.Context, sandbox string, config *runtimeapi.ContainerConfig, sandboxConfig *runtimeapi.PodSandboxConfig) (string, error) {
+	f.Lock()
+	f.logDirectory = sandboxConfig.LogDirectory
+	f.Unlock()
+	return f.FakeRuntimeService.CreateContainer(ctx, sandbox, config, sandboxConfig)
 }
 
 func (f *fakeRuntime) StartContainer(ctx context.Context, id string) error {

@@ -69,7 +69,8 @@ type options struct {
 	scenarios     sets.Set[string]
 	runs          int
 	pause         time.Duration
-	containers    int
+	containers    []int
+	fill          int
 	pods          int
 	nodes         int
 	batch         int
@@ -78,6 +79,7 @@ type options struct {
 	churnDuration time.Duration
 	churnDwell    time.Duration
 	churnPods     []int
+	churnSize     int
 	churnRates    []float64
 }
 
@@ -95,7 +97,7 @@ func parseOptions(args []string) (options, error) {
 	flags.StringVar(&o.node, "node", "", "Name of the node that runs the benchmark. Required if the cluster has more than one node.")
 	flags.StringVar(&o.image, "image", imageutils.GetE2EImage(imageutils.BusyBox), "Image with a shell that supports EPOCHREALTIME. This image and agnhost, which the image change uses, must be present on the node.")
 	flags.StringVar(&o.outputDir, "output-dir", "", "Directory for the report as text and as PerfData JSON. If unset, the report is only printed to standard output.")
-	flags.StringToIntVar(&o.pids, "pid", nil, "Processes to measure during churn, as name=pid. May be repeated. The process named kubelet is paused for a few seconds during each baseline sample. The removal baseline requires the kubelet's PID.")
+	flags.StringToIntVar(&o.pids, "pid", nil, "Processes to measure during churn, as name=pid. May be repeated. The process named kubelet is paused for a few seconds during each baseline sample. The removal baseline and the containers and fill scenarios require the kubelet's PID.")
 	flags.StringVar(&o.kubeletDir, "kubelet-dir", "", "Root directory of the kubelet. If set, the churn scenario counts pod checkpoint writes.")
 	flags.DurationVar(&o.timeout, "timeout", 5*time.Minute, "How long to wait for a single operation before the run fails.")
 	defaults := slices.DeleteFunc(scenarioNames(), func(name string) bool { return slices.Contains([]string{unpatched, race, controlPlane}, name) })
@@ -107,9 +109,10 @@ func parseOptions(args []string) (options, error) {
 	if err := flags.MarkHidden("check-flags"); err != nil {
 		return o, err
 	}
-	flags.IntVar(&o.runs, "runs", 20, "Number of runs of each scenario except churn, race and controlplane.")
+	flags.IntVar(&o.runs, "runs", 20, "Number of runs of each scenario except fill, churn, race and controlplane.")
 	flags.DurationVar(&o.pause, "pause", 500*time.Millisecond, "Mean pause between samples. Each pause is randomized between 50 and 150 percent of this value.")
-	flags.IntVar(&o.containers, "containers", 50, "Number of containers in the pod of the containers scenario.")
+	flags.IntSliceVar(&o.containers, "containers", []int{1, 30, 100, 200}, "Numbers of idle containers in the pods of the containers scenario.")
+	flags.IntVar(&o.fill, "fill", 100, "Number of containers that the fill scenario adds to one pod.")
 	flags.IntVar(&o.pods, "pods", 100, "Number of pods in the pods scenario.")
 	flags.IntVar(&o.nodes, "nodes", 1000, "Number of simulated nodes in the controlplane scenario. Each node has 5 pods.")
 	flags.IntVar(&o.batch, "batch", 10, "Number of containers to add in the batch, staggered and burst scenarios.")
@@ -118,6 +121,7 @@ func parseOptions(args []string) (options, error) {
 	flags.DurationVar(&o.churnDuration, "churn-duration", time.Minute, "How long the churn scenario starts new cycles at each rate.")
 	flags.DurationVar(&o.churnDwell, "churn-dwell", 0, "How long the churn scenario waits before it removes a container that is reported as running.")
 	flags.IntSliceVar(&o.churnPods, "churn-pods", []int{1, 20}, "Numbers of pods across which the churn scenario spreads its cycles.")
+	flags.IntVar(&o.churnSize, "churn-containers", 1, "Number of idle containers in each pod of the churn scenario.")
 	flags.Float64SliceVar(&o.churnRates, "churn-rates", []float64{1, 2, 4}, "Rates of the churn scenario, in cycles per second across all pods. A cycle adds and removes one container. Arrivals follow a Poisson process and are identical in every run.")
 	if err := flags.Parse(args); err != nil {
 		return o, err
@@ -139,8 +143,8 @@ func (o *options) validate(args []string) error {
 	if o.scenarios.HasAll(unpatched, "plain") {
 		return fmt.Errorf("--scenarios: %s and plain are mutually exclusive", unpatched)
 	}
-	if min(o.runs, o.containers, o.pods, o.nodes, o.claims) < 1 || slices.ContainsFunc(o.churnPods, func(n int) bool { return n < 1 }) {
-		return fmt.Errorf("--runs, --containers, --pods, --nodes, --claims and --churn-pods must be at least 1")
+	if slices.Min(slices.Concat([]int{o.runs, o.fill, o.pods, o.nodes, o.claims, o.churnSize}, o.containers, o.churnPods)) < 1 {
+		return fmt.Errorf("--runs, --containers, --fill, --pods, --nodes, --claims, --churn-pods and --churn-containers must be at least 1")
 	}
 	if o.batch < 1 || o.batch > maxRetainedStatuses {
 		return fmt.Errorf("--batch must be from 1 to %d: the kubelet retains only that many statuses of removed containers", maxRetainedStatuses)

@@ -65,21 +65,25 @@ func (b *benchmark) newPod(containers int) *v1.Pod {
 	pod := &v1.Pod{
 		ObjectMeta: metav1.ObjectMeta{Name: b.newName("pod")},
 		Spec: v1.PodSpec{
+			Containers:                    []v1.Container{b.newContainer("main", printTimeAndSleep)},
 			NodeSelector:                  map[string]string{v1.LabelHostname: b.hostname},
 			TerminationGracePeriodSeconds: ptr.To[int64](gracePeriodSeconds),
 			AutomountServiceAccountToken:  ptr.To(false),
 			EnableServiceLinks:            ptr.To(false),
 		},
 	}
-	for i := range containers {
-		container := b.newContainer("main", printTimeAndSleep)
-		if i > 0 {
-			// Request very little CPU, so that hundreds of containers fit on a node with two cores.
-			container.Resources.Requests[v1.ResourceCPU] = resource.MustParse("1m")
-		}
-		pod.Spec.Containers = append(pod.Spec.Containers, container)
+	for range containers - 1 {
+		pod.Spec.Containers = append(pod.Spec.Containers, b.newSmallContainer("main"))
 	}
 	return pod
+}
+
+// newSmallContainer returns a container that requests very little CPU, so that hundreds fit on a
+// node with two cores.
+func (b *benchmark) newSmallContainer(prefix string) v1.Container {
+	container := b.newContainer(prefix, printTimeAndSleep)
+	container.Resources.Requests[v1.ResourceCPU] = resource.MustParse("1m")
+	return container
 }
 
 // create creates a pod and returns the sample of its slowest container.

@@ -94,9 +94,12 @@ func (r *report) baseline(scenario string, op operation) (float64, bool) {
 	if op == opRemove || op == opStopBaseline {
 		baseline = opStopBaseline
 		until = milestoneExited
+	} else if op == opEmpty {
+		baseline = opStopBaseline
+		until = milestoneStopReturned
 	}
 	res := cmp.Or(r.find(scenario, baseline), r.find("plain", baseline))
-	if res == nil || op == opExit {
+	if res == nil || op == opExit || op == opLabel || op == opStatus {
 		return 0, false
 	}
 	return milliseconds(percentile(durations(res.samples, until), 50)), true

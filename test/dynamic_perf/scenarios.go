@@ -48,6 +48,7 @@ var scenarios = []scenario{
 	{unpatched, (*benchmark).unpatched},
 	{"plain", (*benchmark).plain},
 	{"containers", (*benchmark).manyContainers},
+	{"fill", (*benchmark).fill},
 	{"pods", (*benchmark).manyPods},
 	{"batch", (*benchmark).batch},
 	{"staggered", (*benchmark).staggered},
@@ -198,20 +199,6 @@ func (b *benchmark) addAndRemove(ctx context.Context, scenario, pod string) erro
 	}
 	b.report.add(scenario, opRemove, removed...)
 	return nil
-}
-
-func (b *benchmark) manyContainers(ctx context.Context) error {
-	name := fmt.Sprintf("%d containers in the pod", b.options.containers)
-	target, err := b.createPods(ctx, 1, b.options.containers)
-	if err != nil {
-		return err
-	}
-	if err := b.repeat(ctx, name, func() error { return b.addWithBaseline(ctx, name, target[0]) }); err != nil {
-		return err
-	}
-	// This is the serialized size in etcd, including retained statuses.
-	b.report.measure(name, "size of the pod", float64(b.watcher.latest(target[0]).Size()), "bytes")
-	return b.deletePods(ctx, target...)
 }
 
 func (b *benchmark) manyPods(ctx context.Context) error {

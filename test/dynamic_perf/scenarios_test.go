@@ -129,7 +129,8 @@ func newFakeBenchmark(t *testing.T) (*benchmark, *fakeKubelet) {
 		&v1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: b.namespace}},
 	)
 	b.options.runs = 2
-	b.options.containers = 4
+	b.options.containers = []int{4}
+	b.options.fill = 10
 	b.options.pods = 3
 	b.options.batch = 5
 	b.options.claims = 6
@@ -180,6 +181,8 @@ func TestScenariosTakeAllSamplesAndDeleteTheirPods(t *testing.T) {
 		// The counts include the samples of the unpatched scenario, which uses the same labels.
 		"plain: floor": 4, "plain: new pod": 4, "plain: ephemeral": 4, "plain: resize": 4, "plain: image change": 4, "plain: add": 2, "plain: remove": 2,
 		"4 containers in the pod: floor": 2, "4 containers in the pod: add": 2, "4 containers in the pod: remove": 2,
+		"4 containers in the pod: floor of remove": 2, "4 containers in the pod: label patch": 2, "4 containers in the pod: status patch": 4,
+		"fill with 10 containers: floor": 1, "fill with 10 containers: floor of remove": 1, "fill with 10 containers: add": 1, "fill with 10 containers: empty": 1,
 		"3 pods on the node: floor": 2, "3 pods on the node: add": 2, "3 pods on the node: remove": 2,
 		"5 in one request: floor": 2, "5 in one request: add": 2, "5 in one request: remove": 2,
 		"5 requests 1ms apart: add":                 10,

@@ -35,11 +35,16 @@ const (
 	opRemove    operation = "remove"
 	// The exit of an added container, measured from its last instruction.
 	opExit operation = "exit"
+	// The removal of more containers than the kubelet retains statuses for.
+	opEmpty operation = "empty"
 	// The runtime baseline for a removal.
 	opStopBaseline operation = "floor of remove"
 	// Operations that do not need pods/dynamic.
 	opResize operation = "resize"
 	opImage  operation = "image change"
+	// The floors for the API server, which writes the whole pod for the smallest change.
+	opLabel  operation = "label patch"
+	opStatus operation = "status patch"
 	// Operations on simulated nodes.
 	opPatch    operation = "PATCH that adds"
 	opPut      operation = "PUT that removes"
@@ -80,10 +85,13 @@ var milestonesOf = map[operation][]milestone{
 	opEphemeral:    {milestoneAccepted, milestoneCreated, milestoneStarted, milestoneFirstInstruction, milestoneRunning},
 	opAdd:          {milestoneAccepted, milestoneCreated, milestoneStarted, milestoneFirstInstruction, milestoneRunning},
 	opRemove:       {milestoneAccepted, milestoneExited, milestoneTerminated},
+	opEmpty:        {milestoneAccepted, milestoneTerminated},
 	opStopBaseline: {milestoneExited, milestoneStopReturned},
 	opExit:         {milestoneStopReturned, milestoneTerminated},
 	opResize:       {milestoneAccepted, milestoneDone},
 	opImage:        {milestoneAccepted, milestoneDone},
+	opLabel:        {milestoneAccepted},
+	opStatus:       {milestoneAccepted},
 	opPatch:        {milestoneAccepted, milestoneRunning},
 	opPut:          {milestoneAccepted},
 	opSchedule:     {milestoneAccepted, milestoneBound},
