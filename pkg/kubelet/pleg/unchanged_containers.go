@@ -32,25 +32,28 @@ import (
 // OOM kill after the exit.
 const exitSettleTime = 500 * time.Millisecond
 
-// getPodStatus is Runtime.GetPodStatus, but takes the statuses of added containers that have exited
-// from the pod cache. A pod retains ten of those, and every addition or removal causes relists.
-func (g *GenericPLEG) getPodStatus(ctx context.Context, pod *kubecontainer.Pod) (*kubecontainer.PodStatus, error) {
-	final := g.finalStatuses(pod)
-	if len(final) == 0 {
+// getPodStatus is Runtime.GetPodStatus. In a pod with added containers, it inspects only the
+// containers whose listed state has changed, so that an addition or a removal does not pay for its
+// neighbors. A resize changes a status without changing the state, and sets reinspect.
+func (g *GenericPLEG) getPodStatus(ctx context.Context, pod *kubecontainer.Pod, reinspect bool) (*kubecontainer.PodStatus, error) {
+	settled := g.settledStatuses(pod)
+	if reinspect || len(settled) == 0 {
 		return g.runtime.GetPodStatus(ctx, pod)
 	}
-	rest := *pod
-	rest.Containers = slices.DeleteFunc(slices.Clone(pod.Containers), func(c *kubecontainer.Container) bool {
-		return slices.ContainsFunc(final, func(s *kubecontainer.Status) bool { return s.ID == c.ID })
-	})
-	status, err := g.runtime.GetPodStatus(ctx, &rest)
+	isUnchanged := func(c *kubecontainer.Container) bool { return settled[c.ID] != nil && settled[c.ID].State == c.State }
+	changed := *pod
+	changed.Containers = slices.DeleteFunc(slices.Clone(pod.Containers), isUnchanged)
+	status, err := g.runtime.GetPodStatus(ctx, &changed)
 	if err != nil {
 		return status, err
 	}
-	for _, s := range final {
-		status.ContainerStatuses = append(status.ContainerStatuses, s)
-		if isActiveSandbox(status, pod.FindContainerByID(s.ID).PodSandboxID) {
-			status.ActiveContainerStatuses = append(status.ActiveContainerStatuses, s)
+	for _, c := range pod.Containers {
+		if !isUnchanged(c) {
+			continue
+		}
+		status.ContainerStatuses = append(status.ContainerStatuses, settled[c.ID])
+		if isActiveSandbox(status, c.PodSandboxID) {
+			status.ActiveContainerStatuses = append(status.ActiveContainerStatuses, settled[c.ID])
 		}
 	}
 	newestFirst := func(a, b *kubecontainer.Status) int { return b.CreatedAt.Compare(a.CreatedAt) }
@@ -59,26 +62,26 @@ func (g *GenericPLEG) getPodStatus(ctx context.Context, pod *kubecontainer.Pod) 
 	return status, nil
 }
 
-// finalStatuses returns the cached statuses of the pod's added containers that cannot change.
-func (g *GenericPLEG) finalStatuses(pod *kubecontainer.Pod) []*kubecontainer.Status {
+// settledStatuses returns the cached statuses that are valid for as long as the container keeps its
+// state. It returns nil unless the runtime has an added container of the pod, which may be retained.
+func (g *GenericPLEG) settledStatuses(pod *kubecontainer.Pod) map[kubecontainer.ContainerID]*kubecontainer.Status {
 	// With EventedPLEG, one call returns all statuses.
 	if !features.AnyDynamicPodGateEnabled(utilfeature.DefaultFeatureGate) || utilfeature.DefaultFeatureGate.Enabled(features.EventedPLEG) {
 		return nil
 	}
+	isAdded := func(s *kubecontainer.Status) bool { return ptr.Deref(s.Generation, 0) != 0 }
 	cached, err := g.cache.Get(pod.ID)
-	if err != nil {
+	if err != nil || !slices.ContainsFunc(cached.ContainerStatuses, isAdded) {
 		return nil
 	}
-	var final []*kubecontainer.Status
+	settled := map[kubecontainer.ContainerID]*kubecontainer.Status{}
 	for _, s := range cached.ContainerStatuses {
-		listed := pod.FindContainerByID(s.ID)
-		isAdded := ptr.Deref(s.Generation, 0) != 0
-		if isAdded && listed != nil && listed.State == kubecontainer.ContainerStateExited &&
+		if s.State == kubecontainer.ContainerStateRunning ||
 			s.State == kubecontainer.ContainerStateExited && cached.TimeStamp.Sub(s.FinishedAt) > exitSettleTime {
-			final = append(final, s)
+			settled[s.ID] = s
 		}
 	}
-	return final
+	return settled
 }
 
 func isActiveSandbox(status *kubecontainer.PodStatus, id string) bool {
