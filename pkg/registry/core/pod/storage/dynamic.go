@@ -25,7 +25,6 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/apimachinery/pkg/types"
 	genericapirequest "k8s.io/apiserver/pkg/endpoints/request"
 	genericregistry "k8s.io/apiserver/pkg/registry/generic/registry"
 	"k8s.io/apiserver/pkg/registry/rest"
@@ -38,7 +37,7 @@ import (
 // them from a running pod. See KEP-5972, "Dynamic Subresource".
 type DynamicREST struct {
 	store  *genericregistry.Store
-	writes writeQueue
+	writes *writeQueue
 }
 
 var _ rest.Patcher = &DynamicREST{}
@@ -46,10 +45,10 @@ var _ rest.ResetFieldsStrategy = &DynamicREST{}
 var _ rest.TableConvertor = &DynamicREST{}
 
 // newDynamicREST returns a DynamicREST that uses a copy of the pod store with its own strategy.
-func newDynamicREST(store genericregistry.Store) *DynamicREST {
+func newDynamicREST(store genericregistry.Store, writes *writeQueue) *DynamicREST {
 	store.UpdateStrategy = registrypod.DynamicStrategy
 	store.ResetFieldsStrategy = registrypod.DynamicStrategy
-	return &DynamicREST{store: &store}
+	return &DynamicREST{store: &store, writes: writes}
 }
 
 // New creates a new pod resource
@@ -88,12 +87,11 @@ func (r *DynamicREST) Update(ctx context.Context, name string, objInfo rest.Upda
 	if forceAllowCreate && options.FieldManager == "kubectl" {
 		objInfo = rest.WrapUpdatedObjectInfo(objInfo, skipLastAppliedSync)
 	}
-	release := r.writes.acquire(ctx, types.NamespacedName{Namespace: genericapirequest.NamespaceValue(ctx), Name: name})
-	defer release()
-	objInfo = untilCanceled{objInfo}
-	// We are explicitly setting forceAllowCreate to false in the call to the underlying storage
-	// because subresources should never allow create on update.
-	return r.store.Update(registrypod.WithAdmissionState(ctx, state), name, objInfo, createValidation, updateValidation, false, options)
+	return r.writes.update(ctx, name, untilCanceled{objInfo}, func(objInfo rest.UpdatedObjectInfo) (runtime.Object, bool, error) {
+		// We are explicitly setting forceAllowCreate to false in the call to the underlying storage
+		// because subresources should never allow create on update.
+		return r.store.Update(registrypod.WithAdmissionState(ctx, state), name, objInfo, createValidation, updateValidation, false, options)
+	})
 }
 
 // untilCanceled ends the work on an update whose request is canceled or has timed out. The handler

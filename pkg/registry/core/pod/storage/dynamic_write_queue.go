@@ -18,42 +18,99 @@ package storage
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"time"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/resourceversion"
+	genericapirequest "k8s.io/apiserver/pkg/endpoints/request"
+	"k8s.io/apiserver/pkg/registry/rest"
+	api "k8s.io/kubernetes/pkg/apis/core"
 )
 
-// maxSlotDuration is the longest time that a write can block the next one. The limit prevents a
-// deadlock if a write waits for a webhook that itself writes to the pod.
-const maxSlotDuration = 500 * time.Millisecond
+const (
+	// maxSlotDuration is the longest time that a write can block the next one. The limit prevents a
+	// deadlock if a write waits for a webhook that itself writes to the pod.
+	maxSlotDuration = 500 * time.Millisecond
+	// maxStatusWait limits the wait of a status update, because the kubelet sends those of all its
+	// pods one at a time.
+	maxStatusWait = time.Second
+)
 
 // writeQueue serializes the writes to each pod in arrival order. It is only an optimization. When
 // writes race, etcd accepts one, and the API server must patch, admit and validate the others
-// again. The kubelet's concurrent status updates are retried in the same way.
+// again.
 //
 // The zero value is ready to use.
 type writeQueue struct {
-	// last maps each pod with a write in progress to a channel that is closed when the most recently
-	// queued write releases its slot.
+	// last maps each pod with a write in progress to a channel on which the most recently queued write
+	// releases its slot. The write sends the resource version that it has stored, or "".
 	last sync.Map
 }
 
-// acquire blocks until the previous write to the pod releases its slot or the context is done. It
-// returns a function that releases the slot. The slot is released automatically after
-// maxSlotDuration.
-func (q *writeQueue) acquire(ctx context.Context, pod types.NamespacedName) (release func()) {
-	released := make(chan struct{})
-	if previous, ok := q.last.Swap(pod, released); ok {
+// updateFunc updates a pod in the store.
+type updateFunc func(rest.UpdatedObjectInfo) (runtime.Object, bool, error)
+
+// update calls update after the previous write to the named pod has released its slot, or after the
+// context is done. It releases its own slot when update returns, or after maxSlotDuration.
+func (q *writeQueue) update(ctx context.Context, name string, objInfo rest.UpdatedObjectInfo, update updateFunc) (runtime.Object, bool, error) {
+	key := queueKey(ctx, name)
+	released := make(chan string, 1)
+	if previous, ok := q.last.Swap(key, released); ok {
 		select {
-		case <-previous.(chan struct{}):
+		case version := <-previous.(chan string):
+			objInfo = notOlderThan{objInfo, version}
 		case <-ctx.Done():
 		}
 	}
-	release = sync.OnceFunc(func() {
-		q.last.CompareAndDelete(pod, released)
-		close(released)
-	})
-	time.AfterFunc(maxSlotDuration, release)
-	return release
+	var once sync.Once
+	release := func(version string) {
+		once.Do(func() {
+			q.last.CompareAndDelete(key, released)
+			released <- version
+		})
+	}
+	time.AfterFunc(maxSlotDuration, func() { release("") })
+	var version string
+	defer func() { release(version) }()
+	obj, created, err := update(objInfo)
+	if pod, ok := obj.(*api.Pod); ok && err == nil {
+		version = pod.ResourceVersion
+	}
+	return obj, created, err
+}
+
+// updateStatus is update if the pod has a write in progress, and otherwise only calls update. A
+// status update takes longer than an addition, so it would lose every race against a series of them.
+func (q *writeQueue) updateStatus(ctx context.Context, name string, objInfo rest.UpdatedObjectInfo, update updateFunc) (runtime.Object, bool, error) {
+	if _, isBusy := q.last.Load(queueKey(ctx, name)); !isBusy {
+		return update(objInfo)
+	}
+	ctx, cancel := context.WithTimeout(ctx, maxStatusWait)
+	defer cancel()
+	return q.update(ctx, name, objInfo, update)
+}
+
+func queueKey(ctx context.Context, name string) types.NamespacedName {
+	return types.NamespacedName{Namespace: genericapirequest.NamespaceValue(ctx), Name: name}
+}
+
+// notOlderThan skips the work on a pod that is older than resourceVersion. The store first tries
+// the pod from its watch cache, which may lack the previous write. After an error, the store
+// reads the pod from etcd and tries again.
+type notOlderThan struct {
+	rest.UpdatedObjectInfo
+	resourceVersion string
+}
+
+// UpdatedObject implements rest.UpdatedObjectInfo.
+func (n notOlderThan) UpdatedObject(ctx context.Context, oldObj runtime.Object) (runtime.Object, error) {
+	old := oldObj.(*api.Pod)
+	if order, err := resourceversion.CompareResourceVersion(old.ResourceVersion, n.resourceVersion); err == nil && order < 0 {
+		return nil, apierrors.NewConflict(api.Resource("pods"), old.Name, errors.New("the cached pod is stale"))
+	}
+	return n.UpdatedObjectInfo.UpdatedObject(ctx, oldObj)
 }

@@ -26,21 +26,27 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/runtime"
 	genericapirequest "k8s.io/apiserver/pkg/endpoints/request"
 	"k8s.io/apiserver/pkg/registry/rest"
+	api "k8s.io/kubernetes/pkg/apis/core"
 )
 
 func TestWriteQueue(t *testing.T) {
 	const ms = time.Millisecond
 	for name, tc := range map[string]struct {
-		pods              []string
+		pods []string
+		// statuses is the number of writes at the end that are status updates.
+		statuses          int
 		duration, timeout time.Duration
 		wantStarts        []time.Duration
 	}{
 		"writes to one pod run in order": {pods: []string{"a", "a", "a"}, duration: 10 * ms, timeout: time.Minute, wantStarts: []time.Duration{0, 10 * ms, 20 * ms}},
 		"another pod does not wait":      {pods: []string{"a", "b", "a"}, duration: 10 * ms, timeout: time.Minute, wantStarts: []time.Duration{0, 0, 10 * ms}},
 		"a webhook hangs":                {pods: []string{"a", "a"}, duration: time.Minute, timeout: time.Minute, wantStarts: []time.Duration{0, maxSlotDuration}},
+		"a status waits for a write":     {pods: []string{"a", "a"}, statuses: 1, duration: 10 * ms, timeout: time.Minute, wantStarts: []time.Duration{0, 10 * ms}},
+		"statuses alone do not wait":     {pods: []string{"a", "a"}, statuses: 2, duration: 10 * ms, timeout: time.Minute, wantStarts: []time.Duration{0, 0}},
+		"the wait of a status ends":      {pods: []string{"a", "a", "a", "a"}, statuses: 1, duration: 400 * ms, timeout: time.Minute, wantStarts: []time.Duration{0, 400 * ms, 800 * ms, maxStatusWait}},
 		"the request times out":          {pods: []string{"a", "a"}, duration: 10 * ms, timeout: ms, wantStarts: []time.Duration{0, ms}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -52,9 +58,15 @@ func TestWriteQueue(t *testing.T) {
 				starts := make([]time.Duration, len(tc.pods))
 				for i, pod := range tc.pods {
 					go func() {
-						defer queue.acquire(ctx, types.NamespacedName{Name: pod})()
-						starts[i] = time.Since(start)
-						time.Sleep(tc.duration)
+						update := queue.update
+						if i >= len(tc.pods)-tc.statuses {
+							update = queue.updateStatus
+						}
+						_, _, _ = update(ctx, pod, nil, func(rest.UpdatedObjectInfo) (runtime.Object, bool, error) {
+							starts[i] = time.Since(start)
+							time.Sleep(tc.duration)
+							return nil, false, nil
+						})
 					}()
 					synctest.Wait()
 				}
@@ -71,18 +83,47 @@ func TestWriteQueue(t *testing.T) {
 	}
 }
 
+func TestQueuedWriteSkipsStalePod(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		withVersion := func(version string) *api.Pod {
+			return &api.Pod{ObjectMeta: metav1.ObjectMeta{ResourceVersion: version}}
+		}
+		var queue writeQueue
+		go func() {
+			_, _, _ = queue.update(t.Context(), "a", nil, func(rest.UpdatedObjectInfo) (runtime.Object, bool, error) {
+				time.Sleep(time.Millisecond)
+				return withVersion("10"), false, nil
+			})
+		}()
+		synctest.Wait()
+		_, _, _ = queue.update(t.Context(), "a", rest.DefaultUpdatedObjectInfo(&api.Pod{}), func(objInfo rest.UpdatedObjectInfo) (runtime.Object, bool, error) {
+			// A deleted pod has no version.
+			for version, wantSkipped := range map[string]bool{"9": true, "10": false, "11": false, "": false} {
+				if _, err := objInfo.UpdatedObject(t.Context(), withVersion(version)); (err != nil) != wantSkipped {
+					t.Errorf("version %q: got error %v, want skipped=%v", version, err, wantSkipped)
+				}
+			}
+			return nil, false, nil
+		})
+	})
+}
+
 func TestDynamicUpdateWaitsForPreviousWrite(t *testing.T) {
-	storage, _, _, server := newStorage(t)
+	storage, _, status, server := newStorage(t)
 	defer server.Terminate(t)
 	defer storage.Store.DestroyFunc()
-	dynamic := newDynamicREST(*storage.Store)
 	pod := validNewPod()
 	ctx := genericapirequest.WithNamespace(t.Context(), pod.Namespace)
 
-	start := time.Now()
-	defer dynamic.writes.acquire(ctx, types.NamespacedName{Namespace: pod.Namespace, Name: pod.Name})()
-	_, _, err := dynamic.Update(ctx, pod.Name, rest.DefaultUpdatedObjectInfo(pod), nil, nil, false, &metav1.UpdateOptions{})
-	if took := time.Since(start); !apierrors.IsNotFound(err) || took < maxSlotDuration {
-		t.Errorf("got error %v after %v, want NotFound after %v", err, took, maxSlotDuration)
+	for name, updater := range map[string]rest.Updater{"dynamic": newDynamicREST(*storage.Store, status.writes), "status": status} {
+		const delay = 100 * time.Millisecond
+		start := time.Now()
+		previous := make(chan string, 1)
+		status.writes.last.Store(queueKey(ctx, pod.Name), previous)
+		time.AfterFunc(delay, func() { previous <- "" })
+		_, _, err := updater.Update(ctx, pod.Name, rest.DefaultUpdatedObjectInfo(pod), nil, nil, false, &metav1.UpdateOptions{})
+		if took := time.Since(start); !apierrors.IsNotFound(err) || took < delay {
+			t.Errorf("%s: got error %v after %v, want NotFound after %v", name, err, took, delay)
+		}
 	}
 }
