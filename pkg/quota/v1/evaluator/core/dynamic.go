@@ -120,11 +120,13 @@ func peakResources(pod *corev1.Pod, opts resourcehelper.PodResourcesOptions) (re
 	return requests, limits
 }
 
-// isUpdating returns true unless the pod cgroup is expected to match the spec (G5).
+// isUpdating returns true unless the pod cgroup is expected to match the spec (G5). The kubelet
+// does not complete an update of a deleted pod.
 func isUpdating(pod *corev1.Pod) bool {
-	return pod.Status.ObservedGeneration < pod.Generation || podcontainers.HasChanges(pod) || slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
-		return c.Type == corev1.PodResizePending || c.Type == corev1.PodResizeInProgress
-	})
+	return pod.Status.ObservedGeneration < pod.Generation || pod.DeletionTimestamp != nil || podcontainers.HasChanges(pod) ||
+		slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
+			return c.Type == corev1.PodResizePending || c.Type == corev1.PodResizeInProgress
+		})
 }
 
 // podCgroupLimit returns the limit in the pod-level status. It returns zero if a container without
