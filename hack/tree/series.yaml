@@ -129,7 +129,7 @@
   files:
   - pkg/kubelet/config/
   - pkg/kubelet/kuberuntime/kuberuntime_container_statuses
-  - pkg/kubelet/pleg/exited_containers
+  - pkg/kubelet/pleg/unchanged_containers
   - pkg/kubelet/pleg/generic
   - pkg/kubelet/pleg/relist_requests
   changes:

@@ -92,8 +92,8 @@ func (b *benchmark) smallestWrites(ctx context.Context, scenario, pod string) er
 	return nil
 }
 
-// fill adds containers to a pod with one request each, as Ray and Slurm do, and then removes them in
-// the same way. Each milestone is measured until the last container reaches it.
+// fill adds containers to a pod with one request each, as Ray and Slurm do, and then removes them
+// in the same way. Each milestone is measured until the last container reaches it.
 func (b *benchmark) fill(ctx context.Context) error {
 	name := fmt.Sprintf("fill with %d containers", b.options.fill)
 	pods, err := b.createPods(ctx, 2, 1)

@@ -63,7 +63,7 @@ func (g *GenericPLEG) getPodStatus(ctx context.Context, pod *kubecontainer.Pod, 
 }
 
 // settledStatuses returns the cached statuses that are valid for as long as the container keeps its
-// state. It returns nil unless the runtime has an added container of the pod, which may be retained.
+// state. It returns nil unless the runtime has an added container of the pod, even a removed one.
 func (g *GenericPLEG) settledStatuses(pod *kubecontainer.Pod) map[kubecontainer.ContainerID]*kubecontainer.Status {
 	// With EventedPLEG, one call returns all statuses.
 	if !features.AnyDynamicPodGateEnabled(utilfeature.DefaultFeatureGate) || utilfeature.DefaultFeatureGate.Enabled(features.EventedPLEG) {

@@ -84,7 +84,7 @@ func (q *writeQueue) update(ctx context.Context, name string, objInfo rest.Updat
 }
 
 // updateStatus is update if the pod has a write in progress, and otherwise only calls update. A
-// status update takes longer than an addition, so it would lose every race against a series of them.
+// status update takes longer than an addition, and would lose every race against a series of them.
 func (q *writeQueue) updateStatus(ctx context.Context, name string, objInfo rest.UpdatedObjectInfo, update updateFunc) (runtime.Object, bool, error) {
 	if _, isBusy := q.last.Load(queueKey(ctx, name)); !isBusy {
 		return update(objInfo)
