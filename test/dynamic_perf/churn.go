@@ -143,10 +143,6 @@ func (b *benchmark) churnAt(ctx context.Context, name string, pods []string, rat
 // was dropped because of the inFlight limit.
 func (b *benchmark) atRate(ctx context.Context, name string, rate float64, inFlight int, cycle cycleFunc) (sustained bool, err error) {
 	klog.FromContext(ctx).Info("Measuring", "scenario", name, "duration", b.options.churnDuration)
-	beforeIdle, err := b.readUsage(ctx)
-	if err != nil {
-		return false, err
-	}
 	idleCores, err := b.coresUsed(ctx, idleSampleDuration)
 	if err != nil {
 		return false, err
@@ -199,11 +195,6 @@ func (b *benchmark) atRate(ctx context.Context, name string, rate float64, inFli
 		b.report.note(fmt.Sprintf("%s: %d of %d arrivals were dropped at the limit of %d concurrent cycles and are not included in the latencies", name, dropped, len(times), inFlight))
 	}
 	b.report.usage(name, before, after, idleCores, cycles, elapsed)
-	if beforeIdle.kubelet != nil && before.kubelet != nil && after.kubelet != nil {
-		// Log rotation reads the status of each running container every ten seconds.
-		idleCalls := (criCalls(before) - criCalls(beforeIdle)) * after.at.Sub(before.at).Seconds() / before.at.Sub(beforeIdle.at).Seconds()
-		b.report.measure(name, "CRI calls above idle", (criCalls(after)-criCalls(before)-idleCalls)/float64(max(cycles, 1)), "per cycle")
-	}
 	return dropped == 0, nil
 }
 

@@ -21,7 +21,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/prometheus/procfs"
@@ -30,7 +29,6 @@ import (
 
 // usage is a snapshot of the cumulative activity and resource usage of the cluster components.
 type usage struct {
-	at time.Time
 	// apiCalls counts requests for pods and events, by verb and resource.
 	apiCalls map[string]float64
 	// watches counts the events and bytes sent to all watchers, including the benchmark.
@@ -69,7 +67,7 @@ func (u processUsage) since(before processUsage) time.Duration {
 // readUsage reads all usage data except process usage. It tolerates unavailable kubelet metrics,
 // because they require a permission that the other scenarios do not need.
 func (b *benchmark) readUsage(ctx context.Context) (*usage, error) {
-	u := &usage{at: time.Now()}
+	u := &usage{}
 	data, err := b.client.CoreV1().RESTClient().Get().AbsPath("/metrics").DoRaw(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("get kube-apiserver metrics: %w", err)
@@ -205,16 +203,6 @@ func kubeletCounters(metrics testutil.Metrics) map[string]float64 {
 	counters["relists of a pod"] = sum(metrics, "kubelet_pleg_pod_relist_duration_seconds_count")
 	counters["syncs of a pod"] = sum(metrics, "kubelet_pod_worker_duration_seconds_count")
 	return counters
-}
-
-// criCalls returns the total of the kubelet's CRI calls.
-func criCalls(u *usage) (total float64) {
-	for name, count := range u.kubelet {
-		if strings.HasPrefix(name, "CRI ") {
-			total += count
-		}
-	}
-	return total
 }
 
 func readProcess(pid int) (processUsage, error) {
