@@ -152,6 +152,7 @@ func (p *podHistory) observeStatusGaps() {
 	}
 	_, resizing := podutil.GetPodCondition(&p.pod.Status, v1.PodResizeInProgress)
 	p.inPlainResize = resizing != nil && (!p.isDynamic() || p.inPlainResize && isStale)
+	p.hasPlainStatus = !p.isDynamic() || p.hasPlainStatus && isStale
 }
 
 // checkCharge checks that the pod is charged for what it can use. It runs after every write to the
@@ -178,6 +179,8 @@ func (k *checker) checkCharge(p *podHistory) {
 	check("G9/AllocatedUncharged", "the kubelet has allocated", p.allocatedAmounts())
 	if !p.inPlainResize {
 		check("G9/RunningUncharged", "the running containers have", p.runningAmounts(cgroup))
+	}
+	if !p.hasPlainStatus {
 		check("G9/CgroupUncharged", "the pod cgroup has", amounts{limitsMemory: cgroup.memoryLimit * mebibyte})
 	}
 }

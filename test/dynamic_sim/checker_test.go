@@ -90,6 +90,8 @@ type podHistory struct {
 	lacksLimit [len(amounts{})]bool
 	// inPlainResize is true while the status reports a resize from before the pod was dynamic.
 	inPlainResize bool
+	// hasPlainStatus is true while the status is from before the pod was dynamic.
+	hasPlainStatus bool
 	// dynamicAt is when the kubelet first allocated an addition or a removal.
 	dynamicAt     time.Time
 	deletedAt     time.Time
