@@ -133,7 +133,9 @@ func (k *checker) observeUpdate(p *podHistory, old *v1.Pod) {
 		status := podcontainers.FindStatus(old, c.Name)
 		hasUnreportedContainer = hasUnreportedContainer || status == nil || podcontainers.IsUnallocated(status)
 	}
-	if k.subresource == "resize" && !isReported && !hasUnreportedContainer {
+	// A pod without any status is charged for its spec, as in Kubernetes 1.37.
+	hasNoStatus := len(old.Status.ContainerStatuses) == 0 && !p.isDynamic()
+	if k.subresource == "resize" && !isReported && (!hasUnreportedContainer || hasNoStatus) {
 		p.overtakingResize = p.pod.Generation
 	}
 }

@@ -224,11 +224,12 @@ func (k *checker) isIdle(p *podHistory) bool {
 		!slices.ContainsFunc(containerStatuses(p.pod), func(s v1.ContainerStatus) bool { return s.State.Waiting != nil })
 }
 
-// countSlowProbes counts the probes whose first results, which cause a sync, can come late.
+// countSlowProbes counts the probes whose first results, which cause a sync, can come late. A slow
+// startup probe also delays the other probes of its container.
 func countSlowProbes(pod *v1.Pod) (count int) {
 	for c := range podutil.ContainerIter(&pod.Spec, podutil.Containers) {
 		for _, probe := range []*v1.Probe{c.StartupProbe, c.LivenessProbe, c.ReadinessProbe} {
-			if isSlow(probe) {
+			if probe != nil && (isSlow(probe) || isSlow(c.StartupProbe)) {
 				count++
 			}
 		}
