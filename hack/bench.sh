@@ -23,8 +23,8 @@
 #
 # Usage: hack/bench.sh [test/dynamic_perf flag...]
 #
-# Writes dynamic_perf.txt, .json (PerfData) and .svg to _output/bench/<run>. With the exit
-# scenario, also writes the round trips of a short command to round_trip.txt.
+# Writes dynamic_perf.txt and .json (PerfData) to _output/bench/<run>. With the exit scenario,
+# also writes the round trips of a short command to round_trip.txt.
 
 set -o errexit -o nounset -o pipefail
 
@@ -92,9 +92,6 @@ mapfile -t flags < <(jq --raw-output '
 # The controlplane scenario looks up kwok in PATH.
 export PATH=${GO_OUT}:${PATH}
 run "${GO_OUT}/dynamic_perf" "${flags[@]}" --output-dir="${OUT}" "$@"
-if grep --quiet '^plain ' "${OUT}/dynamic_perf.txt"; then
-  go run -C "${REPO_ROOT}" ./hack/chart <"${OUT}/dynamic_perf.json" >"${OUT}/dynamic_perf.svg"
-fi
 if grep --quiet '^exit ' "${OUT}/dynamic_perf.txt"; then
   log::step "measuring the round trip of 'sleep 0.3', excluding its 300 ms"
   CLIENT_KUBECONFIG=$(jq --raw-output .kubeconfig <<<"${cluster}") GO_OUT=${GO_OUT} GOWORK=$(go::workspace) \

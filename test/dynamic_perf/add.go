@@ -79,27 +79,17 @@ func (b *benchmark) addContainers(ctx context.Context, pod string, containers []
 	return names, samples, nil
 }
 
-// addOne adds one container to a pod, and returns its name and sample.
-func (b *benchmark) addOne(ctx context.Context, pod string) (string, sample, error) {
-	names, samples, err := b.add(ctx, pod, 1)
-	if err != nil {
-		return "", nil, err
-	}
-	return names[0], samples[0], nil
-}
-
-// addStaggered calls add count times at the given interval, without waiting for earlier calls to
-// return. It returns the names and samples of the added containers.
-func (b *benchmark) addStaggered(ctx context.Context, count int, interval time.Duration, add func(ctx context.Context, i int) (string, sample, error)) ([]string, []sample, error) {
-	names := make([]string, count)
-	samples := make([]sample, count)
+// addToEach concurrently adds one container to each pod, and returns their names and samples.
+func (b *benchmark) addToEach(ctx context.Context, pods []string) ([]string, []sample, error) {
+	names := make([]string, len(pods))
+	samples := make([]sample, len(pods))
 	group, ctx := errgroup.WithContext(ctx)
-	for i := range count {
-		group.Go(func() (err error) {
-			if err := sleep(ctx, time.Duration(i)*interval); err != nil {
-				return err
+	for i, pod := range pods {
+		group.Go(func() error {
+			added, sampled, err := b.add(ctx, pod, 1)
+			if err == nil {
+				names[i], samples[i] = added[0], sampled[0]
 			}
-			names[i], samples[i], err = add(ctx, i)
 			return err
 		})
 	}

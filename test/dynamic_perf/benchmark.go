@@ -30,7 +30,6 @@ import (
 	v1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
@@ -98,7 +97,7 @@ func (b *benchmark) run(ctx context.Context) (err error) {
 	if err := b.checkServed(); err != nil {
 		return err
 	}
-	for name, count := range map[string]int{"pods": b.options.pods, "claims": b.options.claims, "churn": slices.Max(append(b.options.churnPods, 1))} {
+	for name, count := range map[string]int{"claims": b.options.claims, "churn": slices.Max(append(b.options.churnPods, 1))} {
 		if b.options.scenarios.Has(name) {
 			if err := b.checkPodCapacity(ctx, name, count); err != nil {
 				return err
@@ -126,18 +125,14 @@ func (b *benchmark) run(ctx context.Context) (err error) {
 	return nil
 }
 
-// checkServed returns an error if the selected scenarios need pods/dynamic and the API server does
-// not serve it.
+// checkServed returns an error if the API server does not serve pods/dynamic.
 func (b *benchmark) checkServed() error {
-	if b.options.scenarios.Equal(sets.New(unpatched)) {
-		return nil
-	}
 	list, err := b.client.Discovery().ServerResourcesForGroupVersion("v1")
 	if err != nil {
 		return fmt.Errorf("list the resources of the API server: %w", err)
 	}
 	if !slices.ContainsFunc(list.APIResources, func(r metav1.APIResource) bool { return r.Name == "pods/dynamic" }) {
-		return fmt.Errorf("the API server does not serve pods/dynamic: enable the DynamicContainers feature gate, or use --scenarios=%s", unpatched)
+		return errors.New("the API server does not serve pods/dynamic: enable the DynamicContainers feature gate")
 	}
 	return nil
 }

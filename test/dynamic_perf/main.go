@@ -71,11 +71,9 @@ type options struct {
 	pause         time.Duration
 	containers    []int
 	fill          int
-	pods          int
 	nodes         int
 	batch         int
 	claims        int
-	stagger       time.Duration
 	churnDuration time.Duration
 	churnDwell    time.Duration
 	churnPods     []int
@@ -100,9 +98,8 @@ func parseOptions(args []string) (options, error) {
 	flags.StringToIntVar(&o.pids, "pid", nil, "Processes to measure during churn, as name=pid. May be repeated. The process named kubelet is paused for a few seconds during each baseline sample. The removal baseline and the containers and fill scenarios require the kubelet's PID.")
 	flags.StringVar(&o.kubeletDir, "kubelet-dir", "", "Root directory of the kubelet. If set, the churn scenario counts pod checkpoint writes.")
 	flags.DurationVar(&o.timeout, "timeout", 5*time.Minute, "How long to wait for a single operation before the run fails.")
-	defaults := slices.DeleteFunc(scenarioNames(), func(name string) bool { return slices.Contains([]string{unpatched, race, controlPlane}, name) })
-	flags.StringSliceVar(&names, "scenarios", defaults, "Scenarios to run. The order is fixed. Some scenarios are compared with the runtime baseline only if plain also runs. Three more scenarios are available. "+
-		unpatched+" replaces plain for binaries that do not serve pods/dynamic. "+
+	defaults := slices.DeleteFunc(scenarioNames(), func(name string) bool { return slices.Contains([]string{race, controlPlane}, name) })
+	flags.StringSliceVar(&names, "scenarios", defaults, "Scenarios to run. The order is fixed. Some scenarios are compared with the runtime baseline only if plain also runs. Two more scenarios are available. "+
 		race+" counts the pods that a full node rejects during --churn-duration. "+
 		controlPlane+" updates pods on --nodes simulated nodes, using --churn-rates, --churn-dwell and --churn-duration.")
 	flags.BoolVar(&o.checkOnly, "check-flags", false, "Validate the flags and exit.")
@@ -113,11 +110,9 @@ func parseOptions(args []string) (options, error) {
 	flags.DurationVar(&o.pause, "pause", 500*time.Millisecond, "Mean pause between samples. Each pause is randomized between 50 and 150 percent of this value.")
 	flags.IntSliceVar(&o.containers, "containers", []int{1, 30, 100, 200}, "Numbers of idle containers in the pods of the containers scenario.")
 	flags.IntVar(&o.fill, "fill", 100, "Number of containers that the fill scenario adds to one pod.")
-	flags.IntVar(&o.pods, "pods", 100, "Number of pods in the pods scenario.")
 	flags.IntVar(&o.nodes, "nodes", 1000, "Number of simulated nodes in the controlplane scenario. Each node has 5 pods.")
-	flags.IntVar(&o.batch, "batch", 10, "Number of containers to add in the batch, staggered and burst scenarios.")
+	flags.IntVar(&o.batch, "batch", 10, "Number of containers to add in the batch scenario.")
 	flags.IntVar(&o.claims, "claims", 30, "Number of pods that concurrently receive a container in the claims scenario.")
-	flags.DurationVar(&o.stagger, "stagger", 200*time.Millisecond, "Interval between requests in the staggered scenario.")
 	flags.DurationVar(&o.churnDuration, "churn-duration", time.Minute, "How long the churn scenario starts new cycles at each rate.")
 	flags.DurationVar(&o.churnDwell, "churn-dwell", 0, "How long the churn scenario waits before it removes a container that is reported as running.")
 	flags.IntSliceVar(&o.churnPods, "churn-pods", []int{1, 20}, "Numbers of pods across which the churn scenario spreads its cycles.")
@@ -140,11 +135,8 @@ func (o *options) validate(args []string) error {
 	if len(o.scenarios) == 0 {
 		return fmt.Errorf("--scenarios must name at least one of %v", scenarioNames())
 	}
-	if o.scenarios.HasAll(unpatched, "plain") {
-		return fmt.Errorf("--scenarios: %s and plain are mutually exclusive", unpatched)
-	}
-	if slices.Min(slices.Concat([]int{o.runs, o.fill, o.pods, o.nodes, o.claims, o.churnSize}, o.containers, o.churnPods)) < 1 {
-		return fmt.Errorf("--runs, --containers, --fill, --pods, --nodes, --claims, --churn-pods and --churn-containers must be at least 1")
+	if slices.Min(slices.Concat([]int{o.runs, o.fill, o.nodes, o.claims, o.churnSize}, o.containers, o.churnPods)) < 1 {
+		return fmt.Errorf("--runs, --containers, --fill, --nodes, --claims, --churn-pods and --churn-containers must be at least 1")
 	}
 	if o.batch < 1 || o.batch > maxRetainedStatuses {
 		return fmt.Errorf("--batch must be from 1 to %d: the kubelet retains only that many statuses of removed containers", maxRetainedStatuses)
@@ -152,8 +144,8 @@ func (o *options) validate(args []string) error {
 	if slices.ContainsFunc(o.churnRates, func(rate float64) bool { return rate <= 0 }) {
 		return fmt.Errorf("--churn-rates must be positive")
 	}
-	if min(o.timeout, o.churnDuration) <= 0 || min(o.pause, o.stagger) < 0 {
-		return fmt.Errorf("--timeout and --churn-duration must be positive, and --pause and --stagger must not be negative")
+	if min(o.timeout, o.churnDuration) <= 0 || o.pause < 0 {
+		return fmt.Errorf("--timeout and --churn-duration must be positive, and --pause must not be negative")
 	}
 	if o.churnDwell < 0 || o.churnDwell >= o.timeout {
 		return fmt.Errorf("--churn-dwell must be non-negative and less than --timeout")

@@ -220,9 +220,8 @@ func TestParseOptions(t *testing.T) {
 	}{
 		"defaults":                       {},
 		"processes":                      {args: []string{"--pid=kubelet=1", "--pid=etcd=2,kube-apiserver=3"}},
-		"unknown scenario":               {args: []string{"--scenarios=plain,burst,fast"}, wantErr: "unknown scenarios [fast]"},
+		"unknown scenario":               {args: []string{"--scenarios=plain,batch,fast"}, wantErr: "unknown scenarios [fast]"},
 		"no scenario":                    {args: []string{"--scenarios="}, wantErr: "at least one of"},
-		"unpatched and plain":            {args: []string{"--scenarios=unpatched,plain"}, wantErr: "mutually exclusive"},
 		"batch over the retention limit": {args: []string{"--batch=11"}, wantErr: "--batch must be from 1 to 10"},
 		"zero runs":                      {args: []string{"--runs=0"}, wantErr: "at least 1"},
 		"zero rate":                      {args: []string{"--churn-rates=1,0"}, wantErr: "positive"},

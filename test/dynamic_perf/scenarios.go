@@ -32,10 +32,6 @@ type scenario struct {
 	run  func(b *benchmark, ctx context.Context) error
 }
 
-// unpatched is the plain scenario without pods/dynamic, for binaries that do not serve the
-// subresource.
-const unpatched = "unpatched"
-
 // race measures the scheduling race that docs/operations/scheduling.md describes.
 const race = "race"
 
@@ -45,14 +41,10 @@ const controlPlane = "controlplane"
 // scenarios lists all scenarios in the order in which they run. Scenarios that do not measure a
 // runtime baseline are compared with the baseline of the plain scenario.
 var scenarios = []scenario{
-	{unpatched, (*benchmark).unpatched},
 	{"plain", (*benchmark).plain},
 	{"containers", (*benchmark).manyContainers},
 	{"fill", (*benchmark).fill},
-	{"pods", (*benchmark).manyPods},
 	{"batch", (*benchmark).batch},
-	{"staggered", (*benchmark).staggered},
-	{"burst", (*benchmark).burst},
 	{"claims", (*benchmark).claims},
 	{"stopping", (*benchmark).stopping},
 	{"exit", (*benchmark).exit},
@@ -99,39 +91,15 @@ func (b *benchmark) repeat(ctx context.Context, scenario string, run func() erro
 }
 
 // plain measures every operation once per run. The operations are interleaved, so that a change in
-// the speed of the machine affects all of them equally.
+// the speed of the machine affects all of them equally. Each run uses a new pod for the ephemeral
+// container, because ephemeral containers cannot be removed and would accumulate.
 func (b *benchmark) plain(ctx context.Context) error {
+	const name = "plain"
 	target, err := b.createPods(ctx, 1, 1)
 	if err != nil {
 		return err
 	}
-	err = b.interleave(ctx, func(name string) error {
-		if err := b.addAndRemove(ctx, name, target[0]); err != nil {
-			return err
-		}
-		return b.pause(ctx)
-	})
-	if err != nil {
-		return err
-	}
-	return b.deletePods(ctx, target...)
-}
-
-func (b *benchmark) unpatched(ctx context.Context) error {
-	if err := b.interleave(ctx, func(string) error { return nil }); err != nil {
-		return err
-	}
-	return b.staggeredEphemeral(ctx)
-}
-
-// interleave takes the samples of the plain scenario. Each run measures a new pod and the runtime
-// baseline, calls dynamic, and then measures an ephemeral container, a resize and an image change
-// in the new pod. Each run uses a new pod because ephemeral containers cannot be removed and would
-// accumulate. That pod is idle when the ephemeral container is added, like the pod that dynamic
-// uses.
-func (b *benchmark) interleave(ctx context.Context, dynamic func(scenario string) error) error {
-	const name = "plain"
-	return b.repeat(ctx, name, func() error {
+	err = b.repeat(ctx, name, func() error {
 		pod := b.newPod(1)
 		s, err := b.create(ctx, pod)
 		if err != nil {
@@ -147,7 +115,10 @@ func (b *benchmark) interleave(ctx context.Context, dynamic func(scenario string
 		if err := b.pause(ctx); err != nil {
 			return err
 		}
-		if err := dynamic(name); err != nil {
+		if err := b.addAndRemove(ctx, name, target[0]); err != nil {
+			return err
+		}
+		if err := b.pause(ctx); err != nil {
 			return err
 		}
 		if _, s, err = b.addEphemeral(ctx, pod.Name); err != nil {
@@ -170,17 +141,10 @@ func (b *benchmark) interleave(ctx context.Context, dynamic func(scenario string
 		b.report.add(name, opImage, s)
 		return b.deletePods(ctx, pod.Name)
 	})
-}
-
-// addWithBaseline measures the runtime baseline, and then the addition and removal of a container.
-func (b *benchmark) addWithBaseline(ctx context.Context, scenario, pod string) error {
-	if err := b.baseline(ctx, scenario, 1); err != nil {
+	if err != nil {
 		return err
 	}
-	if err := b.pause(ctx); err != nil {
-		return err
-	}
-	return b.addAndRemove(ctx, scenario, pod)
+	return b.deletePods(ctx, target...)
 }
 
 // addAndRemove measures the addition of a container and its removal.
@@ -199,18 +163,6 @@ func (b *benchmark) addAndRemove(ctx context.Context, scenario, pod string) erro
 	}
 	b.report.add(scenario, opRemove, removed...)
 	return nil
-}
-
-func (b *benchmark) manyPods(ctx context.Context) error {
-	name := fmt.Sprintf("%d pods on the node", b.options.pods)
-	pods, err := b.createPods(ctx, b.options.pods, 1)
-	if err != nil {
-		return err
-	}
-	if err := b.repeat(ctx, name, func() error { return b.addWithBaseline(ctx, name, pods[0]) }); err != nil {
-		return err
-	}
-	return b.deletePods(ctx, pods...)
 }
 
 // batch measures several containers in one request. Each milestone is measured until the last
@@ -249,82 +201,6 @@ func (b *benchmark) batch(ctx context.Context) error {
 	return b.deletePods(ctx, target...)
 }
 
-func (b *benchmark) staggered(ctx context.Context) error {
-	if err := b.separateRequests(ctx, b.staggeredName(), b.options.stagger); err != nil {
-		return err
-	}
-	return b.staggeredEphemeral(ctx)
-}
-
-func (b *benchmark) staggeredName() string {
-	return fmt.Sprintf("%d requests %v apart", b.options.batch, b.options.stagger)
-}
-
-// staggeredEphemeral repeats the staggered scenario with ephemeral containers, to measure them in a
-// pod that is not idle.
-func (b *benchmark) staggeredEphemeral(ctx context.Context) error {
-	return b.repeat(ctx, b.staggeredName(), func() error {
-		pods, err := b.createPods(ctx, 1, 1)
-		if err != nil {
-			return err
-		}
-		if err := b.pause(ctx); err != nil {
-			return err
-		}
-		_, added, err := b.addStaggered(ctx, b.options.batch, b.options.stagger, func(ctx context.Context, _ int) (string, sample, error) {
-			return b.addEphemeral(ctx, pods[0])
-		})
-		if err != nil {
-			return err
-		}
-		b.report.add(b.staggeredName(), opEphemeral, added...)
-		return b.deletePods(ctx, pods...)
-	})
-}
-
-func (b *benchmark) burst(ctx context.Context) error {
-	return b.separateRequests(ctx, fmt.Sprintf("%d requests at once", b.options.batch), 0)
-}
-
-// separateRequests measures overlapping additions to one pod, with one request and one sample per
-// container. If interval is zero, it also measures the time until the last container has started,
-// and a baseline for the same number of containers.
-func (b *benchmark) separateRequests(ctx context.Context, name string, interval time.Duration) error {
-	target, err := b.createPods(ctx, 1, 1)
-	if err != nil {
-		return err
-	}
-	err = b.repeat(ctx, name, func() error {
-		last := name + ", until the last"
-		if interval == 0 {
-			if err := b.baseline(ctx, last, b.options.batch); err != nil {
-				return err
-			}
-			if err := b.pause(ctx); err != nil {
-				return err
-			}
-		}
-		starts := make([]time.Time, b.options.batch)
-		names, added, err := b.addStaggered(ctx, b.options.batch, interval, func(ctx context.Context, i int) (string, sample, error) {
-			starts[i] = time.Now()
-			return b.addOne(ctx, target[0])
-		})
-		if err != nil {
-			return err
-		}
-		b.report.add(name, opAdd, added...)
-		if interval == 0 {
-			b.report.add(last, opAdd, untilLast(added, starts))
-		}
-		_, err = b.remove(ctx, target[0], names...)
-		return err
-	})
-	if err != nil {
-		return err
-	}
-	return b.deletePods(ctx, target...)
-}
-
 // claims measures a burst of tasks in a warm pool, in which every pod receives a container at the
 // same time.
 func (b *benchmark) claims(ctx context.Context) error {
@@ -334,9 +210,7 @@ func (b *benchmark) claims(ctx context.Context) error {
 		return err
 	}
 	err = b.repeat(ctx, name, func() error {
-		names, added, err := b.addStaggered(ctx, len(pods), 0, func(ctx context.Context, i int) (string, sample, error) {
-			return b.addOne(ctx, pods[i])
-		})
+		names, added, err := b.addToEach(ctx, pods)
 		if err != nil {
 			return err
 		}

@@ -131,7 +131,6 @@ func newFakeBenchmark(t *testing.T) (*benchmark, *fakeKubelet) {
 	b.options.runs = 2
 	b.options.containers = []int{4}
 	b.options.fill = 10
-	b.options.pods = 3
 	b.options.batch = 5
 	b.options.claims = 6
 	b.watcher = &watcher{pods: map[string]*watchedPod{}, changed: make(chan struct{})}
@@ -154,7 +153,6 @@ func newFakeBenchmark(t *testing.T) (*benchmark, *fakeKubelet) {
 
 func TestScenariosTakeAllSamplesAndDeleteTheirPods(t *testing.T) {
 	b, kubelet := newFakeBenchmark(t)
-	b.options.stagger = time.Millisecond
 	for _, s := range scenarios {
 		if s.name == "churn" || s.name == controlPlane {
 			continue // These scenarios read metrics, which the fake API server does not serve.
@@ -178,17 +176,11 @@ func TestScenariosTakeAllSamplesAndDeleteTheirPods(t *testing.T) {
 		got[r.scenario+": "+string(r.operation)] = len(r.samples)
 	}
 	want := map[string]int{
-		// The counts include the samples of the unpatched scenario, which uses the same labels.
-		"plain: floor": 4, "plain: new pod": 4, "plain: ephemeral": 4, "plain: resize": 4, "plain: image change": 4, "plain: add": 2, "plain: remove": 2,
+		"plain: floor": 2, "plain: new pod": 2, "plain: ephemeral": 2, "plain: resize": 2, "plain: image change": 2, "plain: add": 2, "plain: remove": 2,
 		"4 containers in the pod: floor": 2, "4 containers in the pod: add": 2, "4 containers in the pod: remove": 2,
 		"4 containers in the pod: floor of remove": 2, "4 containers in the pod: label patch": 2, "4 containers in the pod: status patch": 4,
 		"fill with 10 containers: floor": 1, "fill with 10 containers: floor of remove": 1, "fill with 10 containers: add": 1, "fill with 10 containers: empty": 1,
-		"3 pods on the node: floor": 2, "3 pods on the node: add": 2, "3 pods on the node: remove": 2,
 		"5 in one request: floor": 2, "5 in one request: add": 2, "5 in one request: remove": 2,
-		"5 requests 1ms apart: add":                 10,
-		"5 requests 1ms apart: ephemeral":           20,
-		"5 requests at once: add":                   10,
-		"5 requests at once, until the last: floor": 2, "5 requests at once, until the last: add": 2,
 		"6 pods at once: add": 12, "6 pods at once, until the last: add": 2,
 		"a sibling stops for 30 s: add":    2,
 		"a sibling stops for 30 s: remove": 2,

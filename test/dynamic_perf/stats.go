@@ -128,19 +128,6 @@ func slowest(samples []sample) sample {
 	return all
 }
 
-// untilLast is like slowest, for requests that were sent at different times. It measures from the
-// earliest request.
-func untilLast(samples []sample, starts []time.Time) sample {
-	first := slices.MinFunc(starts, time.Time.Compare)
-	all := sample{}
-	for i, s := range samples {
-		for milestone, d := range s {
-			all[milestone] = max(all[milestone], starts[i].Sub(first)+d)
-		}
-	}
-	return all
-}
-
 // percentile returns the nearest-rank percentile, so the result is always a measured value.
 func percentile(values []time.Duration, percent float64) time.Duration {
 	sorted := slices.Sorted(slices.Values(values))

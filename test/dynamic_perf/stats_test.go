@@ -113,10 +113,3 @@ func TestSlowest(t *testing.T) {
 		t.Errorf("slowest (-want +got):\n%s", diff)
 	}
 }
-
-func TestUntilLastMeasuresFromFirstRequest(t *testing.T) {
-	got := untilLast([]sample{{milestoneAccepted: 1, milestoneFirstInstruction: 18}, {milestoneAccepted: 9, milestoneFirstInstruction: 20}}, []time.Time{time.Unix(1, 5), time.Unix(1, 0)})
-	if diff := cmp.Diff(sample{milestoneAccepted: 9, milestoneFirstInstruction: 23}, got); diff != "" {
-		t.Errorf("sample (-want +got):\n%s", diff)
-	}
-}
