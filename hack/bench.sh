@@ -34,7 +34,9 @@ CLUSTER=${REPO_ROOT}/hack/local-up-cluster.sh
 OUT=${REPO_ROOT}/_output/bench/$(date +%Y%m%d-%H%M%S)
 
 deps::built dynamic_perf
-[[ " $* " != *" --help "* && " $* " != *" -h "* ]] || exec "${GO_OUT}/dynamic_perf" --help
+if [[ " $* " == *" --help "* || " $* " == *" -h "* ]]; then
+  exec "${GO_OUT}/dynamic_perf" --help
+fi
 (( EUID == 0 )) || log::die "must run as root: the benchmark calls the container runtime directly and briefly suspends the kubelet"
 "${GO_OUT}/dynamic_perf" --check-flags "$@"
 
@@ -42,7 +44,9 @@ started_cluster='' cluster='{}' child_pid=''
 cleanup() {
   # The benchmark may have been killed while the kubelet was suspended.
   jq '.components[]? | select(.name == "kubelet").pid' <<<"${cluster}" | xargs --no-run-if-empty kill -CONT || true
-  [[ -z ${started_cluster} ]] || "${CLUSTER}" down
+  if [[ -n ${started_cluster} ]]; then
+    "${CLUSTER}" down
+  fi
 }
 # interrupt forwards the signal to the running command and waits for the command to clean up.
 interrupt() {
@@ -71,7 +75,9 @@ if ! cluster::exists; then
   export LOG_LEVEL=${LOG_LEVEL:-2}
 else
   for setting in RUNTIME LOG_LEVEL FEATURE_GATES RUNTIME_CONFIG KUBELET_FLAGS APISERVER_FLAGS CONTAINERD_FLAGS; do
-    [[ -z ${!setting:-} ]] || log::die "${setting} has no effect on a cluster that is already running; unset it, or run: make down"
+    if [[ -n ${!setting:-} ]]; then
+      log::die "${setting} has no effect on a cluster that is already running; unset it, or run: make down"
+    fi
   done
 fi
 # If the cluster is already running, this restarts components that were rebuilt.

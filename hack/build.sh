@@ -166,7 +166,9 @@ build::gvisor() {
 # runs only on nodes whose libraries are compatible with the host's.
 build::crun() (
   version=1.21 sha256=4bfb700e764a4804a4de3ecf07753f4c391005356d60356df65d80ae0914c486 flags=(--enable-embedded-yajl)
-  [[ $("${GO_OUT}/$1" --version 2>/dev/null) != "crun version ${version}"$'\n'* ]] || exit 0
+  if [[ $("${GO_OUT}/$1" --version 2>/dev/null) == "crun version ${version}"$'\n'* ]]; then
+    exit 0
+  fi
   log::step "building $1"
   deps::require gcc libc6-dev make curl ca-certificates pkg-config python3 libcap-dev libseccomp-dev libsystemd-dev
   work=${REPO_ROOT}/_output/$1
@@ -176,11 +178,15 @@ build::crun() (
   tar -xzf source.tar.gz --strip-components=1
   # Debian's source archive omits this file.
   echo "#define GIT_VERSION \"${version}\"" >git-version.h
-  [[ $1 != crun ]] || flags+=(--disable-systemd)
+  if [[ $1 == crun ]]; then
+    flags+=(--disable-systemd)
+  fi
   logged "${work}/build.log" ./configure "${flags[@]}"
   logged "${work}/build.log" make -j"$(nproc)"
   # The libraries must be built without -all-static, so relink only the binary with that flag.
-  [[ $1 != crun ]] || { rm crun && logged "${work}/build.log" make LDFLAGS=-all-static crun; }
+  if [[ $1 == crun ]]; then
+    rm crun && logged "${work}/build.log" make LDFLAGS=-all-static crun
+  fi
   install -s -m 755 crun "${GO_OUT}/$1"
   rm -rf "${work}"
 )
@@ -188,7 +194,9 @@ build::crun() (
 # build::haproxy builds the image of HAProxy $2 from Debian $1. To update it, delete the archive.
 build::haproxy() (
   archive=${IMAGES_OUT}/haproxy-$2.tar work=${REPO_ROOT}/_output/haproxy
-  [[ ! -f ${archive} ]] || exit 0
+  if [[ -f ${archive} ]]; then
+    exit 0
+  fi
   log::step "downloading HAProxy $2 from Debian $1"
   mkdir -p "${work}" && cd "${work}"
   image::debian debian.tar extract "$1" base-files,haproxy
@@ -378,7 +386,10 @@ build::main() {
   if [[ -n ${integrations} ]]; then
     build::integrations
   fi
-  [[ -z ${haproxy} ]] || { build::haproxy bookworm 2.6; build::haproxy trixie 3.0; }
+  if [[ -n ${haproxy} ]]; then
+    build::haproxy bookworm 2.6
+    build::haproxy trixie 3.0
+  fi
   log::step "built into ${GO_OUT}"
 }
 

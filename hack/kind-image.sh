@@ -59,7 +59,9 @@ image::inputs() {
     cat hack/kind-image.sh hack/tools/kind/go.mod build/kind/* build/images/*.go "${IMAGES_OUT}"/*.tar \
       "${KUBERNETES_OUT}"/{kubeadm,kubelet,kubectl,kube-*} "${GO_OUT}"/{etcd,containerd*,ctr,crictl,runc,cni/*}
     # The add-ons are built only if their images cannot be pulled.
-    (( ${#addons[@]} == 0 )) || cat "${GO_OUT}"/addons/*
+    if (( ${#addons[@]} > 0 )); then
+      cat "${GO_OUT}"/addons/*
+    fi
   ) | b2sum
 }
 
@@ -114,7 +116,9 @@ main() {
     debian=$!
   fi
   "${REPO_ROOT}/hack/build.sh" "${targets[@]}"
-  [[ -z ${debian} ]] || wait "${debian}" || log::die "failed to build kindest/base:debian; see the error above"
+  if [[ -n ${debian} ]]; then
+    wait "${debian}" || log::die "failed to build kindest/base:debian; see the error above"
+  fi
 
   inputs=$(image::inputs "${base}")
   if [[ -f ${KIND_DIR}/image && $(<"${KIND_DIR}/image") == "${inputs} $(image::id)" ]]; then
@@ -122,7 +126,9 @@ main() {
     return 0
   fi
   old=$(docker image inspect --format='{{.Id}}' "${KIND_IMAGE}" kindest/base:dynamic 2>/dev/null || true)
-  (( ${#addons[@]} == 0 )) || image::base
+  if (( ${#addons[@]} > 0 )); then
+    image::base
+  fi
 
   log::step "building the control plane and kube-proxy images"
   rm -rf "${server}"

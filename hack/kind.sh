@@ -62,8 +62,8 @@ kind: Cluster
 apiVersion: kind.x-k8s.io/v1alpha4
 featureGates: {${gates//=/: }}
 kubeadmConfigPatches:
-- '{kind: KubeletConfiguration, failCgroupV1: false$(! ${restrict} || echo ', oomScoreAdj: 0')}'
-- '{kind: KubeProxyConfiguration$(! ${restrict} || echo ', oomScoreAdj: 0')}'
+- '{kind: KubeletConfiguration, failCgroupV1: false$(if ${restrict}; then echo ', oomScoreAdj: 0'; fi)}'
+- '{kind: KubeProxyConfiguration$(if ${restrict}; then echo ', oomScoreAdj: 0'; fi)}'
 # On a busy host with few CPUs, startup can exceed kubeadm's default timeouts.
 - '{kind: InitConfiguration, timeouts: {kubernetesAPICall: 5m, controlPlaneComponentHealthCheck: 15m, kubeletHealthCheck: 15m}}'
 containerdConfigPatches:
@@ -73,17 +73,25 @@ containerdConfigPatches:
 END
   # kind's base spec has a hook that writes the node's UUID into each container. crun runs the hook
   # after the root filesystem has become read-only, so the write would fail.
-  [[ ${RUNTIME} != crun ]] || printf '    containerd.runtimes.runc.%s\n' 'options.BinaryName = "/opt/crun"' 'base_runtime_spec = ""'
+  if [[ ${RUNTIME} == crun ]]; then
+    printf '    containerd.runtimes.runc.%s\n' 'options.BinaryName = "/opt/crun"' 'base_runtime_spec = ""'
+  fi
   read -ra images <<<"${NODE_IMAGES:-}"
   echo "nodes:"
   for ((node = 0; node < ${NODES:-1}; node++)); do
     echo "- role: $( ((node == 0)) && echo control-plane || echo worker)"
     echo "  image: ${images[node]:-${KIND_IMAGE}}"
-    [[ ${RUNTIME} != crun ]] || cat <<END
+    if [[ ${RUNTIME} == crun ]]; then
+      cat <<END
   extraMounts:
-  - {hostPath: "${GO_OUT}/crun-systemd", containerPath: /opt/crun, readOnly: true}
-  - {hostPath: "${REPO_ROOT}/hack/lib/kind/crun.conf", containerPath: /etc/systemd/system/containerd.service.d/crun.conf, readOnly: true}
+  - hostPath: "${GO_OUT}/crun-systemd"
+    containerPath: /opt/crun
+    readOnly: true
+  - hostPath: "${REPO_ROOT}/hack/lib/kind/crun.conf"
+    containerPath: /etc/systemd/system/containerd.service.d/crun.conf
+    readOnly: true
 END
+    fi
   done
 }
 
@@ -95,7 +103,9 @@ kind::kubectl() {
 kind::lock() {
   local file=/tmp/kind-${KIND_CLUSTER_NAME}.lock
   mkdir -p "${KIND_DIR}"
-  [[ -e ${file} ]] || install --mode=644 /dev/null "${file}"
+  if [[ ! -e ${file} ]]; then
+    install --mode=644 /dev/null "${file}"
+  fi
   exec 9<"${file}"
   flock -w 1200 9 || log::die "another hack/kind.sh process holds ${file}"
 }
@@ -103,7 +113,9 @@ kind::lock() {
 kind::create() {
   log::step "creating a cluster of ${NODES:-1} node(s)"
   [[ ${RUNTIME} =~ ^(runc|crun)$ ]] || log::die "RUNTIME must be runc or crun, not '${RUNTIME}'"
-  [[ ${RUNTIME} != crun ]] || "${REPO_ROOT}/hack/build.sh" crun-systemd
+  if [[ ${RUNTIME} == crun ]]; then
+    "${REPO_ROOT}/hack/build.sh" crun-systemd
+  fi
   kind::config >"${KIND_DIR}/config.yaml"
   if [[ $(docker info --format='{{.Driver}}') == fuse-overlayfs ]]; then
     # Override the fuse-overlayfs snapshotter that kind would select, because containerd's data is
@@ -112,7 +124,9 @@ kind::create() {
   fi
   docker network inspect kind >/dev/null 2>&1 || touch "${KIND_DIR}/network"
   # Only root can restore sysctls.
-  (( EUID != 0 )) || sysctls::save "kind/${KIND_CLUSTER_NAME}"
+  if (( EUID == 0 )); then
+    sysctls::save "kind/${KIND_CLUSTER_NAME}"
+  fi
   if ! kind::run create cluster --config="${KIND_DIR}/config.yaml" --kubeconfig="${KUBECONFIG_FILE}" --retain >"${KIND_DIR}/up.log" 2>&1; then
     rm -rf "${KIND_DIR}/logs"
     kind::run export logs "${KIND_DIR}/logs" >/dev/null 2>&1 || true
@@ -131,13 +145,17 @@ kind::up() {
   mapfile -t nodes < <(kind::nodes)
   if ! docker cp "${KIND_CLUSTER_NAME}-control-plane:/kind/complete" - &>/dev/null; then
     # Delete only a cluster that an interrupted run has left.
-    [[ ${#nodes[@]} == 0 || -f ${KIND_DIR}/creating ]] || log::die "the cluster ${KIND_CLUSTER_NAME} is incomplete or has another owner; to delete it, run: make kind-down"
+    if [[ ${#nodes[@]} != 0 && ! -f ${KIND_DIR}/creating ]]; then
+      log::die "the cluster ${KIND_CLUSTER_NAME} is incomplete or has another owner; to delete it, run: make kind-down"
+    fi
     kind::delete
     touch "${KIND_DIR}/creating"
     kind::create
     rm "${KIND_DIR}/creating"
   else
-    [[ ${NODES:-${#nodes[@]}} == "${#nodes[@]}" ]] || log::warn "the cluster has ${#nodes[@]} node(s), not ${NODES}; to change the number, first run: make kind-down"
+    if [[ ${NODES:-${#nodes[@]}} != "${#nodes[@]}" ]]; then
+      log::warn "the cluster has ${#nodes[@]} node(s), not ${NODES}; to change the number, first run: make kind-down"
+    fi
     docker start "${nodes[@]}" >/dev/null
     for node in "${nodes[@]}"; do
       eventually kind::has_booted "${node}"
@@ -189,7 +207,9 @@ kind::delete() {
     docker network rm kind >/dev/null 2>&1 || true
   fi
   rm -f "${KUBECONFIG_FILE}" "${KIND_DIR}"/{network,creating}
-  (( EUID != 0 )) || sysctls::restore "kind/${KIND_CLUSTER_NAME}"
+  if (( EUID == 0 )); then
+    sysctls::restore "kind/${KIND_CLUSTER_NAME}"
+  fi
 }
 
 # kind::node prints the name of the last node. With at most one worker, that node runs the test
@@ -204,8 +224,12 @@ kind::node() {
 kind::start() {
   local name node flags=()
   node=$(kind::node)
-  [[ -z ${CPUMANAGER_POLICY:-} ]] || flags+=("--cpu-manager-policy=${CPUMANAGER_POLICY}")
-  [[ -z ${EVICTION_HARD:-} ]] || flags+=("--eviction-hard=${EVICTION_HARD}")
+  if [[ -n ${CPUMANAGER_POLICY:-} ]]; then
+    flags+=("--cpu-manager-policy=${CPUMANAGER_POLICY}")
+  fi
+  if [[ -n ${EVICTION_HARD:-} ]]; then
+    flags+=("--eviction-hard=${EVICTION_HARD}")
+  fi
   for name in "$@"; do
     if [[ ${name} == kubelet ]]; then
       # These flags override the node's own flags until the next start.

@@ -55,7 +55,10 @@ ray::pack() {
 ray::build() {
   local config='{"User": "1000", "Env": ["PATH=/usr/bin:/bin", "HOME=/tmp"]}'
   deps::require iproute2 python3-venv
-  [[ -x venv/bin/pytest ]] || { /usr/bin/python3 -m venv venv && venv/bin/pip install --quiet --no-compile "ray==${RAY_VERSION}" --editable="${INTEGRATION}[test]"; }
+  if [[ ! -x venv/bin/pytest ]]; then
+    /usr/bin/python3 -m venv venv &&
+      venv/bin/pip install --quiet --no-compile "ray==${RAY_VERSION}" --editable="${INTEGRATION}[test]"
+  fi
   if [[ ! -f debian.tar ]]; then
     log::step "downloading Python from Debian 12"
     image::debian packages.tar extract bookworm base-files,bash,busybox-static,libstdc++6,python-is-python3
@@ -79,9 +82,15 @@ ray::build() {
   go build -C "${REPO_ROOT}/integrations" -ldflags='-s -w' -o "${OUT}/plugin/usr/bin/" ./broker
   ray::pack plugin
   image::write image-node.tar localhost/ray:node "${config}" debian.tar serve.tar plugin.tar
-  [[ -f image-humanize.tar ]] || image::write image-humanize.tar localhost/ray:humanize "${config}" debian.tar serve.tar humanize.tar
-  [[ -f image-no-python.tar ]] || image::write image-no-python.tar localhost/ray:no-python "${config}" humanize.tar
-  [[ -f image-other.tar ]] || image::write image-other.tar "localhost/ray:${OTHER_RAY_VERSION}" "${config}" debian.tar other-ray.tar
+  if [[ ! -f image-humanize.tar ]]; then
+    image::write image-humanize.tar localhost/ray:humanize "${config}" debian.tar serve.tar humanize.tar
+  fi
+  if [[ ! -f image-no-python.tar ]]; then
+    image::write image-no-python.tar localhost/ray:no-python "${config}" humanize.tar
+  fi
+  if [[ ! -f image-other.tar ]]; then
+    image::write image-other.tar "localhost/ray:${OTHER_RAY_VERSION}" "${config}" debian.tar other-ray.tar
+  fi
 }
 
 ray::demo() {
@@ -152,12 +161,16 @@ if [[ ${1:-} != --isolated ]]; then
     ray::kuberay "${@:2}"
     exit
   fi
-  ! cluster::exists || log::die "the local cluster is running, but Ray needs one without a route out; run: make down"
+  if cluster::exists; then
+    log::die "the local cluster is running, but Ray needs one without a route out; run: make down"
+  fi
   exec unshare --net "$0" --isolated "$@"
 fi
 shift
 
-[[ -z $(ip route) ]] || log::die "this network namespace has routes; omit --isolated"
+if [[ -n $(ip route) ]]; then
+  log::die "this network namespace has routes; omit --isolated"
+fi
 ip link set lo up
 cluster::use
 RAY_RUNTIME_ENDPOINT=$(cluster::get .runtimeEndpoint)

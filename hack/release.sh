@@ -128,7 +128,9 @@ release::sbom() {
 # release::krew archives the plugin in the directory $1, and adds platform $2 to the krew manifest.
 release::krew() {
   local name=kubectl-dynamic-${2/\//-} url=file://${RELEASE_OUT} plugin=("$1"/kubectl-dynamic*)
-  [[ ${REPOSITORY} != */* ]] || url=https://${REPOSITORY}/releases/download/${KUBE_GIT_VERSION/+/%2B}
+  if [[ ${REPOSITORY} == */* ]]; then
+    url=https://${REPOSITORY}/releases/download/${KUBE_GIT_VERSION/+/%2B}
+  fi
   install -D --target-directory="${WORK}/${name}" "${plugin[0]}"
   cp "${REPO_ROOT}/LICENSE" "${WORK}/${name}"
   release::archive "${name}" "${WORK}/${name}"
@@ -161,7 +163,9 @@ release::wheel() {
 release::platform() {
   local platform=$1 tag=${1/\//-}
   local bin=${WORK}/bin/${tag} client=${WORK}/client/${tag} server=${WORK}/server/${tag} targets=(kubectl kubectl-convert kubectl-dynamic)
-  [[ ${platform} != linux/* ]] || targets+=(kubernetes)
+  if [[ ${platform} == linux/* ]]; then
+    targets+=(kubernetes)
+  fi
   log::step "${platform}"
   GOTAGS=notest GOOS=${platform%/*} GOARCH=${platform#*/} GO_OUT=${bin} "${REPO_ROOT}/hack/build.sh" "${targets[@]}"
   mkdir -p "${client}/kubernetes/client/bin" "${server}/kubernetes/server/bin"
@@ -195,7 +199,9 @@ if [[ $* == publish ]]; then
   deps::require gh
   make -C "${REPO_ROOT}" kind-image # Runs here to use the same GOTOOLCHAIN as the archives.
 fi
-[[ -z $(git -C "${REPO_ROOT}" status --porcelain) ]] || log::warn "the working tree has uncommitted changes, so this release is not reproducible"
+if [[ -n $(git -C "${REPO_ROOT}" status --porcelain) ]]; then
+  log::warn "the working tree has uncommitted changes, so this release is not reproducible"
+fi
 deps::require jq pigz iptables nftables ipset kmod python3-venv
 log::step "building ${KUBE_GIT_VERSION} with $(go env GOVERSION)"
 "${REPO_ROOT}/hack/build.sh" syft
@@ -210,9 +216,13 @@ for platform in "${platforms[@]}"; do
 done
 rm -rf "${WORK}"
 cd "${RELEASE_OUT}"
-[[ $* != publish ]] || docker save kindest/node:dynamic | release::compress >"kind-node-${HOST/\//-}.tar.gz"
+if [[ $* == publish ]]; then
+  docker save kindest/node:dynamic | release::compress >"kind-node-${HOST/\//-}.tar.gz"
+fi
 sums=$(sha256sum -- *)
 echo "${sums}" >SHA256SUMS
 log::step "wrote ${KUBE_GIT_VERSION} to ${RELEASE_OUT}"
 ls -l
-[[ $* != publish ]] || gh release create "${KUBE_GIT_VERSION}" --repo="${REPOSITORY}" --draft --verify-tag --notes="${notes}" ./*
+if [[ $* == publish ]]; then
+  gh release create "${KUBE_GIT_VERSION}" --repo="${REPOSITORY}" --draft --verify-tag --notes="${notes}" ./*
+fi

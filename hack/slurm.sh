@@ -77,7 +77,9 @@ SCRIPT
 )
 
 [[ ${1:-} == demo || ${1:-} == test ]] || log::die "usage: hack/slurm.sh demo | test [go test flag...]"
-[[ $1 == test ]] || cluster::exists || log::die "the local cluster is not running; run: make up"
+if [[ $1 == demo ]]; then
+  cluster::exists || log::die "the local cluster is not running; run: make up"
+fi
 slurm::image
 cluster::use
 log::step "importing the image"

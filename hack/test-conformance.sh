@@ -41,7 +41,9 @@ source "${REPO_ROOT}/hack/lib/test.sh"
 
 OUT=${TEST_OUT}/conformance
 SELECTION=--label-filter='Conformance || sig-node && NodeConformance && !Slow'
-(( $# == 0 )) || SELECTION=--focus=$1
+if (( $# > 0 )); then
+  SELECTION=--focus=$1
+fi
 
 DEBIAN_IMAGE=kindest/e2e:debian
 # Debian equivalents of the Alpine packages that the specs use, plus nginx for the nginx image.
@@ -101,7 +103,9 @@ images::save() {
   fi
   # By default, the archive lists every platform of a pulled image but contains only one. Nodes
   # reject such an archive.
-  [[ $(docker info --format='{{.DriverStatus}}') != *io.containerd.snapshotter* ]] || platform=(--platform="linux/$(go env GOARCH)")
+  if [[ $(docker info --format='{{.DriverStatus}}') == *io.containerd.snapshotter* ]]; then
+    platform=(--platform="linux/$(go env GOARCH)")
+  fi
   docker save "${platform[@]}" --output="${OUT}/images.tar" "${built[@]}"
 }
 
@@ -149,8 +153,12 @@ conformance::run() {
     export LOCAL_UP_CLUSTER=${REPO_ROOT}/hack/kind.sh DYNAMIC_CLUSTER_NAME=conformance-${cluster} KIND_DIR=${OUT}/${cluster} TEST_OUT=${OUT}/${cluster}
     # Some specs need two schedulable nodes.
     export NODES=3
-    [[ ${cluster} == on ]] || export FEATURE_GATES=
-    [[ ${cluster} != upstream ]] || export NODE_IMAGES="${KIND_UPSTREAM_IMAGE} ${KIND_UPSTREAM_IMAGE} ${KIND_UPSTREAM_IMAGE}"
+    if [[ ${cluster} != on ]]; then
+      export FEATURE_GATES=
+    fi
+    if [[ ${cluster} == upstream ]]; then
+      export NODE_IMAGES="${KIND_UPSTREAM_IMAGE} ${KIND_UPSTREAM_IMAGE} ${KIND_UPSTREAM_IMAGE}"
+    fi
     # An interrupted run may have left a cluster behind.
     "${LOCAL_UP_CLUSTER}" down
     trap '"${LOCAL_UP_CLUSTER}" down' EXIT

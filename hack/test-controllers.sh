@@ -29,7 +29,9 @@ CLUSTER=${REPO_ROOT}/hack/local-up-cluster.sh
 NAMES=(kueue lws agent-sandbox)
 
 if [[ -z ${IN_NETWORK_NAMESPACE:-} ]]; then
-  ! cluster::exists || log::die "this test needs its own cluster; run: make down"
+  if cluster::exists; then
+    log::die "this test needs its own cluster; run: make down"
+  fi
   controllers::build "${NAMES[@]}"
   IN_NETWORK_NAMESPACE=true exec unshare --net "$0" "$@"
 fi

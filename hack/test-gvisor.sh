@@ -78,10 +78,14 @@ cleanup() {
   kubectl delete -f "${POLICY}" --ignore-not-found >/dev/null || true
   kubectl delete namespace "${NAMESPACE}" --ignore-not-found >/dev/null || true
   rm -f "${OUT}"/{e2e.,}kubeconfig
-  [[ -z ${STARTED_CLUSTER} ]] || "${CLUSTER}" down
+  if [[ -n ${STARTED_CLUSTER} ]]; then
+    "${CLUSTER}" down
+  fi
 }
 
-(( $# > 0 )) || set -- page e2e
+if (( $# == 0 )); then
+  set -- page e2e
+fi
 for step in "$@"; do
   [[ ${step} =~ ^(page|e2e)$ ]] || log::die "unknown step '${step}'; valid steps: page e2e"
 done

@@ -39,7 +39,9 @@ source "${REPO_ROOT}/hack/lib/test.sh"
 flags=()
 for flag in "$@"; do
   # The test runs in another directory.
-  [[ ! ${flag} =~ ^--?replay=(.+)$ ]] || flag=-replay=$(realpath "${BASH_REMATCH[1]}")
+  if [[ ${flag} =~ ^--?replay=(.+)$ ]]; then
+    flag=-replay=$(realpath "${BASH_REMATCH[1]}")
+  fi
   flags+=("${flag}")
 done
 # Without the other feature gates, the API server drops some of the generated fields.

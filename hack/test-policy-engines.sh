@@ -316,12 +316,16 @@ cleanup() {
   "${CLUSTER}" down &>>"${OUT}/cluster.log"
 }
 
-(( $# > 0 )) || set -- "${ENGINES[@]}"
+if (( $# == 0 )); then
+  set -- "${ENGINES[@]}"
+fi
 for ENGINE in "$@"; do
   [[ " ${ENGINES[*]} " == *" ${ENGINE} "* ]] || log::die "unknown engine '${ENGINE}'; valid engines: ${ENGINES[*]}"
   command -v "${ENGINE}" >/dev/null || log::die "${ENGINE} not found; run: hack/build.sh ${ENGINE}"
 done
-! cluster::exists || log::die "this test needs its own cluster; run: make down"
+if cluster::exists; then
+  log::die "this test needs its own cluster; run: make down"
+fi
 if [[ -z ${IN_NETWORK_NAMESPACE:-} ]]; then
   IN_NETWORK_NAMESPACE=true exec unshare --net "$0" "$@"
 fi

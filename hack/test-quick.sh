@@ -53,7 +53,9 @@ quick::check() {
   shift
   log::step "running gofmt and go vet in ${PWD#"${REPO_ROOT}/"}: $*"
   unformatted=$(find "$@" -maxdepth 1 -name '*.go' -print0 | xargs -0 gofmt -l)
-  [[ -z ${unformatted} ]] || log::die "files are not formatted; in ${PWD}, run: gofmt -w ${unformatted//$'\n'/ }"
+  if [[ -n ${unformatted} ]]; then
+    log::die "files are not formatted; in ${PWD}, run: gofmt -w ${unformatted//$'\n'/ }"
+  fi
   go vet "$@"
   cd "${REPO_ROOT}"
 }
@@ -70,7 +72,9 @@ quick::is_composed() {
 }
 
 unsaved=
-[[ ! -f ${TREE}/go.work ]] || unsaved=$(quick::changes "${TREE}" composed)
+if [[ -f ${TREE}/go.work ]]; then
+  unsaved=$(quick::changes "${TREE}" composed)
+fi
 changes=$(quick::changes . HEAD)
 saved=$(grep -E "${OVERLAY}" <<<"${changes}" || true)
 # Composing rejects a tree with unsaved edits, so such a tree is tested as it is.
@@ -103,7 +107,9 @@ done
 if (( ${#in_tree[@]} > 0 )); then
   quick::check "${TREE}" "${in_tree[@]}"
   mapfile -t unit < <(printf '%s\n' "${in_tree[@]}" | grep -vE '^\./test/(e2e|integration|dynamic_sim)')
-  (( ${#unit[@]} == 0 )) || hack/test-unit.sh "${unit[@]}"
+  if (( ${#unit[@]} > 0 )); then
+    hack/test-unit.sh "${unit[@]}"
+  fi
   if grep --quiet -E ' \./(pkg/kubelet|pkg/volume|test/dynamic_sim)' <<<" ${in_tree[*]}"; then
     hack/build.sh dynamic_sim
     hack/test-sim.sh -duration=10s

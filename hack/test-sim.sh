@@ -34,7 +34,9 @@ END
 }
 
 if [[ $* == -runtime ]]; then
-  ! cluster::exists || trap '"${CLUSTER}" start kubelet' EXIT
+  if cluster::exists; then
+    trap '"${CLUSTER}" start kubelet' EXIT
+  fi
   cluster::use
   # The kubelet would delete the sandboxes of the tests.
   "${CLUSTER}" stop kubelet

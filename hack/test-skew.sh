@@ -36,13 +36,19 @@ OTHER_IMAGE=registry.k8s.io/e2e-test-images/agnhost:2.66.1
 # skew::tag prints the image tag for variant $1: upstream, off or on.
 skew::tag() {
   local bin=${GO_OUT}
-  [[ $1 != upstream ]] || bin=${UPSTREAM_OUT}
+  if [[ $1 == upstream ]]; then
+    bin=${UPSTREAM_OUT}
+  fi
   "${bin}/kubeadm" version --output=short | tr + _
 }
 
 # skew::control_plane replaces the control plane with variant $1: upstream, off or on.
 skew::control_plane() {
+  local gates_line=
   log::step "control plane: $1"
+  if [[ $1 == on ]]; then
+    gates_line="\n    - --feature-gates=${GATES}"
+  fi
   # Avoid 'sed -i', because the kubelet would read its temporary file as a static pod manifest.
   # shellcheck disable=SC2016 # Expanded by the node's shell.
   docker exec "${CONTROL_PLANE}" bash -o errexit -c '
@@ -50,7 +56,7 @@ skew::control_plane() {
     for name in kube-controller-manager kube-scheduler kube-apiserver; do
       sed "s#image: .*#image: registry.k8s.io/${name}:$1#; /--feature-gates=/d; s#^    - kube-apiserver\$#&$2#" manifests/${name}.yaml >next
       mv next manifests/${name}.yaml
-    done' bash "$(skew::tag "$1")" "$([[ $1 != on ]] || printf '%s' "\n    - --feature-gates=${GATES}")"
+    done' bash "$(skew::tag "$1")" "${gates_line}"
   eventually skew::control_plane_is "$1"
   kubectl wait --for=condition=Ready node --all --timeout=120s >/dev/null
 }
@@ -70,8 +76,12 @@ skew::control_plane_is() {
 skew::kubelet() {
   local bin=${GO_OUT} gates=
   log::step "kubelet on $1: $2"
-  [[ $2 != upstream ]] || bin=${UPSTREAM_OUT}
-  [[ $2 != on ]] || gates="--feature-gates=${GATES}"
+  if [[ $2 == upstream ]]; then
+    bin=${UPSTREAM_OUT}
+  fi
+  if [[ $2 == on ]]; then
+    gates="--feature-gates=${GATES}"
+  fi
   docker cp "${bin}/kubelet" "$1:/usr/bin/next" >/dev/null
   # shellcheck disable=SC2016 # Expanded by the node's shell.
   docker exec "$1" bash -o errexit -c '
@@ -197,8 +207,12 @@ main() {
   # Cover every "<control plane> <kubelet>" pair, replacing one component at a time. The sequence
   # starts and finishes with an upgrade.
   for step in "on upstream" "on on" "on off" "off off" "off on" "off upstream" "upstream upstream" "upstream off" "upstream on" "on on"; do
-    [[ ${control} == "${step% *}" ]] || skew::control_plane "${step% *}"
-    [[ ${kubelet} == "${step#* }" ]] || skew::kubelet "${node}" "${step#* }"
+    if [[ ${control} != "${step% *}" ]]; then
+      skew::control_plane "${step% *}"
+    fi
+    if [[ ${kubelet} != "${step#* }" ]]; then
+      skew::kubelet "${node}" "${step#* }"
+    fi
     read -r control kubelet <<<"${step}"
     skew::check "${control}" "${kubelet}" "${node}"
     skew::use_upstream_features old main

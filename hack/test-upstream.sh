@@ -106,8 +106,12 @@ on_cluster() {
 
 deps::require jq libxml2-utils
 deps::built kubelet
-! cluster::exists || log::die "the local cluster is running, but these tests start their own; run: make down"
-[[ -d ${UPSTREAM}/bin ]] || upstream::build
+if cluster::exists; then
+  log::die "the local cluster is running, but these tests start their own; run: make down"
+fi
+if [[ ! -d ${UPSTREAM}/bin ]]; then
+  upstream::build
+fi
 trap '"${CLUSTER}" down' EXIT
 rm -rf "${RESULTS}"
 

@@ -65,11 +65,21 @@ test::start_background() {
 # test::prepare_and_verify builds for the later groups, and then runs the checks. If a build fails
 # here, the group that needs it repeats the build, and fails.
 test::prepare_and_verify() {
-  ! test::enabled docs || hack/build.sh promtool || true
-  ! test::enabled e2e-kind || hack/kind-image.sh || true
-  ! test::enabled unit || COMPILE_ONLY=true hack/test-unit.sh || true
-  ! test::enabled integration || COMPILE_ONLY=true hack/test-integration.sh || true
-  ! test::enabled verify || hack/verify.sh
+  if test::enabled docs; then
+    hack/build.sh promtool || true
+  fi
+  if test::enabled e2e-kind; then
+    hack/kind-image.sh || true
+  fi
+  if test::enabled unit; then
+    COMPILE_ONLY=true hack/test-unit.sh || true
+  fi
+  if test::enabled integration; then
+    COMPILE_ONLY=true hack/test-integration.sh || true
+  fi
+  if test::enabled verify; then
+    hack/verify.sh
+  fi
 }
 
 # test::is_background_running asks the shell, because another process may have reused the ID.
@@ -95,7 +105,9 @@ test::finish_background() {
 test::model() {
   local run=()
   # Run in an empty network namespace to simulate an offline host.
-  (( EUID != 0 )) || cluster::exists || run=(unshare --net sh -c 'ip link set lo up && exec "$@"' sh)
+  if (( EUID == 0 )) && ! cluster::exists; then
+    run=(unshare --net sh -c 'ip link set lo up && exec "$@"' sh)
+  fi
   "${run[@]}" hack/test-model.sh -seed=1 -duration=1m
 }
 
@@ -107,7 +119,10 @@ test::shared_cluster() {
 }
 
 test::delete_cluster() {
-  [[ -z ${own_cluster} ]] || { own_cluster='' && "${CLUSTER}" down; }
+  if [[ -n ${own_cluster} ]]; then
+    own_cluster=''
+    "${CLUSTER}" down
+  fi
 }
 
 test::e2e() {
@@ -125,12 +140,16 @@ test::e2e() {
 
 test::e2e_kind() {
   local skip='--skip=\[Slow\]'
-  [[ ${TEST_LONG:-} == true ]] || skip+='|\[Disruptive\]'
+  if [[ ${TEST_LONG:-} != true ]]; then
+    skip+='|\[Disruptive\]'
+  fi
   hack/kind-image.sh && LOCAL_UP_CLUSTER=hack/kind.sh hack/test-e2e.sh "${FEATURE_SPECS}" "${skip}"
 }
 
 test::clean_up() {
-  ! test::is_background_running || kill -- "-${background}" 2>/dev/null || true
+  if test::is_background_running; then
+    kill -- "-${background}" 2>/dev/null || true
+  fi
   test::delete_cluster
 }
 
@@ -147,7 +166,9 @@ rm -f "${TEST_OUT}"/*.{xml,log}
 trap test::clean_up EXIT
 
 test::group build hack/build.sh
-[[ -z ${FAILURES} ]] || log::die "the build failed"
+if [[ -n ${FAILURES} ]]; then
+  log::die "the build failed"
+fi
 
 test::start_background verify test::prepare_and_verify
 test::group model test::model
@@ -162,7 +183,9 @@ test::group e2e-disk test::shared_cluster env E2E_REPORT=e2e-disk hack/test-e2e.
 test::delete_cluster || FAILURES+=$'\n'"${CLUSTER} down"
 test::group unit hack/test-unit.sh
 test::group integration hack/test-integration.sh
-! test::enabled sim || test::start_background sim hack/test-sim.sh
+if test::enabled sim; then
+  test::start_background sim hack/test-sim.sh
+fi
 test::group e2e-kind test::e2e_kind
 test::group sim test::finish_background
 test::summary "The results are in ${TEST_OUT}. For the suites that did not run, see docs/development/contributing.md#slow-suites."

@@ -57,7 +57,9 @@ done
 git -C "${CHECKOUT}" diff --exit-code --stat composed HEAD ||
   log::die "the result of applying the series differs from the composed tree"
 unvendored=$(series::dependencies | comm -23 - <(echo "${vendored}"))
-[[ -z ${unvendored} ]] || log::die "the series imports packages that are not in upstream's vendor/; remove these imports: ${unvendored}"
+if [[ -n ${unvendored} ]]; then
+  log::die "the series imports packages that are not in upstream's vendor/; remove these imports: ${unvendored}"
+fi
 if (( ${#failed[@]} > 0 )); then
   log::die "these commits failed verification: ${failed[*]}"
 fi

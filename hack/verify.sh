@@ -72,7 +72,9 @@ verify::tools() {
 verify::client() {
   local module
   for module in client integrations; do
-    ! gofmt -l "${module}" | grep . || log::die "these files are not formatted; run: gofmt -w ${module}"
+    if gofmt -l "${module}" | grep .; then
+      log::die "these files are not formatted; run: gofmt -w ${module}"
+    fi
     go -C "${module}" mod tidy -diff
     go -C "${module}" vet ./...
   done
@@ -97,7 +99,9 @@ verify::boilerplate() {
   deps::require python3
   wrong=$(files '*.go' '*.sh' Makefile '*Dockerfile' |
     xargs -0 python3 "${TREE}/hack/boilerplate/boilerplate.py" --rootdir="${REPO_ROOT}" --boilerplate-dir="${TREE}/hack/boilerplate")
-  [[ -z ${wrong} ]] || log::die "these files have a missing or incorrect license header:"$'\n'"${wrong}"
+  if [[ -n ${wrong} ]]; then
+    log::die "these files have a missing or incorrect license header:"$'\n'"${wrong}"
+  fi
 }
 
 verify::links() {
@@ -146,7 +150,9 @@ verify::lint() {
 # for core/v1, and with Debian's protoc. That is enough, because protoc only parses the messages.
 verify::codegen() {
   local COPY=${REPO_ROOT}/_output/codegen
-  [[ -z $(git -C "${TREE}" status --porcelain) ]] || log::die "the composed tree has unsaved edits; run: make save"
+  if [[ -n $(git -C "${TREE}" status --porcelain) ]]; then
+    log::die "the composed tree has unsaved edits; run: make save"
+  fi
   deps::require jq curl openssl protobuf-compiler
   hack/build.sh etcd
 
@@ -241,10 +247,14 @@ verify::vulnerabilities() {
         map(.finding // empty | select(.trace[0].function)) | unique_by(.osv, .trace[0].module)[] |
         "\(.osv) \(.trace[0].module)@\(.trace[0].version), fixed in \(.fixed_version // "none"): \($summaries[.osv])"'
   )
-  [[ -z ${found} ]] || echo "${found}"
+  if [[ -n ${found} ]]; then
+    echo "${found}"
+  fi
   fixable=$(grep --count ', fixed in v' <<<"${found}" || true)
   log::step "$(grep --count . <<<"${found}" || true) reachable vulnerabilities, ${fixable} with a fixed version"
-  (( fixable == 0 )) || log::die "upgrade the modules above; see \"Override a dependency\" in docs/development/bump.md"
+  if (( fixable > 0 )); then
+    log::die "upgrade the modules above; see \"Override a dependency\" in docs/development/bump.md"
+  fi
 }
 
 case "$*" in
@@ -252,7 +262,9 @@ case "$*" in
   all) set -- "${QUICK[@]}" "${SLOW[@]}" ;;
 esac
 for check in "$@"; do
-  [[ ${check} == upstream-* ]] || declare -F "verify::${check}" >/dev/null || log::die "unknown check '${check}'; valid checks: ${QUICK[*]} ${SLOW[*]}"
+  if [[ ${check} != upstream-* ]] && ! declare -F "verify::${check}" >/dev/null; then
+    log::die "unknown check '${check}'; valid checks: ${QUICK[*]} ${SLOW[*]}"
+  fi
 done
 trap 'exit 130' INT
 rows=() failed=()
@@ -274,4 +286,6 @@ for check in "$@"; do
 done
 echo
 printf '%7s  %-7s  %s\n' seconds result check "${rows[@]}"
-(( ${#failed[@]} == 0 )) || log::die "to repeat the checks that failed, run: make verify WHAT='${failed[*]}'"
+if (( ${#failed[@]} > 0 )); then
+  log::die "to repeat the checks that failed, run: make verify WHAT='${failed[*]}'"
+fi

@@ -116,7 +116,9 @@ vm::accel() {
     if [[ -w /dev/kvm ]]; then
       console=$(timeout 10 qemu-system-x86_64 -accel kvm -cpu max -m 512 -kernel "${VM_DIR}/vmlinuz" -append 'console=ttyS0 panic=-1' \
         -display none -serial stdio -no-reboot </dev/null 2>&1 | tr -d '\0' || true)
-      [[ ${console} != *"Kernel panic"* ]] || accel=kvm
+      if [[ ${console} == *"Kernel panic"* ]]; then
+        accel=kvm
+      fi
     fi
     echo "${accel}" >"${VM_DIR}/accel"
   fi
@@ -190,7 +192,9 @@ flock 9
 mkdir -p "${from}" "${root}"/_output/{bin,images}
 # A power loss during a copy leaves incomplete files that --update would consider current.
 update=--update
-[[ ! -e ${root}/copying ]] || update=
+if [[ -e ${root}/copying ]]; then
+  update=
+fi
 touch "${root}/copying"
 sync "${root}/copying"
 mount -t 9p -o trans=virtio,ro,msize=524288 repository "${from}"
@@ -214,7 +218,9 @@ vm::control_plane() {
 vm::node() {
   local name variables=(START_MODE=kubeletonly CGROUP_DRIVER=systemd KUBELET_HOST=0.0.0.0)
   for name in "${VARIABLES[@]}"; do
-    [[ -z ${!name:-} ]] || variables+=("${name}=${!name}")
+    if [[ -n ${!name:-} ]]; then
+      variables+=("${name}=${!name}")
+    fi
   done
   vm::exec env "${variables[@]}" "${VM_ROOT}/hack/local-up-cluster.sh" "$@"
 }
@@ -231,15 +237,22 @@ vm::each() {
       node+=("${name}")
     fi
   done
-  (( ${#control_plane[@]} == 0 )) || vm::control_plane "${command}" "${control_plane[@]}"
-  (( ${#node[@]} == 0 )) || { vm::require_running; vm::node "${command}" "${node[@]}"; }
+  if (( ${#control_plane[@]} > 0 )); then
+    vm::control_plane "${command}" "${control_plane[@]}"
+  fi
+  if (( ${#node[@]} > 0 )); then
+    vm::require_running
+    vm::node "${command}" "${node[@]}"
+  fi
 }
 
 vm::up() {
   local condition
   { command -v qemu-system-x86_64 && command -v qemu-img; } >/dev/null || deps::require qemu-system-x86 qemu-utils
   deps::built kubelet
-  [[ -f ${VM_IMAGE} ]] || vm::image
+  if [[ ! -f ${VM_IMAGE} ]]; then
+    vm::image
+  fi
   log::step "starting the control plane"
   vm::control_plane up | grep --line-buffered '^\['
   if ! vm::pid >/dev/null; then
@@ -259,8 +272,10 @@ vm::up() {
     "${SSH[@]}" "install -m 755 /dev/stdin ${VM_ROOT}/_output/bin/crun && sync" <"${GO_OUT}/crun-systemd"
   fi
   # If the control plane was recreated, its CA has changed and the node must be reset.
-  vm::exec sh -c "! test -e ${VM_ROOT}/_output/cluster/pki || cmp --quiet - ${VM_ROOT}/_output/cluster/pki/ca.crt" <"${VM_DIR}/cluster/pki/ca.crt" ||
+  local ca=${VM_ROOT}/_output/cluster/pki/ca.crt
+  if ! vm::exec sh -c "if test -e ${ca%/*}; then cmp --quiet - ${ca}; fi" <"${VM_DIR}/cluster/pki/ca.crt"; then
     vm::node down >/dev/null
+  fi
   tar --create --directory="${VM_DIR}/cluster" pki | "${SSH[@]}" "mkdir -p ${VM_ROOT}/_output/cluster && tar --extract --directory=${VM_ROOT}/_output/cluster"
   vm::node up | grep --line-buffered '^\['
   for condition in create condition=Ready; do
@@ -346,7 +361,9 @@ vm::stop() {
 }
 
 vm::kill() {
-  [[ " $* " != *" machine "* ]] || vm::power_off
+  if [[ " $* " == *" machine "* ]]; then
+    vm::power_off
+  fi
   vm::each kill "$@"
 }
 

@@ -20,7 +20,9 @@
 image::debian() {
   local next=${1%.tar}.next
   deps::require debian-archive-keyring mmdebstrap
-  [[ $1 != *.tar ]] || next+=.tar
+  if [[ $1 == *.tar ]]; then
+    next+=.tar
+  fi
   rm -rf --one-file-system "${next}"
   logged "${1%.tar}.log" mmdebstrap --variant="$2" --include="$4" "$3" "${next}" http://deb.debian.org/debian
   mv "${next}" "$1"

@@ -29,8 +29,9 @@ kind::require_docker() {
     error="cannot connect to Docker, which kind requires: ${error##*$'\n'}"
     (( EUID == 0 )) || log::die "${error}; start Docker and join the group docker, or rerun as root"
     # A daemon on the default socket would not help a client that connects elsewhere.
-    [[ -z ${DOCKER_HOST:-} && $(docker context show 2>/dev/null || echo default) == default ]] ||
+    if [[ -n ${DOCKER_HOST:-} || $(docker context show 2>/dev/null || echo default) != default ]]; then
       log::die "${error}; start that daemon, or unset DOCKER_HOST and use the default Docker context"
+    fi
     kind::start_docker
   fi
   [[ $(docker --version) == "Docker version"* ]] || log::die "Docker is required, but 'docker --version' reports '$(docker --version)'"
@@ -52,7 +53,9 @@ kind::start_docker() {
     # Close the other descriptors, so that the daemon does not inherit the locks of the caller.
     for fd in /proc/self/fd/*; do
       fd=${fd##*/}
-      (( fd <= 2 )) || exec {fd}>&-
+      if (( fd > 2 )); then
+        exec {fd}>&-
+      fi
     done
     exec setsid dockerd
   ) </dev/null >"${log}" 2>&1 &
@@ -101,7 +104,9 @@ kind::debian() (
   mkdir -p "${KIND_DIR}"
   exec {lock}>"${KIND_DIR}/debian.lock"
   flock "${lock}"
-  [[ $(docker image inspect --format='{{.Config.Labels.packages}}' "$1" 2>/dev/null) != "${packages}" ]] || return 0
+  if [[ $(docker image inspect --format='{{.Config.Labels.packages}}' "$1" 2>/dev/null) == "${packages}" ]]; then
+    return 0
+  fi
   (( EUID == 0 )) || log::die "the registry is unreachable, and building $1 locally requires root; rerun as root"
   log::step "  bootstrapping Debian for $1"
   # Use Debian 12 (bookworm), because systemd in Debian 13 does not boot with cgroup v1.

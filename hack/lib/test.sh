@@ -23,7 +23,9 @@ trap 'exit 130' INT
 gotest::run() {
   local group=$1
   shift
-  [[ -x ${GO_OUT}/gotestsum ]] || "${REPO_ROOT}/hack/build.sh" gotestsum
+  if [[ ! -x ${GO_OUT}/gotestsum ]]; then
+    "${REPO_ROOT}/hack/build.sh" gotestsum
+  fi
   deps::tree
   if [[ ${COMPILE_ONLY:-} == true ]]; then
     log::step "compiling ${group} tests"
@@ -103,8 +105,12 @@ test::group() {
   skip=$(test::count "${COUNTED:-}[skipped]" "${reports[@]}")
   fail=$(test::count "${COUNTED:-}[failure or error]" "${reports[@]}")
   # A group that has skipped all of its tests has not passed.
-  [[ ! -f ${reports[0]} ]] || (( all > skip )) || result=FAILED
-  [[ ${result} != FAILED ]] || FAILURES+=$'\n'"${group}: $(test::first_failure "${reports[@]}")"
+  if [[ -f ${reports[0]} ]] && (( all <= skip )); then
+    result=FAILED
+  fi
+  if [[ ${result} == FAILED ]]; then
+    FAILURES+=$'\n'"${group}: $(test::first_failure "${reports[@]}")"
+  fi
   ROWS+=("${group}" "${result}" "${all}" $((all - fail - skip)) "${fail}" "${skip}" $((SECONDS - started)))
   PASSED=$((PASSED + all - fail - skip)) FAILED=$((FAILED + fail)) SKIPPED=$((SKIPPED + skip))
 }
@@ -115,6 +121,8 @@ test::summary() {
   printf '%-16s %-7s %7s %7s %8s %8s %7s\n' group result tests passed failed skipped seconds "${ROWS[@]}"
   echo "Total: $((SECONDS / 60)) minutes. $1"
   # Print the failures last, because CI may retain only the end of the output.
-  [[ -z ${FAILURES} ]] || log::die "these groups failed:${FAILURES}"
+  if [[ -n ${FAILURES} ]]; then
+    log::die "these groups failed:${FAILURES}"
+  fi
   echo "${PASSED} passed, ${FAILED} failed, ${SKIPPED} skipped"
 }

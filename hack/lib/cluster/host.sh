@@ -84,7 +84,9 @@ host::prepare() {
 # host::prepare_after_reboot restores the host state that a reboot discards. Only the 'start'
 # command calls it, because after a reboot, 'up' creates a new cluster instead.
 host::prepare_after_reboot() {
-  [[ $(<"${BEFORE_DIR}/boot_id") != "$(</proc/sys/kernel/random/boot_id)" ]] || return 0
+  if [[ $(<"${BEFORE_DIR}/boot_id") == "$(</proc/sys/kernel/random/boot_id)" ]]; then
+    return 0
+  fi
   log::step "preparing the host after a reboot"
   # Discard the runtime state of containerd and runc, which most hosts store on a tmpfs.
   rm -rf "${RUN_DIR}"/*.{pid,start} "${CLUSTER_DIR}/containerd"/{state,runc,crun,runsc}
@@ -135,7 +137,9 @@ host::clean() {
     while read -r name value; do
       # Leave IP forwarding enabled if the host has a bridge. The cluster creates no bridges, so a
       # bridge indicates software such as Docker, which may now rely on the cluster's setting.
-      [[ ${name} != net/ipv4/ip_forward ]] || ! compgen -G '/sys/class/net/*/bridge' >/dev/null || continue
+      if [[ ${name} == net/ipv4/ip_forward ]] && compgen -G '/sys/class/net/*/bridge' >/dev/null; then
+        continue
+      fi
       if [[ $(<"/proc/sys/${name}") != "${value}" ]]; then
         echo "${value}" >"/proc/sys/${name}" || true
       fi

@@ -40,13 +40,17 @@ test::ownership() {
   for CLUSTER_DIR in /clusters/first /clusters/second; do
     host::cgroup_create
   done
-  ! host::is_foreign || log::die "expected the second cluster to own the cgroup"
+  if host::is_foreign; then
+    log::die "expected the second cluster to own the cgroup"
+  fi
   CLUSTER_DIR=/clusters/first
   host::is_foreign || log::die "expected the first cluster not to own the cgroup"
   [[ $(host::owner) == /clusters/second ]] || log::die "expected owner /clusters/second, got $(host::owner)"
 
   CLUSTER_DIR=/proc
-  ! host::mounts | grep --line-regexp /proc >/dev/null || log::die "expected host::mounts to exclude the mount at CLUSTER_DIR itself"
+  if host::mounts | grep --line-regexp /proc >/dev/null; then
+    log::die "expected host::mounts to exclude the mount at CLUSTER_DIR itself"
+  fi
 
   touch "${directory}/unrelated file"
   if (CLUSTER_DIR=${directory} source "${REPO_ROOT}/hack/lib/cluster/settings.sh") 2>/dev/null; then
