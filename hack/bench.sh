@@ -89,12 +89,7 @@ if (( age < 60 )); then
   log::step "waiting until the cluster has run for a minute"
   run sleep $((60 - age))
 fi
-mapfile -t flags < <(jq --raw-output '
-  "--kubeconfig=\(.kubeconfig)",
-  "--runtime-endpoint=\(.runtimeEndpoint)",
-  "--cgroup-parent=\(.cgroupRoot)/bench",
-  "--kubelet-dir=\(.kubeletDir)",
-  (.components[] | "--pid=\(.name)=\(.pid)")' <<<"${cluster}")
+mapfile -t flags < <(jq --raw-output --from-file "${REPO_ROOT}/hack/bench/flags.jq" <<<"${cluster}")
 # The controlplane scenario looks up kwok in PATH.
 export PATH=${GO_OUT}:${PATH}
 run "${GO_OUT}/dynamic_perf" "${flags[@]}" --output-dir="${OUT}" "$@"

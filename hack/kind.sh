@@ -272,13 +272,14 @@ kind::status() {
 kind::status_json() {
   local node name
   node=$(kind::node)
-  # shellcheck disable=SC2016 # Expanded by jq.
   for name in "${COMPONENTS[@]}"; do
     # Unlike 'pgrep --ns', 'docker top' does not require root.
-    docker top "${node}" -eo pid,comm | awk -v name="${name}" '$2 == name && !pid { pid = $1 } END { print name, pid ? pid : "null" }' || true
-  done | commands::status_json '{up: true, nodes: ([$workers, 1] | max), $kubeconfig, runtimeEndpoint: "unix://\($root)/run/containerd/containerd.sock",
-      kubeletDir: "\($root)/var/lib/kubelet", podLogsDir: "\($root)/var/log/pods"}' --arg kubeconfig "${KUBECONFIG_FILE}" \
-    --arg root "/proc/$(docker inspect --format='{{.State.Pid}}' "${node}")/root" --argjson workers "$(kind::nodes | grep -vc control-plane || true)"
+    docker top "${node}" -eo pid,comm |
+      awk -v name="${name}" '$2 == name && !pid { pid = $1 } END { print name, pid ? pid : "null" }' || true
+  done | commands::status_json "$(<"${REPO_ROOT}/hack/lib/kind/status.jq")" \
+    --arg kubeconfig "${KUBECONFIG_FILE}" \
+    --arg root "/proc/$(docker inspect --format='{{.State.Pid}}' "${node}")/root" \
+    --argjson workers "$(kind::nodes | grep -vc control-plane || true)"
 }
 
 commands::run kind "$@"

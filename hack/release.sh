@@ -116,13 +116,11 @@ release::licenses() {
   cp -r "${REPO_ROOT}/LICENSE" "${TREE}/LICENSES/third_party" "$2"
 }
 
-# release::sbom prints the SBOM of the directory $1 for platform $2. jq replaces the time and the
-# random ID, so that the document is reproducible, and gives the composed tree's modules a version.
+# release::sbom prints the reproducible SBOM of the directory $1 for platform $2.
 release::sbom() {
-  SYFT_CHECK_FOR_APP_UPDATE=false "${GO_OUT}/syft" scan "dir:$1" --quiet --source-name="kubernetes-$2" --source-version="${KUBE_GIT_VERSION}" --output=spdx-json |
-    jq --arg id "$2-$(cat "$1"/kube* | sha256sum | cut -c -32)" '.creationInfo.created = (env.SOURCE_DATE_EPOCH | tonumber | todate) |
-      .documentNamespace = "https://spdx.org/spdxdocs/dynamic-containers-\($id)" | (.packages[] | select(.versionInfo == "UNKNOWN")) |=
-        (.versionInfo = env.KUBE_GIT_VERSION | (.externalRefs[]? | select(.referenceType == "purl")).referenceLocator += "@\(env.KUBE_GIT_VERSION | @uri)")'
+  SYFT_CHECK_FOR_APP_UPDATE=false "${GO_OUT}/syft" scan "dir:$1" --quiet \
+    --source-name="kubernetes-$2" --source-version="${KUBE_GIT_VERSION}" --output=spdx-json |
+    jq --arg id "$2-$(cat "$1"/kube* | sha256sum | cut -c -32)" --from-file "${REPO_ROOT}/hack/release/sbom.jq"
 }
 
 # release::krew archives the plugin in the directory $1, and adds platform $2 to the krew manifest.

@@ -111,13 +111,7 @@ images::save() {
 
 # conformance::results prints a JSON object for each completed spec in the ginkgo report $1.
 conformance::results() {
-  jq --compact-output '.[].SpecReports[] | select(.LeafNodeType == "It" and (.State | IN("skipped", "pending", "interrupted", "aborted") | not) and
-      (.Failure.Message // "" | startswith("A suite timeout") | not)) | {
-      name: (.ContainerHierarchyTexts + [.LeafNodeText] | join(" ")),
-      state: (if .State == "passed" then "passed" else "failed" end),
-      seconds: (.RunTime / 1e9),
-      why: (.Failure.Message // "" | gsub("\\s+"; " ") | .[:300])
-    }' "$1"
+  jq --compact-output --from-file "${REPO_ROOT}/hack/conformance/results.jq" "$1"
 }
 
 # conformance::select writes the specs to run to selected.json, excluding known failures.
@@ -129,14 +123,15 @@ conformance::select() {
   conformance::results "${OUT}/report.json" >"${OUT}/selected.json"
 }
 
-# conformance::compare runs the jq program $1 on the selected specs. Each spec includes its latest
-# result from every cluster that ran it.
+# conformance::compare runs jq with the given arguments on the selected specs. Each spec includes
+# its latest result from every cluster that ran it.
 conformance::compare() {
-  jq --null-input --raw-output --slurpfile selected "${OUT}/selected.json" \
-    --slurpfile upstream "${OUT}/upstream.json" --slurpfile off "${OUT}/off.json" --slurpfile on "${OUT}/on.json" "
-    def last: reduce .[] as \$result ({}; .[\$result.name] = \$result);
-    {upstream: (\$upstream | last), off: (\$off | last), on: (\$on | last)} as \$results |
-    [\$selected[].name | {name: ., results: (. as \$name | \$results | map_values(.[\$name] // empty))}] | $1"
+  jq --null-input --from-file "${REPO_ROOT}/hack/conformance/specs.jq" \
+    --slurpfile selected "${OUT}/selected.json" \
+    --slurpfile upstream "${OUT}/upstream.json" \
+    --slurpfile off "${OUT}/off.json" \
+    --slurpfile on "${OUT}/on.json" |
+    jq --raw-output "$@"
 }
 
 # conformance::run reads spec names from stdin, runs them on cluster $1, and saves the results.
@@ -224,16 +219,8 @@ main() {
   }
 
   echo
-  # shellcheck disable=SC2016 # Expanded by jq.
-  conformance::compare '
-    def count($cluster; $state): map(select((.results[$cluster].state // "not run") == $state)) | length;
-    . as $specs | (["cluster", "passed", "failed", "not run"], ("upstream", "off", "on" | . as $cluster | [., ($specs | count($cluster; "passed", "failed", "not run"))])
-      | @tsv),
-    "", "Results that differ between clusters:",
-    (map(select([.results[].state] | unique | length > 1) | "  \(.name)\n      \(.results | map_values(.state + " " + .why) | tojson)") | .[], if . == [] then "  none" else empty end),
-    "", "Failed on all clusters:", (.[] | select(.results != {} and all(.results[]; .state == "failed")) | "  \(.name)\n      \(.results | map(.why) | first)")' | tee "${OUT}/report.txt"
-  # A missing result on a patched cluster also counts as a failure.
-  if [[ -n $(conformance::compare '.[] | select(.results.upstream.state == "passed" and (.results.off.state, .results.on.state) != "passed").name') ]]; then
+  conformance::compare --from-file "${REPO_ROOT}/hack/conformance/report.jq" | tee "${OUT}/report.txt"
+  if [[ -n $(conformance::compare --from-file "${REPO_ROOT}/hack/conformance/regressions.jq") ]]; then
     log::die "some specs passed on the unpatched cluster but not on a patched cluster"
   fi
 }

@@ -260,8 +260,8 @@ test::image_verification() {
 # add_with_verdict adds a container with the image $1, and adds "pass" for that image to Kyverno's
 # annotation.
 add_with_verdict() {
-  patch_dynamic "$(kubectl get pod "${POD}" -o json | jq --argjson added "$(sleeper forged "$1")" '{spec: {containers: [$added]},
-    metadata: {annotations: (.metadata.annotations | ."kyverno.io/verify-images" |= (fromjson + {($added.image): "pass"} | tojson))}}')"
+  patch_dynamic "$(kubectl get pod "${POD}" -o json |
+    jq --argjson added "$(sleeper forged "$1")" --from-file "${REPO_ROOT}/hack/policy-engines/forged-verdict.jq")"
 }
 
 # test::injection tests Istio's sidecar injector, which redirects network probes to its proxy.

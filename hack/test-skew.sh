@@ -96,8 +96,8 @@ skew::kubelet() {
 skew::kubelet_is() {
   local node version
   version=$(skew::tag "$2") node=$(kubectl get node "$1" -o json) || return 1
-  jq --exit-status --arg version "${version/_/+}" --argjson declared "$([[ $2 == on ]] && echo true || echo false)" '.status |
-    .nodeInfo.kubeletVersion == $version and (.declaredFeatures // [] | contains(["DynamicContainers"])) == $declared' <<<"${node}"
+  jq --exit-status --arg version "${version/_/+}" --arg variant "$2" \
+    --from-file "${REPO_ROOT}/hack/skew/kubelet-is.jq" <<<"${node}"
 }
 
 # skew::container prints the JSON for a container named $1 that logs the time every second.

@@ -203,8 +203,8 @@ verify::alerts() {
   "${GO_OUT}/promtool" check rules --lint-fatal alerts.yaml
   "${GO_OUT}/promtool" test rules alerts_test.yaml
   # promtool cannot check dashboards, so convert each query into a recording rule.
-  jq '{groups: [{name: "dashboard", rules: [.panels[].targets[].expr | gsub("\\$__rate_interval"; "5m")] | to_entries | map({record: "query\(.key)", expr: .value})}]}' \
-    dashboard.json | "${GO_OUT}/promtool" check rules --lint-fatal
+  jq --from-file "${REPO_ROOT}/hack/verify/dashboard-rules.jq" dashboard.json |
+    "${GO_OUT}/promtool" check rules --lint-fatal
 }
 
 # verify::repository runs hack/set-repository.sh in a copy, and installs the plugin from the result.
@@ -240,12 +240,11 @@ verify::vulnerabilities() {
   # Use the release toolchain, because the standard library is scanned too.
   scan() { GOTOOLCHAIN=$(version::toolchain) "${GO_OUT}/govulncheck" -C "$1" -db="file://${database}/data/osv" -format=json "${@:2}"; }
   found=$(
-    { scan "${TREE}" ./cmd/kube{-apiserver,-controller-manager,-scheduler,-proxy,let,adm,ctl,ctl-convert} && scan "${REPO_ROOT}/client" ./... &&
-      scan "${REPO_ROOT}/integrations" ./...; } |
-      jq --raw-output --slurp '
-        (map(.osv // empty | {key: .id, value: .summary}) | from_entries) as $summaries |
-        map(.finding // empty | select(.trace[0].function)) | unique_by(.osv, .trace[0].module)[] |
-        "\(.osv) \(.trace[0].module)@\(.trace[0].version), fixed in \(.fixed_version // "none"): \($summaries[.osv])"'
+    {
+      scan "${TREE}" ./cmd/kube{-apiserver,-controller-manager,-scheduler,-proxy,let,adm,ctl,ctl-convert} &&
+        scan "${REPO_ROOT}/client" ./... &&
+        scan "${REPO_ROOT}/integrations" ./...
+    } | jq --raw-output --slurp --from-file "${REPO_ROOT}/hack/verify/vulnerabilities.jq"
   )
   if [[ -n ${found} ]]; then
     echo "${found}"

@@ -327,16 +327,8 @@ vm::status_json() {
     pid=null result=3
   fi
   jq --null-input --argjson host_status "${host_status}" --argjson vm_status "${vm_status}" --argjson pid "${pid}" \
-    --arg script "${REPO_ROOT}/hack/vm.sh" --arg console "${CONSOLE}" --arg runtime "unix://${RUNTIME_SOCKET}" '
-    $vm_status + {
-      up: $host_status.up,
-      nodes: 1,
-      kubeconfig: $host_status.kubeconfig,
-      runtimeEndpoint: $runtime,
-      nodeCommand: [$script, "exec"],
-      components: ($host_status.components + $vm_status.components
-        + [{name: "machine", state: (if $pid then "running" else "stopped" end), pid: $pid, log: $console}])
-    }'
+    --arg script "${REPO_ROOT}/hack/vm.sh" --arg console "${CONSOLE}" --arg runtime "unix://${RUNTIME_SOCKET}" \
+    --from-file "${REPO_ROOT}/hack/vm/status.jq"
   return "${result}"
 }
 

@@ -50,8 +50,7 @@ controllers::install() {
     read -r tools module _ manifests <<<"${CONTROLLER_SOURCES[${name}]}"
     kubectl kustomize "$(go list -C "${REPO_ROOT}/hack/tools/${tools}" -m -f '{{.Dir}}' "${module}")/${manifests}" 2>/dev/null |
       kubectl label --local --filename=- --output=json "test-controller=${name}" |
-      jq --arg image "localhost/${name}:test" 'if .kind == "Deployment" then
-        .spec.replicas = 1 | .spec.template.spec.containers[0] += {$image, imagePullPolicy: "Never", resources: {}} else . end' |
+      jq --arg image "localhost/${name}:test" --from-file "${REPO_ROOT}/hack/lib/controllers.jq" |
       kubectl apply --server-side --filename=- >/dev/null
     # A webhook rejects the Pods of the next controller until it is ready.
     kubectl wait --all-namespaces --for=condition=Available deployment --selector="test-controller=${name}" --timeout=5m >/dev/null
