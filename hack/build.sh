@@ -58,8 +58,26 @@ CLUSTER_TOOLS=(etcd "${CONTAINERD[@]}" runc crictl cni)
 TOOLS=("${CLUSTER_TOOLS[@]}" gotestsum metrics-server)
 # Built after the tree, with build::tool_in_tree.
 TREE_TOOLS=(crictl metrics-server addons)
-# Built only when requested by name.
-OPTIONAL=(crun crun-systemd gvisor kind kwok addons gatekeeper kyverno kyverno-1.18 istio golangci-lint govulncheck promtool vale actionlint syft)
+
+# The tools that build::plain_tool builds. For the options, see that function.
+PLAIN_TOOLS=(
+  # name          module          package                                        options
+  'actionlint     actionlint      github.com/rhysd/actionlint/cmd/actionlint'
+  'etcd           etcd            go.etcd.io/etcd/server/v3'
+  'gatekeeper     gatekeeper      github.com/open-policy-agent/gatekeeper/v3     strip fast'
+  'golangci-lint  golangci-lint   .                                              strip'
+  'gotestsum      gotestsum       gotest.tools/gotestsum'
+  'govulncheck    govulncheck     golang.org/x/vuln/cmd/govulncheck'
+  'kind           kind            sigs.k8s.io/kind                               strip'
+  'kwok           kwok            sigs.k8s.io/kwok/cmd/kwok                      strip'
+  'kyverno        kyverno         github.com/kyverno/kyverno/cmd/kyverno         strip fast'
+  'metrics-server metrics-server  sigs.k8s.io/metrics-server/cmd/metrics-server  strip in-tree'
+  # Omit cloud service discovery, which takes minutes to build and is not needed for rules.
+  'promtool       prometheus      github.com/prometheus/prometheus/cmd/promtool  strip fast tags=remove_all_sd'
+)
+# The tools that need special steps. See build::tools.
+SPECIAL_TOOLS=(addons cni "${CONTAINERD[@]}" crictl crun crun-systemd gvisor istio kyverno-1.18 runc syft vale)
+ALL_TOOLS=("${PLAIN_TOOLS[@]%% *}" "${SPECIAL_TOOLS[@]}")
 
 # Disabling inlining cuts compile time by a quarter. Use these flags for large binaries whose
 # performance does not matter. The standard library keeps the usual flags to stay cached.
@@ -208,80 +226,113 @@ build::haproxy() (
   rm -rf "${work}"
 )
 
+# build::plain_tool builds the binary $1 from package $3 of hack/tools/$2. The remaining arguments
+# are options:
+#   strip        omit symbols
+#   fast         compile with FAST_COMPILE_FLAGS
+#   tags=<tags>  use these build tags
+#   in-tree      build with build::tool_in_tree; the tool must also be in TREE_TOOLS
+build::plain_tool() {
+  local name=$1 module=$2 package=$3 option builder=build::tool gcflags=() tags=() ldflags=()
+  for option in "${@:4}"; do
+    case "${option}" in
+      strip) ldflags=(-ldflags "-s -w") ;;
+      fast) gcflags=("${FAST_COMPILE_FLAGS[@]}") ;;
+      tags=*) tags=(-tags "${option#tags=}") ;;
+      in-tree) builder=build::tool_in_tree ;;
+      *) log::die "tool ${name} has the unknown option '${option}'; fix PLAIN_TOOLS" ;;
+    esac
+  done
+  "${builder}" "${module}" "${package}" "${GO_OUT}/${name}" "${gcflags[@]}" "${tags[@]}" "${ldflags[@]}"
+}
+
+# build::from_table builds the tool $1 from its row in PLAIN_TOOLS.
+build::from_table() {
+  local row columns
+  for row in "${PLAIN_TOOLS[@]}"; do
+    read -ra columns <<<"${row}"
+    if [[ ${columns[0]} == "$1" ]]; then
+      build::plain_tool "${columns[@]}"
+    fi
+  done
+}
+
+build::addons() {
+  mkdir -p "${GO_OUT}/addons"
+  build::tool_in_tree addons github.com/rancher/local-path-provisioner "${GO_OUT}/addons/" \
+    -ldflags "-s -w" ./coredns ./kindnetd
+}
+
+build::cni() {
+  local repo=github.com/containernetworking/plugins
+  mkdir -p "${GO_OUT}/cni"
+  build::tool cni tool "${GO_OUT}/cni/" \
+    -ldflags "-s -w -X=${repo}/pkg/utils/buildversion.BuildVersion=$(build::version cni "${repo}")"
+}
+
+# build::containerd builds the binary $1 of containerd.
+build::containerd() {
+  local repo=github.com/containerd/containerd/v2
+  build::tool containerd "${repo}/cmd/$1" "${GO_OUT}/$1" -tags no_btrfs,no_zfs \
+    -ldflags "-s -w -X=${repo}/version.Version=$(build::version containerd "${repo}")"
+}
+
+build::crane() {
+  build::plain_tool crane kyverno-1.18 github.com/google/go-containerregistry/cmd/crane strip fast
+}
+
+build::crictl() {
+  local repo=sigs.k8s.io/cri-tools
+  build::tool_in_tree cri-tools "${repo}/cmd/crictl" "${GO_OUT}/crictl" \
+    -ldflags "-s -w -X=${repo}/pkg/version.Version=$(build::version cri-tools "${repo}")"
+}
+
+build::istio() {
+  # Istio requires a newer Go version than Kubernetes. Its releases also use this build tag.
+  local options=(strip fast tags=disable_pgv)
+  GOTOOLCHAIN=go1.27.3 build::plain_tool istio istio istio.io/istio/pilot/cmd/pilot-discovery "${options[@]}"
+  GOTOOLCHAIN=go1.27.3 build::plain_tool istio-manifest istio . "${options[@]}"
+  build::crane
+}
+
+build::kyverno-1.18() {
+  build::plain_tool kyverno-1.18 kyverno-1.18 github.com/kyverno/kyverno/cmd/kyverno strip fast
+  build::plain_tool cosign kyverno-1.18 github.com/sigstore/cosign/v3/cmd/cosign strip fast
+  build::crane
+}
+
+build::runc() {
+  deps::require gcc libc6-dev pkg-config libseccomp-dev
+  # runc needs cgo to enter namespaces before the Go runtime starts. Link statically so that the
+  # binary also runs in images.
+  CGO_ENABLED=1 build::tool runc github.com/opencontainers/runc "${GO_OUT}/runc" \
+    -tags seccomp,netgo,osusergo -ldflags "-s -w -extldflags=-static"
+}
+
+build::syft() {
+  build::tool syft github.com/anchore/syft/cmd/syft "${GO_OUT}/syft" "${FAST_COMPILE_FLAGS[@]}" \
+    -ldflags "-s -w -X=main.version=$(build::version syft github.com/anchore/syft)"
+}
+
+build::vale() {
+  deps::require gcc g++ libc6-dev
+  # Vale links parsers that are written in C. The prose check does not use them, so skip their slow
+  # optimization.
+  CGO_ENABLED=1 CGO_CFLAGS=-O0 CGO_CXXFLAGS=-O0 \
+    build::plain_tool vale vale github.com/vale-cli/vale/v3/cmd/vale strip
+}
+
+# build::tools builds the named tools of ALL_TOOLS.
 build::tools() {
-  local name repo
+  local name
   for name in "$@"; do
     case "${name}" in
-      etcd)
-        build::tool etcd go.etcd.io/etcd/server/v3 "${GO_OUT}/etcd" ;;
-      containerd|containerd-shim-runc-v2|ctr)
-        repo=github.com/containerd/containerd/v2
-        build::tool containerd "${repo}/cmd/${name}" "${GO_OUT}/${name}" -tags no_btrfs,no_zfs \
-          -ldflags "-s -w -X=${repo}/version.Version=$(build::version containerd "${repo}")" ;;
-      runc)
-        deps::require gcc libc6-dev pkg-config libseccomp-dev
-        # runc needs cgo to enter namespaces before the Go runtime starts. Link statically so that
-        # the binary also runs in images.
-        CGO_ENABLED=1 build::tool runc github.com/opencontainers/runc "${GO_OUT}/runc" \
-          -tags seccomp,netgo,osusergo -ldflags "-s -w -extldflags=-static" ;;
-      crun|crun-systemd)
-        build::crun "${name}" ;;
-      gvisor)
-        # gVisor requires a newer Go version than Kubernetes.
-        GOTOOLCHAIN=go1.27.3 build::gvisor ;;
-      crictl)
-        repo=sigs.k8s.io/cri-tools
-        build::tool_in_tree cri-tools "${repo}/cmd/crictl" "${GO_OUT}/crictl" \
-          -ldflags "-s -w -X=${repo}/pkg/version.Version=$(build::version cri-tools "${repo}")" ;;
-      gotestsum)
-        build::tool gotestsum gotest.tools/gotestsum "${GO_OUT}/gotestsum" ;;
-      metrics-server)
-        build::tool_in_tree metrics-server sigs.k8s.io/metrics-server/cmd/metrics-server "${GO_OUT}/metrics-server" -ldflags "-s -w" ;;
-      cni)
-        mkdir -p "${GO_OUT}/cni"
-        repo=github.com/containernetworking/plugins
-        build::tool cni tool "${GO_OUT}/cni/" \
-          -ldflags "-s -w -X=${repo}/pkg/utils/buildversion.BuildVersion=$(build::version cni "${repo}")" ;;
-      golangci-lint)
-        build::tool golangci-lint . "${GO_OUT}/golangci-lint" -ldflags "-s -w" ;;
-      govulncheck)
-        build::tool govulncheck golang.org/x/vuln/cmd/govulncheck "${GO_OUT}/govulncheck" ;;
-      promtool)
-        # Omit cloud service discovery, which takes minutes to build and is not needed for rules.
-        build::tool prometheus github.com/prometheus/prometheus/cmd/promtool "${GO_OUT}/promtool" "${FAST_COMPILE_FLAGS[@]}" -tags remove_all_sd -ldflags "-s -w" ;;
-      vale)
-        deps::require gcc g++ libc6-dev
-        # Vale links parsers that are written in C. The prose check does not use them, so skip
-        # their slow optimization.
-        CGO_ENABLED=1 CGO_CFLAGS=-O0 CGO_CXXFLAGS=-O0 build::tool vale github.com/vale-cli/vale/v3/cmd/vale "${GO_OUT}/vale" -ldflags "-s -w" ;;
-      actionlint)
-        build::tool actionlint github.com/rhysd/actionlint/cmd/actionlint "${GO_OUT}/actionlint" ;;
-      syft)
-        build::tool syft github.com/anchore/syft/cmd/syft "${GO_OUT}/syft" "${FAST_COMPILE_FLAGS[@]}" \
-          -ldflags "-s -w -X=main.version=$(build::version syft github.com/anchore/syft)" ;;
-      kind)
-        build::tool kind sigs.k8s.io/kind "${GO_OUT}/kind" -ldflags "-s -w" ;;
-      kwok)
-        build::tool kwok sigs.k8s.io/kwok/cmd/kwok "${GO_OUT}/kwok" -ldflags "-s -w" ;;
-      gatekeeper)
-        build::tool gatekeeper github.com/open-policy-agent/gatekeeper/v3 "${GO_OUT}/gatekeeper" "${FAST_COMPILE_FLAGS[@]}" -ldflags "-s -w" ;;
-      kyverno)
-        build::tool kyverno github.com/kyverno/kyverno/cmd/kyverno "${GO_OUT}/kyverno" "${FAST_COMPILE_FLAGS[@]}" -ldflags "-s -w" ;;
-      kyverno-1.18)
-        build::tool kyverno-1.18 github.com/kyverno/kyverno/cmd/kyverno "${GO_OUT}/kyverno-1.18" "${FAST_COMPILE_FLAGS[@]}" -ldflags "-s -w"
-        build::tool kyverno-1.18 github.com/sigstore/cosign/v3/cmd/cosign "${GO_OUT}/cosign" "${FAST_COMPILE_FLAGS[@]}" -ldflags "-s -w"
-        build::tools crane ;;
-      crane)
-        build::tool kyverno-1.18 github.com/google/go-containerregistry/cmd/crane "${GO_OUT}/crane" "${FAST_COMPILE_FLAGS[@]}" -ldflags "-s -w" ;;
-      istio)
-        # Istio requires a newer Go version than Kubernetes. Its releases also use this build tag.
-        local flags=("${FAST_COMPILE_FLAGS[@]}" -tags disable_pgv -ldflags "-s -w")
-        GOTOOLCHAIN=go1.27.3 build::tool istio istio.io/istio/pilot/cmd/pilot-discovery "${GO_OUT}/istio" "${flags[@]}"
-        GOTOOLCHAIN=go1.27.3 build::tool istio . "${GO_OUT}/istio-manifest" "${flags[@]}"
-        build::tools crane ;;
-      addons)
-        mkdir -p "${GO_OUT}/addons"
-        build::tool_in_tree addons github.com/rancher/local-path-provisioner "${GO_OUT}/addons/" -ldflags "-s -w" ./coredns ./kindnetd ;;
+      containerd|containerd-shim-runc-v2|ctr) build::containerd "${name}" ;;
+      crun|crun-systemd) build::crun "${name}" ;;
+      # gVisor requires a newer Go version than Kubernetes.
+      gvisor) GOTOOLCHAIN=go1.27.3 build::gvisor ;;
+      addons|cni|crictl|istio|kyverno-1.18|runc|syft|vale) "build::${name}" ;;
+      *) build::from_table "${name}" ;;
     esac
   done
 }
@@ -352,10 +403,12 @@ build::main() {
           kubernetes+=("${target}")
         elif [[ " ${E2E[*]} " == *" ${target} "* ]]; then
           e2e+=("${target}")
-        elif [[ " ${TOOLS[*]} ${OPTIONAL[*]} " == *" ${target} "* ]]; then
+        elif [[ " ${ALL_TOOLS[*]} " == *" ${target} "* ]]; then
           tools+=("${target}")
         else
-          log::die "unknown target '${target}'; groups: cluster kubernetes e2e tools images haproxy integrations; binaries: ${KUBERNETES[*]} ${E2E[*]} ${TOOLS[*]} ${OPTIONAL[*]}"
+          log::die "unknown target '${target}';" \
+            "groups: cluster kubernetes e2e tools images haproxy integrations;" \
+            "binaries: ${KUBERNETES[*]} ${E2E[*]} ${ALL_TOOLS[*]}"
         fi ;;
     esac
   done
