@@ -19,6 +19,7 @@
 # Usage: hack/build.sh [target...]
 #
 # A target is a group or the name of a binary. The default is: tools kubernetes e2e images haproxy.
+# Upstream's spellings, such as cmd/kubelet and test/e2e/e2e.test, also work.
 #
 # Groups:
 #   cluster     the binaries that hack/local-up-cluster.sh runs, and the images
@@ -384,12 +385,31 @@ build::tree() {
   done
 }
 
+# build::target_name prints the name of the binary if $1 is upstream's spelling of a target.
+# Otherwise, it prints $1.
+build::target_name() {
+  local path=${1#./} name
+  path=${path#k8s.io/kubernetes/}
+  for name in "${KUBERNETES[@]}" kubectl-convert; do
+    if [[ ${path} == "cmd/${name}" ]]; then
+      echo "${name}"
+      return
+    fi
+  done
+  case "${path}" in
+    test/e2e/e2e.test) echo e2e.test ;;
+    github.com/onsi/ginkgo/v2/ginkgo|vendor/github.com/onsi/ginkgo/v2/ginkgo) echo ginkgo ;;
+    *) printf '%s\n' "$1" ;;
+  esac
+}
+
 build::main() {
   local target kubernetes=() e2e=() tools=() early=() late=() images='' haproxy='' integrations=''
   if (( $# == 0 )); then
     set -- tools kubernetes e2e images haproxy
   fi
   for target in "$@"; do
+    target=$(build::target_name "${target}")
     case "${target}" in
       cluster) kubernetes+=("${COMPONENTS[@]}") tools+=("${CLUSTER_TOOLS[@]}") images=yes ;;
       kubernetes) kubernetes+=("${KUBERNETES[@]}") ;;
