@@ -37,7 +37,8 @@ deps::built dynamic_perf
 if [[ " $* " == *" --help "* || " $* " == *" -h "* ]]; then
   exec "${GO_OUT}/dynamic_perf" --help
 fi
-(( EUID == 0 )) || log::die "must run as root: the benchmark calls the container runtime directly and briefly suspends the kubelet"
+(( EUID == 0 )) ||
+  log::die "must run as root: the benchmark calls the container runtime directly and briefly suspends the kubelet"
 "${GO_OUT}/dynamic_perf" --check-flags "$@"
 
 started_cluster='' cluster='{}' child_pid=''
@@ -84,7 +85,8 @@ fi
 "${CLUSTER}" up
 cluster=$("${CLUSTER}" status -o json)
 # Startup work during the first minute would skew the results.
-age=$(jq --raw-output '.components[].pid' <<<"${cluster}" | xargs ps -o etimes= -p | sort --numeric-sort | head --lines=1)
+age=$(jq --raw-output '.components[].pid' <<<"${cluster}" |
+  xargs ps -o etimes= -p | sort --numeric-sort | head --lines=1)
 if (( age < 60 )); then
   log::step "waiting until the cluster has run for a minute"
   run sleep $((60 - age))
@@ -96,5 +98,6 @@ run "${GO_OUT}/dynamic_perf" "${flags[@]}" --output-dir="${OUT}" "$@"
 if grep --quiet '^exit ' "${OUT}/dynamic_perf.txt"; then
   log::step "measuring the round trip of 'sleep 0.3', excluding its 300 ms"
   CLIENT_KUBECONFIG=$(jq --raw-output .kubeconfig <<<"${cluster}") GO_OUT=${GO_OUT} GOWORK=$(go::workspace) \
-    run go test -C "${REPO_ROOT}" -vet=off -run='^$' -bench=RoundTrip -benchtime=20x ./{client,integrations}/e2e > >(tee "${OUT}/round_trip.txt")
+    run go test -C "${REPO_ROOT}" -vet=off -run='^$' -bench=RoundTrip -benchtime=20x \
+    ./{client,integrations}/e2e > >(tee "${OUT}/round_trip.txt")
 fi

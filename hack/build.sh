@@ -161,20 +161,23 @@ build::tool_in_tree() {
 # build::gvisor builds runsc, its containerd shim, and the helpers that runsc expects in the
 # directory gvisor-bin.
 build::gvisor() {
-  local repo=gvisor.dev/gvisor helpers=${GO_OUT}/gvisor-bin copy=${REPO_ROOT}/_output/gvisor ldflags source helper
+  local repo=gvisor.dev/gvisor helpers=${GO_OUT}/gvisor-bin copy=${REPO_ROOT}/_output/gvisor
+  local ldflags source helper
   deps::require gcc linux-libc-dev patch
   ldflags="-s -w -X=${repo}/runsc/version.version=$(build::version gvisor "${repo}")"
   build::tool gvisor "${repo}/runsc/cmd/sentry" "${helpers}/gvisor_sentry" -ldflags "${ldflags}"
   source=$(go list -C "${REPO_ROOT}/hack/tools/gvisor" -m -f '{{.Dir}}' "${repo}")/runsc
   for helper in prewarmer:gvisor-sentry-prewarmer fdparking:runsc-fd-parking procumounter:gvisor-proc-umounter; do
-    gcc -O2 -s -static -nostdlib -ffreestanding -fno-stack-protector -o "${helpers}/${helper#*:}" "${source}/${helper%:*}"/*.c
+    gcc -O2 -s -static -nostdlib -ffreestanding -fno-stack-protector \
+      -o "${helpers}/${helper#*:}" "${source}/${helper%:*}"/*.c
   done
   # The module cache is read-only, so patch the shim in a vendored copy.
   rm -rf "${copy}"
   cp -r "${REPO_ROOT}/hack/tools/gvisor" "${copy}"
   go mod vendor -C "${copy}"
   patch --quiet --strip=1 --directory="${copy}/vendor/${repo}" <"${copy}/shim.diff"
-  build::go containerd-shim-runsc-v1 build "${copy}" -o "${GO_OUT}/containerd-shim-runsc-v1" -ldflags "${ldflags}" "${repo}/shim"
+  build::go containerd-shim-runsc-v1 build "${copy}" -o "${GO_OUT}/containerd-shim-runsc-v1" \
+    -ldflags "${ldflags}" "${repo}/shim"
   rm -rf "${copy}"
   # Build runsc last, because the local cluster enables gVisor if that binary exists.
   build::tool gvisor "${repo}/runsc" "${GO_OUT}/runsc" -ldflags "${ldflags}"
@@ -223,7 +226,8 @@ build::haproxy() (
   tar --list --file=debian.tar | grep -E '^\./usr/share/|perl' | grep -v '/$' >unused
   tar --delete --file=debian.tar --verbatim-files-from --files-from=unused
   # As in the official image, the stop signal makes HAProxy drain its connections.
-  image::write "${archive}" "localhost/haproxy:$2" '{"Entrypoint": ["/usr/sbin/haproxy"], "StopSignal": "SIGUSR1"}' debian.tar
+  image::write "${archive}" "localhost/haproxy:$2" \
+    '{"Entrypoint": ["/usr/sbin/haproxy"], "StopSignal": "SIGUSR1"}' debian.tar
   rm -rf "${work}"
 )
 
@@ -347,7 +351,8 @@ build::test() {
 
 # build::plugin builds kubectl-dynamic, which does not need the tree.
 build::plugin() {
-  build::go kubectl-dynamic build "${REPO_ROOT}/client" ${GOGCFLAGS:+"-gcflags=${GOGCFLAGS}"} -ldflags "all=$(build::ldflags)" -o "${GO_OUT}/" ./cmd/kubectl-dynamic
+  build::go kubectl-dynamic build "${REPO_ROOT}/client" ${GOGCFLAGS:+"-gcflags=${GOGCFLAGS}"} \
+    -ldflags "all=$(build::ldflags)" -o "${GO_OUT}/" ./cmd/kubectl-dynamic
   install "${REPO_ROOT}/client/cmd/kubectl-dynamic/kubectl_complete-dynamic" "${GO_OUT}/"
 }
 
@@ -373,7 +378,8 @@ build::tree() {
   # A single 'go build' compiles shared packages once and overlaps linking with compiling.
   if (( ${#packages[@]} > 0 )); then
     deps::tree
-    build::go Kubernetes build "${TREE}" ${GOGCFLAGS:+"-gcflags=${GOGCFLAGS}"} -ldflags "all=$(build::ldflags)" -o "${GO_OUT}/" "${packages[@]}"
+    build::go Kubernetes build "${TREE}" ${GOGCFLAGS:+"-gcflags=${GOGCFLAGS}"} \
+      -ldflags "all=$(build::ldflags)" -o "${GO_OUT}/" "${packages[@]}"
   fi
   for name in "$@"; do
     case "${name}" in
@@ -452,7 +458,8 @@ build::main() {
     deps::require gcc libc6-dev busybox-static
     local agnhost_version
     agnhost_version=$(<"${TREE}/test/images/agnhost/VERSION")
-    build::go images build "${TREE}" -ldflags "-s -w -X=main.Version=${agnhost_version}" -o "${IMAGES_OUT}/agnhost" ./test/images/agnhost
+    build::go images build "${TREE}" -ldflags "-s -w -X=main.Version=${agnhost_version}" \
+      -o "${IMAGES_OUT}/agnhost" ./test/images/agnhost
     go build -C "${REPO_ROOT}" -o "${IMAGES_OUT}/assemble" ./build/images
     "${IMAGES_OUT}/assemble" -tree "${TREE}" -agnhost "${IMAGES_OUT}/agnhost" -out "${IMAGES_OUT}"
   fi

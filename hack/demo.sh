@@ -42,12 +42,13 @@ demo::say() {
 
 # demo::identity prints the pod's IP, and the ID and restart count of its original container.
 demo::identity() {
-  kubectl get pod demo -o json |
-    jq --compact-output '.status | [.podIP, (.containerStatuses[] | select(.name == "demo") | .containerID, .restartCount)]'
+  kubectl get pod demo -o json | jq --compact-output \
+    '.status | [.podIP, (.containerStatuses[] | select(.name == "demo") | .containerID, .restartCount)]'
 }
 
 kubectl delete pod demo --ignore-not-found --now >/dev/null 2>&1
-kubectl run demo --image="${IMAGE}" --overrides='{"spec": {"terminationGracePeriodSeconds": 1}}' -- sleep 3600 >/dev/null
+kubectl run demo --image="${IMAGE}" --overrides='{"spec": {"terminationGracePeriodSeconds": 1}}' \
+  -- sleep 3600 >/dev/null
 kubectl wait --for=condition=Ready pod/demo --timeout=60s >/dev/null
 before=$(demo::identity)
 # As process 1, httpd would ignore SIGTERM and be killed after the grace period.

@@ -77,8 +77,9 @@ image::upstream() {
   mkdir -p "${tree}"
   git -C "${TREE}" archive upstream | tar --extract --directory="${tree}"
   TREE=${tree} GO_OUT=${KUBERNETES_OUT} KUBE_GIT_COMMIT=${commit} \
-    KUBE_GIT_VERSION=$(sed -n 's/^[[:space:]]*k8s\.io\/kubernetes //p' "${REPO_ROOT}/go.mod") "${REPO_ROOT}/hack/build.sh" \
-    kube-apiserver kubelet kube-controller-manager kube-scheduler kube-proxy kubectl kubeadm
+    KUBE_GIT_VERSION=$(sed -n 's/^[[:space:]]*k8s\.io\/kubernetes //p' "${REPO_ROOT}/go.mod") \
+    "${REPO_ROOT}/hack/build.sh" kube-apiserver kubelet kube-controller-manager kube-scheduler \
+    kube-proxy kubectl kubeadm
   rm -rf "${tree}"
   ln "${GO_OUT}/etcd" "${KUBERNETES_OUT}/etcd"
   echo "${commit}" >"${KUBERNETES_OUT}/commit"
@@ -134,14 +135,17 @@ main() {
   rm -rf "${server}"
   mkdir -p "${server}"
   image::iptables "${base}" >"${server}/iptables.tar"
-  "${IMAGES_OUT}/assemble" -out "${IMAGES_OUT}" -server "${server}" -bin "${KUBERNETES_OUT}" -iptables "${server}/iptables.tar" "${addons[@]}"
+  "${IMAGES_OUT}/assemble" -out "${IMAGES_OUT}" -server "${server}" -bin "${KUBERNETES_OUT}" \
+    -iptables "${server}/iptables.tar" "${addons[@]}"
   # Skip compression because kind extracts the archive immediately.
   tar --create --directory="${server}" kubernetes | pigz -0 >"${server}/server.tar.gz"
   log::step "building the node image"
   # Remove the build container that an interrupted run may have left behind.
-  sed -n 's/^Building in container: //p' "${KIND_DIR}/image.log" 2>/dev/null | xargs --no-run-if-empty docker rm --force --volumes >/dev/null 2>&1 || true
+  sed -n 's/^Building in container: //p' "${KIND_DIR}/image.log" 2>/dev/null |
+    xargs --no-run-if-empty docker rm --force --volumes >/dev/null 2>&1 || true
   # Set TMPDIR because kind does not delete the files that it extracts.
-  TMPDIR=${server} logged "${KIND_DIR}/image.log" kind::run build node-image --type=file --base-image="${base}" --image="${KIND_IMAGE}" "${server}/server.tar.gz"
+  TMPDIR=${server} logged "${KIND_DIR}/image.log" kind::run build node-image --type=file \
+    --base-image="${base}" --image="${KIND_IMAGE}" "${server}/server.tar.gz"
   rm -rf "${server}"
   echo "${inputs} $(image::id)" >"${KIND_DIR}/image"
   kind::remove_images "${old}"

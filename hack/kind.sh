@@ -65,7 +65,8 @@ kubeadmConfigPatches:
 - '{kind: KubeletConfiguration, failCgroupV1: false$(if ${restrict}; then echo ', oomScoreAdj: 0'; fi)}'
 - '{kind: KubeProxyConfiguration$(if ${restrict}; then echo ', oomScoreAdj: 0'; fi)}'
 # On a busy host with few CPUs, startup can exceed kubeadm's default timeouts.
-- '{kind: InitConfiguration, timeouts: {kubernetesAPICall: 5m, controlPlaneComponentHealthCheck: 15m, kubeletHealthCheck: 15m}}'
+- '{kind: InitConfiguration, timeouts: {kubernetesAPICall: 5m,
+  controlPlaneComponentHealthCheck: 15m, kubeletHealthCheck: 15m}}'
 containerdConfigPatches:
 - |-
   [plugins."io.containerd.grpc.v1.cri"]
@@ -127,7 +128,8 @@ kind::create() {
   if (( EUID == 0 )); then
     sysctls::save "kind/${KIND_CLUSTER_NAME}"
   fi
-  if ! kind::run create cluster --config="${KIND_DIR}/config.yaml" --kubeconfig="${KUBECONFIG_FILE}" --retain >"${KIND_DIR}/up.log" 2>&1; then
+  if ! kind::run create cluster --config="${KIND_DIR}/config.yaml" --kubeconfig="${KUBECONFIG_FILE}" \
+    --retain >"${KIND_DIR}/up.log" 2>&1; then
     rm -rf "${KIND_DIR}/logs"
     kind::run export logs "${KIND_DIR}/logs" >/dev/null 2>&1 || true
     grep -i '^error' "${KIND_DIR}/up.log" >&2 || true
@@ -140,7 +142,8 @@ kind::create() {
 kind::up() {
   local nodes node deadline
   kind::require_docker
-  [[ -x ${GO_OUT}/kind && -n $(docker images --quiet "${KIND_IMAGE}") ]] || log::die "kind or image ${KIND_IMAGE} not found; run: make kind-image"
+  [[ -x ${GO_OUT}/kind && -n $(docker images --quiet "${KIND_IMAGE}") ]] ||
+    log::die "kind or image ${KIND_IMAGE} not found; run: make kind-image"
   kind::lock
   mapfile -t nodes < <(kind::nodes)
   if ! docker cp "${KIND_CLUSTER_NAME}-control-plane:/kind/complete" - &>/dev/null; then
@@ -160,8 +163,10 @@ kind::up() {
     for node in "${nodes[@]}"; do
       eventually kind::has_booted "${node}"
     done
-    kind::run export kubeconfig --kubeconfig="${KUBECONFIG_FILE}" >/dev/null 2>&1 || log::die "failed to write ${KUBECONFIG_FILE}"
-    if [[ $(docker inspect --format='{{.Image}}' "${nodes[0]}") != $(docker image inspect --format='{{.Id}}' "${KIND_IMAGE}") ]]; then
+    kind::run export kubeconfig --kubeconfig="${KUBECONFIG_FILE}" >/dev/null 2>&1 ||
+      log::die "failed to write ${KUBECONFIG_FILE}"
+    if [[ $(docker inspect --format='{{.Image}}' "${nodes[0]}") != \
+      $(docker image inspect --format='{{.Id}}' "${KIND_IMAGE}") ]]; then
       log::warn "the cluster runs an older ${KIND_IMAGE}; to update it, run: make kind-down kind-up"
     fi
     kind::start "${COMPONENTS[@]}"
@@ -244,7 +249,10 @@ kind::start() {
   done
   # Only the kubelet needs polling, because containerd notifies systemd when it is ready.
   if [[ $* == *kubelet* ]]; then
-    docker exec "${node}" timeout 600 bash -c 'until curl --noproxy 127.0.0.1 --silent --fail --output /dev/null http://127.0.0.1:10248/healthz; do sleep 0.1; done' ||
+    docker exec "${node}" timeout 600 bash -c '
+      until curl --noproxy 127.0.0.1 --silent --fail --output /dev/null http://127.0.0.1:10248/healthz; do
+        sleep 0.1
+      done' ||
       log::die "the kubelet on ${node} did not become healthy; see: docker exec ${node} journalctl --unit=kubelet"
   fi
 }

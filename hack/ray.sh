@@ -47,7 +47,8 @@ ray::layer() {
 
 # ray::pack writes the directory $1 to $1.tar. Without bytecode, each worker would compile Ray.
 ray::pack() {
-  unshare --mount sh -c "mount --bind '$1' debian/mnt && chroot debian python -m compileall -qq -s /mnt -p / --invalidation-mode=unchecked-hash /mnt/usr"
+  unshare --mount sh -c "mount --bind '$1' debian/mnt &&
+    chroot debian python -m compileall -qq -s /mnt -p / --invalidation-mode=unchecked-hash /mnt/usr"
   tar --sort=name --mtime=@0 -C "$1" -cf "$1.tar.next" .
   mv "$1.tar.next" "$1.tar"
 }

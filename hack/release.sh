@@ -64,7 +64,8 @@ release::compress() {
 # release::archive archives the contents of the directory $2 as $1.tar.gz.
 release::archive() {
   log::step "  $1.tar.gz"
-  tar --create --sort=name --format=gnu --mtime="@${SOURCE_DATE_EPOCH}" --owner=0 --group=0 --numeric-owner --mode='u=rwX,go=rX' \
+  tar --create --sort=name --format=gnu --mtime="@${SOURCE_DATE_EPOCH}" \
+    --owner=0 --group=0 --numeric-owner --mode='u=rwX,go=rX' \
     --directory="$2" --files-from=<(ls "$2") | release::compress >"${RELEASE_OUT}/$1.tar.gz"
 }
 
@@ -79,16 +80,19 @@ release::source() {
   git -C "${repository}" update-ref "refs/tags/${KUBE_GIT_VERSION}" "$(git -C "${TREE}" rev-parse "composed^{commit}")"
   git -C "${repository}" archive "refs/tags/${KUBE_GIT_VERSION}" | release::compress >"${archive}"
   # The release also has binaries whose source is not in the composed tree.
-  git -C "${REPO_ROOT}" archive HEAD client integrations LICENSE | release::compress >"${RELEASE_OUT}/kubectl-dynamic-src.tar.gz"
-  tar --extract --to-stdout --file="${archive}" hack/lib/version.sh | grep --fixed-strings "'tag: ${KUBE_GIT_VERSION}'" >/dev/null ||
+  git -C "${REPO_ROOT}" archive HEAD client integrations LICENSE |
+    release::compress >"${RELEASE_OUT}/kubectl-dynamic-src.tar.gz"
+  tar --extract --to-stdout --file="${archive}" hack/lib/version.sh |
+    grep --fixed-strings "'tag: ${KUBE_GIT_VERSION}'" >/dev/null ||
     log::die "hack/lib/version.sh in the source archive does not contain the tag ${KUBE_GIT_VERSION}"
 }
 
 # release::images builds the control plane and kube-proxy images from the binaries in $1 and adds
 # them to the server archive directory $2.
 release::images() {
-  iptables::files | sed 's|^/||' | tar --create --sort=name --format=gnu --mtime=@0 --owner=0 --group=0 --numeric-owner --dereference \
-    --directory=/ --files-from=- >"${WORK}/iptables.tar"
+  iptables::files | sed 's|^/||' |
+    tar --create --sort=name --format=gnu --mtime=@0 --owner=0 --group=0 --numeric-owner \
+      --dereference --directory=/ --files-from=- >"${WORK}/iptables.tar"
   go build -C "${REPO_ROOT}" -o "${WORK}/assemble" ./build/images
   # Point -out at an empty directory, because assemble bundles any e2e images in that directory with
   # the kube-proxy image.
@@ -108,10 +112,14 @@ release::images() {
 release::licenses() {
   local module directory
   install -D --mode=644 --target-directory="$2/vendor/golang.org/std" "$(go env GOROOT)"/{LICENSE,PATENTS}
-  go version -m "$1" | awk '$1 == "dep" && $3 ~ /^v/ && $2 != "'"${REPOSITORY}"'/client" { print $2 "@" $3 }' | sort -u | xargs go -C / mod download -json |
+  go version -m "$1" |
+    awk '$1 == "dep" && $3 ~ /^v/ && $2 != "'"${REPOSITORY}"'/client" { print $2 "@" $3 }' | sort -u |
+    xargs go -C / mod download -json |
     jq --raw-output '"\(.Path) \(.Dir)"' | while read -r module directory; do
-      find "${directory}" -maxdepth 1 -type f -iregex '.*/\(licen[cs]e\|copying\|notice\|copyright\|patents\)[^/]*' -print0 |
-        xargs -0 install -D --mode=644 --target-directory="$2/vendor/${module}" || log::die "${module} has no license file"
+      find "${directory}" -maxdepth 1 -type f \
+        -iregex '.*/\(licen[cs]e\|copying\|notice\|copyright\|patents\)[^/]*' -print0 |
+        xargs -0 install -D --mode=644 --target-directory="$2/vendor/${module}" ||
+        log::die "${module} has no license file"
     done
   cp -r "${REPO_ROOT}/LICENSE" "${TREE}/LICENSES/third_party" "$2"
 }
@@ -147,7 +155,8 @@ release::integrations() {
   local bin=${WORK}/${name}/integrations/bin
   GOOS=${1%/*} GOARCH=${1#*/} GO_OUT=${bin} "${REPO_ROOT}/hack/build.sh" integrations
   release::licenses "${bin}" "${WORK}/${name}/integrations/LICENSES"
-  git -C "${REPO_ROOT}" archive HEAD 'integrations/*.md' 'integrations/*.yaml' | tar --extract --directory="${WORK}/${name}"
+  git -C "${REPO_ROOT}" archive HEAD 'integrations/*.md' 'integrations/*.yaml' |
+    tar --extract --directory="${WORK}/${name}"
   release::archive "${name}" "${WORK}/${name}"
   cp --link "${bin}"/* "$2"
 }
@@ -160,7 +169,8 @@ release::wheel() {
 # release::platform builds the archives for one platform, such as linux/arm64.
 release::platform() {
   local platform=$1 tag=${1/\//-}
-  local bin=${WORK}/bin/${tag} client=${WORK}/client/${tag} server=${WORK}/server/${tag} targets=(kubectl kubectl-convert kubectl-dynamic)
+  local bin=${WORK}/bin/${tag} client=${WORK}/client/${tag} server=${WORK}/server/${tag}
+  local targets=(kubectl kubectl-convert kubectl-dynamic)
   if [[ ${platform} == linux/* ]]; then
     targets+=(kubernetes)
   fi
@@ -192,7 +202,8 @@ read -ra platforms <<<"${KUBE_BUILD_PLATFORMS:-${HOST}}"
 [[ $* =~ ^(publish)?$ ]] || log::die "usage: hack/release.sh [publish]"
 if [[ $* == publish ]]; then
   [[ ${REPOSITORY} == */* ]] || log::die "the repository has no address; see: hack/set-repository.sh"
-  notes=$(awk -v heading="## ${KUBE_GIT_VERSION}" '/^## / { show = $0 == heading; next } show' "${REPO_ROOT}/docs/CHANGELOG.md")
+  notes=$(awk -v heading="## ${KUBE_GIT_VERSION}" '/^## / { show = $0 == heading; next } show' \
+    "${REPO_ROOT}/docs/CHANGELOG.md")
   [[ -n ${notes} ]] || log::die "docs/CHANGELOG.md has no entry '## ${KUBE_GIT_VERSION}'; add the release notes"
   deps::require gh
   make -C "${REPO_ROOT}" kind-image # Runs here to use the same GOTOOLCHAIN as the archives.

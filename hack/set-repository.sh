@@ -24,9 +24,12 @@ set -o errexit -o nounset -o pipefail
 source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 cd "${REPO_ROOT}"
 
-[[ ${1:-} =~ ^github\.com/[A-Za-z0-9-]+/[A-Za-z0-9._-]+$ ]] || log::die "the address must have the form github.com/<organization>/<name>, not '${1:-}'"
-[[ ${2:-} =~ ^[A-Za-z0-9._+-]+@[A-Za-z0-9.-]+$ ]] || log::die "the security contact must be an email address, not '${2:-}'"
-[[ ${*:3} =~ ^[A-Za-z0-9][A-Za-z0-9\ -]*$ ]] || log::die "the owners must be one or more GitHub user names, not '${*:3}'"
+[[ ${1:-} =~ ^github\.com/[A-Za-z0-9-]+/[A-Za-z0-9._-]+$ ]] ||
+  log::die "the address must have the form github.com/<organization>/<name>, not '${1:-}'"
+[[ ${2:-} =~ ^[A-Za-z0-9._+-]+@[A-Za-z0-9.-]+$ ]] ||
+  log::die "the security contact must be an email address, not '${2:-}'"
+[[ ${*:3} =~ ^[A-Za-z0-9][A-Za-z0-9\ -]*$ ]] ||
+  log::die "the owners must be one or more GitHub user names, not '${*:3}'"
 new=$1 old=$(sed -n 's/^module //p' go.mod)
 
 # Skip the annotation keys and the paths on nodes that also contain the project's name.

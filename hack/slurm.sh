@@ -73,7 +73,8 @@ SCRIPT
 
   cd "${work}"
   ln -s "${out}/debian.tar" .
-  image::write "${out}/image.tar" localhost/slurm:24.11 '{"Env": ["PATH=/usr/local/bin:/usr/sbin:/usr/bin"]}' debian.tar hook.tar
+  image::write "${out}/image.tar" localhost/slurm:24.11 \
+    '{"Env": ["PATH=/usr/local/bin:/usr/sbin:/usr/bin"]}' debian.tar hook.tar
 )
 
 [[ ${1:-} == demo || ${1:-} == test ]] || log::die "usage: hack/slurm.sh demo | test [go test flag...]"

@@ -42,5 +42,6 @@ cd "${REPO_ROOT}"
 log::step "running the client tests"
 # Skip vet, which is slow with a cold cache. 'make verify' runs it. The e2e tests mostly wait, so
 # run more of them concurrently than there are cores.
-GOGC=${COMPILER_GOGC} "${GO_OUT}/gotestsum" --format=pkgname --format-hide-empty-pkg --junitfile="${TEST_OUT}/client.xml" -- \
+GOGC=${COMPILER_GOGC} "${GO_OUT}/gotestsum" --format=pkgname --format-hide-empty-pkg \
+  --junitfile="${TEST_OUT}/client.xml" -- \
   -count=1 -vet=off -parallel=4 -timeout=30m "$@" ./{client,integrations}/...

@@ -71,7 +71,8 @@ images::build_all() {
   log::step "  building the Debian base image"
   kind::debian "${DEBIAN_IMAGE}" "${PACKAGES[@]}"
   log::step "  building upstream's images"
-  cp "${IMAGES_OUT}/agnhost" "${TREE}"/test/images/agnhost/porter/localhost.{crt,key} "${REPO_ROOT}/build/conformance/Dockerfile" "${work}/"
+  cp "${IMAGES_OUT}/agnhost" "${TREE}"/test/images/agnhost/porter/localhost.{crt,key} \
+    "${REPO_ROOT}/build/conformance/Dockerfile" "${work}/"
   images::build agnhost "${work}"
   agnhost=${built[0]}
   for name in kitten nautilus; do
@@ -86,7 +87,8 @@ images::build_all() {
   go build -C "${TREE}" -o "${work}/" k8s.io/sample-apiserver ./test/images/nonewprivs
   mv "${work}/nonewprivs" "${work}/nnp"
   for name in sample-apiserver nonewprivs; do
-    images::build "${name}" --build-arg="BASEIMAGE=${DEBIAN_IMAGE}" --file="${TREE}/test/images/${name}/Dockerfile" "${work}"
+    images::build "${name}" --build-arg="BASEIMAGE=${DEBIAN_IMAGE}" \
+      --file="${TREE}/test/images/${name}/Dockerfile" "${work}"
   done
   rm -rf "${work}"
 }
@@ -118,7 +120,8 @@ conformance::results() {
 conformance::select() {
   local skips
   mapfile -t skips < <(e2e::known_failures kind | cut -f 1)
-  logged "${OUT}/selected.log" "${GO_OUT}/ginkgo" run --dry-run --silence-skips "${SELECTION}" "${skips[@]/#/--skip=}" --output-dir="${OUT}" --json-report=report.json \
+  logged "${OUT}/selected.log" "${GO_OUT}/ginkgo" run --dry-run --silence-skips \
+    "${SELECTION}" "${skips[@]/#/--skip=}" --output-dir="${OUT}" --json-report=report.json \
     "${GO_OUT}/e2e.test" -- --provider=local
   conformance::results "${OUT}/report.json" >"${OUT}/selected.json"
 }
@@ -145,7 +148,8 @@ conformance::run() {
   mkdir -p "${OUT}/${cluster}"
   rm -f "${OUT}/${cluster}/report.json"
   (
-    export LOCAL_UP_CLUSTER=${REPO_ROOT}/hack/kind.sh DYNAMIC_CLUSTER_NAME=conformance-${cluster} KIND_DIR=${OUT}/${cluster} TEST_OUT=${OUT}/${cluster}
+    export LOCAL_UP_CLUSTER=${REPO_ROOT}/hack/kind.sh DYNAMIC_CLUSTER_NAME=conformance-${cluster}
+    export KIND_DIR=${OUT}/${cluster} TEST_OUT=${OUT}/${cluster}
     # Some specs need two schedulable nodes.
     export NODES=3
     if [[ ${cluster} != on ]]; then
@@ -157,11 +161,14 @@ conformance::run() {
     # An interrupted run may have left a cluster behind.
     "${LOCAL_UP_CLUSTER}" down
     trap '"${LOCAL_UP_CLUSTER}" down' EXIT
-    "${LOCAL_UP_CLUSTER}" up && kind::run load image-archive --name="${DYNAMIC_CLUSTER_NAME}" "${OUT}/images.tar" || exit 1
+    "${LOCAL_UP_CLUSTER}" up || exit 1
+    kind::run load image-archive --name="${DYNAMIC_CLUSTER_NAME}" "${OUT}/images.tar" || exit 1
     # A fixed seed gives all clusters the same spec order, so partial results are comparable.
-    "${REPO_ROOT}/hack/test-e2e.sh" "${focus[0]#--focus=}" "${focus[@]:1}" --seed=1 --procs="${PROCS:-4}" --timeout="${TIMEOUT:-3h}" --json-report=report.json
+    "${REPO_ROOT}/hack/test-e2e.sh" "${focus[0]#--focus=}" "${focus[@]:1}" \
+      --seed=1 --procs="${PROCS:-4}" --timeout="${TIMEOUT:-3h}" --json-report=report.json
   ) >"${OUT}/${cluster}.log" 2>&1 || true
-  [[ -f ${OUT}/${cluster}/report.json ]] || log::die "the specs did not run; see ${OUT}/${cluster}.log: $(tail -n 1 "${OUT}/${cluster}.log")"
+  [[ -f ${OUT}/${cluster}/report.json ]] ||
+    log::die "the specs did not run; see ${OUT}/${cluster}.log: $(tail -n 1 "${OUT}/${cluster}.log")"
   conformance::results "${OUT}/${cluster}/report.json" >>"${OUT}/${cluster}.json"
 }
 
@@ -198,10 +205,12 @@ main() {
   local lock runs=()
   deps::require jq
   (( $(</proc/sys/fs/inotify/max_user_instances) >= 1024 )) ||
-    log::die "the nodes need more inotify instances; run: sudo sysctl fs.inotify.max_user_instances=1024 fs.inotify.max_user_watches=524288"
+    log::die "the nodes need more inotify instances;" \
+      "run: sudo sysctl fs.inotify.max_user_instances=1024 fs.inotify.max_user_watches=524288"
   mkdir -p "${OUT}"
   exec {lock}>"${OUT}/lock"
-  flock --nonblock "${lock}" || log::die "another conformance run is in progress, or processes from an earlier run have not exited"
+  flock --nonblock "${lock}" ||
+    log::die "another conformance run is in progress, or processes from an earlier run have not exited"
   "${REPO_ROOT}/hack/kind-image.sh"
   "${REPO_ROOT}/hack/kind-image.sh" upstream
   images::save

@@ -50,9 +50,11 @@ REPORT=${E2E_REPORT:-${REPORT}}
 e2e::run() {
   local log=${TEST_OUT}/$1.log result=0
   log::step "running e2e specs on the ${TYPE} cluster: $2"
-  ginkgo run --procs="${PROCESSES}" --timeout=5h --no-color --silence-skips --fail-on-empty --focus="$2" "${@:3}" "${known[@]/#/--skip=}" \
+  ginkgo run --procs="${PROCESSES}" --timeout=5h --no-color --silence-skips --fail-on-empty \
+    --focus="$2" "${@:3}" "${known[@]/#/--skip=}" \
     --output-dir="${TEST_OUT}" --junit-report="$1.xml" "${GO_OUT}/e2e.test" -- \
-    --kubeconfig="${E2E_KUBECONFIG:-${KUBECONFIG}}" --kubectl-path="${GO_OUT}/kubectl" --provider=local --num-nodes="${nodes}" \
+    --kubeconfig="${E2E_KUBECONFIG:-${KUBECONFIG}}" --kubectl-path="${GO_OUT}/kubectl" \
+    --provider=local --num-nodes="${nodes}" \
     --report-dir="${TEST_OUT}" --allowed-not-ready-nodes=0 --disable-log-dump &>"${log}" || result=$?
   grep -E '^(Ran |FAIL!|SUCCESS!|  \[FAIL\]|\[FAIL\])' "${log}" | sort -u || tail -n 50 "${log}"
   if (( result != 0 )); then

@@ -42,7 +42,10 @@ has_handler() {
 
 # page::blocks prints the page's code blocks in language $1, except those that set up the cluster.
 page::blocks() {
-  awk -v fence="\`\`\`$1" '/^## / { setup = /Before you begin/ } /^```/ { show = !setup && $0 == fence; next } show' "${PAGE}"
+  awk -v fence="\`\`\`$1" '
+    /^## / { setup = /Before you begin/ }
+    /^```/ { show = !setup && $0 == fence; next }
+    show' "${PAGE}"
 }
 
 gvisor::page() {
@@ -55,9 +58,11 @@ gvisor::page() {
 # e2e::selects_gvisor succeeds if a pod in a new namespace of the e2e user gets the RuntimeClass.
 e2e::selects_gvisor() {
   local namespace class
-  namespace=$(kubectl create -f - -o jsonpath='{.metadata.name}' <<<'{"apiVersion": "v1", "kind": "Namespace", "metadata": {"generateName": "test-gvisor-"}}')
+  namespace=$(kubectl create -f - -o jsonpath='{.metadata.name}' \
+    <<<'{"apiVersion": "v1", "kind": "Namespace", "metadata": {"generateName": "test-gvisor-"}}')
   kubectl wait --namespace="${namespace}" --for=create serviceaccount/default
-  class=$(kubectl run probe --namespace="${namespace}" --image="${IMAGE}" --dry-run=server -o jsonpath='{.spec.runtimeClassName}')
+  class=$(kubectl run probe --namespace="${namespace}" --image="${IMAGE}" \
+    --dry-run=server -o jsonpath='{.spec.runtimeClassName}')
   kubectl delete namespace "${namespace}" --wait=false
   [[ ${class} == gvisor ]]
 }

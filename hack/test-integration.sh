@@ -36,5 +36,6 @@ fi
 status=0
 gotest::run integration ./test/integration/pods || status=$?
 # Skip upstream's tests in these packages, which take many minutes.
-GOFLAGS+=" -run=DynamicContainers|RemovedContainers" gotest::run integration-controllers ./test/integration/endpointslice ./test/integration/job || status=$?
+GOFLAGS+=" -run=DynamicContainers|RemovedContainers" gotest::run integration-controllers \
+  ./test/integration/endpointslice ./test/integration/job || status=$?
 exit "${status}"

@@ -53,7 +53,8 @@ engine::redirect_webhooks() {
     -addext "subjectAltName=IP:${ADDRESS}" -keyout "${OUT}/tls.key" -out "${OUT}/tls.crt" 2>/dev/null
   kubectl get validatingwebhookconfigurations,mutatingwebhookconfigurations -o json |
     jq --arg url "https://${ADDRESS}:${PORT}" --arg ca "$(base64 -w0 "${OUT}/tls.crt")" \
-      '.items[].webhooks[].clientConfig |= {url: ($url + .service.path), caBundle: $ca}' | kubectl replace -f - >/dev/null
+      '.items[].webhooks[].clientConfig |= {url: ($url + .service.path), caBundle: $ca}' |
+        kubectl replace -f - >/dev/null
 }
 
 # registry::start starts a registry that contains the image ${REGISTRY}/busybox.
@@ -67,15 +68,22 @@ gatekeeper::install() {
   engine::install github.com/open-policy-agent/gatekeeper/v3 deploy/gatekeeper.yaml
   engine::redirect_webhooks
   # Gatekeeper needs its own Pod object. The pod is never scheduled.
-  eventually kubectl run gatekeeper --namespace=gatekeeper-system --image=none --overrides='{"spec": {"schedulerName": "none",
-    "securityContext": {"runAsNonRoot": true, "seccompProfile": {"type": "RuntimeDefault"}}, "containers": [{"name": "none", "image": "none",
-    "securityContext": {"allowPrivilegeEscalation": false, "capabilities": {"drop": ["ALL"]}}}]}}'
+  eventually kubectl run gatekeeper --namespace=gatekeeper-system --image=none --overrides='{"spec": {
+    "schedulerName": "none",
+    "securityContext": {"runAsNonRoot": true, "seccompProfile": {"type": "RuntimeDefault"}},
+    "containers": [{
+      "name": "none",
+      "image": "none",
+      "securityContext": {"allowPrivilegeEscalation": false, "capabilities": {"drop": ["ALL"]}}
+    }]
+  }}'
 }
 
 gatekeeper::start() {
   # The default metrics backend would listen on all addresses.
   POD_NAME=gatekeeper POD_NAMESPACE=gatekeeper-system gatekeeper --host="${ADDRESS}" --port="${PORT}" --health-addr=0 \
-    --metrics-backend=opentelemetry --otlp-endpoint=127.0.0.1:1 --cert-dir="${OUT}" --disable-cert-rotation --shutdown-delay=0 \
+    --metrics-backend=opentelemetry --otlp-endpoint=127.0.0.1:1 \
+    --cert-dir="${OUT}" --disable-cert-rotation --shutdown-delay=0 \
     --operation={webhook,mutation-webhook,status,mutation-status,generate} &>>"${OUT}/gatekeeper.log" &
   ENGINE_PID=$!
 }
@@ -83,7 +91,8 @@ gatekeeper::start() {
 # gatekeeper::cover_dynamic makes the change that the error of fail-closed admission suggests.
 gatekeeper::cover_dynamic() {
   kubectl get validatingwebhookconfigurations,mutatingwebhookconfigurations -o json |
-    jq '(.items[].webhooks[].rules[].resources | select(index("*"))) += ["pods/dynamic"]' | kubectl replace -f - >/dev/null
+    jq '(.items[].webhooks[].rules[].resources | select(index("*"))) += ["pods/dynamic"]' |
+    kubectl replace -f - >/dev/null
 }
 
 kyverno::install() {
@@ -92,9 +101,13 @@ kyverno::install() {
 }
 
 kyverno::start() {
-  KYVERNO_NAMESPACE=kyverno KYVERNO_POD_NAME=kyverno KYVERNO_SVC=kyverno-svc INIT_CONFIG=kyverno METRICS_CONFIG=kyverno-metrics \
-    KYVERNO_SERVICEACCOUNT_NAME=kyverno-admission-controller KYVERNO_DEPLOYMENT=kyverno-admission-controller KYVERNO_ROLE_NAME=kyverno:admission-controller \
-    "${ENGINE}" --kubeconfig="${KUBECONFIG}" --serverIP="${ADDRESS}:${PORT}" --webhookServerHost="${ADDRESS}" --webhookServerPort="${PORT}" \
+  KYVERNO_NAMESPACE=kyverno KYVERNO_POD_NAME=kyverno KYVERNO_SVC=kyverno-svc \
+    INIT_CONFIG=kyverno METRICS_CONFIG=kyverno-metrics \
+    KYVERNO_SERVICEACCOUNT_NAME=kyverno-admission-controller \
+    KYVERNO_DEPLOYMENT=kyverno-admission-controller \
+    KYVERNO_ROLE_NAME=kyverno:admission-controller \
+    "${ENGINE}" --kubeconfig="${KUBECONFIG}" --serverIP="${ADDRESS}:${PORT}" \
+    --webhookServerHost="${ADDRESS}" --webhookServerPort="${PORT}" \
     --caSecretName=kyverno-svc.kyverno.svc.kyverno-tls-ca --tlsSecretName=kyverno-svc.kyverno.svc.kyverno-tls-pair \
     --backgroundServiceAccountName=system:serviceaccount:kyverno:kyverno-background-controller \
     --reportsServiceAccountName=system:serviceaccount:kyverno:kyverno-reports-controller \
@@ -110,8 +123,9 @@ istio::install() {
   # The real proxy image is not available. The stand-in skips istio-iptables, and answers the
   # probes of the proxy.
   # shellcheck disable=SC2016 # The container's shell expands $0.
-  eventually crane mutate "${REGISTRY}/busybox" --tag="${REGISTRY}/proxy" \
-    --entrypoint='sh,-c,[ $0 = proxy ] || exit 0; cd /etc/istio/proxy; mkdir healthz; touch healthz/ready; exec httpd -f -p 15021'
+  local script='[ $0 = proxy ] || exit 0; cd /etc/istio/proxy; '
+  script+='mkdir healthz; touch healthz/ready; exec httpd -f -p 15021'
+  eventually crane mutate "${REGISTRY}/busybox" --tag="${REGISTRY}/proxy" --entrypoint="sh,-c,${script}"
   kubectl create namespace istio-system >/dev/null
   istio-manifest global.{proxy,proxy_init}.image="${REGISTRY}/proxy" | engine::create
   engine::redirect_webhooks
@@ -124,7 +138,8 @@ istio::install() {
 istio::start() {
   # istiod cannot watch the same file twice.
   cp "${OUT}/tls.crt" "${OUT}/ca.crt"
-  ENABLE_CA_SERVER=false istio discovery --kubeconfig="${KUBECONFIG}" --namespace=istio-system --httpsAddr="${ADDRESS}:${PORT}" \
+  ENABLE_CA_SERVER=false istio discovery --kubeconfig="${KUBECONFIG}" --namespace=istio-system \
+    --httpsAddr="${ADDRESS}:${PORT}" \
     --tlsCertFile="${OUT}/tls.crt" --tlsKeyFile="${OUT}/tls.key" --caCertFile="${OUT}/ca.crt" &>>"${OUT}/istio.log" &
   ENGINE_PID=$!
 }
@@ -173,7 +188,8 @@ create_pod() {
 
 # sleeper prints a container named $1 with the image $2, and the fields of the JSON object $3.
 sleeper() {
-  jq --null-input --compact-output --arg name "$1" --arg image "$2" "{\$name, \$image, command: [\"sleep\", \"3600\"]} + ${3:-null}"
+  jq --null-input --compact-output --arg name "$1" --arg image "$2" \
+    "{\$name, \$image, command: [\"sleep\", \"3600\"]} + ${3:-null}"
 }
 
 # container prints a container named $1 with the capability $2.
@@ -182,7 +198,8 @@ container() {
 }
 
 create_forbidden_pod() {
-  kubectl run forbidden --dry-run=server --image="${IMAGE}" --overrides="{\"spec\": {\"containers\": [$(container c SYS_ADMIN)]}}"
+  kubectl run forbidden --dry-run=server --image="${IMAGE}" \
+    --overrides="{\"spec\": {\"containers\": [$(container c SYS_ADMIN)]}}"
 }
 
 is_mutated() {
@@ -205,7 +222,8 @@ test::policies() {
   check "the added container runs" is_ready good
   check "the mutation reaches the added container" test "$(kubectl exec web --container=good -- pwd)" = /tmp
   check "an addition with SYS_ADMIN is denied" fails_with "SYS_ADMIN is forbidden" update "$(container bad SYS_ADMIN)"
-  check "an update to a forbidden image is denied" fails_with "only from registry.k8s.io" update "{\"name\": \"good\", \"image\": \"${FORBIDDEN_IMAGE}\"}"
+  check "an update to a forbidden image is denied" fails_with "only from registry.k8s.io" \
+    update "{\"name\": \"good\", \"image\": \"${FORBIDDEN_IMAGE}\"}"
   check "a removal is accepted" remove good
   check "'kubectl dynamic check' passes" eventually kubectl dynamic check
 
@@ -215,9 +233,11 @@ test::policies() {
   APISERVER_FLAGS=--enable-create-equivalent-admission=false "${CLUSTER}" restart kube-apiserver &>>"${OUT}/cluster.log"
   "${ENGINE}::start"
   eventually fails_with "SYS_ADMIN is forbidden" create_forbidden_pod
-  check "the stock webhook blocks pods/dynamic" fails_with "but not UPDATE of pods/dynamic" update "$(container good2 CHOWN)"
+  check "the stock webhook blocks pods/dynamic" \
+    fails_with "but not UPDATE of pods/dynamic" update "$(container good2 CHOWN)"
   "${ENGINE}::cover_dynamic"
-  check "a webhook that covers pods/dynamic lets SYS_ADMIN through" eventually update "$(container bad SYS_ADMIN)" --dry-run=server
+  check "a webhook that covers pods/dynamic lets SYS_ADMIN through" \
+    eventually update "$(container bad SYS_ADMIN)" --dry-run=server
   check "'kubectl dynamic check' warns about it" fails_with "belongs to a policy engine" kubectl dynamic check
 }
 
@@ -232,7 +252,8 @@ test::image_verification() {
   done
   export COSIGN_PASSWORD=
   cosign generate-key-pair --output-key-prefix="${OUT}/cosign" &>>"${OUT}/cosign.log"
-  eventually cosign sign --key="${OUT}/cosign.key" --tlog-upload=false --use-signing-config=false --new-bundle-format=false \
+  eventually cosign sign --key="${OUT}/cosign.key" \
+    --tlog-upload=false --use-signing-config=false --new-bundle-format=false \
     "${REGISTRY}/app" "${REGISTRY}/signed"
   unreachable=127.0.0.1:1/unsigned@$(crane digest "${REGISTRY}/unsigned")
   kyverno::install
@@ -247,12 +268,15 @@ test::image_verification() {
     eventually fails_with "denied the request" create_pod "${unreachable}" --dry-run=server
     eventually create_pod "${REGISTRY}/app"
     eventually is_ready "${POD}"
-    check "an unsigned image is denied" fails_with "no signatures found" update "$(sleeper unsigned "${REGISTRY}/unsigned")"
-    check "an unverified image with a forged verdict is denied" fails_with "kyverno.svc" add_with_verdict "${unreachable}"
+    check "an unsigned image is denied" \
+      fails_with "no signatures found" update "$(sleeper unsigned "${REGISTRY}/unsigned")"
+    check "an unverified image with a forged verdict is denied" \
+      fails_with "kyverno.svc" add_with_verdict "${unreachable}"
     check "a signed image is accepted" update "$(sleeper signed "${REGISTRY}/signed")"
     check "the added container runs" is_ready signed
     check "the added image is pinned to the verified digest" test "$(crane digest "${REGISTRY}/signed")" = \
-      "$(kubectl get pod "${POD}" -o jsonpath='{.spec.containers[?(@.name=="signed")].image}' | cut --delimiter=@ --fields=2)"
+      "$(kubectl get pod "${POD}" -o jsonpath='{.spec.containers[?(@.name=="signed")].image}' |
+        cut --delimiter=@ --fields=2)"
     check "a removal is accepted" remove signed
   done
 }
@@ -277,9 +301,11 @@ test::injection() {
   http=$(sleeper http "${IMAGE}" '{readinessProbe: {httpGet: {port: 8080}}}')
   check "an addition without probes is accepted" update "$(sleeper plain "${IMAGE}")"
   check "the added container runs" is_ready plain
-  check "an addition with an exec probe is accepted" update "$(sleeper exec "${IMAGE}" '{readinessProbe: {exec: {command: ["true"]}}}')"
+  check "an addition with an exec probe is accepted" \
+    update "$(sleeper exec "${IMAGE}" '{readinessProbe: {exec: {command: ["true"]}}}')"
   check "the added container becomes ready" is_ready exec
-  check "an addition with an HTTP probe is denied, and the error names the fix" fails_with "use an exec probe" update "${http}"
+  check "an addition with an HTTP probe is denied, and the error names the fix" \
+    fails_with "use an exec probe" update "${http}"
   check "the error names the webhook" fails_with "namespace.sidecar-injector.istio.io" update "${http}"
   check "a removal is accepted" remove exec
 }
@@ -335,7 +361,8 @@ mkdir -p "${OUT}"
 trap cleanup EXIT
 for ENGINE in "$@"; do
   log::step "starting a cluster for ${ENGINE}"
-  APISERVER_FLAGS=--enable-create-equivalent-admission "${CLUSTER}" up &>>"${OUT}/cluster.log" || log::die "the cluster did not start; see ${OUT}/cluster.log"
+  APISERVER_FLAGS=--enable-create-equivalent-admission "${CLUSTER}" up &>>"${OUT}/cluster.log" ||
+    log::die "the cluster did not start; see ${OUT}/cluster.log"
   KUBECONFIG=$(cluster::get .kubeconfig)
   export KUBECONFIG
   engine::test

@@ -80,7 +80,8 @@ saved=$(grep -E "${OVERLAY}" <<<"${changes}" || true)
 # Composing rejects a tree with unsaved edits, so such a tree is tested as it is.
 if [[ -n ${unsaved} ]]; then
   for file in ${saved}; do
-    quick::is_composed "${file}" || log::die "${file} is not in the composed tree, which has unsaved edits; run: make save tree"
+    quick::is_composed "${file}" ||
+      log::die "${file} is not in the composed tree, which has unsaved edits; run: make save tree"
   done
 elif [[ -n ${saved} ]]; then
   go run ./hack/tree compose

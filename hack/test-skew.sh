@@ -54,7 +54,8 @@ skew::control_plane() {
   docker exec "${CONTROL_PLANE}" bash -o errexit -c '
     cd /etc/kubernetes
     for name in kube-controller-manager kube-scheduler kube-apiserver; do
-      sed "s#image: .*#image: registry.k8s.io/${name}:$1#; /--feature-gates=/d; s#^    - kube-apiserver\$#&$2#" manifests/${name}.yaml >next
+      sed "s#image: .*#image: registry.k8s.io/${name}:$1#; /--feature-gates=/d; s#^    - kube-apiserver\$#&$2#" \
+        manifests/${name}.yaml >next
       mv next manifests/${name}.yaml
     done' bash "$(skew::tag "$1")" "${gates_line}"
   eventually skew::control_plane_is "$1"
@@ -102,13 +103,16 @@ skew::kubelet_is() {
 
 # skew::container prints the JSON for a container named $1 that logs the time every second.
 skew::container() {
-  printf '{"name": "%s", "image": "%s", "command": ["sh", "-c", "trap exit TERM; while date; do sleep 1; done"], "resources": {"requests": {"cpu": "10m"}}}' "$1" "${IMAGE}"
+  printf '{"name": "%s", "image": "%s", ' "$1" "${IMAGE}"
+  printf '"command": ["sh", "-c", "trap exit TERM; while date; do sleep 1; done"], '
+  printf '"resources": {"requests": {"cpu": "10m"}}}'
 }
 
 # skew::pod creates pod $1 on node $2.
 skew::pod() {
   kubectl create -f - >/dev/null <<END
-{"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "$1"}, "spec": {"nodeName": "$2", "containers": [$(skew::container main)]}}
+{"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "$1"},
+ "spec": {"nodeName": "$2", "containers": [$(skew::container main)]}}
 END
   kubectl wait --for=condition=Ready "pod/$1" --timeout=120s >/dev/null
 }
@@ -119,7 +123,8 @@ skew::add() {
 
 skew::remove() {
   # shellcheck disable=SC2016 # $patch is a strategic merge patch directive.
-  kubectl patch pod "$1" --subresource=dynamic --patch "{\"spec\": {\"containers\": [{\"name\": \"$2\", \"\$patch\": \"delete\"}]}}"
+  kubectl patch pod "$1" --subresource=dynamic \
+    --patch "{\"spec\": {\"containers\": [{\"name\": \"$2\", \"\$patch\": \"delete\"}]}}"
 }
 
 # skew::status_matches succeeds if the status of container $2 in pod $1 matches jq expression $3.
@@ -130,18 +135,22 @@ skew::status_matches() {
 
 # skew::containers prints the name, restart count and ID of each running container in pod $1.
 skew::containers() {
-  kubectl get pod "$1" -o json | jq --compact-output '[.status.containerStatuses[] | select(.state.running) | [.name, .restartCount, .containerID]]'
+  kubectl get pod "$1" -o json |
+    jq --compact-output '[.status.containerStatuses[] | select(.state.running) | [.name, .restartCount, .containerID]]'
 }
 
 # skew::use_upstream_features tests exec, logs and resize on container $2 of pod $1, and adds an
 # ephemeral container. None of these operations requires Dynamic Containers.
 skew::use_upstream_features() {
-  local cpu=$((RANDOM % 50 + 11))m debugger=debugger-${RANDOM}
+  local cpu=$((RANDOM % 50 + 11))m debugger=debugger-${RANDOM} container
   kubectl exec "$1" --container="$2" -- true
   kubectl logs "$1" --container="$2" --tail=1 | grep --quiet .
-  kubectl patch pod "$1" --subresource=resize --patch "{\"spec\": {\"containers\": [{\"name\": \"$2\", \"resources\": {\"requests\": {\"cpu\": \"${cpu}\"}}}]}}" >/dev/null
+  container="{\"name\": \"$2\", \"resources\": {\"requests\": {\"cpu\": \"${cpu}\"}}}"
+  kubectl patch pod "$1" --subresource=resize --patch "{\"spec\": {\"containers\": [${container}]}}" >/dev/null
   eventually skew::status_matches "$1" "$2" ".resources.requests.cpu == \"${cpu}\""
-  kubectl patch pod "$1" --subresource=ephemeralcontainers --patch "{\"spec\": {\"ephemeralContainers\": [{\"name\": \"${debugger}\", \"image\": \"${IMAGE}\", \"command\": [\"true\"]}]}}" >/dev/null
+  container="{\"name\": \"${debugger}\", \"image\": \"${IMAGE}\", \"command\": [\"true\"]}"
+  kubectl patch pod "$1" --subresource=ephemeralcontainers \
+    --patch "{\"spec\": {\"ephemeralContainers\": [${container}]}}" >/dev/null
   eventually skew::status_matches "$1" "${debugger}" .state.terminated
 }
 
@@ -163,8 +172,10 @@ skew::check() {
     eventually skew::status_matches new added .state.terminated
     message=yes
   fi
-  [[ ${message} == *"${expected}" ]] || log::die "control plane $1, kubelet $2: adding a container: got '${message}', expected '${expected}'"
-  skew::status_matches new main ".restartCount == 0" >/dev/null || log::die "control plane $1, kubelet $2: a container was restarted"
+  [[ ${message} == *"${expected}" ]] ||
+    log::die "control plane $1, kubelet $2: adding a container: got '${message}', expected '${expected}'"
+  skew::status_matches new main ".restartCount == 0" >/dev/null ||
+    log::die "control plane $1, kubelet $2: a container was restarted"
   kubectl set image pod/new "main=${OTHER_IMAGE}" >/dev/null
   eventually skew::status_matches new main ".image == \"${OTHER_IMAGE}\" and .state.running and .restartCount == 1"
   kubectl delete pod new --timeout=60s >/dev/null
@@ -173,11 +184,13 @@ skew::check() {
 
 skew::up() {
   local unpatched=$1 images
-  FEATURE_GATES='' NODES=3 NODE_IMAGES="${KIND_IMAGE} ${KIND_IMAGE} ${KIND_UPSTREAM_IMAGE}" "${REPO_ROOT}/hack/kind.sh" up &
+  FEATURE_GATES='' NODES=3 NODE_IMAGES="${KIND_IMAGE} ${KIND_IMAGE} ${KIND_UPSTREAM_IMAGE}" \
+    "${REPO_ROOT}/hack/kind.sh" up &
   eventually kind::has_booted "${unpatched}"
   # The kube-proxy DaemonSet uses the control plane's image tag. Give the unpatched node's
   # kube-proxy image that tag.
-  eventually docker exec "${unpatched}" ctr --namespace=k8s.io images tag "registry.k8s.io/kube-proxy:$(skew::tag upstream)" "registry.k8s.io/kube-proxy:$(skew::tag on)"
+  eventually docker exec "${unpatched}" ctr --namespace=k8s.io images tag \
+    "registry.k8s.io/kube-proxy:$(skew::tag upstream)" "registry.k8s.io/kube-proxy:$(skew::tag on)"
   wait $! || exit 1
   images=$(printf "registry.k8s.io/%s:$(skew::tag upstream) " kube-apiserver kube-controller-manager kube-scheduler)
   # Without --local, the archive may be truncated.
@@ -206,7 +219,8 @@ main() {
   containers=$(skew::containers old)
   # Cover every "<control plane> <kubelet>" pair, replacing one component at a time. The sequence
   # starts and finishes with an upgrade.
-  for step in "on upstream" "on on" "on off" "off off" "off on" "off upstream" "upstream upstream" "upstream off" "upstream on" "on on"; do
+  for step in "on upstream" "on on" "on off" "off off" "off on" "off upstream" \
+    "upstream upstream" "upstream off" "upstream on" "on on"; do
     if [[ ${control} != "${step% *}" ]]; then
       skew::control_plane "${step% *}"
     fi
@@ -216,7 +230,9 @@ main() {
     read -r control kubelet <<<"${step}"
     skew::check "${control}" "${kubelet}" "${node}"
     skew::use_upstream_features old main
-    [[ $(skew::containers old) == "${containers}" ]] || log::die "control plane ${control}, kubelet ${kubelet}: the containers of pod 'old' changed: got $(skew::containers old), expected ${containers}"
+    [[ $(skew::containers old) == "${containers}" ]] ||
+      log::die "control plane ${control}, kubelet ${kubelet}: the containers of pod 'old' changed:" \
+        "got $(skew::containers old), expected ${containers}"
     if [[ ${step} == "on on" && ${containers} != *added* ]]; then
       # For the remaining steps, the pod has an added container and a removed container.
       skew::add old added >/dev/null

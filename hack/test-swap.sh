@@ -36,7 +36,8 @@ load_node_exporter() (
   cd "${KIND_DIR}"
   if [[ ! -f node-exporter-$1.tar ]]; then
     image::debian debian.tar extract "$1" base-files,prometheus-node-exporter
-    image::write "node-exporter-$1.tar" "localhost/node-exporter:$1" '{"Entrypoint": ["/usr/bin/prometheus-node-exporter"]}' debian.tar
+    image::write "node-exporter-$1.tar" "localhost/node-exporter:$1" \
+      '{"Entrypoint": ["/usr/bin/prometheus-node-exporter"]}' debian.tar
   fi
   kind::run load image-archive --name="${DYNAMIC_CLUSTER_NAME}" "node-exporter-$1.tar"
 )
@@ -45,7 +46,8 @@ load_node_exporter() (
 run_tests() {
   export TEST_OUT=${RESULTS}/$1 GOTESTSUM_JSONFILE=${RESULTS}/$1/client.json
   test::group "$1/client" "${REPO_ROOT}/hack/test-client.sh" -run "$2"
-  jq --join-output 'select(.Output // "" | test(" requests, | was closed ")) | "\(.Test):\(.Output)"' "${GOTESTSUM_JSONFILE}"
+  jq --join-output 'select(.Output // "" | test(" requests, | was closed ")) | "\(.Test):\(.Output)"' \
+    "${GOTESTSUM_JSONFILE}"
 }
 
 deps::require jq libxml2-utils

@@ -65,8 +65,9 @@ upstream::build() {
   sed -n 's|^\t\./staging/src/||p' "${tree}/go.work" | while read -r module; do
     upstream::copy "${module}@v0${VERSION#v1}" "${tree}/staging/src/${module}"
   done
-  TREE=${tree} GO_OUT=${UPSTREAM}/building KUBE_GIT_VERSION=${VERSION} KUBE_GIT_COMMIT=unknown "${REPO_ROOT}/hack/build.sh" \
-    kube-apiserver kube-controller-manager kube-scheduler kube-proxy kubelet kubectl ginkgo e2e.test
+  TREE=${tree} GO_OUT=${UPSTREAM}/building KUBE_GIT_VERSION=${VERSION} KUBE_GIT_COMMIT=unknown \
+    "${REPO_ROOT}/hack/build.sh" kube-apiserver kube-controller-manager kube-scheduler kube-proxy \
+    kubelet kubectl ginkgo e2e.test
   mv "${UPSTREAM}/building" "${UPSTREAM}/bin"
   rm -rf "${tree}"
 }
@@ -96,7 +97,8 @@ on_cluster() {
   for binary in ginkgo e2e.test $2; do
     ln -sf "${UPSTREAM}/bin/${binary}" "${GO_OUT}"
   done
-  log::step "starting the $1 cluster: API server $("${GO_OUT}/kube-apiserver" --version), kubelet $("${GO_OUT}/kubelet" --version)"
+  log::step "starting the $1 cluster:" \
+    "API server $("${GO_OUT}/kube-apiserver" --version), kubelet $("${GO_OUT}/kubelet" --version)"
   test::group "$1/up" "${CLUSTER}" up
   for tests in "${@:3}"; do
     test::group "$1/${tests}" "run::${tests}"

@@ -135,7 +135,8 @@ test::e2e() {
     specs+=".*\[Disruptive\]|$(e2e::known_failures kind | cut --fields=1 | paste --serial --delimiters='|')"
   fi
   # Skip the node failure specs explicitly. Outside the VM, they take a minute to skip themselves.
-  hack/test-e2e.sh "${specs}|(Pod InPlace Resize|Ephemeral Containers).*\[Conformance\]" "${skip}|Dynamic Containers with node failures"
+  hack/test-e2e.sh "${specs}|(Pod InPlace Resize|Ephemeral Containers).*\[Conformance\]" \
+    "${skip}|Dynamic Containers with node failures"
 }
 
 test::e2e_kind() {
@@ -154,7 +155,8 @@ test::clean_up() {
 }
 
 for group in ${TEST_SKIP:-}; do
-  [[ " ${ALL_GROUPS[*]} " == *" ${group} "* ]] || log::die "TEST_SKIP has the unknown group '${group}'; valid groups: ${ALL_GROUPS[*]}"
+  [[ " ${ALL_GROUPS[*]} " == *" ${group} "* ]] ||
+    log::die "TEST_SKIP has the unknown group '${group}'; valid groups: ${ALL_GROUPS[*]}"
 done
 # Check before the build, which can take a quarter of an hour.
 if test::enabled e2e-kind && ! (kind::require_docker); then
@@ -188,4 +190,5 @@ if test::enabled sim; then
 fi
 test::group e2e-kind test::e2e_kind
 test::group sim test::finish_background
-test::summary "The results are in ${TEST_OUT}. For the suites that did not run, see docs/development/contributing.md#slow-suites."
+test::summary "The results are in ${TEST_OUT}." \
+  "For the suites that did not run, see docs/development/contributing.md#slow-suites."

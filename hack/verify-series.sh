@@ -27,17 +27,20 @@ source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 SERIES=${REPO_ROOT}/_output/series
 CHECKOUT=${SERIES}/checkout
 # Ignore the user's git hooks and signing configuration.
-export GIT_COMMITTER_NAME=verify-series GIT_COMMITTER_EMAIL=verify-series@localhost GIT_CONFIG_GLOBAL=/dev/null GIT_CONFIG_NOSYSTEM=1
+export GIT_COMMITTER_NAME=verify-series GIT_COMMITTER_EMAIL=verify-series@localhost
+export GIT_CONFIG_GLOBAL=/dev/null GIT_CONFIG_NOSYSTEM=1
 
 # series::packages prints the directories of the Go files that the last commit changes.
 series::packages() {
-  git -C "${CHECKOUT}" diff --name-only --diff-filter=d HEAD~ -- '*.go' | xargs --no-run-if-empty dirname | sort -u | sed 's|^|./|'
+  git -C "${CHECKOUT}" diff --name-only --diff-filter=d HEAD~ -- '*.go' |
+    xargs --no-run-if-empty dirname | sort -u | sed 's|^|./|'
 }
 
 # series::dependencies prints the third-party packages that the checkout imports. Upstream has these
 # packages in vendor/.
 series::dependencies() {
-  go list -C "${CHECKOUT}" -e -deps -test -f '{{if and .Module (not .Module.Main)}}{{.ImportPath}}{{end}}' work | cut --delimiter=' ' --fields=1 | sort -u
+  go list -C "${CHECKOUT}" -e -deps -test -f '{{if and .Module (not .Module.Main)}}{{.ImportPath}}{{end}}' work |
+    cut --delimiter=' ' --fields=1 | sort -u
 }
 
 cd "${REPO_ROOT}"
@@ -52,7 +55,8 @@ for patch in "${SERIES}"/*.patch; do
   git -C "${CHECKOUT}" am --quiet "${patch}"
   mapfile -t packages < <(series::packages)
   log::step "${name}: ${#packages[@]} packages"
-  go run -C "${CHECKOUT}" ./test/typecheck --platform=linux/amd64 ./cmd/kube-apiserver ./cmd/kubelet "${packages[@]}" || failed+=("${name}")
+  go run -C "${CHECKOUT}" ./test/typecheck --platform=linux/amd64 \
+    ./cmd/kube-apiserver ./cmd/kubelet "${packages[@]}" || failed+=("${name}")
 done
 git -C "${CHECKOUT}" diff --exit-code --stat composed HEAD ||
   log::die "the result of applying the series differs from the composed tree"

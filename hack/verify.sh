@@ -32,7 +32,8 @@ export GOGC=${COMPILER_GOGC}
 
 QUICK=(overlay tools client sysctls ownership shellcheck workflows boilerplate links prose platforms
   upstream-{pkg-names,test-featuregates,non-mutating-validation,prerelease-lifecycle-tags,fieldname-docs})
-SLOW=(upstream-{import-aliases,import-boss,testing-import,test-code} lint client-platforms codegen alerts repository vulnerabilities)
+SLOW=(upstream-{import-aliases,import-boss,testing-import,test-code}
+  lint client-platforms codegen alerts repository vulnerabilities)
 
 # files prints the repository's files that match the patterns, separated by NUL.
 files() {
@@ -98,7 +99,8 @@ verify::boilerplate() {
   local wrong
   deps::require python3
   wrong=$(files '*.go' '*.sh' Makefile '*Dockerfile' |
-    xargs -0 python3 "${TREE}/hack/boilerplate/boilerplate.py" --rootdir="${REPO_ROOT}" --boilerplate-dir="${TREE}/hack/boilerplate")
+    xargs -0 python3 "${TREE}/hack/boilerplate/boilerplate.py" \
+      --rootdir="${REPO_ROOT}" --boilerplate-dir="${TREE}/hack/boilerplate")
   if [[ -n ${wrong} ]]; then
     log::die "these files have a missing or incorrect license header:"$'\n'"${wrong}"
   fi
@@ -119,7 +121,8 @@ verify::prose() {
 
 # verify::platforms type-checks the packages that upstream also builds for Windows and macOS.
 verify::platforms() {
-  go run -C "${TREE}" ./test/typecheck --platform=windows/amd64,darwin/arm64 ./cmd/kubelet ./cmd/kubectl ./pkg/kubelet/kuberuntime ./test/e2e
+  go run -C "${TREE}" ./test/typecheck --platform=windows/amd64,darwin/arm64 \
+    ./cmd/kubelet ./cmd/kubectl ./pkg/kubelet/kuberuntime ./test/e2e
 }
 
 # verify::client-platforms builds client and integrations for Windows and macOS, which takes
@@ -221,8 +224,10 @@ verify::repository() {
   grep --quiet security@example.com SECURITY.md
   go vet ./hack/tree
   # Run the README's command. Git fetches the copy, as it would fetch from GitHub.
-  GIT_CONFIG_COUNT=1 GIT_CONFIG_KEY_0=url.file://${PWD}.insteadOf GIT_CONFIG_VALUE_0=https://${address} GOPRIVATE=${address} \
-    GOPROXY=file://${cache} GOMODCACHE=${copy}/modules GOFLAGS="${GOFLAGS} -modcacherw" GOBIN=${copy} sh -ec "$(grep '^go install ' README.md)"
+  GIT_CONFIG_COUNT=1 GIT_CONFIG_KEY_0=url.file://${PWD}.insteadOf GIT_CONFIG_VALUE_0=https://${address} \
+    GOPRIVATE=${address} GOPROXY=file://${cache} \
+    GOMODCACHE=${copy}/modules GOFLAGS="${GOFLAGS} -modcacherw" GOBIN=${copy} \
+    sh -ec "$(grep '^go install ' README.md)"
   go version -m "${copy}/kubectl-dynamic" | grep -E "mod\s+${address}/client\s+v0"
   rm -rf "${copy}"
 }
@@ -238,7 +243,10 @@ verify::vulnerabilities() {
   database=$(GOFLAGS='' go -C / mod download -json golang.org/x/vulndb@latest | jq --raw-output .Dir)
   log::step "vulnerability database version: ${database##*@}"
   # Use the release toolchain, because the standard library is scanned too.
-  scan() { GOTOOLCHAIN=$(version::toolchain) "${GO_OUT}/govulncheck" -C "$1" -db="file://${database}/data/osv" -format=json "${@:2}"; }
+  scan() {
+    GOTOOLCHAIN=$(version::toolchain) "${GO_OUT}/govulncheck" -C "$1" \
+      -db="file://${database}/data/osv" -format=json "${@:2}"
+  }
   found=$(
     {
       scan "${TREE}" ./cmd/kube{-apiserver,-controller-manager,-scheduler,-proxy,let,adm,ctl,ctl-convert} &&

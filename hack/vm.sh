@@ -42,8 +42,13 @@ NODE=(containerd kubelet)
 COMPONENTS=("${CONTROL_PLANE[@]}" "${NODE[@]}" machine)
 # The hack/local-up-cluster.sh variables that are forwarded to the VM.
 VARIABLES=(RUNTIME FEATURE_GATES LOG_LEVEL KUBELET_FLAGS CPUMANAGER_POLICY EVICTION_HARD LIMITED_SWAP)
-SSH=(ssh -F none -i "${VM_KEY}" -p "${VM_SSH_PORT}" -o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null -o LogLevel=ERROR
-  -o ConnectTimeout=10 -o ControlMaster=auto -o ControlPath="${VM_DIR}/ssh" -o ControlPersist=yes -o StreamLocalBindUnlink=yes root@127.0.0.1)
+SSH=(
+  ssh -F none -i "${VM_KEY}" -p "${VM_SSH_PORT}"
+  -o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null -o LogLevel=ERROR -o ConnectTimeout=10
+  -o ControlMaster=auto -o ControlPath="${VM_DIR}/ssh" -o ControlPersist=yes
+  -o StreamLocalBindUnlink=yes
+  root@127.0.0.1
+)
 
 usage() {
   cat <<END
@@ -67,23 +72,24 @@ END
 # vm::image builds the disk image: Debian with a kernel, systemd and the dependencies of
 # hack/local-up-cluster.sh. To rebuild the image, run 'make vm-down' and delete _output/vm.
 vm::image() {
-  local root=${VM_DIR}/root
+  local root=${VM_DIR}/root packages=linux-image-amd64,systemd,systemd-sysv,dbus,openssh-server,kmod
+  packages+=,iptables,nftables,conntrack,iproute2,ethtool,procps,socat,ca-certificates,jq,openssl
   [[ $(uname -m) == x86_64 ]] || log::die "the VM requires an x86_64 host, but this host is $(uname -m)"
   (( EUID == 0 )) || log::die "building the VM disk image requires root; rerun as root"
   deps::require e2fsprogs openssh-client
   log::step "building the VM disk image"
   mkdir -p "${VM_DIR}"
   rm -rf --one-file-system "${root}" "${VM_KEY}" "${VM_IMAGE}.next"
-  image::debian "${root}" minbase bookworm \
-    linux-image-amd64,systemd,systemd-sysv,dbus,openssh-server,kmod,iptables,nftables,conntrack,iproute2,ethtool,procps,socat,ca-certificates,jq,openssl
+  image::debian "${root}" minbase bookworm "${packages}"
   echo dynamic >"${root}/etc/hostname"
   echo "127.0.0.1 localhost dynamic" >"${root}/etc/hosts"
   printf '%s\n' '/dev/vda / ext4 defaults 0 1' '/dev/vdb none swap defaults 0 0' >"${root}/etc/fstab"
   # Use QEMU's user network addresses. Without a default route, the VM can reach only the host.
-  printf '%s\n' '[Match]' 'Name=en* eth*' '[Network]' 'Address=10.0.2.15/24' 'LinkLocalAddressing=no' >"${root}/etc/systemd/network/user.network"
+  printf '%s\n' '[Match]' 'Name=en* eth*' '[Network]' 'Address=10.0.2.15/24' 'LinkLocalAddressing=no' \
+    >"${root}/etc/systemd/network/user.network"
   systemctl --quiet --root="${root}" enable systemd-networkd
-  systemctl --quiet --root="${root}" mask apt-daily.timer apt-daily-upgrade.timer e2scrub_all.timer e2scrub_reap.service \
-    systemd-networkd-wait-online.service
+  systemctl --quiet --root="${root}" mask apt-daily.timer apt-daily-upgrade.timer \
+    e2scrub_all.timer e2scrub_reap.service systemd-networkd-wait-online.service
   ssh-keygen -q -t ed25519 -N '' -C dynamic -f "${VM_KEY}"
   install -D -m 600 "${VM_KEY}.pub" "${root}/root/.ssh/authorized_keys"
   cp "${root}"/boot/vmlinuz-* "${VM_DIR}/vmlinuz"
@@ -104,7 +110,8 @@ vm::pid() {
 }
 
 vm::require_running() {
-  vm::pid >/dev/null || log::die "the VM is not running; start it with 'hack/vm.sh start machine', or create it with 'make vm-up'"
+  vm::pid >/dev/null ||
+    log::die "the VM is not running; start it with 'hack/vm.sh start machine', or create it with 'make vm-up'"
 }
 
 # vm::accel prints the QEMU accelerator to use: kvm or tcg. Some hosts have /dev/kvm but cannot boot
@@ -114,7 +121,8 @@ vm::accel() {
   local accel=tcg console
   if [[ ! -f ${VM_DIR}/accel ]]; then
     if [[ -w /dev/kvm ]]; then
-      console=$(timeout 10 qemu-system-x86_64 -accel kvm -cpu max -m 512 -kernel "${VM_DIR}/vmlinuz" -append 'console=ttyS0 panic=-1' \
+      console=$(timeout 10 qemu-system-x86_64 -accel kvm -cpu max -m 512 \
+        -kernel "${VM_DIR}/vmlinuz" -append 'console=ttyS0 panic=-1' \
         -display none -serial stdio -no-reboot </dev/null 2>&1 | tr -d '\0' || true)
       if [[ ${console} == *"Kernel panic"* ]]; then
         accel=kvm
@@ -137,8 +145,10 @@ vm::boot() {
     log::warn "KVM is not available; the VM will run about ten times slower"
     # Debian 12's QEMU 7.2 can miss that the kernel has patched its own code, which hangs the VM.
     if [[ $(qemu-system-x86_64 --version) == *+deb12u* ]]; then
-      grep -rqs '^[^#]*bookworm-backports' /etc/apt/sources.list* || echo 'deb http://deb.debian.org/debian bookworm-backports main' >/etc/apt/sources.list.d/backports.list
-      logged "${VM_DIR}/apt.log" sh -c 'apt-get update && apt-get install --yes --no-install-recommends --target-release=bookworm-backports qemu-system-x86'
+      grep -rqs '^[^#]*bookworm-backports' /etc/apt/sources.list* ||
+        echo 'deb http://deb.debian.org/debian bookworm-backports main' >/etc/apt/sources.list.d/backports.list
+      logged "${VM_DIR}/apt.log" sh -c 'apt-get update &&
+        apt-get install --yes --no-install-recommends --target-release=bookworm-backports qemu-system-x86'
     fi
     # Avoid what is slow to emulate: AVX, five-level paging, the HPET as a clock, and the
     # mitigations for CPU bugs. With fixed addresses, QEMU can also reuse its translated code.
@@ -149,14 +159,16 @@ vm::boot() {
   fi
   # QEMU persists the qcow2 metadata for new data only on a flush. Killing QEMU therefore loses
   # unflushed writes, like a power loss on a disk with a write cache.
-  qemu-system-x86_64 -accel "${accel}" -cpu "${cpu}" -smp "$(nproc)" -m "${VM_MEMORY}" -kernel "${VM_DIR}/vmlinuz" -initrd "${VM_DIR}/initrd" \
+  qemu-system-x86_64 -accel "${accel}" -cpu "${cpu}" -smp "$(nproc)" -m "${VM_MEMORY}" \
+    -kernel "${VM_DIR}/vmlinuz" -initrd "${VM_DIR}/initrd" \
     -append "${kernel_args}" \
     -drive "file=${VM_DISK_LAYER},if=virtio,format=qcow2,cache=writeback" \
     -drive "file=${VM_DIR}/swap.img,if=virtio,format=raw,cache=unsafe" \
     -virtfs "local,path=${REPO_ROOT},mount_tag=repository,security_model=none,readonly=on,multidevs=remap" \
     -device virtio-rng-pci -device virtio-net-pci,netdev=user \
     -netdev "user,id=user,hostfwd=tcp:127.0.0.1:10250-:10250,hostfwd=tcp:127.0.0.1:${VM_SSH_PORT}-:22" \
-    -display none -no-reboot -serial "file:${CONSOLE}" -pidfile "${PID_FILE}" -daemonize || log::die "QEMU did not start"
+    -display none -no-reboot -serial "file:${CONSOLE}" -pidfile "${PID_FILE}" -daemonize ||
+    log::die "QEMU did not start"
 }
 
 # vm::wait waits until the VM accepts SSH connections and sets up forwarding. It is idempotent.
@@ -170,7 +182,8 @@ vm::wait() {
   # Forward the API server's loopback port in the VM to the host, which is 10.0.2.2 in QEMU.
   port=$(sed -n 's/^ *server: .*:\([0-9]*\)$/\1/p' "${KUBECONFIG_FILE}")
   vm::exec systemctl --quiet is-active kube-apiserver ||
-    vm::exec systemd-run --quiet --unit=kube-apiserver socat TCP-LISTEN:6443,bind=127.0.0.1,reuseaddr,fork "TCP:10.0.2.2:${port}"
+    vm::exec systemd-run --quiet --unit=kube-apiserver \
+      socat TCP-LISTEN:6443,bind=127.0.0.1,reuseaddr,fork "TCP:10.0.2.2:${port}"
   # Expose the VM's container runtime socket on the host.
   "${SSH[@]}" -O forward -L "${RUNTIME_SOCKET}:${VM_ROOT}/_output/cluster/containerd.sock"
   log::step "the VM is reachable"
@@ -202,7 +215,8 @@ trap 'cd /; umount "${from}"' EXIT
 cp --archive ${update} "${from}/hack" "${root}"
 cd "${from}/$2"
 # A running binary cannot be overwritten, only replaced.
-cp --archive ${update} --remove-destination kubelet kubectl containerd containerd-shim-runc-v2 ctr crictl runc cni "${root}/_output/bin"
+cp --archive ${update} --remove-destination \
+  kubelet kubectl containerd containerd-shim-runc-v2 ctr crictl runc cni "${root}/_output/bin"
 cp --archive ${update} "${from}/$3"/*.tar "${root}/_output/images"
 sync
 rm "${root}/copying"
@@ -276,10 +290,12 @@ vm::up() {
   if ! vm::exec sh -c "if test -e ${ca%/*}; then cmp --quiet - ${ca}; fi" <"${VM_DIR}/cluster/pki/ca.crt"; then
     vm::node down >/dev/null
   fi
-  tar --create --directory="${VM_DIR}/cluster" pki | "${SSH[@]}" "mkdir -p ${VM_ROOT}/_output/cluster && tar --extract --directory=${VM_ROOT}/_output/cluster"
+  tar --create --directory="${VM_DIR}/cluster" pki |
+    "${SSH[@]}" "mkdir -p ${VM_ROOT}/_output/cluster && tar --extract --directory=${VM_ROOT}/_output/cluster"
   vm::node up | grep --line-buffered '^\['
   for condition in create condition=Ready; do
-    "${GO_OUT}/kubectl" --kubeconfig="${KUBECONFIG_FILE}" wait --for="${condition}" node/127.0.0.1 --timeout=10m >/dev/null || log::die "the node did not become Ready"
+    "${GO_OUT}/kubectl" --kubeconfig="${KUBECONFIG_FILE}" wait --for="${condition}" node/127.0.0.1 \
+      --timeout=10m >/dev/null || log::die "the node did not become Ready"
   done
   cat <<END
 The VM cluster is running.

@@ -133,7 +133,8 @@ cluster::ctr() {
 deps::built() {
   local binary
   for binary in "$@"; do
-    [[ -x ${GO_OUT}/${binary} ]] || log::die "${binary} not found in ${GO_OUT}; run: make build${RUNTIME:+ RUNTIME=${RUNTIME}}"
+    [[ -x ${GO_OUT}/${binary} ]] ||
+      log::die "${binary} not found in ${GO_OUT}; run: make build${RUNTIME:+ RUNTIME=${RUNTIME}}"
   done
 }
 
@@ -165,8 +166,12 @@ deps::require() {
   local out
   out=$(mktemp)
   # Take a lock, because hack/test.sh runs scripts concurrently, and a second apt-get would fail.
-  if ! { flock 8 && apt-get -o Acquire::Retries=5 update 8<&- && DEBIAN_FRONTEND=noninteractive \
-      apt-get -o Acquire::Retries=5 -o DPkg::Lock::Timeout=120 install -y --no-install-recommends "${missing[@]}" 8<&-; } 8</var/lib/apt >"${out}" 2>&1; then
+  if ! {
+    flock 8 &&
+      apt-get -o Acquire::Retries=5 update 8<&- &&
+      DEBIAN_FRONTEND=noninteractive apt-get -o Acquire::Retries=5 -o DPkg::Lock::Timeout=120 \
+        install -y --no-install-recommends "${missing[@]}" 8<&-
+  } 8</var/lib/apt >"${out}" 2>&1; then
     tail -n 20 "${out}" >&2
     rm -f "${out}"
     log::die "apt-get could not install ${missing[*]}"

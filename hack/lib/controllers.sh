@@ -35,7 +35,8 @@ controllers::build() (
     mkdir -p "${CONTROLLERS_OUT}/${name}"
     cd "${CONTROLLERS_OUT}/${name}" || exit
     log::step "building ${name}"
-    GOGC=${COMPILER_GOGC} go build -C "${REPO_ROOT}/hack/tools/${tools}" -ldflags='-s -w' -o "${PWD}/manager" "${module}/${main}"
+    GOGC=${COMPILER_GOGC} go build -C "${REPO_ROOT}/hack/tools/${tools}" -ldflags='-s -w' \
+      -o "${PWD}/manager" "${module}/${main}"
     tar --mtime=@0 --mode=755 -cf layer.tar manager
     image::write "../${name}.tar" "localhost/${name}:test" '{"User": "65532", "Entrypoint": ["/manager"]}' layer.tar
   done
@@ -48,12 +49,14 @@ controllers::install() {
   for name in "$@"; do
     log::step "installing ${name}"
     read -r tools module _ manifests <<<"${CONTROLLER_SOURCES[${name}]}"
-    kubectl kustomize "$(go list -C "${REPO_ROOT}/hack/tools/${tools}" -m -f '{{.Dir}}' "${module}")/${manifests}" 2>/dev/null |
+    kubectl kustomize \
+      "$(go list -C "${REPO_ROOT}/hack/tools/${tools}" -m -f '{{.Dir}}' "${module}")/${manifests}" 2>/dev/null |
       kubectl label --local --filename=- --output=json "test-controller=${name}" |
       jq --arg image "localhost/${name}:test" --from-file "${REPO_ROOT}/hack/lib/controllers.jq" |
       kubectl apply --server-side --filename=- >/dev/null
     # A webhook rejects the Pods of the next controller until it is ready.
-    kubectl wait --all-namespaces --for=condition=Available deployment --selector="test-controller=${name}" --timeout=5m >/dev/null
+    kubectl wait --all-namespaces --for=condition=Available deployment \
+      --selector="test-controller=${name}" --timeout=5m >/dev/null
     eventually kubectl create deployment probe --image=none --dry-run=server
   done
 }

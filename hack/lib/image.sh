@@ -34,7 +34,8 @@ image::write() {
   deps::require jq
   sha256sum "${@:4}" | jq --raw-input --null-input --arg arch "$(go env GOARCH)" --argjson config "$3" \
     --from-file "${REPO_ROOT}/hack/lib/image-config.jq" >config.json
-  jq --null-input --compact-output --arg name "$2" '[{Config: "config.json", RepoTags: [$name], Layers: $ARGS.positional}]' --args "${@:4}" >manifest.json
+  jq --null-input --compact-output --arg name "$2" \
+    '[{Config: "config.json", RepoTags: [$name], Layers: $ARGS.positional}]' --args "${@:4}" >manifest.json
   tar --dereference -cf "$1.next" manifest.json config.json "${@:4}"
   mv "$1.next" "$1"
   log::step "wrote $1"

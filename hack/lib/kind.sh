@@ -34,7 +34,8 @@ kind::require_docker() {
     fi
     kind::start_docker
   fi
-  [[ $(docker --version) == "Docker version"* ]] || log::die "Docker is required, but 'docker --version' reports '$(docker --version)'"
+  [[ $(docker --version) == "Docker version"* ]] ||
+    log::die "Docker is required, but 'docker --version' reports '$(docker --version)'"
 }
 
 # kind::start_docker starts the host's Docker daemon. If the host has none, it installs Debian's.
@@ -82,7 +83,8 @@ kind::run() {
 # kind::has_booted succeeds if systemd has started in node $1. Running 'docker exec' any earlier
 # fails or breaks the node's cgroup v2 setup.
 kind::has_booted() {
-  docker logs --since="$(docker inspect --format='{{.State.StartedAt}}' "$1")" "$1" 2>&1 | grep 'Reached target.*Multi-User'
+  docker logs --since="$(docker inspect --format='{{.State.StartedAt}}' "$1")" "$1" 2>&1 |
+    grep 'Reached target.*Multi-User'
 }
 
 kind::is_create_equivalent() {
@@ -92,7 +94,8 @@ kind::is_create_equivalent() {
 # kind::enable_create_equivalent_admission restarts the API server of ${DYNAMIC_CLUSTER_NAME}.
 kind::enable_create_equivalent_admission() {
   docker exec "${DYNAMIC_CLUSTER_NAME}-control-plane" \
-    sed -i 's/^\( *\)- kube-apiserver$/&\n\1- --enable-create-equivalent-admission/' /etc/kubernetes/manifests/kube-apiserver.yaml
+    sed -i 's/^\( *\)- kube-apiserver$/&\n\1- --enable-create-equivalent-admission/' \
+    /etc/kubernetes/manifests/kube-apiserver.yaml
   eventually kind::is_create_equivalent
 }
 
@@ -118,5 +121,6 @@ kind::debian() (
 # kind::remove_images removes the images with the IDs in $1 if a later build has left them untagged,
 # and no cluster uses them. Each has about 1 GB.
 kind::remove_images() {
-  docker images --quiet --no-trunc --filter=dangling=true | grep --fixed-strings "${1:-none}" | xargs --no-run-if-empty docker rmi &>/dev/null || true
+  docker images --quiet --no-trunc --filter=dangling=true | grep --fixed-strings "${1:-none}" |
+    xargs --no-run-if-empty docker rmi &>/dev/null || true
 }

@@ -40,8 +40,8 @@ gotest::run() {
   log::step "running ${group} tests"
   cd "${TREE}" || exit
   # Skip vet, which is slow with a cold cache. 'make verify WHAT=lint' runs it.
-  GOGC=${COMPILER_GOGC} "${GO_OUT}/gotestsum" --format pkgname --format-hide-empty-pkg --junitfile "${TEST_OUT}/${group}.xml" -- \
-    -vet=off -timeout 1h "$@"
+  GOGC=${COMPILER_GOGC} "${GO_OUT}/gotestsum" --format pkgname --format-hide-empty-pkg \
+    --junitfile "${TEST_OUT}/${group}.xml" -- -vet=off -timeout 1h "$@"
 }
 
 # gotest::run_binary runs the test binary of the package test/$2 with the remaining arguments, and
@@ -52,12 +52,14 @@ gotest::run_binary() {
   deps::built gotestsum "${name}.test"
   # Use a pipe, because a binary that test2json starts would ignore Ctrl-C.
   "${GO_OUT}/${name}.test" -test.v=test2json "$@" 2>&1 | go tool test2json -t -p "test/${name}" |
-    "${GO_OUT}/gotestsum" --format=standard-verbose --hide-summary=output --junitfile="${TEST_OUT}/${group}.xml" --raw-command -- cat
+    "${GO_OUT}/gotestsum" --format=standard-verbose --hide-summary=output \
+      --junitfile="${TEST_OUT}/${group}.xml" --raw-command -- cat
 }
 
 # e2e::known_failures prints the lines of hack/e2e-known-failures.txt that apply to cluster type $1.
 e2e::known_failures() {
-  awk -F '\t' -v cluster="$1" '!/^(#|$)/ && ($2 == "any" || index("," $2 ",", "," cluster ","))' "${REPO_ROOT}/hack/e2e-known-failures.txt"
+  awk -F '\t' -v cluster="$1" '!/^(#|$)/ && ($2 == "any" || index("," $2 ",", "," cluster ","))' \
+    "${REPO_ROOT}/hack/e2e-known-failures.txt"
 }
 
 # test::count prints the number of tests that match the XPath predicate $1 in the given JUnit files.
@@ -115,11 +117,11 @@ test::group() {
   PASSED=$((PASSED + all - fail - skip)) FAILED=$((FAILED + fail)) SKIPPED=$((SKIPPED + skip))
 }
 
-# test::summary prints the results of all groups and the note $1, and fails if a group has failed.
+# test::summary prints the results of all groups and the note $*, and fails if a group has failed.
 test::summary() {
   echo
   printf '%-16s %-7s %7s %7s %8s %8s %7s\n' group result tests passed failed skipped seconds "${ROWS[@]}"
-  echo "Total: $((SECONDS / 60)) minutes. $1"
+  echo "Total: $((SECONDS / 60)) minutes. $*"
   # Print the failures last, because CI may retain only the end of the output.
   if [[ -n ${FAILURES} ]]; then
     log::die "these groups failed:${FAILURES}"

@@ -69,7 +69,8 @@ pki::create() {
     pki::cert ca kube-apiserver /CN=kube-apiserver DNS:localhost DNS:kubernetes DNS:kubernetes.default \
       DNS:kubernetes.default.svc DNS:kubernetes.default.svc.cluster.local \
       IP:127.0.0.1 "IP:$(host::first_address "${SERVICE_CLUSTER_IP_RANGE}")"
-    pki::cert ca kubelet-serving "/O=system:nodes/CN=system:node:${NODE_NAME}" DNS:localhost IP:127.0.0.1 "IP:${KUBELET_HOST}"
+    pki::cert ca kubelet-serving "/O=system:nodes/CN=system:node:${NODE_NAME}" \
+      DNS:localhost IP:127.0.0.1 "IP:${KUBELET_HOST}"
     pki::cert ca kube-apiserver-kubelet-client /CN=kube-apiserver
     pki::cert ca admin /O=system:masters/CN=system:admin
     pki::cert ca kube-controller-manager /CN=system:kube-controller-manager
