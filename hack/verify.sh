@@ -86,7 +86,13 @@ verify::ownership() { hack/lib/cluster/host_test.sh ownership; }
 
 verify::shellcheck() {
   deps::require shellcheck
+  local long_lines
+  long_lines=$(files .ci/run '*.sh' |
+    xargs -0 awk 'length > 120 { print FILENAME ":" FNR ": " length " columns" }')
   files .ci/run '*.sh' | xargs -0 shellcheck
+  if [[ -n ${long_lines} ]]; then
+    log::die "these lines are longer than 120 columns; wrap them:"$'\n'"${long_lines}"
+  fi
 }
 
 verify::workflows() {
