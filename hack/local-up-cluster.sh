@@ -14,8 +14,8 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# Runs a single-node Kubernetes cluster on the host: etcd, the control plane, containerd with runc
-# and CNI, the kubelet and kube-proxy. The cluster has no DNS, because no CoreDNS image is
+# Builds and runs a single-node Kubernetes cluster on the host: etcd, the control plane, containerd
+# with runc and CNI, the kubelet and kube-proxy. The cluster has no DNS, because no CoreDNS image is
 # available.
 
 set -o errexit -o nounset -o pipefail
@@ -34,14 +34,17 @@ source "${REPO_ROOT}/hack/lib/cluster/settings.sh"
 
 usage() {
   cat <<END
-Without a command, the cluster runs in the foreground until you press Ctrl-C. As in upstream's
-script, ENABLE_DAEMON=true selects 'up' instead, and '-o <directory>' sets GO_OUT.
+Without a command, the script builds the binaries, and runs the cluster until you press Ctrl-C. As
+in upstream's script, ENABLE_DAEMON=true leaves the cluster running instead. To skip the build, use
+-O for the binaries in _output/bin, or '-o <directory>' or GO_OUT for others. Commands never build.
 
 'up' also restarts components that were rebuilt. After a reboot of the host, 'start' all components
 to resume the cluster. With 'start' and 'restart', environment variables override the values from
 'up' until the component next starts. hack/lib/cluster/settings.sh defines these variables:
 
 $(fmt --width=100 <<<"  ${SETTINGS[*]}")
+
+Upstream's other variables cause an error that names their replacement.
 END
 }
 
@@ -53,15 +56,21 @@ cluster::lock() {
 cluster::check_binaries() {
   # shellcheck disable=SC2046 # Split into one argument per component.
   deps::built kubectl $(components)
-  ! component_enabled containerd || deps::built ctr "${RUNTIME}" containerd-shim-runc-v2 cni/ptp
+  if component_enabled containerd; then
+    deps::built ctr "${RUNTIME}" containerd-shim-runc-v2 cni/ptp
+  fi
 }
 
 # cluster::check_ports fails early if a port is in use or a socket path is too long.
 cluster::check_ports() {
-  local entry name
-  for entry in etcd:{2379,2380} "kube-apiserver:${API_SECURE_PORT}" kube-controller-manager:10257 kube-scheduler:10259 kubelet:{10248,10250} kube-proxy:{10249,10256}; do
+  local entry name ports=(
+    etcd:{"${ETCD_PORT}",$((ETCD_PORT + 1))} "kube-apiserver:${API_SECURE_PORT}" kube-controller-manager:10257
+    kube-scheduler:10259 kubelet:{10248,10250} kube-proxy:{10249,10256}
+  )
+  for entry in "${ports[@]}"; do
     if component_enabled "${entry%:*}" && (exec 3<>"/dev/tcp/127.0.0.1/${entry#*:}") 2>/dev/null; then
-      log::die "port ${entry#*:}, which ${entry%:*} needs, is already in use; stop the other process, or use another network namespace"
+      log::die "port ${entry#*:}, which ${entry%:*} needs, is already in use;" \
+        "stop the other process, or use another network namespace"
     fi
   done
   # sockaddr_un holds at most 107 characters.
@@ -95,8 +104,12 @@ cluster::start() {
 # built.
 cluster::objects() {
   {
-    "${KUBECTL[@]}" create clusterrolebinding kube-apiserver-kubelet-admin --clusterrole=system:kubelet-api-admin --user=kube-apiserver --dry-run=client -o json
-    ! containerd::has_gvisor || echo '{"apiVersion": "node.k8s.io/v1", "kind": "RuntimeClass", "metadata": {"name": "gvisor"}, "handler": "runsc"}'
+    "${KUBECTL[@]}" create clusterrolebinding kube-apiserver-kubelet-admin \
+      --clusterrole=system:kubelet-api-admin --user=kube-apiserver --dry-run=client -o json
+    if containerd::has_gvisor; then
+      echo '{"apiVersion": "node.k8s.io/v1", "kind": "RuntimeClass", "metadata": {"name": "gvisor"},'
+      echo '"handler": "runsc"}'
+    fi
   } | logged "${LOG_DIR}/objects.log" "${KUBECTL[@]}" apply -f -
 }
 
@@ -137,10 +150,15 @@ cluster::up() {
       log::step "components not running: ${dead//$'\n'/ }"
     elif [[ -z ${stale} ]]; then
       # An interrupted 'up' may have skipped these steps.
-      ! component_enabled containerd || images::import
-      [[ ${START_MODE} == kubeletonly ]] || cluster::objects
+      if component_enabled containerd; then
+        images::import
+      fi
+      if [[ ${START_MODE} != kubeletonly ]]; then
+        cluster::objects
+      fi
       if (( ${#CHANGED_SETTINGS[@]} > 0 )); then
-        log::warn "the cluster was started with different values for ${CHANGED_SETTINGS[*]}; to apply the new values, run 'restart <component>', or 'down' and 'up'"
+        log::warn "the cluster was started with different values for ${CHANGED_SETTINGS[*]};" \
+          "to apply the new values, run 'restart <component>', or 'down' and 'up'"
       fi
       log::step "the cluster is already running; export KUBECONFIG=${KUBECONFIG_FILE}"
       return 0
@@ -158,12 +176,15 @@ cluster::up() {
   if [[ ! -f ${SETTINGS_FILE} ]]; then
     cluster::check_ports
     # Delete old logs only inside CLUSTER_DIR, because LOG_DIR may be shared, such as /var/log.
-    [[ ${LOG_DIR} != "${CLUSTER_DIR}"/* ]] || rm -rf "${LOG_DIR}"
+    if [[ ${LOG_DIR} == "${CLUSTER_DIR}"/* ]]; then
+      rm -rf "${LOG_DIR}"
+    fi
     mkdir -p "${RUN_DIR}" "${LOG_DIR}"
     chmod 700 "${RUN_DIR}"
     host::save_state
     settings::save
-    log::step "preparing the host: cgroup v$(host::cgroup_version), driver ${CGROUP_DRIVER}, feature gates ${FEATURE_GATES}"
+    log::step "preparing the host: cgroup v$(host::cgroup_version), driver ${CGROUP_DRIVER}," \
+      "feature gates ${FEATURE_GATES}"
     host::prepare
     pki::create
   fi
@@ -183,7 +204,9 @@ cluster::up() {
     fi
   fi
   dead=$(cluster::dead)
-  [[ -z ${dead} ]] || log::die "components exited shortly after starting: ${dead//$'\n'/ }; see ${LOG_DIR}"
+  if [[ -n ${dead} ]]; then
+    log::die "components exited shortly after starting: ${dead//$'\n'/ }; see ${LOG_DIR}"
+  fi
   cat <<END
 Local Kubernetes cluster is running (no cluster DNS; use IP addresses to reach services).
 
@@ -201,7 +224,8 @@ cluster::warn_pressure() {
   pressure=$("${KUBECTL[@]}" get node "${NODE_NAME}" \
     -o jsonpath='{range .status.conditions[?(@.status=="True")]}{.type}{"\n"}{end}' | grep Pressure || true)
   if [[ -n ${pressure} ]]; then
-    log::warn "the node has ${pressure//$'\n'/ } and rejects pods; free up resources or change EVICTION_HARD (currently ${EVICTION_HARD})"
+    log::warn "the node has ${pressure//$'\n'/ } and rejects pods;" \
+      "free up resources or change EVICTION_HARD (currently ${EVICTION_HARD})"
   fi
 }
 
@@ -209,7 +233,10 @@ cluster::warn_pressure() {
 # instead of stopping them gracefully, because their state is deleted anyway. This also works if the
 # cluster is unhealthy.
 cluster::remove() {
-  ! host::is_foreign || log::die "another cluster is running in cgroup ${CGROUP_ROOT}; stop it first: CLUSTER_DIR='$(host::owner)' hack/local-up-cluster.sh down"
+  if host::is_foreign; then
+    log::die "another cluster is running in cgroup ${CGROUP_ROOT};" \
+      "stop it first: CLUSTER_DIR='$(host::owner)' hack/local-up-cluster.sh down"
+  fi
   daemon::stop kube-proxy kubelet
   # kube-apiserver hangs on shutdown if etcd is unavailable.
   daemon::stop kube-scheduler kube-controller-manager kube-apiserver
@@ -222,7 +249,9 @@ cluster::remove() {
     log::die "failed to remove the cluster resources listed above"
   fi
   local keep=(! -path "${LOG_DIR}" ! -name lock)
-  [[ ${START_MODE} != kubeletonly ]] || keep+=(! -path "${CERT_DIR}")
+  if [[ ${START_MODE} == kubeletonly ]]; then
+    keep+=(! -path "${CERT_DIR}")
+  fi
   find "${CLUSTER_DIR}" -mindepth 1 -maxdepth 1 "${keep[@]}" -exec rm -rf --one-file-system {} +
 }
 
@@ -238,7 +267,10 @@ cluster::down() {
 
 cluster::status() {
   local name pid result=0
-  [[ -f ${SETTINGS_FILE} ]] || { echo "the cluster is not running"; return 3; }
+  if [[ ! -f ${SETTINGS_FILE} ]]; then
+    echo "the cluster is not running"
+    return 3
+  fi
   for name in $(components); do
     if pid=$(daemon::pid "${name}"); then
       printf '%-24s running, PID %s\n' "${name}" "${pid}"
@@ -247,7 +279,9 @@ cluster::status() {
       result=3
     fi
   done
-  ! component_enabled kube-apiserver || "${KUBECTL[@]}" get nodes --request-timeout=5s || result=3
+  if component_enabled kube-apiserver; then
+    "${KUBECTL[@]}" get nodes --request-timeout=5s || result=3
+  fi
   return "${result}"
 }
 
@@ -259,8 +293,9 @@ cluster::status_json() {
   for name in $(components); do
     echo "${name} $(daemon::pid "${name}" || echo null) ${LOG_DIR}/${name}.log"
   done | commands::status_json '{$up, nodes: 1, $kubeconfig, $runtimeEndpoint, $cgroupRoot, $kubeletDir, $podLogsDir}' \
-    --argjson up "$([[ -f ${SETTINGS_FILE} ]] && echo true || echo false)" --arg kubeconfig "${KUBECONFIG_FILE}" --arg cgroupRoot "${CGROUP_ROOT}" \
-    --arg runtimeEndpoint "unix://${CONTAINERD_SOCKET}" --arg kubeletDir "${KUBELET_DIR}" --arg podLogsDir "${POD_LOGS_DIR}"
+    --argjson up "$([[ -f ${SETTINGS_FILE} ]] && echo true || echo false)" \
+    --arg kubeconfig "${KUBECONFIG_FILE}" --arg runtimeEndpoint "unix://${CONTAINERD_SOCKET}" \
+    --arg cgroupRoot "${CGROUP_ROOT}" --arg kubeletDir "${KUBELET_DIR}" --arg podLogsDir "${POD_LOGS_DIR}"
 }
 
 cluster::stop() { daemon::stop "$@"; }
@@ -283,22 +318,37 @@ cluster::foreground() {
       if [[ ${reported} != *" ${name} "* ]] && ! daemon::pid "${name}" >/dev/null; then
         # Check again under the lock, because another process may be restarting the component.
         flock 9
-        daemon::pid "${name}" >/dev/null || { log::warn "${name} exited unexpectedly, see ${LOG_DIR}/${name}.log"; reported+="${name} "; }
+        if ! daemon::pid "${name}" >/dev/null; then
+          log::warn "${name} exited unexpectedly, see ${LOG_DIR}/${name}.log"
+          reported+="${name} "
+        fi
         flock -u 9
       fi
     done
   done
 }
 
+case "${1:-}" in
+  -o) GO_OUT=${2:?"-o requires a directory"} && shift 2 ;;
+  -O) GO_OUT=${REPO_ROOT}/_output/bin && shift ;;
+  -d) log::die "there is no dry run; for the components' flags, see hack/lib/cluster/components.sh" ;;
+esac
+if [[ ${1:-} =~ ^(|up|start|restart)$ ]]; then
+  settings::reject_unsupported
+fi
+# Build before sudo, so that the build uses your Go caches.
+if [[ $# == 0 && -z ${GO_OUT} ]]; then
+  GO_OUT=${REPO_ROOT}/_output/bin
+  go run -C "${REPO_ROOT}" ./hack/tree compose
+  GO_OUT=${GO_OUT} "${REPO_ROOT}/hack/build.sh" cluster
+fi
 if (( EUID != 0 )) && [[ ! ${1:-} =~ ^(-h|--help)$ ]]; then
   command -v sudo >/dev/null || log::die "must run as root to create containers, networks and cgroups"
-  exec sudo --preserve-env PATH="${PATH}" "${REPO_ROOT}/hack/local-up-cluster.sh" "$@"
+  exec sudo --preserve-env PATH="${PATH}" GO_OUT="${GO_OUT}" "${REPO_ROOT}/hack/local-up-cluster.sh" "$@"
 fi
-if [[ ${1:-} == -o ]]; then
-  GO_OUT=${2:?"-o requires a directory"}
-  shift 2
+if [[ $# == 0 && ${ENABLE_DAEMON:-} == true ]]; then
+  set -- up
 fi
-[[ $# != 0 || ${ENABLE_DAEMON:-} != true ]] || set -- up
 settings::load
 case "${1:-}" in
   "") cluster::foreground ;;
@@ -307,6 +357,8 @@ case "${1:-}" in
     [[ -f ${SETTINGS_FILE} ]] || log::die "the cluster is not running"
     mapfile -t COMPONENTS < <(components)
     cluster::lock
-    [[ $1 != start ]] || host::prepare_after_reboot ;;
+    if [[ $1 == start ]]; then
+      host::prepare_after_reboot
+    fi ;;
 esac
 commands::run cluster "$@"

@@ -42,7 +42,9 @@ commands::run() {
     start|stop|kill|restart)
       (( $# > 2 )) || log::die "specify at least one component: ${COMPONENTS[*]}"
       for name in "${@:3}"; do
-        [[ " ${COMPONENTS[*]} " == *" ${name} "* ]] || log::die "unknown component '${name}'; valid components: ${COMPONENTS[*]}"
+        if [[ " ${COMPONENTS[*]} " != *" ${name} "* ]]; then
+          log::die "unknown component '${name}'; valid components: ${COMPONENTS[*]}"
+        fi
       done
       "${prefix}::${command}" "${@:3}" ;;
     up|down|status)
@@ -60,7 +62,5 @@ commands::run() {
 # null if the component is not running. It adds the components to the jq object $1, whose variables
 # the remaining arguments define, and prints the result. It returns 3 if a component is not running.
 commands::status_json() {
-  jq --raw-input --null-input "${@:2}" "$1"' + {components: [inputs / " " |
-      {name: .[0], state: (if .[1] == "null" then "stopped" else "running" end), pid: (.[1] | fromjson), log: (.[2:] | join(" ") | select(. != "") // null)}]}
-    | ., if any(.components[]; .pid == null) then "" | halt_error(3) else empty end'
+  jq --raw-input --null-input -L "${REPO_ROOT}/hack/lib/cluster" "${@:2}" "include \"status\"; $1 | with_components"
 }

@@ -13,41 +13,50 @@
 # limitations under the License.
 
 # Defines start::<name> and the readiness check ready::<name> for each component of the local
-# cluster. All components listen on loopback, on their default ports.
+# cluster. All components listen on loopback.
 
 # shellcheck disable=SC2086 # User-provided flags need word splitting.
 
 start::etcd() {
-  daemon::start etcd "${GO_OUT}/etcd" --data-dir="${CLUSTER_DIR}/etcd" --listen-client-urls=http://127.0.0.1:2379 \
-    --advertise-client-urls=http://127.0.0.1:2379 --listen-peer-urls=http://127.0.0.1:2380 --unsafe-no-fsync --log-level=warn ${ETCD_FLAGS}
+  daemon::start etcd "${GO_OUT}/etcd" --data-dir="${CLUSTER_DIR}/etcd" --unsafe-no-fsync --log-level=warn \
+    --{listen,advertise}-client-urls="http://127.0.0.1:${ETCD_PORT}" \
+    --listen-peer-urls="http://127.0.0.1:$((ETCD_PORT + 1))" ${ETCD_FLAGS}
 }
 
 ready::etcd() {
-  daemon::http_ok 2379 /health
+  daemon::http_ok "${ETCD_PORT}" /health
 }
 
 start::kube-apiserver() {
-  local flags=()
-  [[ -z ${AUDIT_POLICY_FILE} ]] || flags=(--audit-policy-file="${AUDIT_POLICY_FILE}" --audit-log-path="${LOG_DIR}/kube-apiserver-audit.log")
-  # A loopback address cannot be an endpoint of the "kubernetes" service, so host::network forwards
-  # that service's traffic instead. Set an advertise address anyway. Otherwise, the API server
-  # derives one from the default route and exits if there is no such route.
-  daemon::start kube-apiserver "${GO_OUT}/kube-apiserver" --v="${LOG_LEVEL}" --etcd-servers=http://127.0.0.1:2379 \
-    --bind-address=127.0.0.1 --secure-port="${API_SECURE_PORT}" --external-hostname=localhost \
-    --tls-cert-file="${CERT_DIR}/kube-apiserver.crt" --tls-private-key-file="${CERT_DIR}/kube-apiserver.key" --cert-dir="${CERT_DIR}" \
-    --endpoint-reconciler-type=none --advertise-address="$(host::first_address "${SERVICE_CLUSTER_IP_RANGE}")" \
-    --client-ca-file="${CERT_DIR}/ca.crt" --authorization-mode=Node,RBAC \
-    --kubelet-client-certificate="${CERT_DIR}/kube-apiserver-kubelet-client.crt" \
-    --kubelet-client-key="${CERT_DIR}/kube-apiserver-kubelet-client.key" \
-    --kubelet-certificate-authority="${CERT_DIR}/ca.crt" --kubelet-preferred-address-types=Hostname \
-    --service-account-key-file="${CERT_DIR}/service-account.key" --service-account-signing-key-file="${CERT_DIR}/service-account.key" \
-    --service-account-issuer=https://kubernetes.default.svc --service-account-jwks-uri=https://kubernetes.default.svc/openid/v1/jwks \
-    --requestheader-client-ca-file="${CERT_DIR}/front-proxy-ca.crt" --requestheader-allowed-names=system:auth-proxy \
-    --requestheader-username-headers=X-Remote-User --requestheader-group-headers=X-Remote-Group --requestheader-extra-headers-prefix=X-Remote-Extra- \
-    --proxy-client-cert-file="${CERT_DIR}/front-proxy-client.crt" --proxy-client-key-file="${CERT_DIR}/front-proxy-client.key" \
-    --service-cluster-ip-range="${SERVICE_CLUSTER_IP_RANGE}" --allow-privileged \
-    --enable-admission-plugins="${ENABLE_ADMISSION_PLUGINS}" --runtime-config="${RUNTIME_CONFIG}" \
-    --feature-gates="${FEATURE_GATES}" "${flags[@]}" ${APISERVER_FLAGS}
+  local flags=(
+    --v="${LOG_LEVEL}" --etcd-servers="http://127.0.0.1:${ETCD_PORT}"
+    --bind-address=127.0.0.1 --secure-port="${API_SECURE_PORT}" --external-hostname=localhost
+    --tls-cert-file="${CERT_DIR}/kube-apiserver.crt" --tls-private-key-file="${CERT_DIR}/kube-apiserver.key"
+    --cert-dir="${CERT_DIR}"
+    # A loopback address cannot be an endpoint of the "kubernetes" service, so host::network
+    # forwards that service's traffic instead. Set an advertise address anyway. Otherwise, the API
+    # server derives one from the default route and exits if there is no such route.
+    --endpoint-reconciler-type=none --advertise-address="$(host::first_address "${SERVICE_CLUSTER_IP_RANGE}")"
+    --client-ca-file="${CERT_DIR}/ca.crt" --authorization-mode="Node,RBAC"
+    --kubelet-client-certificate="${CERT_DIR}/kube-apiserver-kubelet-client.crt"
+    --kubelet-client-key="${CERT_DIR}/kube-apiserver-kubelet-client.key"
+    --kubelet-certificate-authority="${CERT_DIR}/ca.crt" --kubelet-preferred-address-types=Hostname
+    --service-account-{,signing-}key-file="${CERT_DIR}/service-account.key"
+    --service-account-issuer=https://kubernetes.default.svc
+    --service-account-jwks-uri=https://kubernetes.default.svc/openid/v1/jwks
+    --requestheader-client-ca-file="${CERT_DIR}/front-proxy-ca.crt" --requestheader-allowed-names=system:auth-proxy
+    --requestheader-username-headers=X-Remote-User --requestheader-group-headers=X-Remote-Group
+    --requestheader-extra-headers-prefix=X-Remote-Extra-
+    --proxy-client-cert-file="${CERT_DIR}/front-proxy-client.crt"
+    --proxy-client-key-file="${CERT_DIR}/front-proxy-client.key"
+    --service-cluster-ip-range="${SERVICE_CLUSTER_IP_RANGE}" --allow-privileged
+    --enable-admission-plugins="${ENABLE_ADMISSION_PLUGINS}" --runtime-config="${RUNTIME_CONFIG}"
+    --feature-gates="${FEATURE_GATES}"
+  )
+  if [[ -n ${AUDIT_POLICY_FILE} ]]; then
+    flags+=(--audit-policy-file="${AUDIT_POLICY_FILE}" --audit-log-path="${LOG_DIR}/kube-apiserver-audit.log")
+  fi
+  daemon::start kube-apiserver "${GO_OUT}/kube-apiserver" "${flags[@]}" ${APISERVER_FLAGS}
 }
 
 ready::kube-apiserver() {
@@ -55,9 +64,11 @@ ready::kube-apiserver() {
 }
 
 start::kube-controller-manager() {
-  daemon::start kube-controller-manager "${GO_OUT}/kube-controller-manager" --v="${LOG_LEVEL}" --bind-address=127.0.0.1 --leader-elect=false \
-    --{,authentication-,authorization-}kubeconfig="${CERT_DIR}/kube-controller-manager.kubeconfig" --cert-dir="${CERT_DIR}" \
-    --use-service-account-credentials --root-ca-file="${CERT_DIR}/ca.crt" --service-account-private-key-file="${CERT_DIR}/service-account.key" \
+  daemon::start kube-controller-manager "${GO_OUT}/kube-controller-manager" --v="${LOG_LEVEL}" \
+    --bind-address=127.0.0.1 --leader-elect=false --cert-dir="${CERT_DIR}" \
+    --{,authentication-,authorization-}kubeconfig="${CERT_DIR}/kube-controller-manager.kubeconfig" \
+    --use-service-account-credentials --root-ca-file="${CERT_DIR}/ca.crt" \
+    --service-account-private-key-file="${CERT_DIR}/service-account.key" \
     --cluster-signing-cert-file="${CERT_DIR}/ca.crt" --cluster-signing-key-file="${CERT_DIR}/ca.key" \
     --feature-gates="${FEATURE_GATES}" ${CONTROLLER_MANAGER_FLAGS}
 }
@@ -68,22 +79,26 @@ ready::kube-controller-manager() {
 }
 
 start::kube-scheduler() {
-  daemon::start kube-scheduler "${GO_OUT}/kube-scheduler" --v="${LOG_LEVEL}" --bind-address=127.0.0.1 --leader-elect=false \
-    --{,authentication-,authorization-}kubeconfig="${CERT_DIR}/kube-scheduler.kubeconfig" --cert-dir="${CERT_DIR}" \
+  daemon::start kube-scheduler "${GO_OUT}/kube-scheduler" --v="${LOG_LEVEL}" \
+    --bind-address=127.0.0.1 --leader-elect=false --cert-dir="${CERT_DIR}" \
+    --{,authentication-,authorization-}kubeconfig="${CERT_DIR}/kube-scheduler.kubeconfig" \
     --feature-gates="${FEATURE_GATES}" ${SCHEDULER_FLAGS}
 }
 
 ready::kube-scheduler() {
   # Without credentials, kubectl prompts for a username.
   "${GO_OUT}/kubectl" --kubeconfig=/dev/null --server=https://127.0.0.1:10259 --insecure-skip-tls-verify \
-    --client-certificate="${CERT_DIR}/admin.crt" --client-key="${CERT_DIR}/admin.key" get --raw=/healthz --request-timeout=5s
+    --client-certificate="${CERT_DIR}/admin.crt" --client-key="${CERT_DIR}/admin.key" \
+    get --raw=/healthz --request-timeout=5s
 }
 
 start::containerd() {
   local restrict=false snapshotter=overlayfs enter=()
   host::has_cap_sys_resource || restrict=true
   # overlayfs cannot be stacked on overlayfs.
-  [[ $(stat -f -c %T "${CLUSTER_DIR}") != overlayfs ]] || snapshotter=native
+  if [[ $(stat -f -c %T "${CLUSTER_DIR}") == overlayfs ]]; then
+    snapshotter=native
+  fi
   # Create containerd's directory first. If containerd creates the directory, only root can access
   # it, and pods with user namespaces cannot start.
   mkdir -p "${CNI_DIR}/net.d" "${SHIM_DIR}" "${CLUSTER_DIR}/containerd"
@@ -111,7 +126,9 @@ version = 3
 root = "${CLUSTER_DIR}/containerd/root"
 state = "${CLUSTER_DIR}/containerd/state"
 temp = "${CLUSTER_DIR}/containerd/temp"
-disabled_plugins = ["io.containerd.nri.v1.nri", "io.containerd.tracing.processor.v1.otlp", "io.containerd.internal.v1.tracing"]
+disabled_plugins = [
+  "io.containerd.nri.v1.nri", "io.containerd.tracing.processor.v1.otlp", "io.containerd.internal.v1.tracing",
+]
 
 [grpc]
   address = "${CONTAINERD_SOCKET}"
@@ -149,9 +166,14 @@ $(images::list | awk '{ printf "  \"%s\" = \"%s\"\n", $1 == "pause" ? "sandbox" 
   Root = "${CLUSTER_DIR}/containerd/${RUNTIME}"
   SystemdCgroup = $([[ ${CGROUP_DRIVER} == systemd ]] && echo true || echo false)
 END
-  ! containerd::has_gvisor || containerd::configure_gvisor
-  [[ ! -e ${RUNTIME_MOUNTS} ]] || enter=(nsenter --mount="${RUNTIME_MOUNTS}")
-  daemon::start containerd "${enter[@]}" "${GO_OUT}/containerd" --config="${RUN_DIR}/containerd.toml" ${CONTAINERD_FLAGS}
+  if containerd::has_gvisor; then
+    containerd::configure_gvisor
+  fi
+  if [[ -e ${RUNTIME_MOUNTS} ]]; then
+    enter=(nsenter --mount="${RUNTIME_MOUNTS}")
+  fi
+  daemon::start containerd "${enter[@]}" "${GO_OUT}/containerd" \
+    --config="${RUN_DIR}/containerd.toml" ${CONTAINERD_FLAGS}
 }
 
 # containerd::has_gvisor succeeds if 'hack/build.sh gvisor' has built runsc.
@@ -193,7 +215,8 @@ images::list() {
   local archive
   for archive in "${IMAGES_OUT}"/*.tar; do
     if [[ -f ${archive} ]]; then
-      echo "$(basename "${archive}" .tar) $(tar -xOf "${archive}" manifest.json | sed 's/.*"RepoTags":\["\([^"]*\)".*/\1/')"
+      printf '%s ' "$(basename "${archive}" .tar)"
+      tar -xOf "${archive}" manifest.json | jq --raw-output '.[0].RepoTags[0]'
     fi
   done
 }
@@ -203,7 +226,11 @@ images::import() {
   local archive stamp
   mkdir -p "${RUN_DIR}/images"
   for archive in "${IMAGES_OUT}"/*.tar; do
-    [[ -f ${archive} ]] || { log::warn "no images in ${IMAGES_OUT}, so pods must pull from a registry; to build the images, run: hack/build.sh images"; return 0; }
+    if [[ ! -f ${archive} ]]; then
+      log::warn "no images in ${IMAGES_OUT}, so pods must pull from a registry;" \
+        "to build the images, run: hack/build.sh images"
+      return 0
+    fi
     stamp=${RUN_DIR}/images/$(basename "${archive}")
     if [[ $(stat -c '%s %Y %i' "${archive}") != "$(cat "${stamp}" 2>/dev/null)" ]]; then
       logged "${LOG_DIR}/images.log" ctr images import "${archive}"
@@ -215,7 +242,8 @@ images::import() {
 start::kubelet() {
   local dns
   # Without cluster DNS, pods use the host's name server.
-  dns=$(awk '$1 == "nameserver" && $2 ~ /^[0-9.]+$/ && $2 !~ /^127\./ { print $2; exit }' /etc/resolv.conf 2>/dev/null || true)
+  dns=$(awk '$1 == "nameserver" && $2 ~ /^[0-9.]+$/ && $2 !~ /^127\./ { print $2; exit }' \
+    /etc/resolv.conf 2>/dev/null || true)
   mkdir -p "${CLUSTER_DIR}"/{static-pods,volume-plugins}
   cat >"${RUN_DIR}/kubelet.yaml" <<END
 apiVersion: kubelet.config.k8s.io/v1beta1
@@ -240,11 +268,12 @@ imageGCHighThresholdPercent: 100
 evictionHard: {$(sed -E 's/<([^,]*)/: "\1"/g' <<<"${EVICTION_HARD}")}
 featureGates: {${FEATURE_GATES//=/: }}
 cpuManagerPolicy: "${CPUMANAGER_POLICY}"
-$([[ ${LIMITED_SWAP} != true ]] || echo "memorySwap: {swapBehavior: LimitedSwap}")
+$(if [[ ${LIMITED_SWAP} == true ]]; then echo "memorySwap: {swapBehavior: LimitedSwap}"; fi)
 $(host::has_cap_sys_resource || echo "oomScoreAdj: 0")
 END
-  daemon::start kubelet "${GO_OUT}/kubelet" --v="${LOG_LEVEL}" --config="${RUN_DIR}/kubelet.yaml" --kubeconfig="${CERT_DIR}/kubelet.kubeconfig" \
-    --root-dir="${KUBELET_DIR}" --cert-dir="${KUBELET_DIR}/pki" --hostname-override="${NODE_NAME}" ${KUBELET_FLAGS}
+  daemon::start kubelet "${GO_OUT}/kubelet" --v="${LOG_LEVEL}" --config="${RUN_DIR}/kubelet.yaml" \
+    --kubeconfig="${CERT_DIR}/kubelet.kubeconfig" --hostname-override="${NODE_NAME}" \
+    --root-dir="${KUBELET_DIR}" --cert-dir="${KUBELET_DIR}/pki" ${KUBELET_FLAGS}
 }
 
 ready::kubelet() {
@@ -254,10 +283,15 @@ ready::kubelet() {
 start::kube-proxy() {
   local flags=()
   host::has_cap_sys_resource || flags=(--oom-score-adj=0)
+  if [[ ${KUBE_PROXY_MODE} == nftables ]]; then
+    deps::require nftables
+  fi
   # The zero values leave the host's connection tracking settings unchanged.
-  daemon::start kube-proxy "${GO_OUT}/kube-proxy" --v="${LOG_LEVEL}" --kubeconfig="${CERT_DIR}/kube-proxy.kubeconfig" --hostname-override="${NODE_NAME}" \
-    --bind-address=127.0.0.1 --healthz-bind-address=127.0.0.1:10256 --metrics-bind-address=127.0.0.1:10249 --nodeport-addresses=127.0.0.0/8 \
-    --detect-local-mode=ClusterCIDR --cluster-cidr="${CLUSTER_CIDR}" --conntrack-{max-per-core=0,tcp-timeout-{established,close-wait}=0s} \
+  daemon::start kube-proxy "${GO_OUT}/kube-proxy" --v="${LOG_LEVEL}" --proxy-mode="${KUBE_PROXY_MODE}" \
+    --kubeconfig="${CERT_DIR}/kube-proxy.kubeconfig" --hostname-override="${NODE_NAME}" \
+    --bind-address=127.0.0.1 --healthz-bind-address=127.0.0.1:10256 --metrics-bind-address=127.0.0.1:10249 \
+    --nodeport-addresses=127.0.0.0/8 --detect-local-mode=ClusterCIDR --cluster-cidr="${CLUSTER_CIDR}" \
+    --conntrack-{max-per-core=0,tcp-timeout-{established,close-wait}=0s} \
     --feature-gates="${FEATURE_GATES}" "${flags[@]}" ${PROXY_FLAGS}
 }
 

@@ -24,7 +24,8 @@ mkdir -p "${CLUSTER_DIR}"
 CLUSTER_DIR=$(cd "${CLUSTER_DIR}" && pwd -P)
 # 'down' deletes the contents of CLUSTER_DIR, so reject a directory with unrelated files.
 # Pre-existing certificates are allowed.
-if [[ ! -e ${CLUSTER_DIR}/lock && -n $(find "${CLUSTER_DIR}" -mindepth 1 -maxdepth 1 ! -name pki ! -name lost+found -print -quit) ]]; then
+if [[ ! -e ${CLUSTER_DIR}/lock &&
+  -n $(find "${CLUSTER_DIR}" -mindepth 1 -maxdepth 1 ! -name pki ! -name lost+found -print -quit) ]]; then
   log::die "CLUSTER_DIR ${CLUSTER_DIR} contains unrelated files; specify an empty or new directory"
 fi
 
@@ -74,12 +75,16 @@ settings::load() {
   setting START_MODE all
   setting FEATURE_GATES DynamicContainers=true,DynamicNodeLocalEphemeralVolumes=true
 
+  # etcd also uses the next port, for its peers.
+  setting ETCD_PORT 2379
   setting API_SECURE_PORT 6443
   setting RUNTIME_CONFIG ""
   setting AUDIT_POLICY_FILE ""
   setting ENABLE_ADMISSION_PLUGINS NodeRestriction
   setting CLUSTER_CIDR 10.1.0.0/16
   setting SERVICE_CLUSTER_IP_RANGE 10.0.0.0/24
+  # iptables or nftables
+  setting KUBE_PROXY_MODE iptables
 
   # The OCI runtime that containerd uses: runc or crun.
   setting RUNTIME runc
@@ -102,6 +107,21 @@ settings::load() {
   # A cgroup in a single hierarchy is enough to find the daemons and their child processes.
   DAEMONS_CGROUP=$(host::cgroup_mounts | grep -m1 '/pids$' || host::cgroup_mounts | head -n 1)
   DAEMONS_CGROUP=${DAEMONS_CGROUP}${CGROUP_ROOT}/daemons
+}
+
+# settings::reject_unsupported exits if the environment has a variable of upstream's script that
+# this script would otherwise ignore.
+settings::reject_unsupported() {
+  local name accepted replacement value errors=''
+  while read -r name accepted replacement; do
+    value=$(printenv "${name}" || true)
+    if [[ -n ${value} && ! ${value} =~ ^(${accepted})$ ]]; then
+      errors+=$'\n'"  ${name}=${value}: ${replacement//VALUE/"${value}"}"
+    fi
+  done < <(grep '^[A-Z]' "${REPO_ROOT}/hack/lib/cluster/upstream-variables.txt")
+  if [[ -n ${errors} ]]; then
+    log::die "this script does not support these settings of upstream's script; unset them:${errors}"
+  fi
 }
 
 settings::save() {
