@@ -16,7 +16,7 @@
 
 SHELL := bash
 .SHELLFLAGS := -euo pipefail -c
-.DEFAULT_GOAL := help
+.DEFAULT_GOAL := all
 MAKEFLAGS += --no-print-directory
 
 TREE := go run ./hack/tree
@@ -37,9 +37,17 @@ series: tree ## Export the overlay as a series of upstream commits to _output/se
 
 ##@ Binaries and cluster
 
+.PHONY: all
+all: build ## The same as build, and the default
+
 .PHONY: build
-build: tree ## Build binaries into _output/bin and images into _output/images
-	@hack/build.sh
+ifeq ($(DBG),1)
+export STRIP := false
+export GOGCFLAGS := all=-N -l
+endif
+build: tree ## Build everything, or WHAT=cmd/kubelet, into _output/bin (DBG=1 for a debugger)
+	$(if $(KUBE_BUILD_PLATFORMS),$(error KUBE_BUILD_PLATFORMS applies only to 'make release'))
+	@hack/build.sh $(WHAT)
 
 .PHONY: up
 up: tree ## Start the local single-node cluster (_output/cluster/kubeconfig)
@@ -90,8 +98,12 @@ test-quick: ## Format-check, vet and unit-test what differs from the last commit
 	@hack/test-quick.sh
 
 .PHONY: test
-test: tree ## Run the checks and tests that CI runs, and print a summary
-	@hack/test.sh
+test: tree ## Run everything that CI runs, or only the unit tests of WHAT=./pkg/kubelet
+	@$(if $(WHAT),hack/test-unit.sh $(WHAT) $(KUBE_TEST_ARGS),hack/test.sh)
+
+.PHONY: test-slow
+test-slow: ## Run every slow suite in turn, or SUITES='skew slurm', and print a table
+	@hack/test-slow.sh $(SUITES)
 
 .PHONY: test-unit
 test-unit: tree ## Run the unit tests of every package that the overlay changes
@@ -104,9 +116,9 @@ test-sim: tree ## Run the kubelet simulator (FLAGS='-duration=5m -seed=1')
 	@hack/test-sim.sh $(FLAGS)
 
 .PHONY: test-integration
-test-integration: tree ## Run integration tests against etcd and kube-apiserver
+test-integration: tree ## Run integration tests against etcd and kube-apiserver (WHAT=<packages>)
 	@hack/build.sh gotestsum etcd
-	@hack/test-integration.sh
+	@hack/test-integration.sh $(WHAT) $(KUBE_TEST_ARGS)
 
 .PHONY: test-e2e
 test-e2e: build ## Run e2e specs on the local cluster (FOCUS=<regexp>)
@@ -197,7 +209,7 @@ verify-series: tree ## Verify that each commit of the series applies and builds
 	@hack/verify-series.sh
 
 .PHONY: update
-update: build ## Update generated files and save them; WHAT=lint applies the linter's fixes instead
+update: tree ## Update generated files and save them; WHAT=lint applies the linter's fixes instead
 	@FIX=true hack/verify.sh $(or $(WHAT),codegen)
 	@$(TREE) save
 

@@ -8,31 +8,25 @@ on:
 permissions:
   contents: read
 
+# All suites together exceed the time limit of a job, so each has its own.
 jobs:
+  list:
+    runs-on: ubuntu-24.04
+    outputs:
+      suites: ${{ steps.list.outputs.suites }}
+    steps:
+    - uses: actions/checkout@v6
+    - id: list
+      run: echo "suites=$(hack/test-slow.sh --list | jq -Rnc '[inputs]')" >>"$GITHUB_OUTPUT"
+
   suite:
+    needs: list
     runs-on: ubuntu-24.04
     timeout-minutes: 360
     strategy:
       fail-fast: false
       matrix:
-        # See "Slow suites" in docs/development/contributing.md.
-        target:
-        - test TEST_LONG=true
-        - test-client
-        - test-conformance
-        - test-controllers
-        - test-e2e FOCUS='Dynamic.Containers.*Slow'
-        - test-e2e-vm
-        - test-gvisor
-        - test-kuberay
-        - test-model FLAGS="-duration=30m -seed=${GITHUB_RUN_NUMBER}000"
-        - test-policy-engines
-        - test-ray
-        - test-sim FLAGS="-duration=30m -seed=${GITHUB_RUN_NUMBER}00000"
-        - test-skew
-        - test-slurm
-        - test-swap
-        - test-upstream
+        suite: ${{ fromJSON(needs.list.outputs.suites) }}
     steps:
     - uses: actions/checkout@v6
     - uses: actions/setup-go@v6
@@ -40,4 +34,10 @@ jobs:
         go-version: '1.26'
         check-latest: true
         cache: false
-    - run: sudo --preserve-env env "PATH=$PATH" make ${{ matrix.target }}
+    - run: sudo --preserve-env env "PATH=$PATH" make test-slow SUITES=${{ matrix.suite }}
+      env:
+        SEED: ${{ github.run_number }}00000
+    - if: always()
+      run: |
+        cat _output/test/slow/${{ matrix.suite }}.log
+        grep -v 'not run' _output/test/slow/results.md >>"$GITHUB_STEP_SUMMARY"
