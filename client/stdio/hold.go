@@ -21,12 +21,15 @@ limitations under the License.
 // in the container wait, and Stream lets that shell execute the command:
 //
 //  1. Stream sends empty lines until the shell's answer, ACK, has arrived on each output stream.
-//  2. Stream sends a line that is not empty.
+//  2. Stream sends a random line.
 //  3. The shell writes STX to each output stream, and starts the command.
+//  4. After the command has exited, the shell writes ETX and that line to stderr.
+//  5. Stream closes stdin, and the shell exits.
 //
-// If the command has no input, the shell first waits for the end of stdin. A short command could
-// otherwise exit before that frame arrives. The runtime would then reset the connection, and the
-// proxies would discard the output that they have not forwarded yet.
+// If a frame arrived after the container has exited, the runtime would reset the connection, and
+// the proxies would discard the output that they have not forwarded yet. Steps 4 and 5 prevent
+// that. If the command has no input, the shell instead waits for the end of stdin before it starts
+// the command. A terminal needs neither.
 package stdio
 
 import (
@@ -152,8 +155,8 @@ func (p *pings) Read(buffer []byte) (int, error) {
 }
 
 // release returns the input that starts the command after all outputs are connected, and a channel
-// that is closed before the command can start.
-func release(ctx context.Context, outputs []*heldOutput) (input io.Reader, released <-chan struct{}) {
+// that is closed before the command can start. The shell repeats line after the command has exited.
+func release(ctx context.Context, outputs []*heldOutput, line string) (input io.Reader, released <-chan struct{}) {
 	p := &pings{ctx: ctx, outputs: outputs, released: make(chan struct{})}
-	return io.MultiReader(p, strings.NewReader("start\n")), p.released
+	return io.MultiReader(p, strings.NewReader(line+"\n")), p.released
 }

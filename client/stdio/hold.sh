@@ -41,11 +41,13 @@ eval "for _word in '$_words'; do"' _is_intact "$_word" || set -- "$_word" "$@"; 
 
 # The shell must forward signals while the command runs, which rules out a foreground job. A
 # background job would ignore SIGINT and SIGQUIT. So start a foreground job, and detach the command
-# by killing that job. The FIFO carries the command's process ID, and then its exit code.
+# by killing that job. The FIFO carries the command's process ID, the client's last line, and then
+# the exit code.
 _tool mkfifo -m 600 "$_fifo" || exit
 # shellcheck disable=SC2094
 exec 3<>"$_fifo" 4<"$_fifo" 5>&2 2>/dev/null
 _tool rm "$_fifo"
+_end=
 _signals='HUP INT QUIT TERM USR1 USR2 WINCH'
 (
   read -r _job _ </proc/self/stat
@@ -56,9 +58,11 @@ _signals='HUP INT QUIT TERM USR1 USR2 WINCH'
     (
       read -r _pid _ </proc/self/stat
       echo "$_pid" >&3
-      exec 2>&5 3>&- 4<&- 5>&-
+      exec 2>&5 4<&- 5>&-
       _write() { printf %b "$1" && { [ -t 1 ] || printf %b "$1" >&2; }; }
       while read -r _line || exit 125; [ -z "$_line" ]; do _write '\006'; done
+      echo "=$_line" >&3
+      exec 3>&-
       _write '\002'
       [ "$_stdin" ] || { read -r _line; exec </dev/null; }
       exec "$_env" -u _ -u PWD -u OLDPWD -u SHLVL -- "$@"
@@ -76,10 +80,14 @@ for _signal in $_signals; do
     INT | QUIT | WINCH) [ -t 1 ] && trap _signaled=1 "$_signal" && continue ;;
   esac
   # shellcheck disable=SC2064
-  trap "_signaled=1 _success=; kill -$_signal $_pid" "$_signal"
+  trap "_signaled=1 _success= _stdin=; kill -$_signal $_pid" "$_signal"
 done
 # Without an exit code, the process that waits for the command was killed.
-until _signaled=; read -r _code <&4; do [ "$_signaled" ] || exit 137; done
+_receive() { until _signaled=; read -r _code <&4; do [ "$_signaled" ] || exit 137; done; }
+_receive
+case $_code in =*) _end=${_code#=} && _receive ;; esac
 # See DetectSuccess.
 [ "$_code" != 0 ] || [ -z "$_success" ] || printf '\003%s' "$_success" >&5
+# Make the client close stdin, and discard the input that the command has not read.
+if [ "$_stdin" ] && [ ! -t 1 ]; then printf '\003%s' "$_end" >&5 && _tool tr a a >/dev/null; fi
 exit "$_code"

@@ -28,6 +28,7 @@ import (
 	v1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/httpstream"
 	httpstreamspdy "k8s.io/apimachinery/pkg/util/httpstream/spdy"
+	"k8s.io/apimachinery/pkg/util/rand"
 	remotecommandconsts "k8s.io/apimachinery/pkg/util/remotecommand"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/remotecommand"
@@ -61,17 +62,30 @@ func stream(ctx context.Context, executor remotecommand.Executor, options remote
 	ctx, cancel := context.WithCancelCause(klog.NewContext(ctx, klog.Logger{}))
 	defer cancel(nil)
 
+	unread, feed := io.Pipe()
+	defer unread.Close() //nolint:errcheck
+	exitText := rand.String(markerLength)
+	stderr := newMarkerFilter(checkedWriter{options.Stderr, cancel}, exitText, func() { _ = feed.Close() })
 	outputs := []*heldOutput{newHeldOutput(checkedWriter{options.Stdout, cancel})}
 	options.Stdout = outputs[0]
 	if !options.Tty {
-		outputs = append(outputs, newHeldOutput(checkedWriter{options.Stderr, cancel}))
+		outputs = append(outputs, newHeldOutput(stderr))
 		options.Stderr = outputs[1]
 	}
-	input, released := release(ctx, outputs)
-	if options.Stdin != nil {
-		input = io.MultiReader(input, checkedReader{options.Stdin, cancel})
-	}
-	options.Stdin = input
+	input, released := release(ctx, outputs, exitText)
+	// The pipe lets the input end while a read of stdin is blocked. If the command never starts, the
+	// caller can still use stdin.
+	go func(stdin io.Reader) {
+		defer feed.Close() //nolint:errcheck
+		select {
+		case <-released:
+			if stdin != nil {
+				_, _ = io.Copy(feed, checkedReader{stdin, cancel})
+			}
+		case <-ctx.Done():
+		}
+	}(options.Stdin)
+	options.Stdin = io.MultiReader(input, unread)
 	isReleased := func() bool {
 		select {
 		case <-released:
@@ -87,6 +101,9 @@ func stream(ctx context.Context, executor remotecommand.Executor, options remote
 	}).Stop()
 
 	err := executor.StreamWithContext(ctx, options)
+	if err == nil {
+		err = stderr.flush()
+	}
 	if ctx.Err() != nil {
 		err = context.Cause(ctx)
 	}

@@ -21,6 +21,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
 	"io"
 	"net/http"
@@ -29,6 +30,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"testing/iotest"
@@ -80,12 +82,18 @@ func (e localExecutor) StreamWithContext(ctx context.Context, options remotecomm
 	if err != nil {
 		return err
 	}
+	var inputEnded atomic.Bool
 	go func() {
-		_, _ = io.Copy(stdin, options.Stdin)
+		_, err := io.Copy(stdin, options.Stdin)
+		inputEnded.Store(err == nil)
 		_ = stdin.Close()
 	}()
 	if err := cmd.Run(); cmd.ProcessState == nil {
 		return err
+	}
+	// A frame that arrives after the exit makes the runtime reset the connection.
+	if e.shell[0] != "true" && !inputEnded.Load() {
+		return syscall.ECONNRESET
 	}
 	return nil
 }
@@ -108,6 +116,8 @@ func testStream(t *testing.T, shell []string) {
 	}
 	env = append(env, "PS2=", "ZZ=")
 	const binary = "\x02\x06\x00\xff\r\n\nstart\n"
+	silent, writer := io.Pipe()
+	defer writer.Close() //nolint:errcheck
 	for name, tc := range map[string]struct {
 		command             []string
 		stdin               io.Reader
@@ -121,6 +131,8 @@ func testStream(t *testing.T, shell []string) {
 		"separate streams":             {command: []string{"sh", "-c", `printf 'a\r\n'; printf b >&2`}, wantOut: "a\r\n", wantErrOut: "b"},
 		"output is connected late":     {command: []string{"sh", "-c", "printf a; printf b >&2"}, delay: 150 * time.Millisecond, wantOut: "a", wantErrOut: "b"},
 		"input looks like a handshake": {command: []string{"cat"}, stdin: strings.NewReader(binary), wantOut: binary},
+		"input is not read":            {command: []string{"sh", "-c", `printf 'a\003' >&2; exit 3`}, stdin: rand.Reader, wantErrOut: "a\x03"},
+		"input stays open":             {command: []string{"echo"}, stdin: silent, wantOut: "\n"},
 		"no input":                     {command: []string{"cat"}},
 		"arguments are not expanded":   {command: []string{"printf", "%s|", "", "$HOME", "a b", "*"}, wantOut: "|$HOME|a b|*|"},
 		"environment":                  {command: []string{"sort", "-z", "/proc/self/environ"}, env: env, wantOut: sortedEnvironment(env)},

@@ -17,7 +17,6 @@ limitations under the License.
 package stdio
 
 import (
-	"bytes"
 	"io"
 	"strings"
 
@@ -32,45 +31,22 @@ const successSetting = "_success="
 // exited with code 0 without a stop signal. The pod status shows an exit only later, because
 // the container runtime cleans up first.
 type SuccessDetector struct {
-	stderr io.Writer
-	marker []byte
-	// pending is output that could be the beginning of the marker.
-	pending []byte
-	found   bool
+	*markerFilter
+	found bool
 }
 
 // DetectSuccess makes a container from Hold write a random marker to stderr if its command
 // succeeds. The returned writer copies all other bytes to stderr. The container must have no TTY.
 func DetectSuccess(held *v1.Container, stderr io.Writer) *SuccessDetector {
-	text := rand.String(16)
+	text := rand.String(markerLength)
 	held.Command[2] = strings.Replace(held.Command[2], successSetting, successSetting+text, 1)
-	return &SuccessDetector{stderr: stderr, marker: []byte("\x03" + text)}
-}
-
-func (d *SuccessDetector) Write(data []byte) (int, error) {
-	output := append(d.pending, data...)
-	if before, after, ok := bytes.Cut(output, d.marker); ok {
-		output = append(before, after...)
-		d.found = true
-	}
-	d.pending = nil
-	if i := bytes.LastIndexByte(output, d.marker[0]); i >= 0 && bytes.HasPrefix(d.marker, output[i:]) {
-		output, d.pending = output[:i], output[i:]
-	}
-	// Even an empty write fails if stderr is closed.
-	if len(output) > 0 {
-		if _, err := d.stderr.Write(output); err != nil {
-			return 0, err
-		}
-	}
-	return len(data), nil
+	d := &SuccessDetector{}
+	d.markerFilter = newMarkerFilter(stderr, text, func() { d.found = true })
+	return d
 }
 
 // Finish writes the rest of the output, and returns true if the command has succeeded. Call it
 // after Stream has returned nil.
 func (d *SuccessDetector) Finish() (succeeded bool, err error) {
-	if len(d.pending) > 0 {
-		_, err = d.stderr.Write(d.pending)
-	}
-	return d.found, err
+	return d.found, d.flush()
 }

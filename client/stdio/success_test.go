@@ -18,7 +18,6 @@ package stdio
 
 import (
 	"bytes"
-	"slices"
 	"strings"
 	"testing"
 
@@ -53,29 +52,6 @@ func TestDetectSuccess(t *testing.T) {
 					t.Errorf("got %v, stderr %q and error %v, want %v and %q", got, &errOut, err, tc.want, tc.wantErrOut)
 				}
 			})
-		}
-	}
-}
-
-func TestSuccessMarkerAloneWritesNothing(t *testing.T) {
-	detector := &SuccessDetector{stderr: closedPipe{}, marker: []byte("\x03mark")}
-	if _, err := detector.Write(detector.marker); err != nil {
-		t.Error(err)
-	}
-}
-
-func TestSuccessMarkerInSeveralWrites(t *testing.T) {
-	const output = "a\x03m\x03mark\x03mab"
-	for size := 1; size <= len(output); size++ {
-		var got bytes.Buffer
-		detector := &SuccessDetector{stderr: &got, marker: []byte("\x03mark")}
-		for chunk := range slices.Chunk([]byte(output), size) {
-			if n, err := detector.Write(chunk); n != len(chunk) || err != nil {
-				t.Fatalf("wrote %d of %d bytes: %v", n, len(chunk), err)
-			}
-		}
-		if found, _ := detector.Finish(); !found || got.String() != "a\x03m\x03mab" {
-			t.Errorf("writes of %d bytes: got %v and %q", size, found, &got)
 		}
 	}
 }
