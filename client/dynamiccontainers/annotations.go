@@ -17,6 +17,7 @@ limitations under the License.
 package dynamiccontainers
 
 import (
+	"context"
 	"encoding/json"
 	"maps"
 	"slices"
@@ -24,6 +25,7 @@ import (
 	"time"
 
 	v1 "k8s.io/api/core/v1"
+	"k8s.io/client-go/rest"
 )
 
 // ReadinessExemptAnnotationPrefix, followed by a container's name, is the key of a pod annotation
@@ -34,6 +36,13 @@ const ReadinessExemptAnnotationPrefix = "readiness-exempt.dynamic-containers/"
 // kubelet ignores an annotation that was set after it had allocated the container.
 func HasReadinessExemption(pod *v1.Pod, name string) bool {
 	return pod.Annotations[ReadinessExemptAnnotationPrefix+name] == "true"
+}
+
+// GetAllocated returns the pod as the kubelet has allocated it. Only the exemptions of that pod are
+// in effect. client is the REST client of the core group. The caller needs get on pods/allocated.
+func GetAllocated(ctx context.Context, client rest.Interface, pod *v1.Pod) (*v1.Pod, error) {
+	allocated := &v1.Pod{}
+	return allocated, client.Get().Namespace(pod.Namespace).Resource("pods").Name(pod.Name).SubResource("allocated").Do(ctx).Into(allocated)
 }
 
 // annotationsFor returns the pod annotations to set together with the containers. expiry can be

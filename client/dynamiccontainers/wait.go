@@ -30,6 +30,7 @@ import (
 	"k8s.io/cli-runtime/pkg/printers"
 	"k8s.io/client-go/tools/cache"
 	watchtools "k8s.io/client-go/tools/watch"
+	"k8s.io/klog/v2"
 )
 
 // Wait watches the pod until the named container reaches the milestone, and returns the last
@@ -41,20 +42,17 @@ import (
 // the pod is deleted. If the context is done first, the error wraps the context's cause and
 // explains why the container is waiting.
 func (c Client) Wait(ctx context.Context, pod *v1.Pod, name string, milestone Milestone) (*v1.Pod, error) {
+	// Wait handles or returns every error, which the retrying watcher would also log.
+	logger, silent := klog.FromContext(ctx), klog.NewContext(ctx, klog.Logger{})
 	watcher := &cache.ListWatch{WatchFuncWithContext: func(ctx context.Context, options metav1.ListOptions) (watch.Interface, error) {
 		options.FieldSelector = fields.OneTermEqualSelector(metav1.ObjectNameField, pod.Name).String()
-		w, err := c.Pods.Pods(pod.Namespace).Watch(ctx, options)
-		if err != nil && ctx.Err() != nil {
-			// The retrying watcher would log the cancellation as an error.
-			return watch.NewEmptyWatch(), nil
-		}
-		return w, err
+		return c.Pods.Pods(pod.Namespace).Watch(klog.NewContext(ctx, logger), options)
 	}}
 	for {
 		if reached, err := checkMilestone(pod, name, milestone); reached || err != nil {
 			return pod, err
 		}
-		_, err := watchtools.Until(ctx, pod.ResourceVersion, watcher, func(event watch.Event) (bool, error) {
+		_, err := watchtools.Until(silent, pod.ResourceVersion, watcher, func(event watch.Event) (bool, error) {
 			switch event.Type {
 			case watch.Error:
 				return false, apierrors.FromObject(event.Object)

@@ -20,6 +20,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -31,6 +32,7 @@ import (
 	"k8s.io/kubectl/pkg/util/i18n"
 	"k8s.io/kubectl/pkg/util/podutils"
 	"k8s.io/kubectl/pkg/util/templates"
+	"k8s.io/utils/ptr"
 
 	"dynamic-containers/client/dynamiccontainers"
 )
@@ -39,8 +41,9 @@ var (
 	addLong = templates.LongDesc(i18n.T(`
 		Add a container to a running pod.
 
-		The container uses the pod's restart policy unless it specifies its own. After the kubelet allocates the container,
-		the pod is not ready until the container is ready, unless you use --readiness-exempt. You cannot reuse the name of a
+		The container uses the pod's restart policy unless you use --restart. After the kubelet allocates the container,
+		the pod is not ready until the container is ready, unless you use --readiness-exempt. You cannot exempt a container
+		later. You cannot reuse the name of a
 		removed container while the pod retains its status. Use "kubectl dynamic list" to see which names are in use.`))
 
 	addExample = templates.Examples(i18n.T(`
@@ -57,17 +60,22 @@ var (
 		kubectl dynamic add web worker --image=worker:1.2 --volume=secret:credentials:/run/credentials --volume=emptydir:/scratch
 
 		# Add a container that is defined in a file
-		kubectl dynamic add web worker -f container.yaml
+		kubectl dynamic add web -f container.yaml
 
 		# Print the resulting pod without updating it
 		kubectl dynamic add web worker -f container.yaml --dry-run=server -o yaml`))
 )
 
+// startGrace is how long --wait watches a started container. The kubelet can report a container as
+// running although its command fails at once.
+const startGrace = 500 * time.Millisecond
+
 // AddOptions holds the options for "kubectl dynamic add".
 type AddOptions struct {
 	updateOptions
 	containerFlags
-	Wait bool
+	Wait    bool
+	Restart string
 
 	Container *corev1.Container
 }
@@ -81,7 +89,7 @@ func NewAddOptions(streams genericiooptions.IOStreams) *AddOptions {
 func NewCmdAdd(f cmdutil.Factory, streams genericiooptions.IOStreams) *cobra.Command {
 	o := NewAddOptions(streams)
 	cmd := &cobra.Command{
-		Use:                   "add (POD | TYPE/NAME) CONTAINER (--image=IMAGE | -f FILE) [-- COMMAND [args...]]",
+		Use:                   "add (POD | TYPE/NAME) (CONTAINER --image=IMAGE | [CONTAINER] -f FILE) [-- COMMAND [args...]]",
 		DisableFlagsInUseLine: true,
 		Short:                 i18n.T("Add a container to a running pod"),
 		Long:                  addLong,
@@ -94,7 +102,8 @@ func NewCmdAdd(f cmdutil.Factory, streams genericiooptions.IOStreams) *cobra.Com
 	}
 	o.containerFlags.addFlags(cmd)
 	cmd.Flags().BoolVar(&o.Client.ReadinessExempt, "readiness-exempt", o.Client.ReadinessExempt, i18n.T("If true, the container never affects the readiness of the pod."))
-	cmd.Flags().BoolVar(&o.Wait, "wait", o.Wait, i18n.T("If true, wait for the container to start."))
+	cmd.Flags().BoolVar(&o.Wait, "wait", o.Wait, i18n.T("If true, wait for the container to start, and fail if it exits with an error within half a second."))
+	cmd.Flags().StringVar(&o.Restart, "restart", o.Restart, i18n.T("The restart policy of the container: Always, OnFailure or Never. The default is that of the pod."))
 	o.updateOptions.addFlags(cmd, "The length of time to wait for the container to start when --wait is set.")
 	o.updateOptions.addOutputFlags(cmd)
 	return cmd
@@ -103,8 +112,11 @@ func NewCmdAdd(f cmdutil.Factory, streams genericiooptions.IOStreams) *cobra.Com
 // Complete parses the arguments and gets the pod.
 func (o *AddOptions) Complete(f cmdutil.Factory, cmd *cobra.Command, args []string) error {
 	names, command := splitCommand(cmd, args)
-	if len(names) != 2 {
-		return cmdutil.UsageErrorf(cmd, "a pod and a container name are required")
+	if len(names) < 1 || len(names) > 2 {
+		return cmdutil.UsageErrorf(cmd, "expected a pod and a container name; put the command after --")
+	}
+	if !slices.Contains([]string{"", "Always", "OnFailure", "Never"}, o.Restart) {
+		return cmdutil.UsageErrorf(cmd, "invalid --restart %q: must be Always, OnFailure or Never", o.Restart)
 	}
 	var err error
 	if o.Container, err = o.containerFlags.container(o.In, command); err != nil {
@@ -113,7 +125,14 @@ func (o *AddOptions) Complete(f cmdutil.Factory, cmd *cobra.Command, args []stri
 	if err := o.mountVolumes(o.Container, o.Volumes); err != nil {
 		return err
 	}
-	o.Container.Name = names[1]
+	if len(names) == 2 {
+		o.Container.Name = names[1]
+	} else if o.Container.Name == "" {
+		return cmdutil.UsageErrorf(cmd, "a container name is required, after the pod or in the file")
+	}
+	if o.Restart != "" {
+		o.Container.RestartPolicy = new(corev1.ContainerRestartPolicy(o.Restart))
+	}
 	if err := o.completeOutput(cmd); err != nil {
 		return err
 	}
@@ -137,13 +156,9 @@ func (o *AddOptions) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if o.Client.ReadinessExempt {
-		o.warnIfExemptionsAreIgnored()
-	} else if podutils.IsPodReady(o.Pod) && o.DryRunStrategy == cmdutil.DryRunNone {
-		o.warn("pod %s will not be ready while container %s is not ready; to prevent that, use --readiness-exempt", o.Pod.Name, o.Container.Name)
-	}
+	o.warnAboutReadiness()
 	if o.Wait {
-		if pod, err = o.wait(ctx, pod, o.Container.Name, dynamiccontainers.Started); err != nil {
+		if pod, err = o.waitForStart(ctx, pod); err != nil {
 			return fmt.Errorf("%w%s", err, removalAdvice(err, pod, o.Container.Name))
 		}
 	}
@@ -152,4 +167,42 @@ func (o *AddOptions) Run(ctx context.Context) error {
 		volumes = append(volumes, volume.Name)
 	}
 	return o.print(pod, "container %s added%s", o.Container.Name, withVolumes(volumes))
+}
+
+// warnAboutReadiness warns if the addition can take the pod out of its Services.
+func (o *AddOptions) warnAboutReadiness() {
+	const effect = "pod %s is not ready whenever container %s is not ready; "
+	switch {
+	case o.Client.ReadinessExempt:
+		o.warnIfExemptionsAreIgnored()
+	case !podutils.IsPodReady(o.Pod):
+	case o.DryRunStrategy != cmdutil.DryRunNone:
+		o.warn(effect+"to prevent that, use --readiness-exempt", o.Pod.Name, o.Container.Name)
+	default:
+		o.warn(effect+"to end that, remove the container, and add it under a new name with --readiness-exempt", o.Pod.Name, o.Container.Name)
+	}
+}
+
+// waitForStart waits for the container to start, and fails if its command fails within startGrace.
+func (o *AddOptions) waitForStart(ctx context.Context, pod *corev1.Pod) (*corev1.Pod, error) {
+	name := o.Container.Name
+	pod, err := o.wait(ctx, pod, name, dynamiccontainers.Started)
+	if err != nil {
+		return pod, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, startGrace)
+	defer cancel()
+	if pod, err = o.Client.Wait(ctx, pod, name, dynamiccontainers.Exited); errors.Is(err, context.DeadlineExceeded) {
+		return pod, nil
+	} else if err != nil {
+		return pod, err
+	}
+	if exit := dynamiccontainers.LastExit(dynamiccontainers.FindStatus(pod, name)); exit.ExitCode != 0 {
+		return pod, fmt.Errorf("container %s was added, but exited with code %d (%s); to see why, run: kubectl logs %s -c %s -n %s",
+			name, exit.ExitCode, exit.Reason, pod.Name, name, pod.Namespace)
+	}
+	if ptr.Deref(o.Container.RestartPolicy, corev1.ContainerRestartPolicy(pod.Spec.RestartPolicy)) == corev1.ContainerRestartPolicyAlways {
+		o.warn("container %s has exited, and the kubelet restarts it; to run a command once, use \"kubectl dynamic run\"", name)
+	}
+	return pod, nil
 }

@@ -20,6 +20,7 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -42,9 +43,36 @@ func TestAddWarnsAboutReadinessOnlyIfAccepted(t *testing.T) {
 			if err := o.Run(t.Context()); (err != nil) != rejected {
 				t.Fatalf("got error %v", err)
 			}
-			if warned := strings.Contains(errOut.String(), "will not be ready"); warned == rejected {
+			if warned := strings.Contains(errOut.String(), "under a new name with --readiness-exempt"); warned == rejected {
 				t.Errorf("got stderr %q", errOut)
 			}
+		})
+	}
+}
+
+func TestAddWaitFailsIfCommandFailsAtOnce(t *testing.T) {
+	for name, tc := range map[string]struct {
+		statuses            []corev1.ContainerStatus
+		wantErr, wantErrOut string
+	}{
+		"keeps running":          {statuses: []corev1.ContainerStatus{running}},
+		"has failed":             {statuses: []corev1.ContainerStatus{exited(3)}, wantErr: "exited with code 3"},
+		"is reported as running": {statuses: []corev1.ContainerStatus{running, exited(3)}, wantErr: "exited with code 3"},
+		"has succeeded":          {statuses: []corev1.ContainerStatus{exited(0)}, wantErrOut: "the kubelet restarts it"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				pod := newPod("main")
+				pod.Spec.RestartPolicy = corev1.RestartPolicyAlways
+				node := newFakeNode(t, pod, tc.statuses...)
+				node.interval = startGrace / 2
+				streams, _, _, errOut := genericiooptions.NewTestIOStreams()
+				o := &AddOptions{updateOptions: node.options(streams), Wait: true, Container: &corev1.Container{Name: "new", Image: "new:1"}}
+				err := o.Run(t.Context())
+				if (err != nil) != (tc.wantErr != "") || err != nil && !strings.Contains(err.Error(), tc.wantErr) || !strings.Contains(errOut.String(), tc.wantErrOut) {
+					t.Errorf("got error %v and stderr %q, want %q and %q", err, errOut, tc.wantErr, tc.wantErrOut)
+				}
+			})
 		})
 	}
 }

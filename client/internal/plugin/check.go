@@ -52,12 +52,17 @@ var (
 		policies and LimitRanges block it, who can use it, and which pods are unsafe to update, to upgrade to Kubernetes 1.38
 		or to downgrade. The command only reads, and always covers all namespaces. It cannot see webhooks and policies in static manifests.
 
+		A pod whose update is in progress or deferred is normal, so it causes a warning only with --upgrade.
+
 		The exit code is 0 if there are no warnings, 1 if there are warnings, and 2 if a check could not run or the usage is
 		invalid.`))
 
 	checkExample = templates.Examples(i18n.T(`
 		# Check the cluster
 		kubectl dynamic check
+
+		# Check whether it is safe to replace the kubelets and the API server now
+		kubectl dynamic check --upgrade
 
 		# Print the results as JSON
 		kubectl dynamic check -o json`))
@@ -66,7 +71,8 @@ var (
 // CheckOptions holds the options for "kubectl dynamic check".
 type CheckOptions struct {
 	genericiooptions.IOStreams
-	Output string
+	Output  string
+	Upgrade bool
 
 	Client kubernetes.Interface
 }
@@ -75,7 +81,7 @@ type CheckOptions struct {
 func NewCmdCheck(f cmdutil.Factory, streams genericiooptions.IOStreams) *cobra.Command {
 	o := &CheckOptions{IOStreams: streams}
 	cmd := &cobra.Command{
-		Use:                   "check [-o json]",
+		Use:                   "check [--upgrade] [-o json]",
 		DisableFlagsInUseLine: true,
 		Short:                 i18n.T("Check the cluster before you enable, upgrade or downgrade the feature"),
 		Long:                  checkLong,
@@ -90,6 +96,7 @@ func NewCmdCheck(f cmdutil.Factory, streams genericiooptions.IOStreams) *cobra.C
 		return checkFailed(cmdutil.UsageErrorf(cmd, "%v", err))
 	})
 	cmd.Flags().StringVarP(&o.Output, "output", "o", "", "Output format. The only format is json. The default is a table.")
+	cmd.Flags().BoolVar(&o.Upgrade, "upgrade", false, "If true, also warn about pods that are unsafe to upgrade to Kubernetes 1.38 or to downgrade.")
 	return cmd
 }
 
@@ -109,7 +116,7 @@ func (o *CheckOptions) Complete(f cmdutil.Factory, cmd *cobra.Command, args []st
 // Run runs the checks and prints their results. It returns a CodeExitError if a check could not run
 // or found a problem.
 func (o *CheckOptions) Run(ctx context.Context) error {
-	results := preflight.Run(ctx, o.Client)
+	results := preflight.Run(ctx, o.Client, o.Upgrade)
 	printResults := printCheckTable
 	if o.Output == "json" {
 		printResults = printCheckJSON

@@ -54,8 +54,3 @@ func (t clockRoundTripper) RoundTrip(request *http.Request) (*http.Response, err
 	}
 	return response, err
 }
-
-// WrappedRoundTripper lets client-go cancel a request after --request-timeout without a warning.
-func (t clockRoundTripper) WrappedRoundTripper() http.RoundTripper {
-	return t.next
-}

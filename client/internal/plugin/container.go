@@ -17,6 +17,7 @@ limitations under the License.
 package plugin
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -31,6 +32,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
+	utilyaml "k8s.io/apimachinery/pkg/util/yaml"
 	cmdenv "k8s.io/kubectl/pkg/cmd/set/env"
 	"k8s.io/kubectl/pkg/util/i18n"
 )
@@ -58,7 +60,7 @@ func (f *containerFlags) addFlags(cmd *cobra.Command) {
 	flags.StringArrayVar(&f.VolumeMounts, "volume-mount", f.VolumeMounts, i18n.T("An existing pod volume to mount, as VOLUME:PATH or VOLUME:PATH:ro. Can be repeated."))
 	flags.StringArrayVar(&f.Volumes, "volume", f.Volumes, i18n.T("A volume to add and remove together with the container, as "+volumeFormats+". Can be repeated."))
 	flags.StringArrayVar(&f.Claims, "claim", f.Claims, i18n.T("An entry of the pod's spec.resourceClaims whose devices the container gets, as NAME or NAME/REQUEST. Can be repeated."))
-	flags.StringVarP(&f.Filename, "filename", "f", f.Filename, i18n.T("A YAML or JSON file that defines the container, in the format of a spec.containers entry. Use - for standard input. Other flags override the file."))
+	flags.StringVarP(&f.Filename, "filename", "f", f.Filename, i18n.T("A YAML or JSON file that defines the container, in the format of a spec.containers entry. Use - for standard input. Arguments and other flags override the file."))
 }
 
 // container builds a container from the file, if there is one, and then applies the other flags.
@@ -69,8 +71,8 @@ func (f *containerFlags) container(stdin io.Reader, command []string) (*corev1.C
 		if err != nil {
 			return nil, err
 		}
-		if err := yaml.UnmarshalStrict(data, container); err != nil {
-			return nil, fmt.Errorf("%s is not a valid container definition: %w", f.Filename, err)
+		if container, err = parseContainer(data); err != nil {
+			return nil, fmt.Errorf("--filename %s must have a single entry of spec.containers, such as \"{name: worker, image: busybox}\": %w", f.Filename, err)
 		}
 	}
 	if err := f.applyTo(container, command); err != nil {
@@ -80,6 +82,39 @@ func (f *containerFlags) container(stdin io.Reader, command []string) (*corev1.C
 		return nil, errors.New("--image is required")
 	}
 	return container, nil
+}
+
+// parseContainer parses a container, and names what else the data is if that is a likely mistake.
+func parseContainer(data []byte) (*corev1.Container, error) {
+	var documents []any
+	for decoder := utilyaml.NewYAMLToJSONDecoder(bytes.NewReader(data)); ; {
+		var document any
+		if err := decoder.Decode(&document); errors.Is(err, io.EOF) {
+			break
+		} else if err != nil {
+			return nil, err
+		}
+		if document != nil {
+			documents = append(documents, document)
+		}
+	}
+	if len(documents) != 1 {
+		return nil, fmt.Errorf("found %d documents", len(documents))
+	}
+	fields, isMap := documents[0].(map[string]any)
+	switch {
+	case !isMap:
+		return nil, errors.New("found a list or a plain value")
+	case fields["kind"] != nil:
+		return nil, fmt.Errorf("found a %v manifest", fields["kind"])
+	}
+	container := &corev1.Container{}
+	err := yaml.UnmarshalStrict(data, container)
+	// The outer errors only describe the conversion to JSON.
+	for errors.Unwrap(err) != nil {
+		err = errors.Unwrap(err)
+	}
+	return container, err
 }
 
 func (f *containerFlags) read(stdin io.Reader) ([]byte, error) {

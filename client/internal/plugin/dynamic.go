@@ -50,6 +50,7 @@ func NewCmdDynamic(f cmdutil.Factory, streams genericiooptions.IOStreams) *cobra
 		NewCmdPrune(f, streams),
 		NewCmdList(f, streams),
 		NewCmdCheck(f, streams),
+		NewCmdVersion(streams),
 	)
 	return cmd
 }

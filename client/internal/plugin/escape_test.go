@@ -54,7 +54,7 @@ func TestStatusMessagesAreEscaped(t *testing.T) {
 		},
 		"list": func(*testing.T) string {
 			var out strings.Builder
-			err := printContainers(infeasible, &out)
+			err := newContainerTable(&out, func(pod *corev1.Pod) (*corev1.Pod, error) { return pod, nil }).print(infeasible)
 			return fmt.Sprint(out.String(), err)
 		},
 	} {

@@ -58,12 +58,14 @@ func newPod(containers ...string) *corev1.Pod {
 type fakeNode struct {
 	*fake.Clientset
 	t *testing.T
+	// interval is the time between statuses.
+	interval time.Duration
 }
 
 // newFakeNode returns a fakeNode that reports the given statuses for each added container, one
 // status per second.
 func newFakeNode(t *testing.T, pod *corev1.Pod, statuses ...corev1.ContainerStatus) *fakeNode {
-	node := &fakeNode{Clientset: fake.NewClientset(pod), t: t}
+	node := &fakeNode{Clientset: fake.NewClientset(pod), t: t, interval: time.Second}
 	start := time.Now()
 	original := pod.DeepCopy()
 	node.PrependWatchReactor("pods", func(action clienttesting.Action) (bool, watch.Interface, error) {
@@ -76,7 +78,7 @@ func newFakeNode(t *testing.T, pod *corev1.Pod, statuses ...corev1.ContainerStat
 		go func() {
 			for i := seen - 1; i < len(statuses); i++ {
 				// The millisecond prevents an update from coinciding with a timer of the command.
-				time.Sleep(time.Until(start.Add(time.Duration(i+1) * (time.Second + time.Millisecond))))
+				time.Sleep(time.Until(start.Add(time.Duration(i+1) * (node.interval + time.Millisecond))))
 				// A stopped watcher could overwrite the command's reaction to the same status.
 				if watcher.IsStopped() {
 					return

@@ -117,7 +117,7 @@ func (o *updateOptions) addOutputFlags(cmd *cobra.Command) {
 
 // completeClient creates the client.
 func (o *updateOptions) completeClient(f cmdutil.Factory) (err error) {
-	if o.Config, err = f.ToRESTConfig(); err != nil {
+	if o.Config, err = streamingConfig(f); err != nil {
 		return err
 	}
 	config := rest.CopyConfig(o.Config)
@@ -300,18 +300,6 @@ func isTerminating(pod *corev1.Pod) bool {
 // hasContainer returns true if the pod spec has a regular container with the given name.
 func hasContainer(pod *corev1.Pod, name string) bool {
 	return dynamiccontainers.FindContainer(pod.Spec.Containers, name) != nil
-}
-
-// findContainer returns the named regular container, or an error that lists the valid names.
-func findContainer(pod *corev1.Pod, name string) (*corev1.Container, error) {
-	if container := dynamiccontainers.FindContainer(pod.Spec.Containers, name); container != nil {
-		return container, nil
-	}
-	var names []string
-	for _, container := range pod.Spec.Containers {
-		names = append(names, container.Name)
-	}
-	return nil, fmt.Errorf("pod %s has no container %q; valid names: %s", pod.Name, name, strings.Join(names, ", "))
 }
 
 // splitCommand returns the arguments before and after "--".

@@ -19,12 +19,15 @@ package plugin
 import (
 	"context"
 	"errors"
+	"fmt"
 	"math"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 	cmdutil "k8s.io/kubectl/pkg/cmd/util"
 	"k8s.io/kubectl/pkg/util/i18n"
@@ -52,7 +55,8 @@ var (
 // RemoveOptions holds the options for "kubectl dynamic remove".
 type RemoveOptions struct {
 	updateOptions
-	Wait bool
+	Wait           bool
+	IgnoreNotFound bool
 
 	Names []string
 }
@@ -78,6 +82,7 @@ func NewCmdRemove(f cmdutil.Factory, streams genericiooptions.IOStreams) *cobra.
 		},
 	}
 	cmd.Flags().BoolVar(&o.Wait, "wait", o.Wait, i18n.T("If true, wait for the containers to terminate."))
+	cmd.Flags().BoolVar(&o.IgnoreNotFound, "ignore-not-found", o.IgnoreNotFound, i18n.T("If true, treat a missing pod or container as already removed."))
 	o.updateOptions.addFlags(cmd, "The length of time to wait for each container to terminate when --wait is set.")
 	o.updateOptions.addOutputFlags(cmd)
 	return cmd
@@ -95,34 +100,70 @@ func (o *RemoveOptions) Complete(f cmdutil.Factory, cmd *cobra.Command, args []s
 	if o.Wait && o.DryRunStrategy != cmdutil.DryRunNone {
 		return errors.New("--wait cannot be used with --dry-run")
 	}
-	return o.complete(f, args[0])
+	err := o.complete(f, args[0])
+	if o.IgnoreNotFound && apierrors.IsNotFound(err) {
+		o.Pod = nil
+		return nil
+	}
+	return err
 }
 
 // Run removes the containers.
 func (o *RemoveOptions) Run(ctx context.Context) error {
-	for _, name := range o.Names {
-		if _, err := findContainer(o.Pod, name); err != nil {
-			return err
-		}
+	if o.Pod == nil {
+		return nil
 	}
-	if err := o.validate(ctx, o.Pod, dynamiccontainers.EffectsOfRemoving(o.Pod, o.Names...), nil); err != nil {
-		return err
-	}
-	pod, err := o.replace(ctx, o.Names)
+	names, err := o.existingNames()
 	if err != nil {
 		return err
 	}
-	o.warnAboutRetainedSecrets(o.Names)
+	pod := o.Pod
+	if len(names) > 0 {
+		if err := o.validate(ctx, o.Pod, dynamiccontainers.EffectsOfRemoving(o.Pod, names...), nil); err != nil {
+			return err
+		}
+		if pod, err = o.replace(ctx, names); err != nil {
+			return err
+		}
+		o.warnAboutRetainedSecrets(names)
+	}
 	if o.Wait {
+		// A container that is no longer in the spec can still be terminating.
 		for _, name := range o.Names {
-			if pod, err = o.wait(ctx, pod, name, dynamiccontainers.Removed); err != nil {
+			if pod, err = o.wait(ctx, pod, name, dynamiccontainers.Removed); o.IgnoreNotFound && apierrors.IsNotFound(err) {
+				break
+			} else if err != nil {
 				return err
 			}
 		}
 	}
-	volumes := withVolumes(dynamiccontainers.OrphanedVolumes(o.Pod, o.Names...))
-	if len(o.Names) == 1 {
-		return o.print(pod, "container %s removed%s", o.Names[0], volumes)
+	volumes := withVolumes(dynamiccontainers.OrphanedVolumes(o.Pod, names...))
+	switch len(names) {
+	case 0:
+		return nil
+	case 1:
+		return o.print(pod, "container %s removed%s", names[0], volumes)
 	}
-	return o.print(pod, "containers %s removed%s", strings.Join(o.Names, ", "), volumes)
+	return o.print(pod, "containers %s removed%s", strings.Join(names, ", "), volumes)
+}
+
+// existingNames returns the names of the containers to remove from the spec.
+func (o *RemoveOptions) existingNames() (names []string, err error) {
+	others := slices.Concat(o.Pod.Spec.InitContainers, ephemeralContainers(o.Pod))
+	for _, name := range o.Names {
+		switch {
+		case slices.Contains(names, name):
+		case hasContainer(o.Pod, name):
+			names = append(names, name)
+		case dynamiccontainers.FindContainer(others, name) != nil:
+			return nil, fmt.Errorf("container %q of pod %s is an init, sidecar or ephemeral container; only regular containers can be removed", name, o.Pod.Name)
+		case !o.IgnoreNotFound:
+			var valid []string
+			for _, container := range o.Pod.Spec.Containers {
+				valid = append(valid, container.Name)
+			}
+			return nil, fmt.Errorf("pod %s has no container %q; valid names: %s", o.Pod.Name, name, strings.Join(valid, ", "))
+		}
+	}
+	return names, nil
 }

@@ -19,6 +19,7 @@ package plugin
 import (
 	"errors"
 	"strconv"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -73,5 +74,27 @@ func TestRemoveWithFeatureDisabled(t *testing.T) {
 	o := &RemoveOptions{updateOptions: node.options(genericiooptions.NewTestIOStreamsDiscard()), Names: []string{"server"}}
 	if err := o.Run(t.Context()); !errors.Is(err, dynamiccontainers.ErrNotServed) {
 		t.Errorf("got error %v, want ErrNotServed", err)
+	}
+}
+
+func TestRemoveIgnoreNotFound(t *testing.T) {
+	for name, tc := range map[string]struct {
+		names            []string
+		wantOut, wantErr string
+	}{
+		"missing":           {names: []string{"missing"}},
+		"some are missing":  {names: []string{"missing", "server", "server"}, wantOut: "pod/p container server removed\n"},
+		"sidecar container": {names: []string{"sidecar"}, wantErr: "only regular containers can be removed"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			pod := newPod("main", "server")
+			pod.Spec.InitContainers = []corev1.Container{{Name: "sidecar"}}
+			streams, _, out, _ := genericiooptions.NewTestIOStreams()
+			o := &RemoveOptions{updateOptions: newFakeNode(t, pod).options(streams), IgnoreNotFound: true, Names: tc.names}
+			err := o.Run(t.Context())
+			if (err != nil) != (tc.wantErr != "") || err != nil && !strings.Contains(err.Error(), tc.wantErr) || out.String() != tc.wantOut {
+				t.Errorf("got %q and error %v, want %q and %q", out, err, tc.wantOut, tc.wantErr)
+			}
+		})
 	}
 }

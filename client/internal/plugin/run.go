@@ -172,6 +172,10 @@ func (o *RunOptions) Complete(f cmdutil.Factory, cmd *cobra.Command, args []stri
 	if len(names) < 1 || len(names) > 2 {
 		return cmdutil.UsageErrorf(cmd, "expected a pod and an optional container name; put the command after --")
 	}
+	// Otherwise, a command without "--" would name the container, and the image's command would run.
+	if len(names) == 2 && cmd.ArgsLenAtDash() < 0 {
+		return cmdutil.UsageErrorf(cmd, "to run the command %[1]q, use \"-- %[1]s\"; to name the container and run its default command, use \"%[1]s --\"", names[1])
+	}
 	if !slices.Contains([]string{streamsAuto, streamsExact, streamsLogs}, o.Streams) {
 		return cmdutil.UsageErrorf(cmd, "invalid --streams %q: must be auto, exact or logs", o.Streams)
 	}
@@ -204,9 +208,10 @@ func (o *RunOptions) Complete(f cmdutil.Factory, cmd *cobra.Command, args []stri
 	o.Client.ReadinessExempt = true
 	o.warnIfExemptionsAreIgnored()
 	o.CanAttach = func() bool { return o.isAllowed(cmd.Context(), "create", "attach") }
-	o.Container.Name = dynamiccontainers.GenerateName(o.Pod, "run-")
 	if len(names) == 2 {
 		o.Container.Name = names[1]
+	} else if o.Container.Name == "" {
+		o.Container.Name = dynamiccontainers.GenerateName(o.Pod, "run-")
 	}
 	o.Container.Stdin = o.Stdin
 	o.Container.StdinOnce = o.Stdin

@@ -59,7 +59,7 @@ var hazards = []struct {
 
 // checkPods reports the pods that are unsafe to update, to upgrade to Kubernetes 1.38 or to
 // downgrade.
-func checkPods(ctx context.Context, client kubernetes.Interface) []Result {
+func checkPods(ctx context.Context, client kubernetes.Interface, upgrade bool) []Result {
 	var results []Result
 	err := each(ctx, client.CoreV1().Pods(metav1.NamespaceAll).List, func(pod *corev1.Pod) {
 		finished := pod.DeletionTimestamp != nil || pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodFailed
@@ -69,12 +69,11 @@ func checkPods(ctx context.Context, client kubernetes.Interface) []Result {
 		}
 		for _, hazard := range hazards {
 			if names := hazard.find(pod); len(names) > 0 && (!finished || hazard.affectsFinished) {
-				results = append(results, Result{
-					Status:  Warning,
-					Object:  pod.Namespace + "/" + pod.Name,
-					Message: hazard.message + ": " + strings.Join(names, ", "),
-					Fix:     hazard.fix,
-				})
+				result := Result{Status: Info, Object: pod.Namespace + "/" + pod.Name, Message: hazard.message + ": " + strings.Join(names, ", ")}
+				if upgrade {
+					result.Status, result.Fix = Warning, hazard.fix
+				}
+				results = append(results, result)
 			}
 		}
 	})

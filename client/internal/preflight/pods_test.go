@@ -17,6 +17,7 @@ limitations under the License.
 package preflight
 
 import (
+	"strings"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
@@ -115,11 +116,17 @@ func TestCheckPods(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			var want []string
-			for _, message := range tc.want {
-				want = append(want, "Warning|ns/p|"+message)
+			for upgrade, status := range map[bool]string{true: "Warning", false: "Info"} {
+				var want []string
+				for _, message := range tc.want {
+					// A controller that deletes pods is a risk without an upgrade too.
+					if strings.HasPrefix(message, "Kueue") {
+						status = "Warning"
+					}
+					want = append(want, status+"|ns/p|"+message)
+				}
+				expectResults(t, want, checkPods(t.Context(), fake.NewSimpleClientset(newPod("p", tc.options...)), upgrade))
 			}
-			expectResults(t, want, checkPods(t.Context(), fake.NewSimpleClientset(newPod("p", tc.options...))))
 		})
 	}
 }
@@ -141,5 +148,5 @@ func TestCheckPodsPaginates(t *testing.T) {
 		"Warning|ns/x|containers are not allocated: a",
 		"Warning|ns/xx|containers are not allocated: a",
 		"Error||could not run: expired",
-	}, checkPods(t.Context(), client))
+	}, checkPods(t.Context(), client, true))
 }

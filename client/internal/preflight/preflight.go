@@ -54,8 +54,9 @@ type Result struct {
 }
 
 // Run runs all checks in all namespaces. Each check returns at least one result. A check that
-// cannot run returns an Error result and does not prevent the other checks from running.
-func Run(ctx context.Context, client kubernetes.Interface) []Result {
+// cannot run returns an Error result and does not prevent the other checks from running. If
+// upgrade is true, a pod that is unsafe to upgrade or downgrade is a Warning instead of an Info.
+func Run(ctx context.Context, client kubernetes.Interface, upgrade bool) []Result {
 	api, enforcement := checkAPI(ctx, client.Discovery())
 	return slices.Concat(
 		finish("api", api, ""),
@@ -63,7 +64,7 @@ func Run(ctx context.Context, client kubernetes.Interface) []Result {
 		finish("admission", checkAdmission(ctx, client, enforcement), "no webhook or policy in the API intercepts pods"),
 		finish("limitranges", checkLimitRanges(ctx, client), "no LimitRange blocks additions"),
 		finish("access", checkAccess(ctx, client), "no RBAC binding allows writing pods/dynamic"),
-		finish("pods", checkPods(ctx, client), "no pod is unsafe to update, upgrade or downgrade"),
+		finish("pods", checkPods(ctx, client, upgrade), "no pod is unsafe to update, upgrade or downgrade"),
 	)
 }
 

@@ -86,7 +86,7 @@ func TestRunReportsChecksThatCannotRun(t *testing.T) {
 				return true, nil, apierrors.NewForbidden(action.GetResource().GroupResource(), "", errors.New("denied"))
 			})
 			got := map[string]Status{}
-			for _, result := range Run(t.Context(), client) {
+			for _, result := range Run(t.Context(), client, false) {
 				if result.Message == "fail-closed admission is enabled" {
 					continue
 				}

@@ -225,8 +225,7 @@ func (c *Cluster) check(ctx context.Context, request *Request, r *result) (err e
 	}
 	// The annotation alone proves nothing, because the kubelet ignores one that was set later.
 	if old := find(pod, request.Old); old != nil && dynamiccontainers.HasReadinessExemption(pod, old.Name) {
-		allocated := &v1.Pod{}
-		err := c.Clientset.CoreV1().RESTClient().Get().Namespace(pod.Namespace).Resource("pods").Name(pod.Name).SubResource("allocated").Do(ctx).Into(allocated)
+		allocated, err := dynamiccontainers.GetAllocated(ctx, c.Clientset.CoreV1().RESTClient(), pod)
 		r.isExempt = err == nil && dynamiccontainers.HasReadinessExemption(allocated, old.Name)
 	}
 	return nil

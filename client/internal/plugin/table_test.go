@@ -18,6 +18,7 @@ package plugin
 
 import (
 	"bytes"
+	"errors"
 	"regexp"
 	"strings"
 	"testing"
@@ -27,9 +28,11 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"dynamic-containers/client/dynamiccontainers"
 )
 
-func TestPrintContainers(t *testing.T) {
+func TestContainerTable(t *testing.T) {
 	minuteAgo := metav1.NewTime(time.Now().Add(-time.Minute))
 	runningSince := corev1.ContainerState{Running: &corev1.ContainerStateRunning{StartedAt: minuteAgo}}
 	terminated := corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{ExitCode: 7, Reason: "Error", FinishedAt: minuteAgo}}
@@ -40,28 +43,39 @@ func TestPrintContainers(t *testing.T) {
 			{Name: "added", State: unallocated.State},
 			{Name: "exited", State: terminated},
 			{Name: "gone", Image: "gone:1", State: terminated},
+			{Name: "killed", Image: "killed:1", State: exited(137).State},
 			{Name: "main", Ready: true, State: runningSince},
 			{Name: "pulling", State: failing("ErrImagePull", "manifest unknown").State},
 			{Name: "restarted", Ready: true, RestartCount: 2, State: runningSince, LastTerminationState: terminated},
 			{Name: "stopping", Image: "stopping:1", State: runningSince},
 		},
 	}
+	allocated := newPod("main", "pulling", "stopping")
+	for _, name := range []string{"main", "pulling", "added"} {
+		metav1.SetMetaDataAnnotation(&pod.ObjectMeta, dynamiccontainers.ReadinessExemptAnnotationPrefix+name, "true")
+	}
+	for _, name := range []string{"pulling", "stopping"} {
+		metav1.SetMetaDataAnnotation(&allocated.ObjectMeta, dynamiccontainers.ReadinessExemptAnnotationPrefix+name, "true")
+	}
 	var out bytes.Buffer
-	if err := printContainers(pod, &out); err != nil {
+	table := newContainerTable(&out, func(*corev1.Pod) (*corev1.Pod, error) { return allocated, nil })
+	changed := pod.DeepCopy()
+	dynamiccontainers.FindStatus(changed, "main").Ready = false
+	if err := errors.Join(table.print(pod), table.print(changed)); err != nil {
 		t.Fatal(err)
 	}
 	want := `
-NAME        STATE         READY   RESTARTS   EXIT CODE   AGE   IMAGE         REASON
-main        Running       true    0                      60s   main:1
-restarted   Running       true    2          7           60s   restarted:1
-exited      Terminated    false   0          7           60s   exited:1      Error
-pulling     Waiting       false   0                            pulling:1     ErrImagePull: manifest unknown
-added       Unallocated   false   0                            added:1       Deferred: no cpu
-new         Waiting       false   0                            new:1         no status reported yet
-gone        Removed       false   0          7           60s   gone:1        Error
-stopping    Removing      false   0                      60s   stopping:1    Deferred: no cpu
-
-The kubelet has not allocated the latest update: Deferred: no cpu
+NAME        STATE         READY   EXEMPT   RESTARTS   EXIT CODE   AGE   IMAGE         REASON
+main        Running       true    false    0                      60s   main:1
+restarted   Running       true    false    2          7           60s   restarted:1
+exited      Terminated    false   false    0          7           60s   exited:1      Error
+pulling     Waiting       false   true     0                            pulling:1     ErrImagePull: manifest unknown
+added       Unallocated   false   true     0                            added:1       Deferred: no cpu
+new         Waiting       false   false    0                            new:1         no status reported yet
+gone        Removed       false            0          7           60s   gone:1
+killed      Removed       false            0          137               killed:1      Stopped by SIGKILL
+stopping    Removing      false   true     0                      60s   stopping:1    Deferred: no cpu
+main        Running       false   false    0                      60s   main:1
 `
 	got := regexp.MustCompile(` +\n`).ReplaceAllString(out.String(), "\n")
 	if diff := cmp.Diff(strings.TrimPrefix(want, "\n"), got); diff != "" {
