@@ -50,14 +50,35 @@ var placeholders = strings.NewReplacer(
 	"kubectl apply --namespace=monitoring -f -", "kubectl label --local -f - a=b -o json | jq --exit-status .spec | promtool check rules",
 )
 
-// codeBlock matches the code blocks that the test runs.
-var codeBlock = regexp.MustCompile("(?ms)^( *)```(bash|yaml)\n(.*?)^ *```$")
+// codeBlock matches a code block, with its indentation, its language and its content.
+var codeBlock = regexp.MustCompile("(?ms)^( *)```(\\w*)\n(.*?)^ *```$")
 
-// exactOutput matches the code blocks whose lines the commands must print.
-var exactOutput = regexp.MustCompile("(?ms)^<!-- exact -->\n```text\n(.*?)^```$")
+// blockEnd is the line that the script prints after each code block.
+const blockEnd = "=== end of the code block\n"
 
-// TestCommands runs each page as one script: it runs the bash code blocks and applies the yaml code
-// blocks, in order. The test fails if any command fails, or if an exactOutput is missing.
+// parsePage returns a script that runs the page's bash blocks and applies its yaml blocks. It also
+// returns the expected output for each of those blocks, which is "" unless a text block follows.
+func parsePage(page string) (script string, expected []string) {
+	hasRun := false
+	for _, block := range codeBlock.FindAllStringSubmatch(page, -1) {
+		language, content := block[2], strings.ReplaceAll("\n"+block[3], "\n"+block[1], "\n")
+		if language == "text" && hasRun {
+			expected[len(expected)-1] = content
+		}
+		if hasRun = language == "bash" || language == "yaml"; !hasRun {
+			continue
+		}
+		if language == "yaml" {
+			content = apply(content)
+		}
+		script += placeholders.Replace(content) + "echo " + blockEnd
+		expected = append(expected, "")
+	}
+	return script, expected
+}
+
+// TestCommands runs each page as one script. The test fails if any command fails, or if the output
+// of a code block differs from the text block that follows it.
 func TestCommands(t *testing.T) {
 	// KUBECONFIG might point to one of the user's own clusters.
 	if os.Getenv("DOCS_KUBECONFIG") == "" {
@@ -76,14 +97,7 @@ func TestCommands(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		var script string
-		for _, block := range codeBlock.FindAllStringSubmatch(string(text), -1) {
-			commands := strings.ReplaceAll("\n"+block[3], "\n"+block[1], "\n")
-			if block[2] == "yaml" {
-				commands = apply(commands)
-			}
-			script += placeholders.Replace(commands)
-		}
+		script, expected := parsePage(string(text))
 		name := strings.ToLower(strings.TrimSuffix(filepath.Base(page), ".md"))
 		scripts := map[string]string{name: script}
 		if strings.Contains(script, "python3 ") {
@@ -98,10 +112,10 @@ func TestCommands(t *testing.T) {
 				continue
 			}
 			t.Run(name, func(t *testing.T) {
-				output := run(t, root, script)
-				for _, block := range exactOutput.FindAllStringSubmatch(string(text), -1) {
-					if !strings.Contains("\n"+output, "\n"+block[1]) {
-						t.Errorf("got output:\n%s\nwant it to contain:\n%s", output, block[1])
+				outputs := strings.Split(run(t, root, script), blockEnd)
+				for i, want := range expected {
+					if want != "" && !matchesOutput(want, outputs[i]) {
+						t.Errorf("code block %d printed:\n%s\nThe page shows:%s", i+1, outputs[i], want)
 					}
 				}
 			})
