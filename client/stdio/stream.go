@@ -100,9 +100,16 @@ func stream(ctx context.Context, executor remotecommand.Executor, options remote
 		}
 	}).Stop()
 
-	err := executor.StreamWithContext(ctx, options)
-	if err == nil {
-		err = stderr.flush()
+	// The executor cannot close its connection while a write of input is blocked.
+	done := make(chan error, 1)
+	go func() { done <- executor.StreamWithContext(ctx, options) }()
+	var err error
+	select {
+	case err = <-done:
+		if err == nil {
+			err = stderr.flush()
+		}
+	case <-ctx.Done():
 	}
 	if ctx.Err() != nil {
 		err = context.Cause(ctx)

@@ -34,6 +34,7 @@ import (
 	"syscall"
 	"testing"
 	"testing/iotest"
+	"testing/synctest"
 	"time"
 
 	v1 "k8s.io/api/core/v1"
@@ -161,6 +162,27 @@ func testStream(t *testing.T, shell []string) {
 			}
 		})
 	}
+}
+
+// blockedExecutor fails to write output, and then cannot close its connection.
+type blockedExecutor struct {
+	remotecommand.Executor
+	unblock <-chan struct{}
+}
+
+func (e blockedExecutor) StreamWithContext(_ context.Context, options remotecommand.StreamOptions) error {
+	_, err := options.Stdout.Write([]byte{stx, 'a'})
+	<-e.unblock
+	return err
+}
+
+func TestStreamReturnsWhileInputIsBlocked(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		err := stream(t.Context(), blockedExecutor{unblock: t.Context().Done()}, remotecommand.StreamOptions{Stdout: closedPipe{}})
+		if !errors.Is(err, syscall.EPIPE) {
+			t.Errorf("got error %v, want EPIPE", err)
+		}
+	})
 }
 
 // lateEOF is an empty input that creates a file just before it ends.

@@ -68,7 +68,7 @@ var (
 
 // startGrace is how long --wait watches a started container. The kubelet can report a container as
 // running although its command fails at once.
-const startGrace = 500 * time.Millisecond
+const startGrace = time.Second
 
 // AddOptions holds the options for "kubectl dynamic add".
 type AddOptions struct {
@@ -100,9 +100,10 @@ func NewCmdAdd(f cmdutil.Factory, streams genericiooptions.IOStreams) *cobra.Com
 			cmdutil.CheckErr(o.Run(cmd.Context()))
 		},
 	}
+	cmd.SetFlagErrorFunc(explainFlagError)
 	o.containerFlags.addFlags(cmd)
 	cmd.Flags().BoolVar(&o.Client.ReadinessExempt, "readiness-exempt", o.Client.ReadinessExempt, i18n.T("If true, the container never affects the readiness of the pod."))
-	cmd.Flags().BoolVar(&o.Wait, "wait", o.Wait, i18n.T("If true, wait for the container to start, and fail if it exits with an error within half a second."))
+	cmd.Flags().BoolVar(&o.Wait, "wait", o.Wait, i18n.T("If true, wait for the container to start, and fail if the kubelet reports an error within the next second."))
 	cmd.Flags().StringVar(&o.Restart, "restart", o.Restart, i18n.T("The restart policy of the container: Always, OnFailure or Never. The default is that of the pod."))
 	o.updateOptions.addFlags(cmd, "The length of time to wait for the container to start when --wait is set.")
 	o.updateOptions.addOutputFlags(cmd)

@@ -145,6 +145,11 @@ func (f *containerFlags) applyTo(container *corev1.Container, command []string) 
 		}
 	}
 
+	for _, variable := range f.Env {
+		if !strings.Contains(variable, "=") && !strings.HasSuffix(variable, "-") {
+			return fmt.Errorf("invalid --env %q: expected KEY=VALUE", variable)
+		}
+	}
 	env, removed, _, err := cmdenv.ParseEnv(f.Env, nil)
 	if err != nil {
 		return err

@@ -78,6 +78,7 @@ func TestContainerFlags(t *testing.T) {
 		"list":                              {flags: []string{"-f", "-"}, stdin: "- image: a", wantError: "found a list"},
 		"two documents":                     {flags: []string{"-f", "-"}, stdin: "image: a\n---\nimage: b", wantError: "found 2 documents"},
 		"document separators":               {flags: []string{"-f", "-"}, stdin: "---\nimage: a\n---\n", want: corev1.Container{Image: "a"}},
+		"variable without a value":          {flags: []string{"--image=i", "--env=A"}, wantError: "expected KEY=VALUE"},
 		"invalid volume mount":              {flags: []string{"--image=i", "--volume-mount=v"}, wantError: `invalid --volume-mount "v": expected VOLUME:PATH`},
 		"invalid quantity":                  {flags: []string{"--image=i", "--limits=memory=much"}, wantError: "invalid --limits memory=much"},
 		"invalid environment variable name": {flags: []string{"--image=i", "--env=="}, wantError: `"" is not a valid key name`},

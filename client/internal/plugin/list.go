@@ -61,7 +61,7 @@ var (
 		the annotation. AGE is the time since the container started or exited. For a single pod, a second table shows the volumes
 		in status.volumeStatuses, and those that no container mounts.
 
-		With --output=wide, the table also has the requests and limits. Any other format prints the pod instead of the tables.`))
+		With --output=wide, the table also has the requests and limits. Any other format needs a single pod, and prints it instead of the tables.`))
 
 	listExample = templates.Examples(i18n.T(`
 		# List the containers of the pod web

@@ -117,6 +117,9 @@ func (o *updateOptions) addOutputFlags(cmd *cobra.Command) {
 
 // completeClient creates the client.
 func (o *updateOptions) completeClient(f cmdutil.Factory) (err error) {
+	if o.Timeout < 0 {
+		return errors.New("--timeout cannot be negative; for no timeout, use 0")
+	}
 	if o.Config, err = streamingConfig(f); err != nil {
 		return err
 	}
@@ -300,6 +303,14 @@ func isTerminating(pod *corev1.Pod) bool {
 // hasContainer returns true if the pod spec has a regular container with the given name.
 func hasContainer(pod *corev1.Pod, name string) bool {
 	return dynamiccontainers.FindContainer(pod.Spec.Containers, name) != nil
+}
+
+// explainFlagError returns the usage error for a flag that might belong to the container's command.
+func explainFlagError(cmd *cobra.Command, err error) error {
+	if strings.HasPrefix(err.Error(), "unknown ") {
+		return cmdutil.UsageErrorf(cmd, "%v; if it belongs to the container's command, put the command after --", err)
+	}
+	return cmdutil.UsageErrorf(cmd, "%v", err)
 }
 
 // splitCommand returns the arguments before and after "--".

@@ -133,7 +133,7 @@ func (o *RemoveOptions) Run(ctx context.Context) error {
 			if pod, err = o.wait(ctx, pod, name, dynamiccontainers.Removed); o.IgnoreNotFound && apierrors.IsNotFound(err) {
 				break
 			} else if err != nil {
-				return err
+				return fmt.Errorf("container %s is removed from the spec, but may still be running: %w", name, err)
 			}
 		}
 	}
@@ -157,7 +157,10 @@ func (o *RemoveOptions) existingNames() (names []string, err error) {
 			names = append(names, name)
 		case dynamiccontainers.FindContainer(others, name) != nil:
 			return nil, fmt.Errorf("container %q of pod %s is an init, sidecar or ephemeral container; only regular containers can be removed", name, o.Pod.Name)
-		case !o.IgnoreNotFound:
+		case o.IgnoreNotFound:
+		case dynamiccontainers.FindStatus(o.Pod, name) != nil:
+			return nil, fmt.Errorf("container %q was already removed from pod %s; to ignore that, use --ignore-not-found", name, o.Pod.Name)
+		default:
 			var valid []string
 			for _, container := range o.Pod.Spec.Containers {
 				valid = append(valid, container.Name)

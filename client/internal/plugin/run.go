@@ -141,7 +141,7 @@ func NewCmdRun(f cmdutil.Factory, streams genericiooptions.IOStreams) *cobra.Com
 		},
 	}
 	cmd.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
-		return uexec.CodeExitError{Err: cmdutil.UsageErrorf(cmd, "%v", err), Code: failedExitCode}
+		return uexec.CodeExitError{Err: explainFlagError(cmd, err), Code: failedExitCode}
 	})
 	o.containerFlags.addFlags(cmd)
 	cmd.Flags().BoolVarP(&o.Stdin, "stdin", "i", o.Stdin, i18n.T("Pass stdin to the container."))

@@ -134,11 +134,12 @@ func (t *containerTable) rows(pod *corev1.Pod) (rows []containerRow) {
 // the kubelet ignores one that was set after the addition.
 func exemptionOf(pod *corev1.Pod, status *corev1.ContainerStatus, getAllocated func() (*corev1.Pod, error)) string {
 	annotated := dynamiccontainers.HasReadinessExemption(pod, status.Name)
+	// An exemption lasts until the kubelet allocates the removal, or the deletion of the annotation.
+	isAllocated := dynamiccontainers.PendingUpdate(pod) == nil
 	switch state := dynamiccontainers.StateOf(pod, status); {
-	case state == dynamiccontainers.StateRemoved:
+	case state == dynamiccontainers.StateRemoved || state == dynamiccontainers.StateRemoving && isAllocated:
 		return ""
-	// An exemption also lasts until the kubelet allocates the deletion of its annotation.
-	case !annotated && dynamiccontainers.PendingUpdate(pod) == nil:
+	case !annotated && isAllocated:
 		return "false"
 	}
 	allocated, err := getAllocated()
@@ -173,7 +174,11 @@ func formatResources(resources corev1.ResourceList) string {
 // Terminated or Waiting.
 func stateOf(pod *corev1.Pod, status *corev1.ContainerStatus) string {
 	state := dynamiccontainers.StateOf(pod, status)
+	removed, _ := dynamiccontainers.Removed(pod, status.Name)
 	switch {
+	// The kubelet can restart an exited container until it has allocated the removal.
+	case state == dynamiccontainers.StateRemoved && !removed:
+		return string(dynamiccontainers.StateRemoving)
 	case state != dynamiccontainers.StateAllocated:
 		return string(state)
 	case status.State.Running != nil:

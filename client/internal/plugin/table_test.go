@@ -41,6 +41,7 @@ func TestContainerTable(t *testing.T) {
 		Conditions: []corev1.PodCondition{{Type: corev1.PodResizePending, Reason: corev1.PodReasonDeferred, Message: "no cpu"}},
 		ContainerStatuses: []corev1.ContainerStatus{
 			{Name: "added", State: unallocated.State},
+			{Name: "crashing", Image: "crashing:1", State: terminated, Resources: &corev1.ResourceRequirements{}},
 			{Name: "exited", State: terminated},
 			{Name: "gone", Image: "gone:1", State: terminated},
 			{Name: "killed", Image: "killed:1", State: exited(137).State},
@@ -72,6 +73,7 @@ exited      Terminated    false   false    0          7           60s   exited:1
 pulling     Waiting       false   true     0                            pulling:1     ErrImagePull: manifest unknown
 added       Unallocated   false   true     0                            added:1       Deferred: no cpu
 new         Waiting       false   false    0                            new:1         no status reported yet
+crashing    Removing      false            0          7           60s   crashing:1
 gone        Removed       false            0          7           60s   gone:1
 killed      Removed       false            0          137               killed:1      Stopped by SIGKILL
 stopping    Removing      false   true     0                      60s   stopping:1    Deferred: no cpu
