@@ -225,6 +225,13 @@ publish: tree ## Upload the release archives and the kind node image to GitHub, 
 
 ##@ Other
 
+.PHONY: clean
+clean: ## Delete the binaries and images, but not the tree, which can have unsaved edits
+	@rm -rf _output/bin _output/images
+
+.DEFAULT:
+	$(error There is no target '$@'. To build one binary, run 'make WHAT=cmd/kubelet'. See 'make help')
+
 .PHONY: help
 help: ## Print this help
 	@awk 'BEGIN { FS = ":.*## " } \

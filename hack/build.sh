@@ -100,7 +100,7 @@ build::go() {
     if (( compiled > 0 && SECONDS - shown >= 20 )); then
       # Count lazily: counting takes a second, and most builds are incremental.
       total=${total:-$((compiled + $("${go[@]}" -n "$@" 2>&1 | grep --count '/compile ' || true)))}
-      log::step "  ${name}: about $((total > compiled ? total - compiled : 1)) of ${total} packages remaining"
+      log::step "  ${name%% *}: about $((total > compiled ? total - compiled : 1)) of ${total} packages remaining"
       shown=${SECONDS}
     fi
   done
@@ -305,8 +305,9 @@ build::tree() {
   done
   # A single 'go build' compiles shared packages once and overlaps linking with compiling.
   if (( ${#packages[@]} > 0 )); then
+    local names=("${packages[@]##*/}")
     deps::tree
-    build::go Kubernetes build "${TREE}" ${GOGCFLAGS:+"-gcflags=${GOGCFLAGS}"} \
+    build::go "${names[*]}" build "${TREE}" ${GOGCFLAGS:+"-gcflags=${GOGCFLAGS}"} \
       -ldflags "all=$(build::ldflags)" -o "${GO_OUT}/" "${packages[@]}"
   fi
   for name in "$@"; do
@@ -323,6 +324,7 @@ build::tree() {
 # Otherwise, it prints $1.
 build::target_name() {
   local path=${1#./} name
+  path=${path%/}
   path=${path#k8s.io/kubernetes/}
   for name in "${KUBERNETES[@]}" kubectl-convert; do
     if [[ ${path} == "cmd/${name}" ]]; then

@@ -40,8 +40,7 @@ Logs: docker exec <node> journalctl --unit=<component>
 
 Environment:
   NODES          number of nodes, including the control plane node (default: 1)
-  FEATURE_GATES  feature gates; may be empty
-                 (default: DynamicContainers=true,DynamicNodeLocalEphemeralVolumes=true)
+  FEATURE_GATES  feature gates, as for hack/local-up-cluster.sh; an empty value sets none
   NODE_IMAGES    space-separated images, one per node (default: ${KIND_IMAGE})
   RUNTIME        runc (default) or crun; crun is linked against the host's libraries
 END
@@ -54,7 +53,11 @@ kind::nodes() {
 
 # kind::config prints the cluster's configuration.
 kind::config() {
-  local node images gates=${FEATURE_GATES-DynamicContainers=true,DynamicNodeLocalEphemeralVolumes=true} restrict=false
+  local node images gates='' restrict=false
+  # Unpatched components reject this project's gates, so their tests set an empty value.
+  if [[ -n ${FEATURE_GATES-unset} ]]; then
+    gates=$(cluster::feature_gates "${FEATURE_GATES:-}")
+  fi
   # Lowering an OOM score requires CAP_SYS_RESOURCE.
   host::has_cap_sys_resource || restrict=true
   cat <<END

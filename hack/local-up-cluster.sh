@@ -36,7 +36,8 @@ usage() {
   cat <<END
 Without a command, the script builds the binaries, and runs the cluster until you press Ctrl-C. As
 in upstream's script, ENABLE_DAEMON=true leaves the cluster running instead. To skip the build, use
--O for the binaries in _output/bin, or '-o <directory>' or GO_OUT for others. Commands never build.
+-O for the binaries in _output/bin, or '-o <directory>' or GO_OUT for others.
+With a command, such as 'up', the script does not build.
 
 'up' also restarts components that were rebuilt. After a reboot of the host, 'start' all components
 to resume the cluster. With 'start' and 'restart', environment variables override the values from

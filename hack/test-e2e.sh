@@ -21,7 +21,7 @@
 #
 # The focus is a regular expression for spec names; '' selects the default focus. Without arguments,
 # the script skips [Slow] specs, and on kind also upstream's. It always skips the specs in
-# hack/e2e-known-failures.txt and lists them.
+# hack/e2e-known-failures.txt.
 #
 # Environment:
 #   LOCAL_UP_CLUSTER   the script that manages the cluster: hack/local-up-cluster.sh (default),
@@ -74,8 +74,7 @@ if (( nodes > 1 )) || [[ ${TYPE} == kind && ${EUID} != 0 ]]; then
   LOCAL_UP_CLUSTER=
 fi
 mapfile -t known < <(e2e::known_failures "${TYPE}" | cut --fields=1)
-echo "Skipping known failures (hack/e2e-known-failures.txt):"
-e2e::known_failures "${TYPE}" | sed 's/\t[^\t]*\t/\n      /; s/^/  /'
+log::step "skipping the specs that match the ${#known[@]} known failures in hack/e2e-known-failures.txt"
 
 case "$#:${TYPE}" in
   0:local) e2e::run "${REPORT}" "${ALL}" '--skip=\[Slow\]' ;;

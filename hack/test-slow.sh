@@ -74,7 +74,8 @@ slow::run() {
   log::step "$1: ${COMMANDS[$1]} >${OUT}/$1.log"
   rm -f "${OUT}/$1.row"
   # Conformance resumes from its own results, so those must not outlast a change of the code.
-  TEST_OUT=${OUT}/$1/${commit} MAKEFLAGS='' bash -c "${COMMANDS[$1]}" </dev/null &>"${OUT}/$1.log" || result=FAILED
+  TEST_OUT=${OUT}/$1/${commit} MAKEFLAGS=--no-print-directory \
+    bash -c "${COMMANDS[$1]}" </dev/null &>"${OUT}/$1.log" || result=FAILED
   # shellcheck disable=SC2059 # The format is a constant.
   printf "${format}" "${COMMANDS[$1]}" "${result}" "${commit}" "$(date --utc +%F)" $(((SECONDS - started + 59) / 60)) \
     >"${OUT}/$1.row"

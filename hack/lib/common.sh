@@ -103,6 +103,16 @@ logged() {
   "${@:2}" &>"$1" || log::die "$2 failed; see $1, which ends with:"$'\n'"$(tail -n 20 "$1")"
 }
 
+# cluster::feature_gates prints the feature gates $1, and adds this project's unless $1 has one of
+# them or AllAlpha. Otherwise, enabling an unrelated gate would disable the feature.
+cluster::feature_gates() {
+  if [[ ,$1 =~ ,(DynamicContainers|DynamicNodeLocalEphemeralVolumes|AllAlpha)= ]]; then
+    echo "$1"
+  else
+    echo "DynamicContainers=true,DynamicNodeLocalEphemeralVolumes=true${1:+,$1}"
+  fi
+}
+
 # cluster::get prints the result of the jq filter $1 for the cluster's status.
 cluster::get() {
   { "${CLUSTER}" status -o json || true; } | jq --raw-output "$1"

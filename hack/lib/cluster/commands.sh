@@ -17,7 +17,7 @@
 
 commands::usage() {
   cat <<END
-Usage: $0 <command>
+Usage: $0 [command]
 
 Commands:
   up                      create the cluster, or start its stopped components

@@ -73,7 +73,10 @@ settings::load() {
   setting LOG_LEVEL 3
   # all, kubeletonly, nokubelet, nokubeproxy or nokubelet,nokubeproxy
   setting START_MODE all
-  setting FEATURE_GATES DynamicContainers=true,DynamicNodeLocalEphemeralVolumes=true
+  if [[ -n ${FEATURE_GATES:-} ]]; then
+    FEATURE_GATES=$(cluster::feature_gates "${FEATURE_GATES}")
+  fi
+  setting FEATURE_GATES "$(cluster::feature_gates '')"
 
   # etcd also uses the next port, for its peers.
   setting ETCD_PORT 2379
