@@ -14,10 +14,10 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# Runs upstream's conformance specs on three kind clusters concurrently and compares the results:
-#   upstream   unpatched Kubernetes
+# Runs upstream's conformance specs on kind clusters and compares the results:
 #   off        patched, with the feature gates disabled
 #   on         patched, with the feature gates enabled
+#   upstream   unpatched Kubernetes, which runs only the specs that failed on a patched cluster
 #
 # Usage: hack/test-conformance.sh [focus]
 #
@@ -25,13 +25,13 @@
 # upstream's jobs: [Conformance], and sig-node's [NodeConformance] except [Slow].
 #
 # Specs that already have a result are skipped, so an interrupted run resumes. To start over, delete
-# _output/test/conformance. A spec that fails on one cluster and passes on another is retried once.
+# _output/test/conformance. A spec that failed is not retried.
 #
 # Environment:
 #   PROCS    number of parallel specs per cluster (default: 4)
 #   TIMEOUT  timeout per cluster (default: 3h); specs that have not run by then have no result
 #
-# Fails if a spec passes on the unpatched cluster but not on a patched cluster.
+# Fails unless each spec passed on both patched clusters, or also failed on the unpatched cluster.
 
 set -o errexit -o nounset -o pipefail
 
@@ -62,7 +62,7 @@ conformance::select() {
 }
 
 # conformance::compare runs jq with the given arguments on the selected specs. Each spec includes
-# its latest result from every cluster that ran it.
+# its result from every cluster that ran it.
 conformance::compare() {
   jq --null-input --from-file "${REPO_ROOT}/hack/conformance/specs.jq" \
     --slurpfile selected "${OUT}/selected.json" \
@@ -107,14 +107,14 @@ conformance::run() {
   conformance::results "${OUT}/${cluster}/report.json" >>"${OUT}/${cluster}.json"
 }
 
-# conformance::run_all runs specs on all clusters. The jq filter $1 selects the specs for each
-# cluster, with that cluster's previous result in $own. The clusters run concurrently, because many
-# specs are mostly idle and serial specs occupy an entire cluster.
+# conformance::run_all runs the specs that the jq filter $1 selects on the clusters $2..., unless
+# they already have a result there. The clusters run concurrently, because many specs are mostly
+# idle and serial specs occupy an entire cluster.
 conformance::run_all() {
   local cluster run failed=0
   runs=()
-  for cluster in upstream off on; do
-    conformance::compare ".[] | .results.${cluster} as \$own | select($1).name" >"${OUT}/${cluster}.names"
+  for cluster in "${@:2}"; do
+    conformance::compare ".[] | select(.results.${cluster} == null and ($1)).name" >"${OUT}/${cluster}.names"
     conformance::run "${cluster}" <"${OUT}/${cluster}.names" &
     runs+=("$!")
   done
@@ -155,17 +155,13 @@ main() {
   # Give each run its own process group so that it can be interrupted.
   set -o monitor
   trap conformance::interrupt INT TERM HUP
-  # shellcheck disable=SC2016 # Expanded by jq.
-  {
-    conformance::run_all '$own == null'
-    # Retry possible flakes.
-    conformance::run_all '$own.state == "failed" and any(.results[]; .state == "passed")'
-  }
+  conformance::run_all true off on
+  conformance::run_all 'any(.results[]; .state == "failed")' upstream
 
   echo
   conformance::compare --from-file "${REPO_ROOT}/hack/conformance/report.jq" | tee "${OUT}/report.txt"
   if [[ -n $(conformance::compare --from-file "${REPO_ROOT}/hack/conformance/regressions.jq") ]]; then
-    log::die "some specs passed on the unpatched cluster but not on a patched cluster"
+    log::die "some specs did not run, or failed only on a patched cluster"
   fi
 }
 

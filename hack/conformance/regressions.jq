@@ -1,6 +1,6 @@
-# Prints the names of the specs that passed on the unpatched cluster but not on a patched cluster. A
-# missing result also counts as a failure. The input is the output of specs.jq.
+# Prints the names of the specs that did not pass on a patched cluster, unless they also failed on
+# the unpatched cluster. A spec without a result did not pass. The input is the output of specs.jq.
 .[]
-| select(.results.upstream.state == "passed")
-| select((.results.off.state, .results.on.state) != "passed")
+| select(.results.off.state != "passed" or .results.on.state != "passed")
+| select(.results.upstream.state != "failed")
 | .name

@@ -5,7 +5,7 @@ def count($cluster; $state):
 
 def totals:
   ["cluster", "passed", "failed", "not run"],
-  (("upstream", "off", "on") as $cluster
+  (("off", "on", "upstream") as $cluster
     | [$cluster, count($cluster; "passed", "failed", "not run")])
   | @tsv;
 
