@@ -119,22 +119,6 @@ ray::test() {
   pytest -p no:cacheprovider --verbose -rP --durations=0 --ignore=tests/test_kuberay.py "$@"
 }
 
-# ray::isolate_kind leaves the nodes of the kind cluster with routes only to each other, and stops
-# CoreDNS from forwarding queries.
-ray::isolate_kind() {
-  local node
-  for node in $(kind::run get nodes --name="${DYNAMIC_CLUSTER_NAME}"); do
-    # A process on the node needs some route to a Service before kube-proxy's rules apply.
-    docker exec "${node}" sh -ec 'ip route add 10.96.0.0/16 dev eth0; ip route del default; ip -6 route flush default'
-    if docker exec "${node}" ip route get 169.254.169.254 &>/dev/null; then
-      log::die "node ${node} still has a route out"
-    fi
-  done
-  kubectl get configmap coredns --namespace=kube-system --output=json |
-    jq '.data.Corefile |= sub("forward [^}]*}"; "")' | kubectl replace --filename=- >/dev/null
-  kubectl delete pods --namespace=kube-system --selector=k8s-app=kube-dns >/dev/null
-}
-
 ray::kuberay() {
   export DYNAMIC_CLUSTER_NAME=kuberay KIND_DIR=${REPO_ROOT}/_output/kind-kuberay NODES=3
   export KUBECONFIG=${KIND_DIR}/kubeconfig PATH=${OUT}/venv/bin:${GO_OUT}:${PATH} KUBERAY=true PYTHONDONTWRITEBYTECODE=1
@@ -142,7 +126,7 @@ ray::kuberay() {
   controllers::build kuberay kueue
   trap '"${REPO_ROOT}/hack/kind.sh" down' EXIT
   "${REPO_ROOT}/hack/kind.sh" up
-  ray::isolate_kind
+  kind::isolate
   kind::enable_create_equivalent_admission
   log::step "importing the images"
   for archive in "${OUT}"/image-{node,humanize}.tar "${CONTROLLERS_OUT}"/{kuberay,kueue}.tar; do

@@ -41,6 +41,7 @@ source "${REPO_ROOT}/hack/lib/test.sh"
 source "${REPO_ROOT}/hack/lib/conformance-images.sh"
 
 OUT=${TEST_OUT}/conformance
+HAS_REGISTRY=true
 SELECTION=--label-filter='Conformance || sig-node && NodeConformance && !Slow'
 if (( $# > 0 )); then
   SELECTION=--focus=$1
@@ -97,6 +98,11 @@ conformance::run() {
     "${LOCAL_UP_CLUSTER}" down
     trap '"${LOCAL_UP_CLUSTER}" down' EXIT
     "${LOCAL_UP_CLUSTER}" up || exit 1
+    # Specs connect to Service and Pod addresses that no longer exist. With a default route, those
+    # connections leave the host, and its network may even accept them.
+    if [[ ${HAS_REGISTRY} == false ]]; then
+      kind::isolate || exit 1
+    fi
     kind::run load image-archive --name="${DYNAMIC_CLUSTER_NAME}" "${OUT}/images.tar" || exit 1
     # A fixed seed gives all clusters the same spec order, so partial results are comparable.
     "${REPO_ROOT}/hack/test-e2e.sh" "${focus[0]#--focus=}" "${focus[@]:1}" \

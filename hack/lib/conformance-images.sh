@@ -63,13 +63,15 @@ images::build_all() {
 }
 
 # images::save writes images.tar. The archive always has the full agnhost image, because the
-# preloaded one has no tools. If the registry is unreachable, it also has the other images.
+# preloaded one has no tools. If the registry is unreachable, it also has the other images, and the
+# function sets HAS_REGISTRY to false.
 images::save() {
   local built platform=()
   log::step "preparing images for the conformance specs"
   mapfile -t built < <(images::refs agnhost)
   if ! printf '%s\n' "${built[@]}" | xargs --max-args=1 docker pull &>"${OUT}/images.log"; then
-    built=()
+    # shellcheck disable=SC2034 # Used by hack/test-conformance.sh.
+    built=() HAS_REGISTRY=false
     images::build_all
   fi
   # By default, the archive lists every platform of a pulled image but contains only one. Nodes
