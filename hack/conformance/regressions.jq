@@ -1,6 +1,9 @@
-# Prints the names of the specs that did not pass on a patched cluster, unless they also failed on
-# the unpatched cluster. A spec without a result did not pass. The input is the output of specs.jq.
+# Prints the names of the specs that have no result on a patched cluster, or that failed there but
+# not on the unpatched cluster. The input is the output of specs.jq.
 .[]
-| select(.results.off.state != "passed" or .results.on.state != "passed")
-| select(.results.upstream.state != "failed")
+| select(
+    .results
+    | [.off.state, .on.state] as $patched
+    | any($patched[]; . == null) or (any($patched[]; . == "failed") and .upstream.state != "failed")
+  )
 | .name
