@@ -105,7 +105,9 @@ kind::isolate() {
   local node kubectl=("${GO_OUT}/kubectl" --kubeconfig="${KIND_DIR}/kubeconfig" --namespace=kube-system)
   for node in $(kind::run get nodes --name="${DYNAMIC_CLUSTER_NAME}"); do
     # A process on the node needs some route to a Service before kube-proxy's rules apply.
-    docker exec "${node}" sh -ec 'ip route add 10.96.0.0/16 dev eth0; ip route del default; ip -6 route flush default'
+    docker exec "${node}" \
+      sh -ec 'ip route add 10.96.0.0/16 dev eth0; ip route del default; ip -6 route flush default' ||
+      log::die "failed to remove the default route of node ${node}"
     if docker exec "${node}" ip route get 169.254.169.254 &>/dev/null; then
       log::die "node ${node} still has a route out"
     fi
