@@ -99,8 +99,8 @@ kind::enable_create_equivalent_admission() {
   eventually kind::is_create_equivalent
 }
 
-# kind::isolate leaves the nodes of ${DYNAMIC_CLUSTER_NAME} with routes only to each other, and
-# stops CoreDNS from forwarding queries.
+# kind::isolate leaves the nodes of ${DYNAMIC_CLUSTER_NAME} with routes only to each other, makes
+# image pulls fail immediately, and stops CoreDNS from forwarding queries.
 kind::isolate() {
   local node kubectl=("${GO_OUT}/kubectl" --kubeconfig="${KIND_DIR}/kubeconfig" --namespace=kube-system)
   for node in $(kind::run get nodes --name="${DYNAMIC_CLUSTER_NAME}"); do
@@ -111,6 +111,10 @@ kind::isolate() {
     if docker exec "${node}" ip route get 169.254.169.254 &>/dev/null; then
       log::die "node ${node} still has a route out"
     fi
+    # Each pull would wait for DNS for almost a minute. During a pull, the kubelet does not treat
+    # the image as preloaded (KEP-2535), so other pods would queue pulls of that image without end.
+    docker exec --interactive "${node}" install -D /dev/stdin /etc/containerd/certs.d/_default/hosts.toml \
+      <<<'server = "https://127.0.0.1:1"' || log::die "failed to disable image pulls on node ${node}"
   done
   "${kubectl[@]}" get configmap coredns --output=json |
     jq '.data.Corefile |= sub("forward [^}]*}"; "")' | "${kubectl[@]}" replace --filename=- >/dev/null
