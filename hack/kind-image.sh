@@ -76,8 +76,7 @@ image::upstream() {
   rm -rf "${tree}" "${KUBERNETES_OUT}"
   mkdir -p "${tree}"
   git -C "${TREE}" archive upstream | tar --extract --directory="${tree}"
-  TREE=${tree} GO_OUT=${KUBERNETES_OUT} KUBE_GIT_COMMIT=${commit} \
-    KUBE_GIT_VERSION=$(sed -n 's/^[[:space:]]*k8s\.io\/kubernetes //p' "${REPO_ROOT}/go.mod") \
+  TREE=${tree} GO_OUT=${KUBERNETES_OUT} KUBE_GIT_COMMIT=${commit} KUBE_GIT_VERSION=$(version::upstream) \
     "${REPO_ROOT}/hack/build.sh" kube-apiserver kubelet kube-controller-manager kube-scheduler \
     kube-proxy kubectl kubeadm
   rm -rf "${tree}"

@@ -54,8 +54,6 @@ run_upstream() {
   deps::require jq
   use_host_go
   cd "${TREE}"
-  # Download the modules first. Upstream assumes a vendor directory and builds with GOPROXY=off.
-  go list -deps ./cmd/... >/dev/null
   "hack/verify-$1.sh"
 }
 
@@ -179,19 +177,10 @@ verify::codegen() {
     hack/_update-generated-protobuf-dockerized.sh
   use_host_go
 
-  # Download the modules first, because upstream builds its generators with GOPROXY=off.
-  logged "${COPY}.log" go list -deps k8s.io/code-generator/... k8s.io/kube-openapi/cmd/... ./cmd/...
   logged "${COPY}.log" hack/update-codegen.sh deepcopy conversions validation swagger openapi applyconfigs client
-  # Upstream imports gogo.proto from its vendor directory, which the composed tree does not have.
-  mkdir -p third_party/protobuf/github.com/gogo
-  ln -s "$(go list -m -f '{{.Dir}}' github.com/gogo/protobuf)" third_party/protobuf/github.com/gogo/protobuf
-  echo /third_party/protobuf/github.com >>.git/info/exclude
   logged "${COPY}.log" hack/_update-generated-protobuf-dockerized.sh k8s.io/api/core/v1
   logged "${COPY}.log" hack/update-featuregates.sh
   ETCD_PORT=23790 PATH=${GO_OUT}:${PATH} logged "${COPY}.log" hack/update-openapi-spec.sh
-
-  # The go command prunes checksums that the generators do not need.
-  git checkout --quiet go.work.sum
 
   if [[ ${FIX:-} == true ]]; then
     git add --all

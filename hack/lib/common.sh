@@ -61,10 +61,15 @@ log::die() {
   exit 1
 }
 
+# version::upstream prints the Kubernetes version that go.mod pins.
+version::upstream() {
+  sed -n 's/^[[:space:]]*k8s\.io\/kubernetes //p' "${REPO_ROOT}/go.mod"
+}
+
 # version::default prints the version to build if KUBE_GIT_VERSION is not set. See docs/CHANGELOG.md
 # for the versioning scheme.
 version::default() {
-  printf '%s+dynamic.1\n' "$(sed -n 's/^[[:space:]]*k8s\.io\/kubernetes //p' "${REPO_ROOT}/go.mod")"
+  echo "$(version::upstream)$(<"${REPO_ROOT}/build/version-suffix")"
 }
 
 # version::toolchain prints the GOTOOLCHAIN value for release builds: GOTOOLCHAIN itself if it names

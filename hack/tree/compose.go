@@ -76,7 +76,7 @@ func (w *workspace) open(allowEdits bool) (_ *tree, err error) {
 		}
 	}
 	t.release = pins.release()
-	t.upstream, err = importUpstream(t.git, pins, w.fetch, w.printf)
+	t.upstream, err = w.importUpstream(t.git, pins)
 	return t, err
 }
 
@@ -96,6 +96,9 @@ func (w *workspace) compose() error {
 	// Build even after a read error, so that one run reports every file that does not apply.
 	commit, err := t.build(o)
 	if err := errors.Join(readErr, err); err != nil {
+		return err
+	}
+	if err := w.tagVersion(t.git, commit); err != nil {
 		return err
 	}
 	summary := fmt.Sprintf("upstream %s, %d patches, %d new files", t.release, len(o.patches), len(o.files))

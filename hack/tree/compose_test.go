@@ -46,6 +46,9 @@ func TestComposeUpstreamLayout(t *testing.T) {
 	want["go.work"] = "go 1.26.0\n\nuse (\n\t.\n\t./staging/src/k8s.io/api\n\t./hack/overrides\n)\n"
 	want["hack/overrides/go.mod"] = "module overrides\n"
 	want["hack/overrides/go.sum"] = ""
+	want["hack/lib/version.sh"] = `[[ "${DASHES_IN_VERSION}" == "--" && "${KUBE_GIT_VERSION}" != *+* ]]`
+	want["Makefile"] = want["build/root/Makefile"]
+	want["vendor/modules.txt"] = "## workspace\n# k8s.io/api v0.0.0 => ./staging/src/k8s.io/api\n## explicit; go 1.26.0\n"
 	if diff := cmp.Diff(want, h.files(h.tree(""))); diff != "" {
 		t.Errorf("unexpected tree (-want +got):\n%s", diff)
 	}
@@ -61,6 +64,18 @@ func TestComposeUpstreamLayout(t *testing.T) {
 	}
 	if leftovers, _ := filepath.Glob(h.tree(".new*")); len(leftovers) > 0 {
 		t.Errorf("unexpected leftover files: %v", leftovers)
+	}
+}
+
+func TestTreeHasVersionTag(t *testing.T) {
+	h := withOverlay(t)
+	if got, want := h.git("describe"), "v1.37.2+dynamic.1"; got != want {
+		t.Errorf("after a save, the tree has version %s, want %s", got, want)
+	}
+	h.write(versionSuffixFile, "+dynamic.2\n")
+	h.must(h.compose)
+	if got, want := h.git("describe"), "v1.37.2+dynamic.2"; got != want {
+		t.Errorf("with a new suffix, the tree has version %s, want %s", got, want)
 	}
 }
 

@@ -40,7 +40,7 @@ var unserved = []string{
 
 // composeFormat is part of the cache key of an upstream import. Increment it when the import logic
 // changes, so that existing trees import upstream again.
-const composeFormat = "2"
+const composeFormat = "3"
 
 // overridesDir holds a module whose requirements raise the versions of upstream's dependencies. The
 // import copies the module to the same path in the tree and adds it to the workspace.

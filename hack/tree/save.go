@@ -59,6 +59,9 @@ func (w *workspace) save() error {
 	if err != nil {
 		return err
 	}
+	if err := w.tagVersion(t.git, commit); err != nil {
+		return err
+	}
 	if _, err := t.run("reset", "--quiet", "--mixed", commit); err != nil {
 		return err
 	}

@@ -39,11 +39,11 @@ func TestSave(t *testing.T) {
 			wantOutput: "_output/tree has no edits\n",
 		},
 		"an upstream file": {
-			edit: func(h *harness) { h.replace("cmd/dir with space/main.go", "main\n", "main\n\nfunc main() {}\n") },
-			want: map[string]string{"cmd/dir with space/main.go.patch": "Why:\nKEP:\n\n" +
-				"diff --git a/cmd/dir with space/main.go b/cmd/dir with space/main.go\n" +
-				"INDEX\n--- a/cmd/dir with space/main.go\t\n+++ b/cmd/dir with space/main.go\t\n@@ -1 +1,3 @@\n package main\n+\n+func main() {}\n"},
-			wantOutput: "wrote   cmd/dir with space/main.go.patch\nnote: cmd/dir with space/main.go.patch needs its header filled in\n",
+			edit: func(h *harness) { h.replace("cmd/_dir with space/main.go", "main\n", "main\n\nfunc main() {}\n") },
+			want: map[string]string{"cmd/_dir with space/main.go.patch": "Why:\nKEP:\n\n" +
+				"diff --git a/cmd/_dir with space/main.go b/cmd/_dir with space/main.go\n" +
+				"INDEX\n--- a/cmd/_dir with space/main.go\t\n+++ b/cmd/_dir with space/main.go\t\n@@ -1 +1,3 @@\n package main\n+\n+func main() {}\n"},
+			wantOutput: "wrote   cmd/_dir with space/main.go.patch\nnote: cmd/_dir with space/main.go.patch needs its header filled in\n",
 		},
 		"a patched file keeps its header": {
 			edit: func(h *harness) { h.replace("pkg/numbers.go", "v30 = 30", "v30 = 3000") },

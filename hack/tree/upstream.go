@@ -26,12 +26,10 @@ import (
 	"io/fs"
 	"os"
 	"os/exec"
-	"path"
 	"path/filepath"
 	"strings"
 	"sync"
 
-	"golang.org/x/mod/modfile"
 	"golang.org/x/mod/module"
 	"golang.org/x/mod/sumdb/dirhash"
 )
@@ -109,151 +107,81 @@ func upstreamRef(p *pins) string {
 }
 
 // importUpstream imports the pinned upstream release if necessary and returns its commit.
-//
-// The files are streamed from the module cache to git fast-import, which is several times faster
-// than copying and adding 22,000 files. An interrupted import leaves nothing behind, because git
-// discards a stream that does not end with 'done'.
-func importUpstream(g git, p *pins, fetch fetcher, printf func(string, ...any)) (string, error) {
+func (w *workspace) importUpstream(g git, p *pins) (string, error) {
 	ref := upstreamRef(p)
 	if commit := g.revision(ref); commit != "" {
 		return commit, nil
 	}
-	printf("importing upstream %s and its staging modules\n", p.release())
-	dirs, err := fetch(p.modules())
+	w.printf("importing upstream %s and vendoring its dependencies\n", p.release())
+	modules, err := w.fetch(p.modules())
 	if err != nil {
 		return "", err
 	}
-	kubernetes := dirs[module.Version{Path: kubernetesModule, Version: p.release()}]
-	data, err := os.ReadFile(filepath.Join(kubernetes, "go.mod"))
-	if err != nil {
+	// With a fixed name, the next run deletes what an interrupted run has left.
+	dir := filepath.Join(w.root, "_output", "tree.import")
+	if err := os.RemoveAll(dir); err != nil {
 		return "", err
 	}
-	mod, err := modfile.Parse("go.mod", data, nil)
-	if err != nil {
-		return "", fmt.Errorf("%s: %w", kubernetesModule, err)
-	}
-	stagingDirs, err := p.staging(mod)
-	if err != nil {
+	defer os.RemoveAll(dir)
+	if err := writeCheckout(dir, p, modules); err != nil {
 		return "", err
 	}
-
-	verified := make(chan error, 1)
-	go func() { verified <- verifyModules(p, dirs) }()
-	stream, sink := io.Pipe()
-	written := make(chan error, 1)
-	go func() {
-		err := func() error {
-			w := bufio.NewWriterSize(sink, 1<<20)
-			message := fmt.Sprintf("upstream %s\n\nPins: %s\n", p.release(), p.key())
-			fmt.Fprintf(w, "commit %s\ncommitter hack/tree <tree@dynamic-containers> 1700000000 +0000\ndata %d\n%s\n", ref, len(message), message)
-			if err := writeModule(w, kubernetes, ""); err != nil {
-				return err
-			}
-			for m, stagingDir := range stagingDirs {
-				if err := writeModule(w, dirs[m], stagingDir); err != nil {
-					return err
-				}
-			}
-			for file, data := range p.overrides {
-				if err := importFile(w, file, data); err != nil {
-					return err
-				}
-			}
-			if err := <-verified; err != nil {
-				return err
-			}
-			fmt.Fprint(w, "done\n")
-			return w.Flush()
-		}()
-		sink.Close()
-		written <- err
-	}()
-	_, err = g.pipe(stream, "fast-import", "--quiet", "--done", "--depth=0")
-	stream.Close() // Unblock the writer if git has exited.
-	// Prefer the writer's error. In that case, git reports only that its input is incomplete.
-	if writeErr := <-written; writeErr != nil && !errors.Is(writeErr, io.ErrClosedPipe) {
-		err = writeErr
-	}
-	if err != nil {
+	if err := g.importDirectory(dir, ref, fmt.Sprintf(upstreamMessage, p.release(), p.key())); err != nil {
 		return "", fmt.Errorf("importing upstream %s: %w", p.release(), err)
 	}
 	return g.revision(ref), nil
 }
 
-// writeModule writes the files of a module to git fast-import.
-func writeModule(w *bufio.Writer, dir, stagingDir string) error {
-	return filepath.WalkDir(dir, func(name string, entry fs.DirEntry, err error) error {
-		if err != nil {
-			return err
-		}
-		rel, err := filepath.Rel(dir, name)
-		if err != nil {
-			return err
-		}
-		if entry.IsDir() {
-			// The module's vendor/ contains only an OWNERS file, but its presence would enable vendor mode.
-			if stagingDir == "" && rel == "vendor" {
-				return filepath.SkipDir
-			}
-			return nil
-		}
-		data, err := os.ReadFile(name)
-		if err != nil {
-			return err
-		}
-		dest := path.Join(stagingDir, filepath.ToSlash(rel))
-		if data, err = adjustWorkspace(dest, data); err != nil {
-			return err
-		}
-		return importFile(w, dest, data)
-	})
+// importDirectory points ref at a new root commit with all files in dir.
+//
+// git fast-import is several times faster than adding 27,000 files. An interrupted import leaves
+// nothing behind, because git discards a stream that does not end with 'done'.
+func (g git) importDirectory(dir, ref, message string) error {
+	stream, sink := io.Pipe()
+	written := make(chan error, 1)
+	go func() {
+		defer sink.Close()
+		written <- writeCommit(bufio.NewWriterSize(sink, 1<<20), os.DirFS(dir), ref, message)
+	}()
+	_, err := g.pipe(stream, "fast-import", "--quiet", "--done", "--depth=0")
+	stream.Close() // Unblock the writer if git has exited.
+	// Prefer the writer's error. In that case, git reports only that its input is incomplete.
+	if writeErr := <-written; writeErr != nil && !errors.Is(writeErr, io.ErrClosedPipe) {
+		return writeErr
+	}
+	return err
 }
 
-// importFile writes one file to git fast-import.
-func importFile(w *bufio.Writer, dest string, data []byte) error {
-	mode := "100644"
-	if bytes.HasPrefix(data, []byte("#!")) { // Module zips do not preserve file modes.
-		mode = "100755"
-	}
-	fmt.Fprintf(w, "M %s inline %s\ndata %d\n", mode, dest, len(data))
-	if _, err := w.Write(data); err != nil {
+// writeCommit writes the input of git fast-import.
+func writeCommit(w *bufio.Writer, files fs.FS, ref, message string) error {
+	fmt.Fprintf(w, "commit %s\ncommitter hack/tree <tree@dynamic-containers> 1700000000 +0000\ndata %d\n%s\n", ref, len(message), message)
+	err := fs.WalkDir(files, ".", func(name string, entry fs.DirEntry, err error) error {
+		if err != nil || entry.IsDir() {
+			return err
+		}
+		mode, data, err := readBlob(files, name, entry)
+		if err != nil {
+			return err
+		}
+		_, err = fmt.Fprintf(w, "M %s inline %s\ndata %d\n%s\n", mode, name, len(data), data)
+		return err
+	})
+	if err != nil {
 		return err
 	}
-	return w.WriteByte('\n')
+	fmt.Fprint(w, "done\n")
+	return w.Flush()
 }
 
-// adjustWorkspace removes the unserved modules from the top-level go.mod and go.work, and adds the
-// overrides module to go.work. It returns other files unchanged.
-func adjustWorkspace(dest string, data []byte) ([]byte, error) {
-	switch dest {
-	case "go.mod":
-		mod, err := modfile.Parse(dest, data, nil)
-		if err != nil {
-			return nil, err
-		}
-		for _, name := range unserved {
-			if err := mod.DropReplace(name, ""); err != nil {
-				return nil, err
-			}
-			if err := mod.DropRequire(name); err != nil {
-				return nil, err
-			}
-		}
-		mod.Cleanup()
-		return mod.Format()
-	case "go.work":
-		work, err := modfile.ParseWork(dest, data, nil)
-		if err != nil {
-			return nil, err
-		}
-		for _, name := range unserved {
-			if err := work.DropUse("./staging/src/" + name); err != nil {
-				return nil, err
-			}
-		}
-		work.AddNewUse("./"+overridesDir, "")
-		work.Cleanup()
-		return modfile.Format(work.Syntax), nil
+// readBlob returns the git mode and the content of a file or a symbolic link.
+func readBlob(files fs.FS, name string, entry fs.DirEntry) (mode string, data []byte, err error) {
+	if entry.Type() == fs.ModeSymlink {
+		target, err := fs.ReadLink(files, name)
+		return "120000", []byte(target), err
 	}
-	return data, nil
+	data, err = fs.ReadFile(files, name)
+	if bytes.HasPrefix(data, []byte("#!")) { // Module zips do not preserve file modes.
+		return "100755", data, err
+	}
+	return "100644", data, err
 }
