@@ -35,6 +35,11 @@ save: ## Save edits from _output/tree to this repository
 series: tree ## Export the overlay as a series of upstream commits to _output/series
 	@$(TREE) series
 
+.PHONY: fork
+fork: ## Export upstream, vendor and the series as a standalone repository in the new DIR=<path>
+	$(if $(DIR),,$(error Set DIR to a new directory, as in 'make fork DIR=../kubernetes'))
+	@$(TREE) fork "$(DIR:~/%=$(HOME)/%)"
+
 ##@ Binaries and cluster
 
 .PHONY: all

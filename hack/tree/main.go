@@ -22,7 +22,7 @@ package main
 import (
 	"fmt"
 	"os"
-	"strings"
+	"path/filepath"
 
 	"github.com/spf13/cobra"
 )
@@ -35,30 +35,50 @@ func main() {
 }
 
 func newCommand() *cobra.Command {
+	w := &workspace{fetch: downloadModules, out: os.Stdout}
 	root := &cobra.Command{
 		Use:           "tree",
 		Short:         "Compose, save and verify _output/tree",
 		SilenceUsage:  true,
 		SilenceErrors: true,
+		PersistentPreRunE: func(*cobra.Command, []string) (err error) {
+			w.root, err = findRoot()
+			return err
+		},
 	}
-	add := func(name, short string, run func(*workspace) error) {
+	add := func(name, short string, run func() error) {
 		root.AddCommand(&cobra.Command{
 			Use:   name,
 			Short: short,
 			Args:  cobra.NoArgs,
-			RunE: func(cmd *cobra.Command, _ []string) error {
-				top, err := gitAt(".").run("rev-parse", "--show-toplevel")
-				if err != nil {
-					return err
-				}
-				return run(&workspace{root: strings.TrimSpace(top), fetch: downloadModules, out: cmd.OutOrStdout()})
-			},
+			RunE:  func(*cobra.Command, []string) error { return run() },
 		})
 	}
-	add("compose", "Compose _output/tree from upstream and the overlay", (*workspace).compose)
-	add("save", "Save edits in _output/tree to the overlay", (*workspace).save)
-	add("verify", "Check the overlay and print the line budget", (*workspace).verify)
-	add("series", "Export the overlay as a series of commits on top of upstream", (*workspace).series)
-	add("rebase", "Rebase the patches onto the upstream release that go.mod pins", (*workspace).rebase)
+	add("compose", "Compose _output/tree from upstream and the overlay", w.compose)
+	add("save", "Save edits in _output/tree to the overlay", w.save)
+	add("verify", "Check the overlay and print the line budget", w.verify)
+	add("series", "Export the overlay as a series of commits on top of upstream", w.series)
+	add("rebase", "Rebase the patches onto the upstream release that go.mod pins", w.rebase)
+	root.AddCommand(&cobra.Command{
+		Use:   "fork DIR",
+		Short: "Export upstream and the series as a standalone repository",
+		Args:  cobra.ExactArgs(1),
+		RunE:  func(_ *cobra.Command, args []string) error { return w.fork(args[0]) },
+	})
 	return root
+}
+
+// findRoot returns the top-level directory of this repository. It does not ask git, because a
+// source archive has no .git.
+func findRoot() (string, error) {
+	dir, err := os.Getwd()
+	if err != nil {
+		return "", err
+	}
+	for ; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+		if _, err := os.Stat(filepath.Join(dir, seriesFile)); err == nil {
+			return filepath.EvalSymlinks(dir)
+		}
+	}
+	return "", fmt.Errorf("%s not found: run this command in the repository", seriesFile)
 }

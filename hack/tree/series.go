@@ -198,35 +198,41 @@ func (t *tree) buildSeries(root string, o *overlay, composed string) (string, er
 	return last, nil
 }
 
+// tagSeries checks the overlay, builds the series, and points seriesTag at its last commit.
+func (w *workspace) tagSeries(t *tree, o *overlay) error {
+	composed, err := t.build(o)
+	if err != nil {
+		return err
+	}
+	contents, err := o.contents(t.git)
+	if err != nil {
+		return err
+	}
+	if problems := lintOverlay(o, contents); len(problems) > 0 {
+		return errors.New(strings.Join(problems, "\n"))
+	}
+	last, err := t.buildSeries(w.root, o, composed)
+	if err != nil {
+		return err
+	}
+	_, err = t.run("update-ref", seriesTag, last)
+	return err
+}
+
 // seriesDir is the output directory of the series.
 const seriesDir = "_output/series"
 
 // series exports the overlay as one patch per commit, for 'git am' on an upstream checkout.
 func (w *workspace) series() error {
 	return w.withOverlay(true, func(t *tree, o *overlay) error {
-		composed, err := t.build(o)
-		if err != nil {
-			return err
-		}
-		contents, err := o.contents(t.git)
-		if err != nil {
-			return err
-		}
-		if problems := lintOverlay(o, contents); len(problems) > 0 {
-			return errors.New(strings.Join(problems, "\n"))
-		}
-		last, err := t.buildSeries(w.root, o, composed)
-		if err != nil {
-			return err
-		}
-		if _, err := t.run("update-ref", seriesTag, last); err != nil {
+		if err := w.tagSeries(t, o); err != nil {
 			return err
 		}
 		dir := filepath.Join(w.root, seriesDir)
 		if err := os.RemoveAll(dir); err != nil {
 			return err
 		}
-		commits := t.upstream + ".." + last
+		commits := t.upstream + ".." + seriesTag
 		if _, err := t.run("format-patch", "--quiet", "--full-index", "--binary", "--no-renames", "--output-directory="+dir, commits); err != nil {
 			return err
 		}

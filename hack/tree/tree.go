@@ -30,6 +30,8 @@ import (
 
 // Refs in the tree's repository.
 const (
+	// branch is the branch that is checked out.
+	branch = "dynamic-containers"
 	// upstreamTag points to the first commit, the imported upstream release.
 	upstreamTag = "refs/tags/upstream"
 	// composedTag points to the second commit, which applies the overlay. Any difference between the
@@ -118,7 +120,7 @@ func (t *tree) init() error {
 	}
 	for _, args := range [][]string{
 		// An empty --template prevents git from installing the user's hooks.
-		{"init", "--quiet", "--template=", "--initial-branch=dynamic-containers"},
+		{"init", "--quiet", "--template=", "--initial-branch=" + branch},
 		{"config", "core.autocrlf", "false"},
 		{"config", "core.compression", "1"}, // Fast, and still about 4:1.
 		{"config", "gc.auto", "0"},          // A rebase needs old objects.
