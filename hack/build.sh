@@ -109,20 +109,22 @@ build::go() {
 # build::ldflags prints the linker flags for upstream's version stamp. The build date is the commit
 # date, which makes builds reproducible.
 build::ldflags() {
-  local version=${KUBE_GIT_VERSION:-$(version::default)} commit=${KUBE_GIT_COMMIT:-} state=clean epoch
-  commit=${commit:-$(git -C "${REPO_ROOT}" rev-parse -q --verify HEAD || true)}
-  if [[ -n $(git -C "${REPO_ROOT}" status --porcelain 2>/dev/null) ]]; then
-    state=dirty
+  local version=${KUBE_GIT_VERSION:-$(version::default)} commit=unknown state=archive epoch=0
+  if repo::is_clone && git -C "${REPO_ROOT}" rev-parse --quiet --verify HEAD >/dev/null; then
+    read -r commit epoch < <(git -C "${REPO_ROOT}" log -1 --no-show-signature --format='%H %ct')
+    state=clean
+    if [[ -n $(git -C "${REPO_ROOT}" status --porcelain) ]]; then
+      state=dirty
+    fi
   fi
-  epoch=${SOURCE_DATE_EPOCH:-$(git -C "${REPO_ROOT}" log -1 --format=%ct 2>/dev/null || echo 0)}
   local minor=${version#v*.}
   local stamp=(
     gitVersion="${version}"
     gitMajor=1
     gitMinor="${minor%%.*}"
-    gitCommit="${commit:-unknown}"
+    gitCommit="${KUBE_GIT_COMMIT:-${commit}}"
     gitTreeState="${state}"
-    buildDate="$(date -u -d "@${epoch}" +%Y-%m-%dT%H:%M:%SZ)"
+    buildDate="$(date -u -d "@${SOURCE_DATE_EPOCH:-${epoch}}" +%Y-%m-%dT%H:%M:%SZ)"
   )
   local item flags=()
   for item in "${stamp[@]}"; do

@@ -29,9 +29,8 @@ source "${REPO_ROOT}/hack/lib/test.sh"
 # test::packages prints the packages that the overlay changes and that have tests.
 test::packages() {
   local dir
-  git -C "${REPO_ROOT}" ls-files --cached --others --exclude-standard -- \
-    cmd pkg plugin staging test/dynamic_{model,perf} |
-    grep -E '\.go(\.patch)?$' | xargs -r dirname | sort -u |
+  git -C "${TREE}" diff --name-only upstream composed -- cmd pkg plugin staging test/dynamic_{model,perf} |
+    grep '\.go$' | xargs -r dirname | sort -u |
     while IFS= read -r dir; do
       if compgen -G "${TREE}/${dir}/*_test.go" >/dev/null; then
         echo "./${dir}"

@@ -37,8 +37,12 @@ SLOW=(upstream-{import-aliases,import-boss,testing-import,test-code}
 
 # files prints the repository's files that match the patterns, separated by NUL.
 files() {
-  local file
-  git ls-files -z --cached --others --exclude-standard -- "$@" |
+  local file git=(git)
+  if ! repo::is_clone; then
+    # Borrow the tree's repository. With an empty index, every file is untracked.
+    git=(env GIT_INDEX_FILE="${REPO_ROOT}/_output/no-index" git --git-dir="${TREE}/.git" --work-tree=.)
+  fi
+  "${git[@]}" ls-files -z --cached --others --exclude-standard -- "$@" |
     while IFS= read -r -d '' file; do
       if [[ -f ${file} ]]; then printf '%s\0' "${file}"; fi
     done
@@ -95,7 +99,7 @@ verify::shellcheck() {
 
 verify::workflows() {
   hack/build.sh actionlint
-  "${GO_OUT}/actionlint"
+  "${GO_OUT}/actionlint" .github/workflows/*
 }
 
 # verify::boilerplate prints the files whose license header upstream's boilerplate.py rejects.

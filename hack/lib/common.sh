@@ -61,6 +61,11 @@ log::die() {
   exit 1
 }
 
+# repo::is_clone fails in a source archive, even if another git repository contains it.
+repo::is_clone() {
+  [[ -e ${REPO_ROOT}/.git ]]
+}
+
 # version::upstream prints the Kubernetes version that go.mod pins.
 version::upstream() {
   sed -n 's/^[[:space:]]*k8s\.io\/kubernetes //p' "${REPO_ROOT}/go.mod"

@@ -106,6 +106,22 @@ func TestComposeIsReproducible(t *testing.T) {
 	}
 }
 
+func TestComposeFromSourceArchive(t *testing.T) {
+	h := withOverlay(t)
+	want := h.git("rev-parse", "HEAD")
+	for _, dir := range []string{".git", "_output"} {
+		if err := os.RemoveAll(h.repo(dir)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	h.write("pkg/file.ignored", "not part of the overlay\n")
+	h.must(h.compose)
+	h.must(h.verify)
+	if got := h.git("rev-parse", "HEAD"); got != want {
+		t.Errorf("the tree has commit %s, but the tree of a clone has %s", got, want)
+	}
+}
+
 func TestComposeTouchesOnlyChangedFiles(t *testing.T) {
 	h := withOverlay(t)
 	before := modTimes(h)

@@ -76,6 +76,25 @@ func gitFor(dir string, lock *os.File) git {
 	}
 }
 
+// forSources returns a git that can list the files of this repository in root, and tell which are
+// ignored. A source archive has no .git, so there it borrows the repository of g with an empty
+// index, which makes every file untracked.
+func (g git) forSources(root string) git {
+	if _, err := os.Stat(filepath.Join(root, ".git")); err == nil {
+		return gitAt(root)
+	}
+	g = g.withWorkTree(root)
+	g.env = append(slices.Clip(g.env), "GIT_INDEX_FILE="+filepath.Join(root, "_output", "no-index"))
+	return g
+}
+
+// withWorkTree returns a git for the same repository that reads the files in dir.
+func (g git) withWorkTree(dir string) git {
+	g.args = append(slices.Clip(g.args), "--work-tree="+dir)
+	g.dir = dir
+	return g
+}
+
 func (g git) command(args ...string) *exec.Cmd {
 	cmd := exec.Command("git", append(slices.Clip(g.args), args...)...)
 	cmd.Dir = g.dir

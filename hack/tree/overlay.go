@@ -50,16 +50,13 @@ type overlay struct {
 // If some files are invalid, readOverlay returns the rest of the overlay together with an error
 // that lists the invalid files.
 func readOverlay(root string, g git) (*overlay, error) {
-	names, err := gitAt(root).run(append([]string{"ls-files", "-z", "--cached", "--others", "--exclude-standard", "--"}, overlayDirs...)...)
+	names, err := g.forSources(root).run(append([]string{"ls-files", "-z", "--cached", "--others", "--exclude-standard", "--"}, overlayDirs...)...)
 	if err != nil {
 		return nil, err
 	}
 	// git lists a nested repository with a trailing slash, and update-index would silently skip it.
 	names = strings.ReplaceAll(names, "/\x00", "\x00")
-	inRoot := g
-	inRoot.args = append(slices.Clip(g.args), "--work-tree="+root)
-	inRoot.dir = root
-	id, err := inRoot.makeTree(nil, func(g git) error {
+	id, err := g.withWorkTree(root).makeTree(nil, func(g git) error {
 		// --remove handles files that were deleted without 'git rm'.
 		_, err := g.pipe(strings.NewReader(names), "update-index", "--add", "--remove", "-z", "--stdin")
 		return err

@@ -185,7 +185,7 @@ func (w *workspace) plan(t *tree, e *edits) ([]write, error) {
 		}
 	}
 	if len(errs) == 0 {
-		errs = w.rejectIgnored(writes)
+		errs = w.rejectIgnored(t, writes)
 	}
 	if len(errs) > 0 {
 		return nil, fmt.Errorf("nothing was saved:\n%w", errors.Join(errs...))
@@ -195,13 +195,13 @@ func (w *workspace) plan(t *tree, e *edits) ([]write, error) {
 
 // rejectIgnored returns an error for each file that this repository ignores, because readOverlay
 // would skip the file.
-func (w *workspace) rejectIgnored(writes []write) []error {
+func (w *workspace) rejectIgnored(t *tree, writes []write) []error {
 	var errs []error
 	for _, step := range writes {
 		if step.data == nil {
 			continue
 		}
-		if _, err := gitAt(w.root).run("check-ignore", "--quiet", "--", step.name); err == nil {
+		if _, err := t.forSources(w.root).run("check-ignore", "--quiet", "--", step.name); err == nil {
 			errs = append(errs, fmt.Errorf("%s: ignored by this repository (.gitignore or your own excludes)", step.name))
 		}
 	}

@@ -60,7 +60,7 @@ func (w *workspace) verify() error {
 		return err
 	}
 	problems = append(problems, lintOverlay(o, contents)...)
-	tools, err := w.lintTools()
+	tools, err := w.lintTools(t)
 	if err != nil {
 		return err
 	}
@@ -107,8 +107,8 @@ func lintOverlay(o *overlay, contents map[string][]byte) []string {
 }
 
 // lintTools checks the Go files of this repository that are not in the overlay.
-func (w *workspace) lintTools() ([]string, error) {
-	listing, err := gitAt(w.root).run("ls-files", "-z", "--cached", "--others", "--exclude-standard", "--", "*.go")
+func (w *workspace) lintTools(t *tree) ([]string, error) {
+	listing, err := t.forSources(w.root).run("ls-files", "-z", "--cached", "--others", "--exclude-standard", "--", "*.go")
 	if err != nil {
 		return nil, err
 	}
