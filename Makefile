@@ -50,7 +50,7 @@ ifeq ($(DBG),1)
 export STRIP := false
 export GOGCFLAGS := all=-N -l
 endif
-build: tree ## Build everything, or WHAT=cmd/kubelet, into _output/bin (DBG=1 for a debugger)
+build: tree ## Build Kubernetes and the plugin, or WHAT=cmd/kubelet, into _output/bin (DBG=1 to debug)
 	$(if $(KUBE_BUILD_PLATFORMS),$(error KUBE_BUILD_PLATFORMS applies only to 'make release'))
 	@hack/build.sh $(WHAT)
 
@@ -77,11 +77,12 @@ demo-ray: tree ## Start Ray on a temporary cluster, and run workers as added con
 	@hack/ray.sh demo
 
 .PHONY: kind-image
-kind-image: build ## Build the kind node image kindest/node:dynamic
+kind-image: tree ## Build the kind node image kindest/node:dynamic
 	@hack/kind-image.sh
 
 .PHONY: kind-up
 kind-up: kind-image ## Create a kind cluster with NODES=<n> nodes (_output/kind/kubeconfig)
+	@hack/build.sh kubectl-dynamic
 	@hack/kind.sh up
 
 .PHONY: kind-down
@@ -89,7 +90,8 @@ kind-down: ## Delete the kind cluster
 	@hack/kind.sh down
 
 .PHONY: vm-up
-vm-up: build ## Start a cluster with a cgroup v2 VM as its node (_output/vm/cluster/kubeconfig)
+vm-up: tree ## Start a cluster with a cgroup v2 VM as its node (_output/vm/cluster/kubeconfig)
+	@hack/build.sh cluster
 	@hack/vm.sh up
 
 .PHONY: vm-down
@@ -126,39 +128,48 @@ test-integration: tree ## Run integration tests against etcd and kube-apiserver 
 	@hack/test-integration.sh $(WHAT) $(KUBE_TEST_ARGS)
 
 .PHONY: test-e2e
-test-e2e: build ## Run e2e specs on the local cluster (FOCUS=<regexp>)
+test-e2e: tree ## Run e2e specs on the local cluster (FOCUS=<regexp>)
+	@hack/build.sh cluster e2e metrics-server
 	@hack/test-e2e.sh $(if $(FOCUS),'$(FOCUS)')
 
 .PHONY: test-e2e-kind
 test-e2e-kind: kind-image ## Run e2e specs on a kind cluster (FOCUS=<regexp>)
+	@hack/build.sh e2e
 	@LOCAL_UP_CLUSTER=hack/kind.sh hack/test-e2e.sh $(if $(FOCUS),'$(FOCUS)')
 
 .PHONY: test-client
-test-client: build ## Test the client library, the plugin and the integrations on the local cluster (FLAGS=<flags>)
+test-client: tree ## Test the client library, the plugin and the integrations on the local cluster (FLAGS=<flags>)
+	@hack/build.sh cluster haproxy gotestsum
 	@hack/test-client.sh $(FLAGS)
 
 .PHONY: test-swap
-test-swap: kind-image ## Test sidecar and daemon upgrades under load on a temporary kind cluster
+test-swap: tree ## Test sidecar and daemon upgrades under load on a temporary kind cluster
+	@hack/build.sh haproxy kubectl-dynamic gotestsum
+	@hack/kind-image.sh
 	@hack/test-swap.sh
 
 .PHONY: test-docs
-test-docs: build ## Run the commands in the documentation on the local cluster
+test-docs: tree ## Run the commands in the documentation on the local cluster
+	@hack/build.sh cluster haproxy dra-test-driver gotestsum
 	@hack/test-docs.sh
 
 .PHONY: test-model
-test-model: build ## Fuzz container and volume specs on the local cluster (FLAGS=<flags>)
+test-model: tree ## Fuzz container and volume specs on the local cluster (FLAGS=<flags>)
+	@hack/build.sh cluster dynamic_model gotestsum
 	@hack/test-model.sh $(FLAGS)
 
 .PHONY: test-e2e-vm
-test-e2e-vm: build ## Run e2e specs on the VM cluster (FOCUS=<regexp>)
+test-e2e-vm: tree ## Run e2e specs on the VM cluster (FOCUS=<regexp>)
+	@hack/build.sh cluster e2e metrics-server
 	@LOCAL_UP_CLUSTER=hack/vm.sh hack/test-e2e.sh $(if $(FOCUS),'$(FOCUS)')
 
 .PHONY: test-skew
-test-skew: build ## Test version skew between patched and unpatched components on kind
+test-skew: tree ## Test version skew between patched and unpatched components on kind
 	@hack/test-skew.sh
 
 .PHONY: test-upstream
-test-upstream: build ## Test compatibility with Kubernetes 1.38 (UPSTREAM_VERSION=<version>)
+test-upstream: tree ## Test compatibility with Kubernetes 1.38 (UPSTREAM_VERSION=<version>)
+	@hack/build.sh cluster haproxy gotestsum
 	@hack/test-upstream.sh
 
 .PHONY: test-policy-engines
@@ -167,7 +178,8 @@ test-policy-engines: tree ## Test admission with real webhooks (ENGINES='gatekee
 	@hack/test-policy-engines.sh $(ENGINES)
 
 .PHONY: test-slurm
-test-slurm: build ## Test the Slurm integration and its task page on the local cluster (FLAGS=<flags>)
+test-slurm: tree ## Test the Slurm integration and its task page on the local cluster (FLAGS=<flags>)
+	@hack/build.sh cluster
 	@hack/slurm.sh test $(FLAGS)
 
 .PHONY: test-ray
@@ -179,6 +191,7 @@ test-ray: tree ## Test the Ray plugin and its task page on a temporary cluster (
 
 .PHONY: test-kuberay
 test-kuberay: kind-image ## Test the Ray plugin with KubeRay and Kueue on a temporary kind cluster
+	@hack/build.sh kubectl-dynamic
 	@hack/ray.sh kuberay $(FLAGS)
 
 .PHONY: test-controllers
@@ -187,16 +200,18 @@ test-controllers: tree ## Test the plugin with Kueue, LeaderWorkerSet and agent-
 	@hack/test-controllers.sh $(FLAGS)
 
 .PHONY: test-gvisor
-test-gvisor: build ## Build gVisor and test it on the local cluster (STEPS='page e2e')
-	@hack/build.sh gvisor
+test-gvisor: tree ## Build gVisor and test it on the local cluster (STEPS='page e2e')
+	@hack/build.sh cluster gvisor e2e metrics-server
 	@hack/test-gvisor.sh $(STEPS)
 
 .PHONY: test-conformance
-test-conformance: build ## Compare conformance results of patched and unpatched clusters (FOCUS=<regexp>)
+test-conformance: tree ## Compare conformance results of patched and unpatched clusters (FOCUS=<regexp>)
+	@hack/build.sh e2e
 	@hack/test-conformance.sh $(if $(FOCUS),'$(FOCUS)')
 
 .PHONY: bench
-bench: build ## Benchmark adding and removing containers against the runtime baseline (FLAGS=<flags>)
+bench: tree ## Benchmark adding and removing containers against the runtime baseline (FLAGS=<flags>)
+	@hack/build.sh cluster dynamic_perf
 	@hack/bench.sh $(FLAGS)
 
 ##@ Checks
@@ -206,7 +221,7 @@ verify: tree ## Run the quick checks, or the named ones (WHAT='prose lint'), and
 	@hack/verify.sh $(WHAT)
 
 .PHONY: verify-all
-verify-all: build ## Run all checks, including the slow ones
+verify-all: tree ## Run all checks, including the slow ones
 	@hack/verify.sh all
 
 .PHONY: verify-series

@@ -18,23 +18,23 @@
 #
 # Usage: hack/build.sh [target...]
 #
-# A target is a group or the name of a binary. The default is: tools kubernetes e2e images haproxy.
+# A target is a group or the name of a binary. The default is kubernetes, which needs only Go.
 # Upstream's spellings, such as cmd/kubelet and test/e2e/e2e.test, also work.
 #
 # Groups:
 #   cluster     the binaries that hack/local-up-cluster.sh runs, and the images
 #   kubernetes  kube-apiserver kubelet kube-controller-manager kube-scheduler
 #               kube-proxy kubectl kubectl-dynamic kubeadm
-#   e2e         e2e.test ginkgo dra-test-driver dynamic_perf dynamic_model dynamic_sim
-#   tools       etcd containerd containerd-shim-runc-v2 ctr runc crictl gotestsum
-#               metrics-server and the CNI plugins (hack/tools/<name>/go.mod pins
-#               the versions), and crun with RUNTIME=crun
+#   e2e         e2e.test ginkgo
+#   runtime     containerd containerd-shim-runc-v2 ctr runc crictl and the CNI plugins, and crun
+#               with RUNTIME=crun
 #   images      pause, busybox and agnhost as docker-archives
 #   integrations
 #               mcp and, for Linux, broker and slurm-dynamic
 #   haproxy     localhost/haproxy:2.6 and 3.0, for docs/tasks/upgrade-sidecar.md and its tests
 #
-# The other scripts build the remaining tools in hack/tools by name, when they need them.
+# Each make target builds the remaining test binaries and tools by name, if it needs them.
+# hack/tools/<name>/go.mod pins the version of each tool.
 #
 # Environment:
 #   TREE         the composed tree (default: _output/tree)
@@ -54,10 +54,9 @@ source "${REPO_ROOT}/hack/lib/third-party.sh"
 
 COMPONENTS=(kube-apiserver kubelet kube-controller-manager kube-scheduler kube-proxy kubectl kubectl-dynamic)
 KUBERNETES=("${COMPONENTS[@]}" kubeadm)
-E2E=(ginkgo e2e.test dra-test-driver dynamic_perf dynamic_model dynamic_sim)
+TEST_BINARIES=(ginkgo e2e.test dra-test-driver dynamic_perf dynamic_model dynamic_sim)
 CONTAINERD=(containerd containerd-shim-runc-v2 ctr)
-CLUSTER_TOOLS=(etcd "${CONTAINERD[@]}" runc crictl cni)
-TOOLS=("${CLUSTER_TOOLS[@]}" gotestsum metrics-server)
+RUNTIME_TOOLS=("${CONTAINERD[@]}" runc crictl cni)
 # Built after the tree, with build::tool_in_tree.
 TREE_TOOLS=(crictl metrics-server addons)
 
@@ -344,29 +343,29 @@ build::target_name() {
 build::main() {
   local target kubernetes=() e2e=() tools=() early=() late=() images='' haproxy='' integrations=''
   if (( $# == 0 )); then
-    set -- tools kubernetes e2e images haproxy
+    set -- kubernetes
   fi
   for target in "$@"; do
     target=$(build::target_name "${target}")
     case "${target}" in
-      cluster) kubernetes+=("${COMPONENTS[@]}") tools+=("${CLUSTER_TOOLS[@]}") images=yes ;;
+      cluster) kubernetes+=("${COMPONENTS[@]}") tools+=(etcd "${RUNTIME_TOOLS[@]}") images=yes ;;
       kubernetes) kubernetes+=("${KUBERNETES[@]}") ;;
-      e2e) e2e+=("${E2E[@]}") ;;
-      tools) tools+=("${TOOLS[@]}") ;;
+      e2e) e2e+=(ginkgo e2e.test) ;;
+      runtime) tools+=("${RUNTIME_TOOLS[@]}") ;;
       images) images=yes ;;
       haproxy) haproxy=yes ;;
       integrations) integrations=yes ;;
       *)
         if [[ " ${KUBERNETES[*]} kubectl-convert " == *" ${target} "* ]]; then
           kubernetes+=("${target}")
-        elif [[ " ${E2E[*]} " == *" ${target} "* ]]; then
+        elif [[ " ${TEST_BINARIES[*]} " == *" ${target} "* ]]; then
           e2e+=("${target}")
         elif [[ " ${ALL_TOOLS[*]} " == *" ${target} "* ]]; then
           tools+=("${target}")
         else
           log::die "unknown target '${target}';" \
-            "groups: cluster kubernetes e2e tools images haproxy integrations;" \
-            "binaries: ${KUBERNETES[*]} ${E2E[*]} ${ALL_TOOLS[*]}"
+            "groups: cluster kubernetes e2e runtime images haproxy integrations;" \
+            "binaries: ${KUBERNETES[*]} ${TEST_BINARIES[*]} ${ALL_TOOLS[*]}"
         fi ;;
     esac
   done

@@ -14,8 +14,8 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# Builds the kind node image kindest/node:dynamic from the output of 'make build'. Use it like any
-# other node image: kind create cluster --image kindest/node:dynamic
+# Builds the kind node image kindest/node:dynamic and its binaries. Use it like any other node
+# image: kind create cluster --image kindest/node:dynamic
 #
 # Usage: hack/kind-image.sh [upstream]
 #
@@ -34,6 +34,8 @@ source "${REPO_ROOT}/hack/lib/kind.sh"
 # needs dbus to talk to systemd.
 PACKAGES=(systemd systemd-sysv conntrack ipset iptables nftables iproute2 ethtool util-linux mount kmod libseccomp2
   dbus e2fsprogs bash ca-certificates curl jq procps)
+
+BINARIES=(kube-apiserver kubelet kube-controller-manager kube-scheduler kube-proxy kubectl kubeadm)
 
 # image::base builds kindest/base:dynamic.
 image::base() {
@@ -57,10 +59,10 @@ image::inputs() {
     cd "${REPO_ROOT}"
     echo "$1"
     cat hack/kind-image.sh hack/tools/kind/go.mod build/kind/* build/images/*.go "${IMAGES_OUT}"/*.tar \
-      "${KUBERNETES_OUT}"/{kubeadm,kubelet,kubectl,kube-*} "${GO_OUT}"/{etcd,containerd*,ctr,crictl,runc,cni/*}
-    # The add-ons are built only if their images cannot be pulled.
+      "${KUBERNETES_OUT}"/{kubeadm,kubelet,kubectl,kube-*}
+    # These binaries are built only if kind's images cannot be pulled.
     if (( ${#addons[@]} > 0 )); then
-      cat "${GO_OUT}"/addons/*
+      cat "${GO_OUT}"/{etcd,containerd*,ctr,crictl,runc,cni/*,addons/*}
     fi
   ) | b2sum
 }
@@ -77,10 +79,8 @@ image::upstream() {
   mkdir -p "${tree}"
   git -C "${TREE}" archive upstream | tar --extract --directory="${tree}"
   TREE=${tree} GO_OUT=${KUBERNETES_OUT} KUBE_GIT_COMMIT=${commit} KUBE_GIT_VERSION=$(version::upstream) \
-    "${REPO_ROOT}/hack/build.sh" kube-apiserver kubelet kube-controller-manager kube-scheduler \
-    kube-proxy kubectl kubeadm
+    "${REPO_ROOT}/hack/build.sh" "${BINARIES[@]}"
   rm -rf "${tree}"
-  ln "${GO_OUT}/etcd" "${KUBERNETES_OUT}/etcd"
   echo "${commit}" >"${KUBERNETES_OUT}/commit"
 }
 
@@ -89,11 +89,11 @@ image::id() {
 }
 
 main() {
-  local base targets=(kind) addons=() debian='' inputs old server pull_error
+  local base targets=(kind images) addons=() debian='' inputs old server pull_error
   kind::require_docker
   deps::require jq pigz
   case "$*" in
-    "") KUBERNETES_OUT=${GO_OUT} ;;
+    "") KUBERNETES_OUT=${GO_OUT} targets+=("${BINARIES[@]}") ;;
     upstream)
       KIND_IMAGE=${KIND_UPSTREAM_IMAGE}
       KIND_DIR=${REPO_ROOT}/_output/upstream
@@ -109,8 +109,8 @@ main() {
   if ! docker image inspect "${base}" >/dev/null 2>&1 && ! pull_error=$(docker pull "${base}" 2>&1); then
     log::step "failed to pull ${base} (${pull_error##*$'\n'}); building kind's images locally"
     base=kindest/base:dynamic
-    targets+=(addons)
-    addons=(-addons "${GO_OUT}/addons" -kind "${KIND_SOURCE}")
+    targets+=(etcd runtime addons)
+    addons=(-addons "${GO_OUT}" -kind "${KIND_SOURCE}")
     # Run concurrently with the Go build, because bootstrapping mostly waits for I/O.
     kind::debian kindest/base:debian "${PACKAGES[@]}" &
     debian=$!

@@ -167,7 +167,7 @@ deps::require libxml2-utils iproute2 jq
 rm -f "${TEST_OUT}"/*.{xml,log}
 trap test::clean_up EXIT
 
-test::group build hack/build.sh
+test::group build hack/build.sh cluster e2e haproxy gotestsum metrics-server dra-test-driver dynamic_{model,sim}
 if [[ -n ${FAILURES} ]]; then
   log::die "the build failed"
 fi

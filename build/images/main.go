@@ -76,7 +76,7 @@ func main() {
 	flag.StringVar(&server.out, "server", "", "assemble the contents of a server tarball in this directory instead")
 	flag.StringVar(&server.bin, "bin", "_output/bin", "with -server: the directory that contains the Kubernetes binaries")
 	flag.StringVar(&server.iptables, "iptables", "", "with -server: a tar archive of iptables, nft and their libraries")
-	flag.StringVar(&server.addons, "addons", "", "with -server: the directory of add-on binaries, for hosts where kind cannot pull the add-on images")
+	flag.StringVar(&server.addons, "addons", "", "with -server: the directory with the binaries etcd and addons/*, for hosts where kind cannot pull the add-on images")
 	flag.StringVar(&server.kind, "kind", "", "with -addons: the kind source directory, from which the image names are read")
 	flag.Parse()
 	var err error

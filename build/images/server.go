@@ -36,9 +36,9 @@ import (
 // serverInputs are the paths that a server tarball is built from.
 type serverInputs struct {
 	out      string // output directory for the tarball's contents
-	bin      string // directory with the Kubernetes and etcd binaries
+	bin      string // directory with the Kubernetes binaries
 	iptables string // tar of iptables and nft, for kube-proxy and kindnetd
-	addons   string // directory with add-on binaries, if kind cannot pull their images
+	addons   string // directory with etcd and addons/, if kind cannot pull their images
 	kind     string // kind source directory
 }
 
@@ -118,14 +118,15 @@ func (in serverInputs) addAddons(images archive, refs map[string]string, iptable
 			refs[name] = ref
 		}
 	}
+	addons := filepath.Join(in.addons, "addons")
 	for _, binary := range []struct {
 		name, dir string
 		base      v1.Layer
 	}{
-		{"etcd", in.bin, nil},
-		{"coredns", in.addons, nil},
-		{"kindnetd", in.addons, iptables},
-		{"local-path-provisioner", in.addons, nil},
+		{"etcd", in.addons, nil},
+		{"coredns", addons, nil},
+		{"kindnetd", addons, iptables},
+		{"local-path-provisioner", addons, nil},
 	} {
 		if err := images.addBinary(refs[binary.name], binary.dir, binary.name, binary.base); err != nil {
 			return err

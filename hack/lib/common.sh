@@ -151,11 +151,17 @@ cluster::ctr() {
 
 # deps::built exits unless the named binaries are in GO_OUT.
 deps::built() {
-  local binary
+  local binary targets=()
   for binary in "$@"; do
-    [[ -x ${GO_OUT}/${binary} ]] ||
-      log::die "${binary} not found in ${GO_OUT}; run: make build${RUNTIME:+ RUNTIME=${RUNTIME}}"
+    [[ ! -x ${GO_OUT}/${binary} ]] || continue
+    case "${binary}" in
+      cni/*) targets+=(cni) ;;
+      *) targets+=("${binary%.test}") ;;
+    esac
   done
+  if (( ${#targets[@]} > 0 )); then
+    log::die "binaries are missing from ${GO_OUT}; run: make WHAT='${targets[*]}'"
+  fi
 }
 
 # deps::tree exits unless the tree has been composed.
