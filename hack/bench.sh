@@ -41,13 +41,11 @@ fi
   log::die "must run as root: the benchmark calls the container runtime directly and briefly suspends the kubelet"
 "${GO_OUT}/dynamic_perf" --check-flags "$@"
 
-started_cluster='' cluster='{}' child_pid=''
+cluster='{}' child_pid=''
 cleanup() {
   # The benchmark may have been killed while the kubelet was suspended.
   jq '.components[]? | select(.name == "kubelet").pid' <<<"${cluster}" | xargs --no-run-if-empty kill -CONT || true
-  if [[ -n ${started_cluster} ]]; then
-    "${CLUSTER}" down
-  fi
+  cluster::release
 }
 # interrupt forwards the signal to the running command and waits for the command to clean up.
 interrupt() {
@@ -72,7 +70,6 @@ trap interrupt INT TERM
 # After a hangup, discard all output, because writes to the closed terminal would fail.
 trap 'exec >/dev/null 2>&1; interrupt' HUP
 if ! cluster::exists; then
-  started_cluster=true
   export LOG_LEVEL=${LOG_LEVEL:-2}
 else
   for setting in RUNTIME LOG_LEVEL FEATURE_GATES RUNTIME_CONFIG KUBELET_FLAGS APISERVER_FLAGS CONTAINERD_FLAGS; do
@@ -81,6 +78,7 @@ else
     fi
   done
 fi
+cluster::acquire
 # If the cluster is already running, this restarts components that were rebuilt.
 "${CLUSTER}" up
 cluster=$("${CLUSTER}" status -o json)

@@ -28,7 +28,7 @@ set -o errexit -o nounset -o pipefail
 source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 
 cluster::exists || log::die "the cluster is not running; start it with: ${CLUSTER} up"
-cluster::use >/dev/null
+cluster::connect >/dev/null
 
 # demo::run prints the command line $1 and runs it.
 demo::run() {

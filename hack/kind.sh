@@ -114,6 +114,31 @@ kind::lock() {
   flock -w 1200 9 || log::die "another hack/kind.sh process holds ${file}"
 }
 
+# kind::set_isolation applies ISOLATED to all nodes. It fails if they have not booted yet.
+kind::set_isolation() {
+  local node nodes
+  nodes=$(kind::nodes)
+  [[ -n ${nodes} ]] || return
+  for node in ${nodes}; do
+    kind::has_booted "${node}" >/dev/null || return
+    docker exec --interactive "${node}" bash -s "${ISOLATED:-false}" \
+      <"${REPO_ROOT}/hack/lib/kind/set-isolation.sh" || return
+  done
+}
+
+# kind::isolate_new_nodes copies the output of 'kind create', and applies ISOLATED after the step
+# that boots the nodes. Pods start before that command returns, so afterward would be too late.
+kind::isolate_new_nodes() {
+  local line
+  while IFS= read -r line; do
+    echo "${line}"
+    if kind::set_isolation; then
+      break
+    fi
+  done
+  cat
+}
+
 kind::create() {
   log::step "creating a cluster of ${NODES:-1} node(s)"
   [[ ${RUNTIME} =~ ^(runc|crun)$ ]] || log::die "RUNTIME must be runc or crun, not '${RUNTIME}'"
@@ -132,7 +157,7 @@ kind::create() {
     sysctls::save "kind/${KIND_CLUSTER_NAME}"
   fi
   if ! kind::run create cluster --config="${KIND_DIR}/config.yaml" --kubeconfig="${KUBECONFIG_FILE}" \
-    --retain >"${KIND_DIR}/up.log" 2>&1; then
+    --retain 2>&1 | kind::isolate_new_nodes &>"${KIND_DIR}/up.log"; then
     rm -rf "${KIND_DIR}/logs"
     kind::run export logs "${KIND_DIR}/logs" >/dev/null 2>&1 || true
     grep -i '^error' "${KIND_DIR}/up.log" >&2 || true
@@ -174,6 +199,7 @@ kind::up() {
     fi
     kind::start "${COMPONENTS[@]}"
   fi
+  kind::set_isolation || log::die "failed to apply ISOLATED=${ISOLATED:-false} to the nodes"
   log::step "waiting for the nodes to be Ready"
   # kubectl handles Ctrl-C itself, so the loop would otherwise continue.
   trap 'exit 130' INT

@@ -150,6 +150,7 @@ cluster::up() {
     elif [[ -n ${dead} ]]; then
       log::step "components not running: ${dead//$'\n'/ }"
     elif [[ -z ${stale} ]]; then
+      host::set_isolation
       # An interrupted 'up' may have skipped these steps.
       if component_enabled containerd; then
         images::import
@@ -189,6 +190,7 @@ cluster::up() {
     host::prepare
     pki::create
   fi
+  host::set_isolation
 
   # Start containerd first, so that the images are available before any pod starts.
   if component_enabled containerd; then

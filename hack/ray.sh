@@ -120,13 +120,12 @@ ray::test() {
 }
 
 ray::kuberay() {
-  export DYNAMIC_CLUSTER_NAME=kuberay KIND_DIR=${REPO_ROOT}/_output/kind-kuberay NODES=3
+  export DYNAMIC_CLUSTER_NAME=kuberay KIND_DIR=${REPO_ROOT}/_output/kind-kuberay NODES=3 ISOLATED=true
   export KUBECONFIG=${KIND_DIR}/kubeconfig PATH=${OUT}/venv/bin:${GO_OUT}:${PATH} KUBERAY=true PYTHONDONTWRITEBYTECODE=1
   local archive
   controllers::build kuberay kueue
   trap '"${REPO_ROOT}/hack/kind.sh" down' EXIT
   "${REPO_ROOT}/hack/kind.sh" up
-  kind::isolate
   kind::enable_create_equivalent_admission
   log::step "importing the images"
   for archive in "${OUT}"/image-{node,humanize}.tar "${CONTROLLERS_OUT}"/{kuberay,kueue}.tar; do

@@ -82,7 +82,7 @@ if [[ $1 == demo ]]; then
   cluster::exists || log::die "the local cluster is not running; run: make up"
 fi
 slurm::image
-cluster::use
+if [[ $1 == demo ]]; then cluster::connect; else cluster::use; fi
 log::step "importing the image"
 cluster::ctr images import "${REPO_ROOT}/_output/slurm/image.tar" >/dev/null
 

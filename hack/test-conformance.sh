@@ -94,15 +94,12 @@ conformance::run() {
     if [[ ${cluster} == upstream ]]; then
       export NODE_IMAGES="${KIND_UPSTREAM_IMAGE} ${KIND_UPSTREAM_IMAGE} ${KIND_UPSTREAM_IMAGE}"
     fi
+    # If there is a registry, the nodes pull most images of upstream's specs from it.
+    if [[ ${HAS_REGISTRY} == true ]]; then export ISOLATED=false; else export ISOLATED=true; fi
     # An interrupted run may have left a cluster behind.
     "${LOCAL_UP_CLUSTER}" down
     trap '"${LOCAL_UP_CLUSTER}" down' EXIT
     "${LOCAL_UP_CLUSTER}" up || exit 1
-    # Specs connect to Service and Pod addresses that no longer exist. With a default route, those
-    # connections leave the host, and its network may even accept them.
-    if [[ ${HAS_REGISTRY} == false ]]; then
-      kind::isolate || exit 1
-    fi
     kind::run load image-archive --name="${DYNAMIC_CLUSTER_NAME}" "${OUT}/images.tar" || exit 1
     # A fixed seed gives all clusters the same spec order, so partial results are comparable.
     "${REPO_ROOT}/hack/test-e2e.sh" "${focus[0]#--focus=}" "${focus[@]:1}" \

@@ -83,9 +83,7 @@ cleanup() {
   kubectl delete -f "${POLICY}" --ignore-not-found >/dev/null || true
   kubectl delete namespace "${NAMESPACE}" --ignore-not-found >/dev/null || true
   rm -f "${OUT}"/{e2e.,}kubeconfig
-  if [[ -n ${STARTED_CLUSTER} ]]; then
-    "${CLUSTER}" down
-  fi
+  cluster::release
 }
 
 if (( $# == 0 )); then
@@ -98,8 +96,7 @@ done
 mkdir -p "${OUT}"
 # Ignore the user's KUBECONFIG, which may point to another cluster.
 export KUBECONFIG=${OUT}/kubeconfig
-STARTED_CLUSTER=
-cluster::exists || STARTED_CLUSTER=true
+cluster::acquire
 trap cleanup EXIT
 "${CLUSTER}" up
 install --mode=600 "$(cluster::get .kubeconfig)" "${KUBECONFIG}"

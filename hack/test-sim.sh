@@ -34,9 +34,6 @@ END
 }
 
 if [[ $* == -runtime ]]; then
-  if cluster::exists; then
-    trap '"${CLUSTER}" start kubelet' EXIT
-  fi
   cluster::use
   # The kubelet would delete the sandboxes of the tests.
   "${CLUSTER}" stop kubelet

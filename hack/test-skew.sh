@@ -204,7 +204,7 @@ main() {
   "${REPO_ROOT}/hack/kind-image.sh"
   "${REPO_ROOT}/hack/kind-image.sh" upstream
   # Set KIND_DIR only now, because hack/kind-image.sh caches its state in the default KIND_DIR.
-  export DYNAMIC_CLUSTER_NAME=skew KIND_DIR=${OUT}
+  export DYNAMIC_CLUSTER_NAME=skew KIND_DIR=${OUT} ISOLATED=true
   "${REPO_ROOT}/hack/kind.sh" down >/dev/null
   trap '"${REPO_ROOT}/hack/kind.sh" down' EXIT
   skew::up "${node}"

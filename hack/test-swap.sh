@@ -27,7 +27,7 @@ source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 source "${REPO_ROOT}/hack/lib/kind.sh"
 source "${REPO_ROOT}/hack/lib/test.sh"
 
-export DYNAMIC_CLUSTER_NAME=swap KIND_DIR=${REPO_ROOT}/_output/kind-swap NODES=3
+export DYNAMIC_CLUSTER_NAME=swap KIND_DIR=${REPO_ROOT}/_output/kind-swap NODES=3 ISOLATED=true
 export CLIENT_KUBECONFIG=${KIND_DIR}/kubeconfig KUBECONFIG=${KIND_DIR}/kubeconfig NODE_EXPORTER=true
 RESULTS=${TEST_OUT}/swap
 

@@ -40,7 +40,7 @@ UPSTREAM=${REPO_ROOT}/_output/upstream/${VERSION}
 PATCHED_OUT=${GO_OUT}
 RESULTS=${TEST_OUT}/upstream
 CLUSTER=${REPO_ROOT}/hack/local-up-cluster.sh
-export LOCAL_UP_CLUSTER=${CLUSTER}
+export LOCAL_UP_CLUSTER=${CLUSTER} ISOLATED=true
 # The client's report also has unit tests, which say nothing about compatibility.
 COUNTED="[contains(@classname, 'e2e')]"
 

@@ -15,6 +15,7 @@
 # limitations under the License.
 
 # Builds everything, runs the following groups, even if one fails, and prints a summary:
+#   network             how the test clusters change and isolate the network
 #   model               the spec fuzzer with a fixed seed, on the local cluster
 #   sim-runtime         the contract of the simulator's runtime, against containerd
 #   e2e                 e2e specs on the local cluster
@@ -45,10 +46,10 @@ cd "${REPO_ROOT}"
 
 export TEST_OUT
 CLUSTER=hack/local-up-cluster.sh
-ALL_GROUPS=(model sim-runtime e2e client docs verify e2e-disk unit integration e2e-kind sim)
+ALL_GROUPS=(network model sim-runtime e2e client docs verify e2e-disk unit integration e2e-kind sim)
 FEATURE_SPECS='\[sig-node\] Dynamic Containers'
 DISK_SPECS='Dynamic Containers under disk pressure'
-background='' background_log='' own_cluster=''
+background='' background_log=''
 
 # test::start_background runs a command that needs CPU time but has no deadline, at the lowest
 # priority. $1 names its log.
@@ -111,18 +112,10 @@ test::model() {
   "${run[@]}" hack/test-model.sh -seed=1 -duration=1m
 }
 
-# test::shared_cluster runs a command on the local cluster, and leaves the cluster running for the
-# next group.
-test::shared_cluster() {
-  cluster::exists || own_cluster=true
+# test::on_cluster runs a command on the local cluster, and leaves the cluster running for the next
+# group.
+test::on_cluster() {
   "${CLUSTER}" up && "$@"
-}
-
-test::delete_cluster() {
-  if [[ -n ${own_cluster} ]]; then
-    own_cluster=''
-    "${CLUSTER}" down
-  fi
 }
 
 test::e2e() {
@@ -151,7 +144,7 @@ test::clean_up() {
   if test::is_background_running; then
     kill -- "-${background}" 2>/dev/null || true
   fi
-  test::delete_cluster
+  cluster::release
 }
 
 for group in ${TEST_SKIP:-}; do
@@ -173,16 +166,18 @@ if [[ -n ${FAILURES} ]]; then
 fi
 
 test::start_background verify test::prepare_and_verify
+test::group network hack/lib/cluster/host_test.sh network
 test::group model test::model
-test::group sim-runtime test::shared_cluster hack/test-sim.sh -runtime
-test::group e2e test::shared_cluster test::e2e
-test::group client test::shared_cluster hack/test-client.sh -short
-test::group docs test::shared_cluster hack/test-docs.sh
+cluster::acquire
+test::group sim-runtime test::on_cluster hack/test-sim.sh -runtime
+test::group e2e test::on_cluster test::e2e
+test::group client test::on_cluster hack/test-client.sh -short
+test::group docs test::on_cluster hack/test-docs.sh
 test::group verify test::finish_background
 # The specs for disk pressure depend on the host's free space, which builds change.
 test::finish_background
-test::group e2e-disk test::shared_cluster env E2E_REPORT=e2e-disk hack/test-e2e.sh "${DISK_SPECS}"
-test::delete_cluster || FAILURES+=$'\n'"${CLUSTER} down"
+test::group e2e-disk test::on_cluster env E2E_REPORT=e2e-disk hack/test-e2e.sh "${DISK_SPECS}"
+cluster::release || FAILURES+=$'\n'"cleaning up the local cluster"
 test::group unit hack/test-unit.sh
 test::group integration hack/test-integration.sh
 if test::enabled sim; then

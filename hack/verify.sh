@@ -30,7 +30,7 @@ source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 cd "${REPO_ROOT}"
 export GOGC=${COMPILER_GOGC}
 
-QUICK=(overlay tools client sysctls ownership shellcheck workflows boilerplate links prose platforms
+QUICK=(overlay tools client ownership shellcheck workflows boilerplate links prose platforms
   upstream-{pkg-names,test-featuregates,non-mutating-validation,prerelease-lifecycle-tags,fieldname-docs})
 SLOW=(upstream-{import-aliases,import-boss,testing-import,test-code}
   lint client-platforms codegen alerts repository vulnerabilities)
@@ -83,7 +83,6 @@ verify::client() {
   done
 }
 
-verify::sysctls() { hack/lib/cluster/host_test.sh sysctls; }
 verify::ownership() { hack/lib/cluster/host_test.sh ownership; }
 
 verify::shellcheck() {
@@ -285,7 +284,6 @@ for check in "$@"; do
   )
   case $? in
     0) result=ok ;;
-    77) result=skipped ;; # The check cannot run on this host.
     *) result=FAILED failed+=("${check}") ;;
   esac
   rows+=($((SECONDS - started)) "${result}" "${check}")

@@ -133,14 +133,37 @@ cluster::exists() {
   [[ $(cluster::get .up 2>/dev/null) == true ]]
 }
 
-# cluster::use starts the cluster, or restarts its rebuilt components, and points kubectl at it. If
-# the cluster did not exist, it is deleted when the script exits.
-cluster::use() {
-  cluster::exists || trap '"${CLUSTER}" down' EXIT
-  "${CLUSTER}" up
+# cluster::connect starts the cluster, or restarts its rebuilt components, and points kubectl at it.
+cluster::connect() {
+  "${CLUSTER}" up || return
   # Override the user's KUBECONFIG, which may point to another cluster.
   KUBECONFIG=$(cluster::get .kubeconfig)
   export KUBECONFIG PATH=${GO_OUT}:${PATH}
+}
+
+# cluster::acquire prepares a test to start the cluster, or to borrow one that is running. Tests
+# connect to Service and Pod addresses that do not exist. Those packets would follow the default
+# route, so the next 'up' isolates the cluster.
+cluster::acquire() {
+  if cluster::exists; then RELEASE_COMMAND=up; else RELEASE_COMMAND=down; fi
+  CALLER_ISOLATED=${ISOLATED:-}
+  export ISOLATED=${ISOLATED:-true}
+}
+
+# cluster::release undoes cluster::acquire. It deletes a cluster that the test has started. In a
+# borrowed cluster, it restores the network and starts the components that the test has stopped.
+cluster::release() {
+  local command=${RELEASE_COMMAND:-}
+  [[ -n ${command} ]] || return 0
+  RELEASE_COMMAND='' ISOLATED=${CALLER_ISOLATED}
+  "${CLUSTER}" "${command}" >/dev/null
+}
+
+# cluster::use acquires the cluster for a test until the script exits, and connects to it.
+cluster::use() {
+  trap cluster::release EXIT
+  cluster::acquire
+  cluster::connect
 }
 
 # cluster::ctr runs ctr against the cluster's containerd.

@@ -99,28 +99,6 @@ kind::enable_create_equivalent_admission() {
   eventually kind::is_create_equivalent
 }
 
-# kind::isolate leaves the nodes of ${DYNAMIC_CLUSTER_NAME} with routes only to each other, makes
-# image pulls fail immediately, and stops CoreDNS from forwarding queries.
-kind::isolate() {
-  local node kubectl=("${GO_OUT}/kubectl" --kubeconfig="${KIND_DIR}/kubeconfig" --namespace=kube-system)
-  for node in $(kind::run get nodes --name="${DYNAMIC_CLUSTER_NAME}"); do
-    # A process on the node needs some route to a Service before kube-proxy's rules apply.
-    docker exec "${node}" \
-      sh -ec 'ip route add 10.96.0.0/16 dev eth0; ip route del default; ip -6 route flush default' ||
-      log::die "failed to remove the default route of node ${node}"
-    if docker exec "${node}" ip route get 169.254.169.254 &>/dev/null; then
-      log::die "node ${node} still has a route out"
-    fi
-    # Each pull would wait for DNS for almost a minute. During a pull, the kubelet does not treat
-    # the image as preloaded (KEP-2535), so other pods would queue pulls of that image without end.
-    docker exec --interactive "${node}" install -D /dev/stdin /etc/containerd/certs.d/_default/hosts.toml \
-      <<<'server = "https://127.0.0.1:1"' || log::die "failed to disable image pulls on node ${node}"
-  done
-  "${kubectl[@]}" get configmap coredns --output=json |
-    jq '.data.Corefile |= sub("forward [^}]*}"; "")' | "${kubectl[@]}" replace --filename=- >/dev/null
-  "${kubectl[@]}" delete pods --selector=k8s-app=kube-dns >/dev/null
-}
-
 # kind::debian builds a Debian image named $1. The remaining arguments are packages to install.
 kind::debian() (
   local packages lock

@@ -30,6 +30,9 @@ Commands:
 
 Components: ${COMPONENTS[*]}
 
+With ISOLATED=true, which the tests set, 'up' keeps the cluster's traffic on this machine until the
+next 'up' without that variable.
+
 END
   usage
 }
@@ -38,6 +41,7 @@ END
 # 'status -o json', it calls $1::status_json.
 commands::run() {
   local prefix=$1 command=${2:-} name
+  [[ ${ISOLATED:-false} =~ ^(true|false)$ ]] || log::die "ISOLATED must be true or false, not '${ISOLATED}'"
   case "${command}" in
     start|stop|kill|restart)
       (( $# > 2 )) || log::die "specify at least one component: ${COMPONENTS[*]}"

@@ -14,7 +14,11 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# Tests how the local cluster shares the host. Usage: host_test.sh ownership | sysctls
+# Tests how the local cluster shares the host.
+#
+# Usage: host_test.sh ownership | network
+#
+# The network tests require root.
 
 # shellcheck disable=SC2034,SC2317 # The code under test uses the variables and the fakes.
 
@@ -23,6 +27,7 @@ set -o errexit -o nounset -o pipefail
 source "$(dirname "${BASH_SOURCE[0]}")/../common.sh"
 source "${REPO_ROOT}/hack/lib/cluster/cgroup.sh"
 source "${REPO_ROOT}/hack/lib/cluster/host.sh"
+source "${REPO_ROOT}/hack/lib/cluster/network.sh"
 
 directory=$(mktemp --directory)
 trap 'rm -rf "${directory}"' EXIT
@@ -58,13 +63,92 @@ test::ownership() {
   fi
 }
 
-# test::sysctls runs test::restoration in a new network namespace, to avoid changing the host.
-test::sysctls() {
-  if ! unshare --user --map-root-user --net sh -c 'echo 0 >/proc/sys/net/ipv4/ip_forward' 2>/dev/null; then
-    echo "skipped: cannot create a network namespace and change its sysctls (common inside containers)" >&2
-    exit 77
+# test::network runs each network test in new namespaces, to avoid changing the host.
+test::network() {
+  local name
+  for name in restoration isolation kind_isolation; do
+    unshare --mount --net "$0" "${name}"
+    log::step "passed: ${name}"
+  done
+}
+
+# network::create connects the current network namespace to three new ones: a pod, a container that
+# is not part of the cluster, and the outside world, behind the default route.
+network::create() {
+  local name link network
+  mount -t tmpfs run /run
+  echo 1 >/proc/sys/net/ipv4/ip_forward
+  ip link set lo up
+  while read -r name link network; do
+    ip netns add "${name}"
+    ip link add "${link}" up type veth peer eth0 netns "${name}"
+    ip address add "${network}.1/30" dev "${link}"
+    ip -netns "${name}" address add "${network}.2/30" dev eth0
+    ip -netns "${name}" link set eth0 up
+    ip -netns "${name}" link set lo up
+    ip -netns "${name}" route add default via "${network}.1"
+  done <<END
+pod      veth1    10.1.0
+other    docker0  172.17.0
+outside  eth0     198.51.100
+END
+  ip route add default via 198.51.100.2
+  for name in 203.0.113.1 10.0.0.9 10.1.9.9; do
+    ip -netns outside address add "${name}" dev lo
+  done
+}
+
+# network::expect exits unless a connection from namespace $2 to address $3 is $1: delivered or
+# blocked. Nothing listens, so the destination rejects each connection that it receives.
+network::expect() {
+  local enter=() result=blocked
+  if [[ $2 != host ]]; then
+    enter=(nsenter --net="/run/netns/$2")
   fi
-  unshare --user --map-root-user --net "$0" restoration
+  # A delivered connection returns at once, so only a blocked one needs a short timeout.
+  local -A timeouts=([delivered]=30 [blocked]=1)
+  if [[ $(LC_ALL=C "${enter[@]}" timeout "${timeouts[$1]}" bash -c ": </dev/tcp/$3/80" 2>&1) == \
+    *"Connection refused"* ]]; then
+    result=delivered
+  fi
+  [[ ${result} == "$1" ]] || log::die "line ${BASH_LINENO[0]}: the connection from $2 to $3 was ${result}"
+}
+
+# test::isolation validates that ISOLATED restricts only the local cluster's own networks.
+test::isolation() {
+  CLUSTER_CIDR=10.1.0.0/16 SERVICE_CLUSTER_IP_RANGE=10.0.0.0/24 API_SECURE_PORT=6443
+  network::create
+  host::network
+  ISOLATED=true host::set_isolation
+  ISOLATED=true host::set_isolation
+  network::expect blocked pod 203.0.113.1
+  network::expect blocked host 10.0.0.9
+  network::expect blocked host 10.1.9.9
+  network::expect delivered host 10.1.0.2
+  network::expect delivered host 203.0.113.1
+  network::expect delivered other 203.0.113.1
+
+  ISOLATED=false host::set_isolation
+  network::expect delivered pod 203.0.113.1
+  network::expect delivered host 10.0.0.9
+  network::expect delivered host 10.1.9.9
+}
+
+# test::kind_isolation validates that an isolated kind node reaches only its own networks.
+test::kind_isolation() {
+  network::create
+  # The script writes to /etc.
+  mkdir /run/{upper,work}
+  mount -t overlay -o lowerdir=/etc,upperdir=/run/upper,workdir=/run/work etc /etc
+  "${REPO_ROOT}/hack/lib/kind/set-isolation.sh" true
+  network::expect blocked pod 203.0.113.1
+  network::expect blocked host 203.0.113.1
+  network::expect delivered pod 198.51.100.2
+
+  "${REPO_ROOT}/hack/lib/kind/set-isolation.sh" false
+  network::expect delivered pod 203.0.113.1
+  network::expect delivered host 203.0.113.1
+  [[ ! -L /etc/containerd/certs.d/_default/hosts.toml ]] || log::die "image pulls are still disabled"
 }
 
 # test::restoration validates that concurrent clusters restore the host's sysctls, regardless of the

@@ -124,3 +124,25 @@ COMMIT
 COMMIT
 END
 }
+
+# host::set_isolation keeps the traffic of the cluster's networks on the host if ISOLATED is true,
+# and lifts that restriction otherwise. Other traffic, such as image pulls, is not affected.
+host::set_isolation() {
+  local chain=DYNAMIC-CONTAINERS-ISOLATE
+  iptables-restore --noflush <<END || log::die "iptables-restore failed"
+*mangle
+:${chain} - [0:0]
+-A ${chain} -o lo -j RETURN
+-A ${chain} -o veth+ -j RETURN
+# The host's own network can overlap the cluster's, so these rules spare its existing connections.
+-A ${chain} -s ${CLUSTER_CIDR} -m addrtype ! --src-type LOCAL -j DROP
+-A ${chain} -s $(host::first_address "${CLUSTER_CIDR}") -j DROP
+-A ${chain} -d ${CLUSTER_CIDR},${SERVICE_CLUSTER_IP_RANGE} -p tcp --syn -j DROP
+COMMIT
+END
+  if [[ ${ISOLATED:-} != true ]]; then
+    iptables -t mangle -D POSTROUTING -j "${chain}" 2>/dev/null || true
+  elif ! iptables -t mangle -C POSTROUTING -j "${chain}" 2>/dev/null; then
+    iptables -t mangle -A POSTROUTING -j "${chain}"
+  fi
+}
