@@ -21,14 +21,19 @@ MAKEFLAGS += --no-print-directory
 
 TREE := go run ./hack/tree
 
+# Check the machine once for all goals, before anything is downloaded or built.
+.PHONY: preflight
+preflight:
+	@hack/preflight.sh $(or $(filter-out preflight,$(MAKECMDGOALS)),all)
+
 ##@ Sources
 
 .PHONY: tree
-tree: ## Compose upstream and the overlay into the git repository _output/tree
+tree: preflight ## Compose upstream and the overlay into the git repository _output/tree
 	@$(TREE) compose
 
 .PHONY: save
-save: ## Save edits from _output/tree to this repository
+save: preflight ## Save edits from _output/tree to this repository
 	@$(TREE) save
 
 .PHONY: series
@@ -36,7 +41,7 @@ series: tree ## Export the overlay as a series of upstream commits to _output/se
 	@$(TREE) series
 
 .PHONY: fork
-fork: ## Export upstream, vendor and the series as a standalone repository in the new DIR=<path>
+fork: preflight ## Export upstream, vendor and the series as a standalone repository in the new DIR=<path>
 	$(if $(DIR),,$(error Set DIR to a new directory, as in 'make fork DIR=../kubernetes'))
 	@$(TREE) fork "$(DIR:~/%=$(HOME)/%)"
 
@@ -66,6 +71,11 @@ down: ## Stop the local cluster and revert its changes to the host
 .PHONY: demo
 demo: up ## Add a container to a running pod, then remove the container
 	@hack/demo.sh
+
+.PHONY: demo-sim
+demo-sim: tree ## Show an addition, a deferral and a removal on a simulated runtime; needs no root
+	@hack/build.sh dynamic_sim
+	@hack/demo-sim.sh
 
 .PHONY: demo-slurm
 demo-slurm: up ## Start Slurm in a pod, and run a job step as an added container
@@ -101,15 +111,16 @@ vm-down: ## Delete the VM cluster
 ##@ Tests
 
 .PHONY: test-quick
-test-quick: ## Format-check, vet and unit-test what differs from the last commit; needs no root
+test-quick: preflight ## Format-check, vet and unit-test what differs from the last commit; needs no root
 	@hack/test-quick.sh
 
 .PHONY: test
-test: tree ## Run everything that CI runs, or only the unit tests of WHAT=./pkg/kubelet
+# hack/test.sh checks the machine itself, because its needs depend on the groups that can run.
+test: $(if $(WHAT),tree) ## Run the tests that this machine can run, or the unit tests of WHAT=./pkg/kubelet
 	@$(if $(WHAT),hack/test-unit.sh $(WHAT) $(KUBE_TEST_ARGS),hack/test.sh)
 
 .PHONY: test-slow
-test-slow: ## Run every slow suite in turn, or SUITES='skew slurm', and print a table
+test-slow: preflight ## Run every slow suite in turn, or SUITES='skew slurm', and print a table
 	@hack/test-slow.sh $(SUITES)
 
 .PHONY: test-unit

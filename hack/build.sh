@@ -236,7 +236,6 @@ build::kyverno-1.18() {
 }
 
 build::runc() {
-  deps::require gcc libc6-dev pkg-config libseccomp-dev
   # runc needs cgo to enter namespaces before the Go runtime starts. Link statically so that the
   # binary also runs in images.
   CGO_ENABLED=1 build::tool runc github.com/opencontainers/runc "${GO_OUT}/runc" \
@@ -249,7 +248,6 @@ build::syft() {
 }
 
 build::vale() {
-  deps::require gcc g++ libc6-dev
   # Vale links parsers that are written in C. The prose check does not use them, so skip their slow
   # optimization.
   CGO_ENABLED=1 CGO_CFLAGS=-O0 CGO_CXXFLAGS=-O0 \
@@ -373,7 +371,7 @@ build::main() {
   if [[ ${RUNTIME:-} == crun && " ${tools[*]} " == *" runc "* ]]; then
     tools+=(crun)
   fi
-  command -v go >/dev/null || log::die "go not found in PATH; install it from https://go.dev/dl/"
+  preflight::run check:go "${@/#/build/}"
   mkdir -p "${GO_OUT}" "${IMAGES_OUT}"
 
   for target in "${tools[@]}"; do
@@ -386,7 +384,6 @@ build::main() {
 
   if [[ -n ${images} ]]; then
     deps::tree
-    deps::require gcc libc6-dev busybox-static
     local agnhost_version
     agnhost_version=$(<"${TREE}/test/images/agnhost/VERSION")
     build::go images build "${TREE}" -ldflags "-s -w -X=main.Version=${agnhost_version}" \

@@ -90,8 +90,7 @@ image::id() {
 
 main() {
   local base targets=(kind images) addons=() debian='' inputs old server pull_error
-  kind::require_docker
-  deps::require jq pigz
+  preflight::run kind-image
   case "$*" in
     "") KUBERNETES_OUT=${GO_OUT} targets+=("${BINARIES[@]}") ;;
     upstream)
@@ -103,10 +102,9 @@ main() {
   esac
   server=${KIND_DIR}/server
   mkdir -p "${KIND_DIR}"
-  KIND_SOURCE=$(go mod download -C "${REPO_ROOT}/hack/tools/kind" -json sigs.k8s.io/kind | jq --raw-output .Dir) ||
-    log::die "failed to download kind; for details, run: go mod download -C hack/tools/kind sigs.k8s.io/kind"
-  base=$(sed -n 's/^const DefaultBaseImage = "\(.*\)"/\1/p' "${KIND_SOURCE}/pkg/build/nodeimage/defaults.go")
-  if ! docker image inspect "${base}" >/dev/null 2>&1 && ! pull_error=$(docker pull "${base}" 2>&1); then
+  KIND_SOURCE=$(docker::kind_source)
+  base=$(docker::kind_base)
+  if ! pull_error=$(docker::ensure_image "${base}" 2>&1); then
     log::step "failed to pull ${base} (${pull_error##*$'\n'}); building kind's images locally"
     base=kindest/base:dynamic
     targets+=(etcd runtime addons)

@@ -169,7 +169,7 @@ kind::create() {
 
 kind::up() {
   local nodes node deadline
-  kind::require_docker
+  preflight::run check:docker
   [[ -x ${GO_OUT}/kind && -n $(docker images --quiet "${KIND_IMAGE}") ]] ||
     log::die "kind or image ${KIND_IMAGE} not found; run: make kind-image"
   kind::lock
@@ -220,7 +220,7 @@ END
 }
 
 kind::down() {
-  kind::require_docker
+  preflight::run check:docker
   kind::lock
   kind::delete
   log::step "down"

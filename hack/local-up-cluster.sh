@@ -138,7 +138,7 @@ cluster::stale() {
 
 cluster::up() {
   local dead stale
-  deps::require iptables iproute2 jq openssl mount util-linux procps
+  preflight::run cluster-host
   cluster::check_binaries
   if [[ -f ${SETTINGS_FILE} ]]; then
     dead=$(cluster::dead)
@@ -342,6 +342,7 @@ fi
 # Build before sudo, so that the build uses your Go caches.
 if [[ $# == 0 && -z ${GO_OUT} ]]; then
   GO_OUT=${REPO_ROOT}/_output/bin
+  preflight::run up
   go run -C "${REPO_ROOT}" ./hack/tree compose
   GO_OUT=${GO_OUT} "${REPO_ROOT}/hack/build.sh" cluster
 fi

@@ -55,7 +55,6 @@ ray::pack() {
 
 ray::build() {
   local config='{"User": "1000", "Env": ["PATH=/usr/bin:/bin", "HOME=/tmp"]}'
-  deps::require iproute2 python3-venv
   if [[ ! -x venv/bin/pytest ]]; then
     /usr/bin/python3 -m venv venv &&
       venv/bin/pip install --quiet --no-compile "ray==${RAY_VERSION}" --editable="${INTEGRATION}[test]"
@@ -138,7 +137,7 @@ ray::kuberay() {
 
 if [[ ${1:-} != --isolated ]]; then
   [[ ${1:-} =~ ^(demo|shell|test|kuberay)$ ]] || log::die "usage: hack/ray.sh demo | shell | test | kuberay"
-  (( EUID == 0 )) || log::die "must run as root, to start a cluster"
+  preflight::run demo-ray
   mkdir -p "${OUT}"
   (cd "${OUT}"; umask 022; ray::build)
   if [[ $1 == kuberay ]]; then

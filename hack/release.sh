@@ -205,13 +205,11 @@ if [[ $* == publish ]]; then
   notes=$(awk -v heading="## ${KUBE_GIT_VERSION}" '/^## / { show = $0 == heading; next } show' \
     "${REPO_ROOT}/docs/CHANGELOG.md")
   [[ -n ${notes} ]] || log::die "docs/CHANGELOG.md has no entry '## ${KUBE_GIT_VERSION}'; add the release notes"
-  deps::require gh
   make -C "${REPO_ROOT}" kind-image # Runs here to use the same GOTOOLCHAIN as the archives.
 fi
 if [[ -n $(git -C "${REPO_ROOT}" status --porcelain) ]]; then
   log::warn "the working tree has uncommitted changes, so this release is not reproducible"
 fi
-deps::require jq pigz iptables nftables ipset kmod python3-venv
 log::step "building ${KUBE_GIT_VERSION} with $(go env GOVERSION)"
 "${REPO_ROOT}/hack/build.sh" syft
 rm -rf "${RELEASE_OUT}" "${WORK}"

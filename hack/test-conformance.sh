@@ -141,10 +141,6 @@ conformance::interrupt() {
 
 main() {
   local lock runs=()
-  deps::require jq
-  (( $(</proc/sys/fs/inotify/max_user_instances) >= 1024 )) ||
-    log::die "the nodes need more inotify instances;" \
-      "run: sudo sysctl fs.inotify.max_user_instances=1024 fs.inotify.max_user_watches=524288"
   mkdir -p "${OUT}"
   exec {lock}>"${OUT}/lock"
   flock --nonblock "${lock}" ||

@@ -102,8 +102,6 @@ fi
 for name in "$@"; do
   [[ -v COMMANDS[${name}] ]] || log::die "unknown suite '${name}'; valid suites: ${NAMES[*]}"
 done
-(( EUID == 0 )) || log::die "must run as root to start clusters"
-deps::require jq
 if cluster::exists; then
   log::die "the local cluster is running, but the suites start their own; run: make down"
 fi

@@ -50,7 +50,6 @@ run_tests() {
     "${GOTESTSUM_JSONFILE}"
 }
 
-deps::require jq libxml2-utils
 rm -rf "${RESULTS}"
 trap '"${REPO_ROOT}/hack/kind.sh" down' EXIT
 "${REPO_ROOT}/hack/kind.sh" up

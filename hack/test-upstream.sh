@@ -106,7 +106,6 @@ on_cluster() {
   "${CLUSTER}" down
 }
 
-deps::require jq libxml2-utils
 deps::built kubelet
 if cluster::exists; then
   log::die "the local cluster is running, but these tests start their own; run: make down"

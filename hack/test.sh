@@ -151,11 +151,8 @@ for group in ${TEST_SKIP:-}; do
   [[ " ${ALL_GROUPS[*]} " == *" ${group} "* ]] ||
     log::die "TEST_SKIP has the unknown group '${group}'; valid groups: ${ALL_GROUPS[*]}"
 done
-# Check before the build, which can take a quarter of an hour.
-if test::enabled e2e-kind && ! (kind::require_docker); then
-  log::die "the group e2e-kind cannot run; fix the error above, or skip the group with: make test TEST_SKIP=e2e-kind"
-fi
-deps::require libxml2-utils iproute2 jq
+preflight::run summary verify test-docs test-e2e-kind
+go run ./hack/tree compose
 # Preserve subdirectories: conformance/ holds hours of results, and model/ and sim/ hold traces.
 rm -f "${TEST_OUT}"/*.{xml,log}
 trap test::clean_up EXIT

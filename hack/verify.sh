@@ -30,7 +30,7 @@ source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 cd "${REPO_ROOT}"
 export GOGC=${COMPILER_GOGC}
 
-QUICK=(overlay tools client ownership shellcheck workflows boilerplate links prose platforms
+QUICK=(overlay tools client ownership preflight shellcheck workflows boilerplate links prose platforms
   upstream-{pkg-names,test-featuregates,non-mutating-validation,prerelease-lifecycle-tags,fieldname-docs})
 SLOW=(upstream-{import-aliases,import-boss,testing-import,test-code}
   lint client-platforms codegen alerts repository vulnerabilities)
@@ -55,7 +55,6 @@ use_host_go() {
 }
 
 run_upstream() {
-  deps::require jq
   use_host_go
   cd "${TREE}"
   "hack/verify-$1.sh"
@@ -83,10 +82,10 @@ verify::client() {
   done
 }
 
+verify::preflight() { hack/preflight_test.sh; }
 verify::ownership() { hack/lib/cluster/host_test.sh ownership; }
 
 verify::shellcheck() {
-  deps::require shellcheck
   local long_lines
   long_lines=$(files .ci/run '*.sh' |
     xargs -0 awk 'length > 120 { print FILENAME ":" FNR ": " length " columns" }')
@@ -104,7 +103,6 @@ verify::workflows() {
 # verify::boilerplate prints the files whose license header upstream's boilerplate.py rejects.
 verify::boilerplate() {
   local wrong
-  deps::require python3
   wrong=$(files '*.go' '*.sh' Makefile '*Dockerfile' |
     xargs -0 python3 "${TREE}/hack/boilerplate/boilerplate.py" \
       --rootdir="${REPO_ROOT}" --boilerplate-dir="${TREE}/hack/boilerplate")
@@ -163,7 +161,6 @@ verify::codegen() {
   if [[ -n $(git -C "${TREE}" status --porcelain) ]]; then
     log::die "the composed tree has unsaved edits; run: make save"
   fi
-  deps::require jq curl openssl protobuf-compiler
   hack/build.sh etcd
 
   rm -rf "${COPY}"
@@ -198,7 +195,6 @@ verify::codegen() {
 
 # verify::alerts tests the alerting rules, and validates the dashboard's queries.
 verify::alerts() {
-  deps::require jq
   "${REPO_ROOT}/hack/build.sh" promtool
   cd "${REPO_ROOT}/docs/operations/monitoring"
   "${GO_OUT}/promtool" check rules --lint-fatal alerts.yaml
@@ -236,7 +232,6 @@ verify::repository() {
 # composed tree.
 verify::vulnerabilities() {
   local database found fixable
-  deps::require jq
   hack/build.sh govulncheck
   database=$(GOFLAGS='' go -C / mod download -json golang.org/x/vulndb@latest | jq --raw-output .Dir)
   log::step "vulnerability database version: ${database##*@}"

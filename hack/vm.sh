@@ -74,9 +74,7 @@ END
 vm::image() {
   local root=${VM_DIR}/root packages=linux-image-amd64,systemd,systemd-sysv,dbus,openssh-server,kmod
   packages+=,iptables,nftables,conntrack,iproute2,ethtool,procps,socat,ca-certificates,jq,openssl
-  [[ $(uname -m) == x86_64 ]] || log::die "the VM requires an x86_64 host, but this host is $(uname -m)"
-  (( EUID == 0 )) || log::die "building the VM disk image requires root; rerun as root"
-  deps::require e2fsprogs openssh-client
+  preflight::run vm-up
   log::step "building the VM disk image"
   mkdir -p "${VM_DIR}"
   rm -rf --one-file-system "${root}" "${VM_KEY}" "${VM_IMAGE}.next"
@@ -262,7 +260,6 @@ vm::each() {
 
 vm::up() {
   local condition
-  { command -v qemu-system-x86_64 && command -v qemu-img; } >/dev/null || deps::require qemu-system-x86 qemu-utils
   deps::built kubelet
   if [[ ! -f ${VM_IMAGE} ]]; then
     vm::image

@@ -16,6 +16,17 @@
 
 # shellcheck disable=SC2034 # The scripts that source this file use its variables.
 
+# Check the operating system first, because the rest needs bash 5 and GNU coreutils.
+if [[ $(uname -s) != Linux ]]; then
+  echo "ERROR: this project requires Linux, not $(uname -s). Use a Linux virtual machine." >&2
+  echo "Only the kubectl plugin builds on any system: go install -C client ./cmd/kubectl-dynamic" >&2
+  exit 1
+fi
+if (( BASH_VERSINFO[0] < 5 )) || ! realpath -m / &>/dev/null; then
+  echo "ERROR: the scripts require bash 5 or later and GNU coreutils. Install them." >&2
+  exit 1
+fi
+
 # If CDPATH is set, cd may print the new directory.
 unset CDPATH
 REPO_ROOT=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd -P)
@@ -27,6 +38,8 @@ IMAGES_OUT=$(realpath -m "${IMAGES_OUT:-${REPO_ROOT}/_output/images}")
 TEST_OUT=$(realpath -m "${TEST_OUT:-${REPO_ROOT}/_output/test}")
 # The script that manages the cluster: hack/local-up-cluster.sh, hack/kind.sh or hack/vm.sh.
 CLUSTER=$(realpath -m "${LOCAL_UP_CLUSTER:-${REPO_ROOT}/hack/local-up-cluster.sh}")
+
+source "${REPO_ROOT}/hack/lib/preflight.sh"
 
 # Every cluster has this image.
 IMAGE=registry.k8s.io/e2e-test-images/busybox:1.37.0-2
@@ -190,40 +203,4 @@ deps::built() {
 # deps::tree exits unless the tree has been composed.
 deps::tree() {
   [[ -f ${TREE}/go.work ]] || log::die "composed tree not found in ${TREE}; run: make tree"
-}
-
-# deps::require ensures that the named Debian packages are installed. As root, it installs missing
-# packages. Otherwise, it prints the install command and exits.
-deps::require() {
-  local package missing=()
-  if ! command -v dpkg-query >/dev/null; then
-    log::warn "not a Debian host; make sure that the equivalents of these packages are installed: $*"
-    return 0
-  fi
-  for package in "$@"; do
-    if [[ $(dpkg-query -W -f '${db:Status-Status}' "${package}" 2>/dev/null) != installed ]]; then
-      missing+=("${package}")
-    fi
-  done
-  if (( ${#missing[@]} == 0 )); then
-    return 0
-  fi
-  if (( EUID != 0 )); then
-    log::die "missing Debian packages; run: sudo apt-get install -y --no-install-recommends ${missing[*]}"
-  fi
-  log::step "installing Debian packages: ${missing[*]}"
-  local out
-  out=$(mktemp)
-  # Take a lock, because hack/test.sh runs scripts concurrently, and a second apt-get would fail.
-  if ! {
-    flock 8 &&
-      apt-get -o Acquire::Retries=5 update 8<&- &&
-      DEBIAN_FRONTEND=noninteractive apt-get -o Acquire::Retries=5 -o DPkg::Lock::Timeout=120 \
-        install -y --no-install-recommends "${missing[@]}" 8<&-
-  } 8</var/lib/apt >"${out}" 2>&1; then
-    tail -n 20 "${out}" >&2
-    rm -f "${out}"
-    log::die "apt-get could not install ${missing[*]}"
-  fi
-  rm -f "${out}"
 }

@@ -19,7 +19,6 @@
 # variant $2 is 'extract', no install script runs. If it is 'minbase', the system is complete.
 image::debian() {
   local next=${1%.tar}.next
-  deps::require debian-archive-keyring mmdebstrap
   if [[ $1 == *.tar ]]; then
     next+=.tar
   fi
@@ -31,7 +30,6 @@ image::debian() {
 # image::write writes the docker-archive $1. $2 is the image's name, and $3 is its configuration as
 # JSON. The remaining arguments are the layers, which must be in the current directory.
 image::write() {
-  deps::require jq
   sha256sum "${@:4}" | jq --raw-input --null-input --arg arch "$(go env GOARCH)" --argjson config "$3" \
     --from-file "${REPO_ROOT}/hack/lib/image-config.jq" >config.json
   jq --null-input --compact-output --arg name "$2" \

@@ -21,57 +21,6 @@ KIND_DIR=${KIND_DIR:-${REPO_ROOT}/_output/kind}
 # shellcheck disable=SC2034 # Used by the scripts that source this file.
 KIND_IMAGE=kindest/node:dynamic KIND_UPSTREAM_IMAGE=kindest/node:upstream
 
-# kind::require_docker ensures that a Docker daemon answers. If none does and the user is root, it
-# starts one. No script stops the daemon, because other containers may have come to depend on it.
-kind::require_docker() {
-  local error
-  if ! error=$(docker version 2>&1 >/dev/null); then
-    error="cannot connect to Docker, which kind requires: ${error##*$'\n'}"
-    (( EUID == 0 )) || log::die "${error}; start Docker and join the group docker, or rerun as root"
-    # A daemon on the default socket would not help a client that connects elsewhere.
-    if [[ -n ${DOCKER_HOST:-} || $(docker context show 2>/dev/null || echo default) != default ]]; then
-      log::die "${error}; start that daemon, or unset DOCKER_HOST and use the default Docker context"
-    fi
-    kind::start_docker
-  fi
-  [[ $(docker --version) == "Docker version"* ]] ||
-    log::die "Docker is required, but 'docker --version' reports '$(docker --version)'"
-}
-
-# kind::start_docker starts the host's Docker daemon. If the host has none, it installs Debian's.
-kind::start_docker() {
-  local log=${KIND_DIR}/dockerd.log deadline pid
-  command -v dockerd >/dev/null || deps::require docker.io
-  # Debian 13 has a separate package for the client.
-  command -v docker >/dev/null || deps::require docker-cli
-  if [[ -d /run/systemd/system ]]; then
-    log::step "starting Docker; to stop it later, run: systemctl stop docker"
-    systemctl start docker || log::die "failed to start Docker; see: journalctl --unit=docker"
-    return
-  fi
-  mkdir -p "${KIND_DIR}"
-  (
-    # Close the other descriptors, so that the daemon does not inherit the locks of the caller.
-    for fd in /proc/self/fd/*; do
-      fd=${fd##*/}
-      if (( fd > 2 )); then
-        exec {fd}>&-
-      fi
-    done
-    exec setsid dockerd
-  ) </dev/null >"${log}" 2>&1 &
-  pid=$! deadline=$((SECONDS + 120))
-  disown "${pid}"
-  until docker version >/dev/null 2>&1; do
-    # The daemon exits if another one is starting, such as one that the installation started.
-    kill -0 "${pid}" 2>/dev/null || pid=$(pgrep --exact --oldest dockerd) ||
-      log::die "failed to start Docker, see ${log}: $(tail -n 1 "${log}")"
-    (( SECONDS < deadline )) || log::die "timed out waiting for Docker (process ${pid}) to start; see ${log}"
-    sleep 0.5
-  done
-  log::step "started Docker, which keeps running; to stop it, run: kill ${pid}"
-}
-
 # kind::run runs kind. If the host lacks CAP_SYS_RESOURCE, kind uses the wrapper
 # hack/lib/kind/docker.
 kind::run() {

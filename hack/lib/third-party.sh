@@ -19,7 +19,6 @@
 build::gvisor() {
   local repo=gvisor.dev/gvisor helpers=${GO_OUT}/gvisor-bin copy=${REPO_ROOT}/_output/gvisor
   local ldflags source helper
-  deps::require gcc linux-libc-dev patch
   ldflags="-s -w -X=${repo}/runsc/version.version=$(build::version gvisor "${repo}")"
   build::tool gvisor "${repo}/runsc/cmd/sentry" "${helpers}/gvisor_sentry" -ldflags "${ldflags}"
   source=$(go list -C "${REPO_ROOT}/hack/tools/gvisor" -m -f '{{.Dir}}' "${repo}")/runsc
@@ -48,7 +47,6 @@ build::crun() (
     exit 0
   fi
   log::step "building $1"
-  deps::require gcc libc6-dev make curl ca-certificates pkg-config python3 libcap-dev libseccomp-dev libsystemd-dev
   work=${REPO_ROOT}/_output/$1
   rm -rf "${work}" && mkdir -p "${work}"
   cd "${work}" || exit

@@ -53,7 +53,7 @@ commands::run() {
       "${prefix}::${command}" "${@:3}" ;;
     up|down|status)
       case "${command} ${*:3}" in
-        "status -o json") deps::require jq >&2; "${prefix}::status_json" ;;
+        "status -o json") "${prefix}::status_json" ;;
         "${command} ") "${prefix}::${command}" ;;
         *) log::die "invalid arguments '${*:3}' for '${command}'; see: $0 --help" ;;
       esac ;;

@@ -283,9 +283,6 @@ ready::kubelet() {
 start::kube-proxy() {
   local flags=()
   host::has_cap_sys_resource || flags=(--oom-score-adj=0)
-  if [[ ${KUBE_PROXY_MODE} == nftables ]]; then
-    deps::require nftables
-  fi
   # The zero values leave the host's connection tracking settings unchanged.
   daemon::start kube-proxy "${GO_OUT}/kube-proxy" --v="${LOG_LEVEL}" --proxy-mode="${KUBE_PROXY_MODE}" \
     --kubeconfig="${CERT_DIR}/kube-proxy.kubeconfig" --hostname-override="${NODE_NAME}" \
