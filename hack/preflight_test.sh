@@ -45,8 +45,8 @@ machine::new() {
   mkdir -p "${WORK}"/{bin,source/hack,kind/pkg/build/nodeimage}
   cp "${REPO_ROOT}"/{Makefile,go.mod} "${WORK}/source"
   cp --recursive "${REPO_ROOT}"/hack/{*.sh,lib} "${WORK}/source/hack"
-  for name in bash cut dirname du git head make mkdir realpath sed sort stat tail timeout uname xargs; do
-    ln --symbolic "$(command -v "${name}")" "${WORK}/bin"
+  for name in bash cut dirname du echo git make mkdir realpath sed sort stat tail timeout uname xargs; do
+    ln --symbolic "$(type -P "${name}")" "${WORK}/bin"
   done
   echo 'const DefaultBaseImage = "kindest/base:test"' >"${WORK}/kind/pkg/build/nodeimage/defaults.go"
   fake go "case \$1 in run) echo ${BUILD_STARTED}; exit 1 ;; list) echo '${WORK}/kind' ;; esac"
@@ -184,6 +184,29 @@ test::root_installs_all_packages_at_once() {
   expect "${BUILD_STARTED}"
   OUTPUT=$(grep --max-count=1 install "${WORK}/apt.log")
   expect libseccomp-dev shellcheck
+}
+
+test::plain_user_needs_only_the_packages_of_runnable_groups() {
+  run test
+  expect_error 'skipping e2e-kind' 'apt-get install' shellcheck libxml2-utils
+  expect_no mmdebstrap
+}
+
+test::ci_requires_all_groups() {
+  run test TEST_REQUIRE_ALL=true
+  expect_error 'these groups cannot run' 'requires root'
+}
+
+test::summary_says_partial() {
+  OUTPUT=$(
+    TEST_OUT=${WORK}/test
+    source "${REPO_ROOT}/hack/lib/test.sh"
+    NOT_RUN=([e2e]='No root.')
+    test::group unit true
+    test::group e2e false
+    test::summary "A note." | tail -n 2
+  )
+  expect 'e2e          No root.' 'partial: '
 }
 
 test::every_target_has_requirements() {

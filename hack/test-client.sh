@@ -23,25 +23,38 @@
 #
 # Environment:
 #   CLIENT_KUBECONFIG   use this cluster instead of the local cluster
+#   CLIENT_TESTS        all (default), e2e, or unit; the unit tests need no cluster, and their
+#                       report is client-unit.xml
 
 set -o errexit -o nounset -o pipefail
 
 source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 source "${REPO_ROOT}/hack/lib/test.sh"
 
-deps::built gotestsum kubectl kubectl-dynamic
-if [[ -z ${CLIENT_KUBECONFIG:-} ]]; then
-  cluster::use
-  CLIENT_KUBECONFIG=${KUBECONFIG}
+report=client
+case "${CLIENT_TESTS:-all}" in
+  all) filter=(cat) ;;
+  e2e) filter=(grep '/e2e$') ;;
+  unit) filter=(grep --invert-match '/e2e$') report=client-unit ;;
+  *) log::die "CLIENT_TESTS must be all, e2e or unit, not '${CLIENT_TESTS}'" ;;
+esac
+deps::built gotestsum
+if [[ ${CLIENT_TESTS:-} != unit ]]; then
+  deps::built kubectl kubectl-dynamic
+  if [[ -z ${CLIENT_KUBECONFIG:-} ]]; then
+    cluster::use
+    CLIENT_KUBECONFIG=${KUBECONFIG}
+  fi
+  # The tests run in another directory.
+  CLIENT_KUBECONFIG=$(realpath "${CLIENT_KUBECONFIG}")
 fi
-# The tests run in another directory.
-CLIENT_KUBECONFIG=$(realpath "${CLIENT_KUBECONFIG}")
 GOWORK=$(go::workspace)
 export CLIENT_KUBECONFIG GO_OUT GOWORK
 cd "${REPO_ROOT}"
+packages=$(go list ./{client,integrations}/... | "${filter[@]}")
 log::step "running the client tests"
 # Skip vet, which is slow with a cold cache. 'make verify' runs it. The e2e tests mostly wait, so
 # run more of them concurrently than there are cores.
 GOGC=${COMPILER_GOGC} "${GO_OUT}/gotestsum" --format=pkgname --format-hide-empty-pkg \
-  --junitfile="${TEST_OUT}/client.xml" -- \
-  -count=1 -vet=off -parallel=4 -timeout=30m "$@" ./{client,integrations}/...
+  --junitfile="${TEST_OUT}/${report}.xml" --packages="${packages}" -- \
+  -count=1 -vet=off -parallel=4 -timeout=30m "$@"

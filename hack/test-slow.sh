@@ -57,7 +57,7 @@ suite model          "make test-model FLAGS='-duration=30m -seed=${SEED:-1}'"
 suite e2e-slow       "make test-e2e FOCUS='Dynamic Containers.*Slow'"
 suite upstream       "make test-upstream"
 suite gvisor         "make test-gvisor"
-suite long           "make test TEST_LONG=true"
+suite long           "make test TEST_LONG=true TEST_REQUIRE_ALL=true"
 suite vm             "make test-e2e-vm RUNTIME=crun"
 suite conformance    "make test-conformance"
 

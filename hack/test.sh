@@ -14,18 +14,24 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# Builds everything, runs the following groups, even if one fails, and prints a summary:
-#   network             how the test clusters change and isolate the network
-#   model               the spec fuzzer with a fixed seed, on the local cluster
-#   sim-runtime         the contract of the simulator's runtime, against containerd
-#   e2e                 e2e specs on the local cluster
-#   client              the tests of client and integrations, on the local cluster
-#   docs                the commands in the documentation, on the local cluster
+# Runs the following groups, even if one fails, and prints a summary. Any user can run these:
 #   verify              the checks of 'make verify'
-#   e2e-disk            e2e specs for disk pressure, on the local cluster
-#   unit, integration   Go tests
-#   e2e-kind            e2e specs on a kind cluster
+#   unit, integration   Go tests of the patched Kubernetes
+#   client-unit         the unit tests of client and integrations
 #   sim                 the kubelet simulator, with fixed seeds
+#
+# These groups require root. Except for the first, they use the local cluster:
+#   network             how the test clusters change and isolate the network
+#   model               the spec fuzzer with a fixed seed
+#   sim-runtime         the contract of the simulator's runtime, against containerd
+#   e2e, e2e-disk       e2e specs, and those for disk pressure
+#   client              the e2e tests of client and integrations
+#   docs                the commands in the documentation
+#
+# This group requires Docker:
+#   e2e-kind            e2e specs on a kind cluster
+#
+# If the machine lacks root or Docker, the other groups still run, and the result is "partial".
 #
 # The script must finish within 70 minutes on 2 cores with cold caches. By default, each spec
 # therefore runs on only one cluster. The groups on a cluster mostly wait, so the checks, the
@@ -33,23 +39,75 @@
 # summary shows only the seconds that the script had to wait for them.
 #
 # Environment:
-#   TEST_SKIP   space-separated groups to skip
-#   TEST_LONG   true runs this project's specs on both clusters, and all of upstream's specs for
-#               related features
+#   TEST_REQUIRE_ALL   true fails before the build unless every group can run
+#   TEST_SKIP          space-separated groups to skip, which also makes the result partial
+#   TEST_LONG          true runs this project's specs on both clusters, and all of upstream's specs
+#                      for related features
 
 set -o errexit -o nounset -o pipefail
 
 source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
-source "${REPO_ROOT}/hack/lib/kind.sh"
 source "${REPO_ROOT}/hack/lib/test.sh"
 cd "${REPO_ROOT}"
 
 export TEST_OUT
 CLUSTER=hack/local-up-cluster.sh
-ALL_GROUPS=(network model sim-runtime e2e client docs verify e2e-disk unit integration e2e-kind sim)
+# For each group, its row in hack/lib/requirements.sh, followed by its targets for hack/build.sh.
+declare -A INPUTS=(
+  [verify]='verify'
+  [unit]='test-unit'
+  [integration]='test-integration etcd'
+  [client-unit]='build'
+  [sim]='test-sim dynamic_sim'
+  [network]='cluster-host'
+  [model]='test-model cluster dynamic_model'
+  [sim-runtime]='up cluster dynamic_sim'
+  [e2e]='test-e2e cluster e2e metrics-server'
+  [e2e-disk]='test-e2e cluster e2e'
+  [client]='test-client cluster haproxy'
+  [docs]='test-docs cluster haproxy dra-test-driver'
+  [e2e-kind]='test-e2e-kind e2e'
+)
+ROOT_GROUPS=(network model sim-runtime e2e e2e-disk client docs)
 FEATURE_SPECS='\[sig-node\] Dynamic Containers'
 DISK_SPECS='Dynamic Containers under disk pressure'
 background='' background_log=''
+
+# test::skip_groups records the first line of the problem $1, if any, as the reason why the groups
+# $2... do not run.
+test::skip_groups() {
+  local problem=$1 group
+  [[ -n ${problem} ]] || return 0
+  if [[ ${TEST_REQUIRE_ALL:-false} != false ]]; then
+    log::die "TEST_REQUIRE_ALL is set, but these groups cannot run: ${*:2}"$'\n'"${problem}"
+  fi
+  for group in "${@:2}"; do
+    NOT_RUN[${group}]=${problem%%$'\n'*}
+  done
+  log::warn "skipping ${*:2}:"$'\n'"$(preflight::as_item <<<"${problem}")"
+}
+
+test::select_groups() {
+  local group
+  for group in ${TEST_SKIP:-}; do
+    [[ -v INPUTS[${group}] ]] || log::die "TEST_SKIP has the unknown group '${group}'; valid groups: ${!INPUTS[*]}"
+    test::skip_groups 'TEST_SKIP lists this group.' "${group}"
+  done
+  test::skip_groups "$(check::root)" "${ROOT_GROUPS[@]}"
+  if test::enabled e2e-kind; then
+    test::skip_groups "$(check::docker; check::kind_base)" e2e-kind
+  fi
+}
+
+# test::inputs prints the fields $1 of INPUTS for the enabled groups, one per line.
+test::inputs() {
+  local group
+  for group in "${!INPUTS[@]}"; do
+    if test::enabled "${group}"; then
+      cut --delimiter=' ' --fields="$1" <<<"${INPUTS[${group}]} "
+    fi
+  done | xargs --no-run-if-empty --max-args=1 | sort --unique
+}
 
 # test::start_background runs a command that needs CPU time but has no deadline, at the lowest
 # priority. $1 names its log.
@@ -106,7 +164,7 @@ test::finish_background() {
 test::model() {
   local run=()
   # Run in an empty network namespace to simulate an offline host.
-  if (( EUID == 0 )) && ! cluster::exists; then
+  if ! cluster::exists; then
     run=(unshare --net sh -c 'ip link set lo up && exec "$@"' sh)
   fi
   "${run[@]}" hack/test-model.sh -seed=1 -duration=1m
@@ -115,6 +173,7 @@ test::model() {
 # test::on_cluster runs a command on the local cluster, and leaves the cluster running for the next
 # group.
 test::on_cluster() {
+  cluster::acquire
   "${CLUSTER}" up && "$@"
 }
 
@@ -147,17 +206,16 @@ test::clean_up() {
   cluster::release
 }
 
-for group in ${TEST_SKIP:-}; do
-  [[ " ${ALL_GROUPS[*]} " == *" ${group} "* ]] ||
-    log::die "TEST_SKIP has the unknown group '${group}'; valid groups: ${ALL_GROUPS[*]}"
-done
-preflight::run summary verify test-docs test-e2e-kind
+test::select_groups
+mapfile -t rows < <(test::inputs 1)
+mapfile -t targets < <(test::inputs 2-)
+preflight::run test summary "${rows[@]}"
 go run ./hack/tree compose
 # Preserve subdirectories: conformance/ holds hours of results, and model/ and sim/ hold traces.
 rm -f "${TEST_OUT}"/*.{xml,log}
 trap test::clean_up EXIT
 
-test::group build hack/build.sh cluster e2e haproxy gotestsum metrics-server dra-test-driver dynamic_{model,sim}
+test::group build hack/build.sh gotestsum "${targets[@]}"
 if [[ -n ${FAILURES} ]]; then
   log::die "the build failed"
 fi
@@ -165,10 +223,9 @@ fi
 test::start_background verify test::prepare_and_verify
 test::group network hack/lib/cluster/host_test.sh network
 test::group model test::model
-cluster::acquire
 test::group sim-runtime test::on_cluster hack/test-sim.sh -runtime
 test::group e2e test::on_cluster test::e2e
-test::group client test::on_cluster hack/test-client.sh -short
+test::group client test::on_cluster env CLIENT_TESTS=e2e hack/test-client.sh -short
 test::group docs test::on_cluster hack/test-docs.sh
 test::group verify test::finish_background
 # The specs for disk pressure depend on the host's free space, which builds change.
@@ -176,6 +233,7 @@ test::finish_background
 test::group e2e-disk test::on_cluster env E2E_REPORT=e2e-disk hack/test-e2e.sh "${DISK_SPECS}"
 cluster::release || FAILURES+=$'\n'"cleaning up the local cluster"
 test::group unit hack/test-unit.sh
+test::group client-unit env CLIENT_TESTS=unit hack/test-client.sh -short
 test::group integration hack/test-integration.sh
 if test::enabled sim; then
   test::start_background sim hack/test-sim.sh

@@ -36,4 +36,4 @@ jobs:
         go-version: '1.26'
         check-latest: true
         cache: false
-    - run: sudo --preserve-env env "PATH=$PATH" make test
+    - run: sudo --preserve-env env "PATH=$PATH" make test TEST_REQUIRE_ALL=true

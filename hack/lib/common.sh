@@ -158,6 +158,7 @@ cluster::connect() {
 # connect to Service and Pod addresses that do not exist. Those packets would follow the default
 # route, so the next 'up' isolates the cluster.
 cluster::acquire() {
+  [[ -z ${RELEASE_COMMAND:-} ]] || return 0
   if cluster::exists; then RELEASE_COMMAND=up; else RELEASE_COMMAND=down; fi
   CALLER_ISOLATED=${ISOLATED:-}
   export ISOLATED=${ISOLATED:-true}

@@ -14,7 +14,7 @@
 
 # Runs tests and summarizes their JUnit reports. Source common.sh first.
 
-mkdir -p "${TEST_OUT}"
+mkdir -p "${TEST_OUT}" || preflight::run check:output
 # Tests handle Ctrl-C themselves, so the script would otherwise continue with its next step.
 trap 'exit 130' INT
 
@@ -87,19 +87,21 @@ test::first_failure() {
   echo "${message:0:700}"
 }
 
-# test::enabled succeeds unless TEST_SKIP lists the group $1.
-test::enabled() {
-  [[ " ${TEST_SKIP:-} " != *" $1 "* ]]
-}
-
 ROWS=() FAILURES='' PASSED=0 FAILED=0 SKIPPED=0
+# The reason for each group that does not run.
+declare -A NOT_RUN=()
+
+# test::enabled succeeds if the group $1 runs.
+test::enabled() {
+  [[ ! -v NOT_RUN[$1] ]]
+}
 
 # test::group runs a command as the group named $1, and adds a row to the summary. The part of $1
 # after any slash names the JUnit report. The XPath predicate COUNTED can restrict what is counted.
 test::group() {
   local group=$1 started=${SECONDS} result=ok reports=("${TEST_OUT}/${1##*/}"{,-controllers}.xml) all skip fail
   if ! test::enabled "${group}"; then
-    result=SKIPPED
+    result='NOT RUN'
   elif ! "${@:2}"; then
     result=FAILED
   fi
@@ -119,12 +121,20 @@ test::group() {
 
 # test::summary prints the results of all groups and the note $*, and fails if a group has failed.
 test::summary() {
+  local group prefix=
   echo
   printf '%-16s %-7s %7s %7s %8s %8s %7s\n' group result tests passed failed skipped seconds "${ROWS[@]}"
   echo "Total: $((SECONDS / 60)) minutes. $*"
+  if (( ${#NOT_RUN[@]} > 0 )); then
+    prefix='partial: '
+    echo "These groups did not run:"
+    for group in "${!NOT_RUN[@]}"; do
+      printf '  %-12s %s\n' "${group}" "${NOT_RUN[${group}]}"
+    done | sort
+  fi
   # Print the failures last, because CI may retain only the end of the output.
   if [[ -n ${FAILURES} ]]; then
     log::die "these groups failed:${FAILURES}"
   fi
-  echo "${PASSED} passed, ${FAILED} failed, ${SKIPPED} skipped"
+  echo "${prefix}${PASSED} passed, ${FAILED} failed, ${SKIPPED} skipped"
 }
