@@ -84,7 +84,7 @@ func TestSimulation(t *testing.T) {
 	}
 }
 
-// TestRegressions fails if the trace of a fixed bug violates any rule.
+// TestRegressions fails if the trace of a fixed bug or of 'make demo-sim' violates any rule.
 func TestRegressions(t *testing.T) {
 	paths, err := filepath.Glob(regressions)
 	if len(paths) == 0 {
@@ -92,7 +92,7 @@ func TestRegressions(t *testing.T) {
 	}
 	var w worker
 	defer w.stop()
-	for _, path := range paths {
+	for _, path := range append(paths, "testdata/demo.yaml") {
 		t.Run(filepath.Base(path), func(t *testing.T) {
 			trace, err := readTrace(path)
 			if err != nil {
