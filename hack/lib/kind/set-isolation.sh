@@ -51,6 +51,8 @@ if [[ $1 == true && ${is_isolated} == false ]]; then
   if [[ ! -e ${NO_REGISTRY} ]]; then
     ln --symbolic --force /run/no-registry.toml "${NO_REGISTRY}"
   fi
+  # With a rate limit, most rejected queries would time out instead of failing immediately.
+  echo 0 >/proc/sys/net/ipv4/icmp_ratelimit
   iptables --insert "${NO_DNS_FORWARDING[@]}"
 elif [[ $1 == false && ${is_isolated} == true ]]; then
   ip route flush protocol "${PROTOCOL}"
