@@ -167,9 +167,7 @@ verify::codegen() {
   git clone --quiet "${TREE}" "${COPY}"
   cd "${COPY}"
 
-  # Upstream's scripts expect a hack/tools module for goimports, in-tree binaries and network
-  # access. Work around all three.
-  mkdir -p hack/tools
+  # Upstream's scripts would download protoc and etcd, and build with other flags.
   sed -i '/kube::protoc::install/d' hack/update-codegen.sh
   sed -i '/^make -C/d; /kube::etcd::install/d' hack/update-openapi-spec.sh
   sed -i '/kube::protoc::check_protoc/d' hack/_update-generated-protobuf-dockerized.sh

@@ -33,11 +33,11 @@ import (
 const upstreamMessage = `upstream %s
 
 Kubernetes as published in its Go modules, which omit symbolic links and
-nested modules such as hack/tools. This commit also differs from upstream's
-tag in these ways:
+nested modules. This commit also differs from upstream's tag in these ways:
 
 - sample-cli-plugin and sample-controller are omitted.
 - hack/overrides raises the versions of vulnerable dependencies.
+- hack/tools provides only goimports and gotestsum.
 - vendor is the output of 'go work vendor'.
 - hack/lib/version.sh accepts commits after a tag that has build metadata.
 
@@ -72,7 +72,7 @@ func writeCheckout(dir string, p *pins, modules map[module.Version]string) error
 	return nil
 }
 
-// copyModules copies Kubernetes, its staging modules and the overrides module into dir.
+// copyModules copies Kubernetes, its staging modules and addedFiles into dir.
 func copyModules(dir string, p *pins, modules map[module.Version]string) error {
 	kubernetes := modules[module.Version{Path: kubernetesModule, Version: p.release()}]
 	data, err := os.ReadFile(filepath.Join(kubernetes, "go.mod"))
@@ -95,10 +95,10 @@ func copyModules(dir string, p *pins, modules map[module.Version]string) error {
 			return err
 		}
 	}
-	if err := os.MkdirAll(filepath.Join(dir, overridesDir), 0o755); err != nil {
-		return err
-	}
-	for name, data := range p.overrides {
+	for name, data := range p.added {
+		if err := os.MkdirAll(filepath.Dir(filepath.Join(dir, name)), 0o755); err != nil {
+			return err
+		}
 		if err := os.WriteFile(filepath.Join(dir, name), data, 0o644); err != nil {
 			return err
 		}
@@ -152,9 +152,9 @@ func adjustWorkspace(data []byte) ([]byte, error) {
 // allowBuildMetadata edits hack/lib/version.sh. For a commit after the tag v1.37.3+dynamic.1, that
 // script would append "+<hash>", and then fail the build because the version has two plus signs.
 func allowBuildMetadata(script []byte) ([]byte, error) {
-	const isAfterTag = `"${DASHES_IN_VERSION}" == "--"`
-	if bytes.Count(script, []byte(isAfterTag)) != 1 {
-		return nil, fmt.Errorf("expected the condition %s once: update allowBuildMetadata in hack/tree", isAfterTag)
+	const isAfterTag = `[[ "${DASHES_IN_VERSION}" == `
+	if !bytes.Contains(script, []byte(isAfterTag)) {
+		return nil, fmt.Errorf("the condition %s... is missing: update allowBuildMetadata in hack/tree", isAfterTag)
 	}
-	return bytes.Replace(script, []byte(isAfterTag), []byte(isAfterTag+` && "${KUBE_GIT_VERSION}" != *+*`), 1), nil
+	return bytes.ReplaceAll(script, []byte(isAfterTag), []byte(`[[ "${KUBE_GIT_VERSION}" != *+* ]] && `+isAfterTag)), nil
 }

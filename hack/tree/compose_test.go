@@ -46,7 +46,10 @@ func TestComposeUpstreamLayout(t *testing.T) {
 	want["go.work"] = "go 1.26.0\n\nuse (\n\t.\n\t./staging/src/k8s.io/api\n\t./hack/overrides\n)\n"
 	want["hack/overrides/go.mod"] = "module overrides\n"
 	want["hack/overrides/go.sum"] = ""
-	want["hack/lib/version.sh"] = `[[ "${DASHES_IN_VERSION}" == "--" && "${KUBE_GIT_VERSION}" != *+* ]]`
+	want["hack/tools/go.mod"] = "module tools\n"
+	want["hack/tools/go.sum"] = ""
+	want["hack/tools/go.work"] = "use .\n"
+	want["hack/lib/version.sh"] = `[[ "${KUBE_GIT_VERSION}" != *+* ]] && [[ "${DASHES_IN_VERSION}" == "--" ]]`
 	want["Makefile"] = want["build/root/Makefile"]
 	want["vendor/modules.txt"] = "## workspace\n# k8s.io/api v0.0.0 => ./staging/src/k8s.io/api\n## explicit; go 1.26.0\n"
 	if diff := cmp.Diff(want, h.files(h.tree(""))); diff != "" {
@@ -119,6 +122,14 @@ func TestComposeFromSourceArchive(t *testing.T) {
 	h.must(h.verify)
 	if got := h.git("rev-parse", "HEAD"); got != want {
 		t.Errorf("the tree has commit %s, but the tree of a clone has %s", got, want)
+	}
+
+	h.edit("pkg/new.ignored", "would be lost\n")
+	h.wantLines(h.fails(h.save), "nothing was saved:", "pkg/new.ignored: ignored by this repository (.gitignore or your own excludes)")
+
+	t.Chdir(h.tree("pkg"))
+	if root, err := findRoot(); err != nil || filepath.Base(root) != filepath.Base(h.root) {
+		t.Errorf("findRoot returned %q and error %v, want %s", root, err, h.root)
 	}
 }
 

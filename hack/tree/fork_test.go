@@ -33,6 +33,9 @@ func TestForkIsStandalone(t *testing.T) {
 	if diff := cmp.Diff(h.files(h.tree("")), h.files(exported)); diff != "" {
 		t.Errorf("the fork differs from the composed tree (-want +got):\n%s", diff)
 	}
+	if entries, _ := os.ReadDir(filepath.Dir(exported)); len(entries) != 1 {
+		t.Errorf("the export left %v", entries)
+	}
 	if err := os.RemoveAll(h.root); err != nil {
 		t.Fatal(err)
 	}

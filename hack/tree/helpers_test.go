@@ -134,6 +134,9 @@ func build(t *testing.T, dir string, modules map[string]map[string]string) *harn
 	h.write(versionSuffixFile, "+dynamic.1\n")
 	h.write("hack/overrides/go.mod", "module overrides\n")
 	h.write("hack/overrides/go.sum", "")
+	h.write("hack/tools/gotestsum/go.mod", "module tools\n")
+	h.write("hack/tools/gotestsum/go.sum", "")
+	h.write("hack/tools/gotestsum/go.work", "use .\n")
 	if _, err := gitAt(h.root).run("init", "--quiet"); err != nil {
 		t.Fatal(err)
 	}

@@ -19,6 +19,7 @@ package main
 import (
 	"crypto/sha256"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -46,8 +47,15 @@ const composeFormat = "3"
 // import copies the module to the same path in the tree and adds it to the workspace.
 const overridesDir = "hack/overrides"
 
-// overridesFiles are the files of the module in overridesDir.
-var overridesFiles = []string{overridesDir + "/go.mod", overridesDir + "/go.sum"}
+// addedFiles maps each file that the import adds to upstream to its source in this repository.
+var addedFiles = map[string]string{
+	overridesDir + "/go.mod": overridesDir + "/go.mod",
+	overridesDir + "/go.sum": overridesDir + "/go.sum",
+	// Upstream's tests and generators need this module, which is not published.
+	"hack/tools/go.mod":  "hack/tools/gotestsum/go.mod",
+	"hack/tools/go.work": "hack/tools/gotestsum/go.work",
+	"hack/tools/go.sum":  "hack/tools/gotestsum/go.sum",
+}
 
 // pins are the upstream module versions from go.mod and their checksums from go.sum.
 type pins struct {
@@ -55,8 +63,8 @@ type pins struct {
 	versions map[string]string
 	// sums maps a module to the h1: checksum of its content.
 	sums map[module.Version]string
-	// overrides maps each of overridesFiles to its content.
-	overrides map[string][]byte
+	// added maps each of addedFiles to its content.
+	added map[string][]byte
 }
 
 // readPins reads the pins from go.mod and go.sum in root.
@@ -70,9 +78,9 @@ func readPins(root string) (*pins, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &pins{versions: map[string]string{}, sums: map[module.Version]string{}, overrides: map[string][]byte{}}
-	for _, file := range overridesFiles {
-		if p.overrides[file], err = os.ReadFile(filepath.Join(root, file)); err != nil {
+	p := &pins{versions: map[string]string{}, sums: map[module.Version]string{}, added: map[string][]byte{}}
+	for file, source := range addedFiles {
+		if p.added[file], err = os.ReadFile(filepath.Join(root, source)); err != nil {
 			return nil, err
 		}
 	}
@@ -123,8 +131,8 @@ func (p *pins) key() string {
 	for _, m := range p.modules() {
 		fmt.Fprintln(h, m.Path, m.Version, p.sums[m])
 	}
-	for _, file := range overridesFiles {
-		h.Write(p.overrides[file])
+	for _, file := range slices.Sorted(maps.Keys(p.added)) {
+		h.Write(p.added[file])
 	}
 	return fmt.Sprintf("%x", h.Sum(nil))
 }

@@ -1,8 +1,13 @@
+// hack/tree also copies this module to hack/tools in the composed tree, from where upstream's
+// scripts install these two tools.
 module dynamic-containers/hack/tools/gotestsum
 
 go 1.26.0
 
-tool gotest.tools/gotestsum
+tool (
+	golang.org/x/tools/cmd/goimports
+	gotest.tools/gotestsum
+)
 
 require (
 	github.com/bitfield/gotestdox v0.2.2 // indirect
