@@ -120,7 +120,7 @@ test: $(if $(WHAT),tree) ## Run the tests that this machine can run, or the unit
 	@$(if $(WHAT),hack/test-unit.sh $(WHAT) $(KUBE_TEST_ARGS),hack/test.sh)
 
 .PHONY: test-slow
-test-slow: preflight ## Run every slow suite in turn, or SUITES='skew slurm', and print a table
+test-slow: ## Run every slow suite in turn, or SUITES='skew slurm', and print a table
 	@hack/test-slow.sh $(SUITES)
 
 .PHONY: test-unit

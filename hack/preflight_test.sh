@@ -61,10 +61,13 @@ machine::root() {
   fake unshare "$1"
 }
 
+on_machine() {
+  env --ignore-environment PATH="${WORK}/bin" HOME="${WORK}" "$@" </dev/null
+}
+
 # run runs make with the arguments, and stores what it prints in OUTPUT.
 run() {
-  OUTPUT=$(env --ignore-environment PATH="${WORK}/bin" HOME="${WORK}" \
-    make -C "${WORK}/source" "$@" </dev/null 2>&1) || true
+  OUTPUT=$(on_machine make -C "${WORK}/source" "$@" 2>&1) || true
 }
 
 # expect exits unless the output contains each argument.
@@ -139,10 +142,11 @@ test::no_registry() {
 test::root_in_the_clone_of_another_user() {
   machine::root true
   git init --quiet "${WORK}/source"
+  fake stat 'echo 1000'
   run GIT_CONFIG_NOSYSTEM=1 GIT_TEST_ASSUME_DIFFERENT_OWNER=true
   expect_error 'git rejects the repository'
   # Run the commands that the error suggests.
-  grep 'git config' <<<"${OUTPUT}" | env --ignore-environment PATH="${WORK}/bin" HOME="${WORK}" bash
+  on_machine bash -c "$(grep 'git config' <<<"${OUTPUT}")"
   run GIT_CONFIG_NOSYSTEM=1 GIT_TEST_ASSUME_DIFFERENT_OWNER=true
   expect "${BUILD_STARTED}"
 }
@@ -188,12 +192,24 @@ test::root_installs_all_packages_at_once() {
 
 test::plain_user_needs_only_the_packages_of_runnable_groups() {
   run test
-  expect_error 'skipping e2e-kind' 'apt-get install' shellcheck libxml2-utils
-  expect_no mmdebstrap
+  expect_error 'skipping network model sim-runtime e2e e2e-disk client docs:' 'skipping e2e-kind:' 'apt-get install'
+  local name
+  for name in g++ jq python3 shellcheck xmllint; do
+    fake "${name}" true
+  done
+  fake gcc 'echo /usr/lib/libc.a'
+  run test
+  expect "${BUILD_STARTED}"
+}
+
+test::what_selects_the_packages() {
+  run verify WHAT=shellcheck
+  expect_error 'no-install-recommends shellcheck'
 }
 
 test::ci_requires_all_groups() {
-  run test TEST_REQUIRE_ALL=true
+  install -D "${REPO_ROOT}/.ci/run" "${WORK}/source/.ci/run"
+  OUTPUT=$(on_machine "${WORK}/source/.ci/run" 2>&1) || true
   expect_error 'these groups cannot run' 'requires root'
 }
 

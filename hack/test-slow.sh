@@ -102,6 +102,12 @@ fi
 for name in "$@"; do
   [[ -v COMMANDS[${name}] ]] || log::die "unknown suite '${name}'; valid suites: ${NAMES[*]}"
 done
+targets=()
+for name in "${@:-${NAMES[@]}}"; do
+  read -r _ target _ <<<"${COMMANDS[${name}]}"
+  targets+=("${target}")
+done
+preflight::run test-slow "${targets[@]}"
 if cluster::exists; then
   log::die "the local cluster is running, but the suites start their own; run: make down"
 fi

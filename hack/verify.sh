@@ -83,7 +83,11 @@ verify::client() {
 }
 
 verify::preflight() { hack/preflight_test.sh; }
-verify::ownership() { hack/lib/cluster/host_test.sh ownership; }
+
+verify::ownership() {
+  hack/lib/cluster/host_test.sh ownership
+  hack/lib/cluster/host_test.sh release
+}
 
 verify::shellcheck() {
   local long_lines

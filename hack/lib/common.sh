@@ -27,6 +27,11 @@ if (( BASH_VERSINFO[0] < 5 )) || ! realpath -m / &>/dev/null; then
   exit 1
 fi
 
+# On Debian, a plain user's PATH has /usr/bin, but not the directory of iptables and dockerd.
+if [[ :${PATH}: == *:/usr/bin:* && :${PATH}: != *:/usr/sbin:* ]]; then
+  PATH+=:/usr/sbin
+fi
+
 # If CDPATH is set, cd may print the new directory.
 unset CDPATH
 REPO_ROOT=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd -P)
@@ -170,7 +175,10 @@ cluster::release() {
   local command=${RELEASE_COMMAND:-}
   [[ -n ${command} ]] || return 0
   RELEASE_COMMAND='' ISOLATED=${CALLER_ISOLATED}
-  "${CLUSTER}" "${command}" >/dev/null
+  # The user may have deleted the borrowed cluster meanwhile.
+  if [[ ${command} == down ]] || cluster::exists; then
+    "${CLUSTER}" "${command}" >/dev/null
+  fi
 }
 
 # cluster::use acquires the cluster for a test until the script exits, and connects to it.

@@ -14,9 +14,9 @@
 
 # Provides what kind needs from Docker: a daemon, and a base image for the nodes.
 
-# docker::ping fails with Docker's error unless a daemon answers within five seconds.
+# docker::ping fails with Docker's error unless a daemon answers.
 docker::ping() {
-  timeout --verbose 5 docker version >/dev/null
+  docker version >/dev/null
 }
 
 # docker::start starts the host's Docker daemon. No script stops the daemon, because other

@@ -17,7 +17,6 @@
 # packages::has succeeds if the machine has what the scripts use of the Debian package $1. It looks
 # for files instead of asking dpkg, so that it also works on other distributions.
 packages::has() {
-  local PATH=${PATH}:/usr/sbin:/sbin
   case "$1" in
     busybox-static) [[ -x /bin/busybox ]] && ! ldd /bin/busybox ;;
     debian-archive-keyring) [[ -e /usr/share/keyrings/debian-archive-keyring.gpg ]] ;;

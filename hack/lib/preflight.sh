@@ -30,18 +30,22 @@ check::go() {
   fi
 }
 
-# check::ownership finds repositories that git does not trust, because another user owns them.
+# check::ownership finds repositories that git rejects, usually because another user owns them.
 check::ownership() {
-  local repository
+  local repository error
   packages::has git || return 0
   for repository in "${REPO_ROOT}" "${TREE}"; do
-    [[ -e ${repository}/.git ]] || continue
-    if ! git -C "${repository}" rev-parse --git-dir &>/dev/null; then
-      echo "git rejects the repository ${repository}, which belongs to $(stat --format=%U "${repository}")."
-      echo "Run make as that user, or in your own clone. Or, if you trust that user, run:"
-      printf '  git config --global --add safe.directory %q\n' "${REPO_ROOT}" "${TREE}"
-      return
+    if [[ ! -e ${repository}/.git ]] || error=$(git -C "${repository}" rev-parse --git-dir 2>&1); then
+      continue
     fi
+    echo "git rejects the repository ${repository}: ${error%%$'\n'*}"
+    if [[ $(stat --format=%u "${repository}") == "$(id -u)" ]]; then
+      echo "Repair the repository, or replace it with a new one."
+    else
+      echo "Run make as its owner, or in your own clone. Or, if you trust its owner, run:"
+      printf '  git config --global --add safe.directory %q\n' "${REPO_ROOT}" "${TREE}"
+    fi
+    return
   done
 }
 

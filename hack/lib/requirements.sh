@@ -37,6 +37,7 @@ needs build/runc              cgo deb:{pkg-config,libseccomp-dev}
 needs build/runtime           build/runc
 needs build/vale              cgo deb:g++
 needs verify/alerts           deb:jq
+needs verify/all              verify-all
 needs verify/boilerplate      deb:python3
 needs verify/codegen          deb:{jq,curl,openssl,protobuf-compiler}
 needs verify/prose            build/vale
@@ -48,11 +49,12 @@ needs verify/vulnerabilities  deb:jq
 needs cgo                     deb:{gcc,libc6-dev}
 needs cluster-host            check:sudo deb:{iptables,iproute2,jq,openssl,mount,util-linux,procps}
 needs debian-image            deb:{mmdebstrap,debian-archive-keyring,jq}
+needs sources                 check:{go,ownership,output} deb:git
 needs summary                 deb:libxml2-utils
 
 # The make targets.
-needs tree                    check:{go,ownership,output} deb:git disk:2
-needs save                    tree
+needs tree                    sources disk:2
+needs save                    sources
 needs series                  tree
 needs fork                    tree
 needs build                   tree disk:6
@@ -72,7 +74,7 @@ needs vm-down
 # hack/test.sh adds the needs of each group that can run.
 needs test                    build
 needs test-quick              build check:clone
-# Each suite checks its own needs.
+# hack/test-slow.sh adds the needs of the selected suites.
 needs test-slow               up check:{root,clone}
 needs test-unit               build disk:14
 needs test-sim                build

@@ -16,7 +16,7 @@
 
 # Tests how the local cluster shares the host.
 #
-# Usage: host_test.sh ownership | network
+# Usage: host_test.sh ownership | release | network
 #
 # The network tests require root.
 
@@ -61,6 +61,26 @@ test::ownership() {
   if (CLUSTER_DIR=${directory} source "${REPO_ROOT}/hack/lib/cluster/settings.sh") 2>/dev/null; then
     log::die "expected a CLUSTER_DIR with unrelated files to be rejected, because 'down' would delete them"
   fi
+}
+
+# test::release validates that a test isolates its cluster, and leaves the cluster as it found it.
+test::release() {
+  CLUSTER=fake_cluster
+  unset ISOLATED
+  fake_cluster() { calls+="$1(${ISOLATED:-})"; }
+  cluster::exists() { "${exists}"; }
+  while read -r exists exists_afterward expected; do
+    calls=''
+    cluster::acquire
+    "${CLUSTER}" up
+    exists=${exists_afterward}
+    cluster::release
+    [[ ${calls} == "${expected}" ]] || log::die "expected the calls ${expected}, got ${calls}"
+  done <<END
+false  true   up(true)down()
+true   true   up(true)up()
+true   false  up(true)
+END
 }
 
 # test::network runs each network test in new namespaces, to avoid changing the host.
@@ -143,6 +163,8 @@ test::kind_isolation() {
   "${REPO_ROOT}/hack/lib/kind/set-isolation.sh" true
   network::expect blocked pod 203.0.113.1
   network::expect blocked host 203.0.113.1
+  network::expect blocked host 10.1.9.9
+  [[ -f /etc/containerd/certs.d/_default/hosts.toml ]] || log::die "image pulls are still enabled"
   network::expect delivered pod 198.51.100.2
 
   "${REPO_ROOT}/hack/lib/kind/set-isolation.sh" false
