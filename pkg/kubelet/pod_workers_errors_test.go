@@ -34,6 +34,9 @@ import (
 )
 
 func TestPodWorkerErrorsAreCounted(t *testing.T) {
+	repeated := []*kubecontainer.SyncResult{{Error: &kubecontainer.RepeatedError{Err: errors.New("failed earlier")}}}
+	onlyRepeated := kubecontainer.PodSyncResult{SyncResults: repeated}
+	repeatedAndNew := kubecontainer.PodSyncResult{SyncResults: repeated, SyncError: errors.New("failed")}
 	for name, tc := range map[string]struct {
 		err  error
 		want float64
@@ -41,6 +44,9 @@ func TestPodWorkerErrorsAreCounted(t *testing.T) {
 		"no error": {},
 		"error":    {err: errors.New("failed"), want: 1},
 		"canceled": {err: context.Canceled},
+
+		"repeated error":          {err: onlyRepeated.Error()},
+		"repeated and new errors": {err: repeatedAndNew.Error(), want: 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			featurestesting.SetDynamicContainersDuringTest(t, true)
@@ -57,6 +63,67 @@ func TestPodWorkerErrorsAreCounted(t *testing.T) {
 			got, err := testutil.GetCounterMetricValue(metrics.PodWorkerErrors.WithLabelValues("update"))
 			require.NoError(t, err)
 			assert.Equal(t, tc.want, got)
+		})
+	}
+}
+
+func TestFailedOperationsAreCountedOnce(t *testing.T) {
+	failure := errors.New("failed")
+	for name, tc := range map[string]struct {
+		action kubecontainer.SyncAction
+		err    error
+		// waited is true if the sync waits for the operation, as in a pod that is not dynamic.
+		waited   bool
+		canceled bool
+		want     float64
+	}{
+		"successful start":          {action: kubecontainer.StartContainer},
+		"failed start":              {action: kubecontainer.StartContainer, err: failure, want: 1},
+		"failed stop":               {action: kubecontainer.KillContainer, err: failure, want: 1},
+		"failed deletion":           {action: kubecontainer.RemoveContainer, err: failure, want: 1},
+		"canceled start":            {action: kubecontainer.StartContainer, err: failure, canceled: true},
+		"failed start, not dynamic": {action: kubecontainer.StartContainer, err: failure, waited: true, want: 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			featurestesting.SetDynamicContainersDuringTest(t, true)
+			metrics.PodWorkerErrors.Create(nil)
+			metrics.PodWorkerErrors.Reset()
+			metrics.SyncResultErrors.Create(nil)
+			metrics.SyncResultErrors.Reset()
+			tCtx := ktesting.Init(t)
+			podWorkers, _, _ := createPodWorkers(tCtx.Logger())
+			var op *kubecontainer.Operation
+			podWorkers.podSyncer.(*podSyncerFuncs).syncPod = func(ctx context.Context, _ kubetypes.SyncPodType, _, _ *v1.Pod, status *kubecontainer.PodStatus) (bool, func(), error) {
+				if op != nil {
+					return false, nil, nil
+				}
+				operation := &kubecontainer.ContainerOperation{Result: kubecontainer.NewSyncResult(tc.action, "main")}
+				op = status.Operations.Run(ctx, "main", operation, func(_ context.Context, op *kubecontainer.Operation) {
+					if tc.canceled {
+						op.Cancel(kubecontainer.ErrPodStopping)
+					}
+					operation.Result.Error = tc.err
+				})
+				assert.Eventually(t, func() bool { return !status.Operations.LastEnd().IsZero() }, time.Minute, time.Millisecond)
+				var result kubecontainer.PodSyncResult
+				if tc.waited {
+					status.Operations.Wait(op)
+					result.AddSyncResult(operation.Result)
+				}
+				result.RecordErrors()
+				return false, nil, result.Error()
+			}
+			for range 3 {
+				podWorkers.UpdatePod(tCtx, UpdatePodOptions{Pod: podOfContainers("main"), UpdateType: kubetypes.SyncPodSync})
+				drainAllWorkers(podWorkers)
+			}
+
+			got, err := testutil.GetCounterMetricValue(metrics.SyncResultErrors.WithLabelValues(string(tc.action)))
+			require.NoError(t, err)
+			assert.Equal(t, tc.want, got, "sync result errors")
+			got, err = testutil.GetCounterMetricValue(metrics.PodWorkerErrors.WithLabelValues("sync"))
+			require.NoError(t, err)
+			assert.Equal(t, tc.want, got, "pod worker errors")
 		})
 	}
 }

@@ -22,6 +22,7 @@ import (
 	v1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
+	"k8s.io/kubernetes/pkg/kubelet/metrics"
 	"k8s.io/kubernetes/pkg/kubelet/operations"
 	kubetypes "k8s.io/kubernetes/pkg/kubelet/types"
 )
@@ -95,7 +96,7 @@ func (p *podWorkers) observePod(work *podWork, lastSyncTime time.Time) (*kubecon
 	if err != nil || ops == nil {
 		return status, err
 	}
-	ops.Collect(observedAt)
+	recordFailedOperations(work.Options.UpdateType, ops.Collect(observedAt))
 	pod, added, dynamic := p.allocationManager.GetDynamicAllocation(work.Options.Pod)
 	work.Options.Pod = pod
 	work.statusTime = status.TimeStamp
@@ -104,4 +105,22 @@ func (p *podWorkers) observePod(work *podWork, lastSyncTime time.Time) (*kubecon
 		status.Dynamic = true
 	}
 	return status, nil
+}
+
+// recordFailedOperations counts the failures among newly collected operations. An operation that a
+// sync has waited for is never collected. Its failure counts as part of that sync's result.
+func recordFailedOperations(updateType kubetypes.SyncPodType, collected []*kubecontainer.Operation) {
+	for _, op := range collected {
+		if !op.IsCanceled() {
+			op.Value.Result.RecordError()
+			recordPodWorkerError(updateType, op.Value.Result.Error)
+		}
+	}
+}
+
+// recordPodWorkerError counts the error of a sync or an operation, if the error is new.
+func recordPodWorkerError(updateType kubetypes.SyncPodType, err error) {
+	if kubecontainer.IsNewError(err) {
+		metrics.PodWorkerErrors.WithLabelValues(updateType.String()).Inc()
+	}
 }

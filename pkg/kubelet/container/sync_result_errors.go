@@ -16,15 +16,49 @@ limitations under the License.
 
 package container
 
-import "k8s.io/kubernetes/pkg/kubelet/metrics"
+import (
+	"errors"
+	"slices"
+
+	utilerrors "k8s.io/apimachinery/pkg/util/errors"
+	"k8s.io/kubernetes/pkg/kubelet/metrics"
+)
+
+// RepeatedError is the error of an earlier operation. Every sync of a dynamic pod returns that
+// error until the retry is due, but the metrics must count the failure only once.
+type RepeatedError struct {
+	Err error
+}
+
+func (e *RepeatedError) Error() string { return e.Err.Error() }
+func (e *RepeatedError) Unwrap() error { return e.Err }
+
+// IsNewError returns true if err contains any error that is not a RepeatedError.
+func IsNewError(err error) bool {
+	var repeated *RepeatedError
+	if err == nil || errors.As(err, &repeated) {
+		return false
+	}
+	// errors.As does not search the members of an aggregate.
+	var aggregate utilerrors.Aggregate
+	if errors.As(err, &aggregate) {
+		return slices.ContainsFunc(aggregate.Errors(), IsNewError)
+	}
+	return true
+}
+
+// RecordError counts the error of the result, if the error is new.
+func (r *SyncResult) RecordError() {
+	if IsNewError(r.Error) {
+		metrics.SyncResultErrors.WithLabelValues(string(r.Action)).Inc()
+	}
+}
 
 // RecordErrors counts the errors in the result, by action. An error that belongs to no action has
 // the label SyncPod.
 func (p *PodSyncResult) RecordErrors() {
 	for _, result := range p.SyncResults {
-		if result.Error != nil {
-			metrics.SyncResultErrors.WithLabelValues(string(result.Action)).Inc()
-		}
+		result.RecordError()
 	}
 	if p.SyncError != nil {
 		metrics.SyncResultErrors.WithLabelValues("SyncPod").Inc()

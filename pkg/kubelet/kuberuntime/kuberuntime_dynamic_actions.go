@@ -264,6 +264,8 @@ func (s *scheduler) isDue(next *kubecontainer.ContainerOperation) bool {
 	}
 	if failure.Error == nil {
 		failure.Fail(fmt.Errorf("%sError", next.Action), "the container runtime reported success, but the container is unchanged")
+	} else {
+		failure.Error = &kubecontainer.RepeatedError{Err: failure.Error}
 	}
 	retryAt, ok := kubecontainer.MinBackoffExpiration(failure.Error)
 	if !ok {

@@ -23,9 +23,12 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	v1 "k8s.io/api/core/v1"
+	"k8s.io/component-base/metrics/testutil"
 	featurestesting "k8s.io/kubernetes/pkg/features/testing"
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
+	"k8s.io/kubernetes/pkg/kubelet/metrics"
 	"k8s.io/kubernetes/pkg/kubelet/operations"
 )
 
@@ -140,4 +143,24 @@ func TestRestartAllContainersResetsRetryDelays(t *testing.T) {
 
 		assert.Equal(t, []int{0}, scheduledStarts(pod, status, 0))
 	})
+}
+
+func TestFailureIsNotCountedAgainBeforeItsRetry(t *testing.T) {
+	featurestesting.SetDynamicContainersDuringTest(t, true)
+	metrics.SyncResultErrors.Create(nil)
+	metrics.SyncResultErrors.Reset()
+	synctest.Test(t, func(t *testing.T) {
+		pod := makeTestPod("pod", "ns", "uid", []v1.Container{{Name: "a"}})
+		status := newDynamicStatus()
+		failStart(pod, status, 0, time.Second)
+		for range 3 {
+			result := kubecontainer.PodSyncResult{SyncResults: scheduleOperations(pod, status, false, &podActions{ContainersToStart: []int{0}})}
+			require.ErrorIs(t, result.Error(), ErrCreateContainerConfig)
+			result.RecordErrors()
+		}
+	})
+
+	got, err := testutil.GetCounterMetricValue(metrics.SyncResultErrors.WithLabelValues("StartContainer"))
+	require.NoError(t, err)
+	assert.Zero(t, got)
 }

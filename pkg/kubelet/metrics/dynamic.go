@@ -34,8 +34,8 @@ var (
 		[]string{"action"},
 	)
 
-	// PodWorkerErrors counts failed pod worker syncs, excluding canceled syncs. It uses the same
-	// operation types as PodWorkerDuration.
+	// PodWorkerErrors counts failed pod worker syncs, and the failed operations of dynamic pods,
+	// excluding canceled ones. It uses the same operation types as PodWorkerDuration.
 	PodWorkerErrors = metrics.NewCounterVec(
 		&metrics.CounterOpts{
 			Subsystem:      KubeletSubsystem,

@@ -136,12 +136,16 @@ func (t *Tracker[T]) LastEnd() (last time.Time) {
 	return last
 }
 
-// Collect completes the operations whose end is no later than observedAt. They remain available
-// through Get until Run replaces them or Delete deletes them.
-func (t *Tracker[T]) Collect(observedAt time.Time) {
+// Collect completes the operations whose end is no later than observedAt, and returns them. They
+// remain available through Get until Run replaces them or Delete deletes them.
+func (t *Tracker[T]) Collect(observedAt time.Time) (collected []*Operation[T]) {
 	for _, op := range t.InProgress() {
 		op.collected = op.hasEnded() && !op.endedAt.After(observedAt)
+		if op.collected {
+			collected = append(collected, op)
+		}
 	}
+	return collected
 }
 
 // AbortAndWait aborts all operations, waits until they end, and deletes them.
