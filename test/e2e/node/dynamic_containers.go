@@ -333,7 +333,17 @@ var _ = SIGDescribe("Dynamic Containers", framework.WithFeatureGate(features.Dyn
 		})
 		waitForContainer(ctx, f, pod.Name, "new", isRunning)
 		waitForContainer(ctx, f, pod.Name, "old", isTerminated)
-		waitForContainer(ctx, f, pod.Name, "main", func(s *v1.ContainerStatus) bool { return isRunning(s) && s.RestartCount == 1 })
+		updated := waitForContainer(ctx, f, pod.Name, "main", func(s *v1.ContainerStatus) bool { return isRunning(s) && s.RestartCount == 1 })
+		status, _ := podutil.GetContainerStatus(updated.Status.ContainerStatuses, "main")
+		gomega.Expect(status.Image).To(gomega.Equal(imageutils.GetE2EImage(imageutils.Agnhost)), "image of container main")
+		waitForContainer(ctx, f, pod.Name, "main", func(s *v1.ContainerStatus) bool {
+			return s.Resources != nil && s.Resources.Requests.Cpu().Equal(*updated.Spec.Containers[0].Resources.Requests.Cpu())
+		})
+
+		ginkgo.By("verifying that pods/allocated has the whole update")
+		allocated, err := podClient.GetAllocated(ctx, pod.Name, metav1.GetOptions{})
+		framework.ExpectNoError(err)
+		gomega.Expect(allocated.Spec.Containers).To(gomega.BeComparableTo(updated.Spec.Containers), "containers in pods/allocated")
 	})
 
 	f.It("should restart containers from the allocated spec and discard a reverted update", f.WithSerial(), func(ctx context.Context) {
@@ -366,12 +376,13 @@ var _ = SIGDescribe("Dynamic Containers", framework.WithFeatureGate(features.Dyn
 })
 
 // createPodWithDeferredUpdate creates a pod with the containers "main" and "old", and sends an
-// update that the kubelet defers. The update changes the image of "main", removes "old" unless keep
-// lists it, and adds a container "new" that requests more CPU than is available. The function waits
-// until the update is deferred and returns the pod as it was before the update.
+// update that the kubelet defers. The update resizes "main" and changes its image, removes "old"
+// unless keep lists it, and adds a container "new" that requests more CPU than is available. The
+// function waits until the update is deferred and returns the pod as it was before the update.
 func createPodWithDeferredUpdate(ctx context.Context, f *framework.Framework, podClient *e2epod.PodClient, keep ...string) *v1.Pod {
 	ginkgo.GinkgoHelper()
 	smallRequest := resource.MustParse("10m")
+	resizedRequest := resource.MustParse("50m")
 	pod := dynamicPod("main", "old")
 	for i := range pod.Spec.Containers {
 		pod.Spec.Containers[i].Resources.Requests = v1.ResourceList{v1.ResourceCPU: smallRequest}
@@ -382,7 +393,7 @@ func createPodWithDeferredUpdate(ctx context.Context, f *framework.Framework, po
 	// Size the added container so that the updated pod requests all of the node's allocatable CPU. The
 	// update is feasible, but the second pod forces the kubelet to defer it.
 	largeRequest := node.Status.Allocatable.Cpu().DeepCopy()
-	largeRequest.Sub(smallRequest)
+	largeRequest.Sub(resizedRequest)
 	for range keep {
 		largeRequest.Sub(smallRequest)
 	}
@@ -395,6 +406,7 @@ func createPodWithDeferredUpdate(ctx context.Context, f *framework.Framework, po
 	updateDynamic(ctx, f, pod.Name, func(pod *v1.Pod) {
 		pod.Spec.Containers = slices.DeleteFunc(pod.Spec.Containers, func(c v1.Container) bool { return c.Name == "old" && !slices.Contains(keep, c.Name) })
 		pod.Spec.Containers[0].Image = imageutils.GetE2EImage(imageutils.Agnhost)
+		pod.Spec.Containers[0].Resources.Requests[v1.ResourceCPU] = resizedRequest
 		added := sleepingContainer("new")
 		added.Resources.Requests = v1.ResourceList{v1.ResourceCPU: largeRequest}
 		pod.Spec.Containers = append(pod.Spec.Containers, added)
@@ -409,8 +421,8 @@ func createPodWithDeferredUpdate(ctx context.Context, f *framework.Framework, po
 }
 
 // expectDeferred waits until the containers "main" and "old" are running with their original image
-// and the given restart count. It then verifies for a few seconds that they keep running and that
-// the allocated spec does not change.
+// and requests, and the given restart count. It then verifies for a few seconds that they keep
+// running and that the allocated spec does not change.
 func expectDeferred(ctx context.Context, f *framework.Framework, pod *v1.Pod, restarts int32) {
 	ginkgo.GinkgoHelper()
 	pods := f.ClientSet.CoreV1().Pods(pod.Namespace)
@@ -427,6 +439,9 @@ func expectDeferred(ctx context.Context, f *framework.Framework, pod *v1.Pod, re
 			g.Expect(s.State.Running).ToNot(gomega.BeNil(), "container %s must keep running", name)
 			g.Expect(s.RestartCount).To(gomega.Equal(restarts), "restart count of container %s", name)
 			g.Expect(s.Image).To(gomega.Equal(imageutils.GetE2EImage(imageutils.BusyBox)), "container %s must keep its image", name)
+			hasOriginalRequests := gomega.HaveField("Requests", gomega.BeComparableTo(pod.Spec.Containers[i].Resources.Requests))
+			g.Expect(allocated.Spec.Containers[i].Resources).To(hasOriginalRequests, "resources of container %s in pods/allocated", name)
+			g.Expect(s.Resources).To(gomega.HaveValue(hasOriginalRequests), "container %s must not be resized", name)
 		}
 	}
 	gomega.Eventually(ctx, runsAllocatedSpec).WithTimeout(f.Timeouts.PodStart).Should(gomega.Succeed())
