@@ -34,6 +34,7 @@ func TestCheck(t *testing.T) {
 	}
 	write("other.md", "# What `make up` does\n\n## Again\n\n## Again\n")
 	write("script.sh", "")
+	write("a.go", "package a\n\nfunc TestAddition(t *testing.T) {}\n\nvar _ = ginkgo.It(\"should add it\", nil)\n")
 
 	for name, tc := range map[string]struct {
 		text string
@@ -52,6 +53,12 @@ func TestCheck(t *testing.T) {
 		"a reference that is missing":     {text: "[x][1]\n\n[1]: missing.md", want: "broken link to missing.md"},
 		"a heading that is missing":       {text: "[x](other.md#nothing)", want: "other.md has no such heading"},
 		"a heading missing from the file": {text: "[x](#nothing)", want: "has no such heading"},
+		"a Go file":                       {text: "[x](a.go)"},
+		"a Go file that is missing":       {text: "[x](b.go)", want: "broken link to b.go"},
+		"a test":                          {text: "[`TestAddition`](a.go)"},
+		"a test that is missing":          {text: "| [`TestAdd`](a.go) |", want: "has no test TestAdd"},
+		"a spec on two lines":             {text: "[should add\nit](a.go)"},
+		"a spec that is missing":          {text: "[should add](a.go)", want: `has no spec "should add"`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			err := check(write("page.md", tc.text))
