@@ -4,6 +4,10 @@
 #   files     Path prefixes of the commit's files in this repository. The longest match wins.
 #   changes   Changes to split out of patches that belong to other commits. Each key is an
 #             upstream file, and each value is a list of substrings that identify the changes.
+#
+# Keep each commit to one concept, and below about 1,500 lines of code or 2,500 lines with tests.
+# A new file joins the commit that lists its directory. If the file belongs to another concept, or
+# if 'make verify-series' fails, list the file in another commit.
 
 - message: |
     kubelet: fix panic when a pod update drops containers
@@ -30,125 +34,575 @@
     - podCgroupConfig(pcm, pod, v1.ResourceCPU)
 
 - message: |
+    e2e: fix flakes in the pod resize specs
+
+    The specs race with the Priority admission plugin, remove an extended resource that parallel
+    specs use, and count the terminating pods of earlier specs.
+  files:
+  - test/e2e/common/
+  - test/e2e/node/pod_resize
+  - test/e2e/node/serial_specs
+
+# API
+
+- message: |
     Add the dynamic containers API
 
-    Add the DynamicContainers and DynamicNodeLocalEphemeralVolumes feature gates,
-    status.volumeStatuses, and the generator tags for the pods/dynamic and pods/allocated
-    subresources. The podcontainers and pods packages classify the containers of a pod as
-    unallocated, allocated, terminating or removed, for all components to share.
+    A container starts faster in a running pod than in a new pod. Add the DynamicContainers and
+    DynamicNodeLocalEphemeralVolumes feature gates, status.volumeStatuses, and the generator tags
+    for the pods/dynamic and pods/allocated subresources.
   files:
+  - pkg/api/
   - pkg/apis/core/pod_subresources.go
-  - pkg/apis/core/pods/
   - pkg/apis/core/types.go.patch
   - pkg/features/
   - staging/src/k8s.io/api/core/v1/types.go.patch
-  - staging/src/k8s.io/component-helpers/nodedeclaredfeatures/
-  - staging/src/k8s.io/component-helpers/podcontainers/
-  - staging/src/k8s.io/component-helpers/resource/
   - test/compatibility_lifecycle/
 
 - message: |
     Update generated code for the dynamic containers API
+
+    Only the test of the typed client is handwritten.
   files:
   - api/
   - pkg/apis/core/v1/
   - pkg/apis/core/zz_generated
   - pkg/generated/
-  - staging/src/k8s.io/api/core/v1/
-  - staging/src/k8s.io/api/testdata/
+  - staging/src/k8s.io/api/
   - staging/src/k8s.io/client-go/
+
+- message: |
+    component-helpers: classify the containers of a pod
+
+    The spec and the status of a pod can now list different containers. All components must agree on
+    whether a container is unallocated, allocated, terminating or removed, and on what an update
+    changes. The pods package has the equivalents for internal types.
+  files:
+  - pkg/apis/core/pods/
+  - staging/src/k8s.io/component-helpers/podcontainers/
+
+- message: |
+    component-helpers: count the resources of removed containers
+
+    A removed container uses its resources until it terminates, so the scheduler must not assign
+    them to another pod.
+  files:
+  - pkg/scheduler/
+  - staging/src/k8s.io/component-helpers/resource/
+
+- message: |
+    component-helpers: declare node features for dynamic containers
+
+    An older kubelet cannot add or remove containers and volumes, so the API server must know which
+    nodes can. An added container can also require a node feature that its pod did not.
+  files:
+  - staging/src/k8s.io/component-helpers/
+
+# kube-apiserver. Admission comes before the endpoint, so that no commit serves it unchecked.
+
+- message: |
+    validation: validate additions and removals in a running pod
+
+    An update to pods/dynamic can add and remove regular containers and node-local ephemeral
+    volumes, but most of the spec stays immutable. The other endpoints must accept a pod whose
+    status lists removed containers. The next commit has the remaining test cases.
+  files:
+  - pkg/apis/core/validation/dynamic.go
+  - pkg/apis/core/validation/dynamic_builders_test.go
+  - pkg/apis/core/validation/dynamic_other_endpoints_test.go
+  - pkg/apis/core/validation/dynamic_status_test.go
+  - pkg/apis/core/validation/dynamic_test.go
+  - pkg/apis/core/validation/dynamic_volumes.go
+  - pkg/apis/core/validation/validation.go.patch
+
+- message: |
+    validation: test each rule for updates to pods/dynamic
+
+    Cover added, removed and existing containers, names, resources, volumes and the state of the
+    pod. A fuzz test covers combinations that the tables miss.
+  files:
+  - pkg/apis/core/
+
+- message: |
+    registry: add the update strategy for pods/dynamic
+
+    The strategy limits the size of a pod, so that the kubelet can always write its status.
+
+    The kubelet may have started a container without having reported it. If an update removes such a
+    container, keep the container, its resources and its volumes in the status until the kubelet has
+    seen the update. Serve logs, exec and attach for removed containers.
+  files:
+  - pkg/registry/core/pod/
+
+- message: |
+    admission: apply pod creation checks to added containers
+
+    Most built-in plugins ignore subresources. An update to pods/dynamic would otherwise bypass
+    LimitRanges, image policies, toleration restrictions and the checks against the pod's node.
+  files:
+  - pkg/kubeapiserver/admission/podadmission/
+  - plugin/pkg/admission/
+
+- message: |
+    admission: check the privileges of added containers and volumes
+
+    An addition must not obtain privileges or credentials that a new pod could not. Evaluate Pod
+    Security, enforce mountable secrets, and authorize added tokens and certificates.
+  files:
+  - plugin/pkg/admission/serviceaccount/
+  - staging/src/k8s.io/pod-security-admission/
+
+- message: |
+    quota: charge for added and terminating containers
+
+    A pod must be charged for all resources that it can use. Charge an addition at admission, and
+    release the charge of a removed container only after that container terminates.
+  files:
+  - pkg/controller/resourcequota/
+  - pkg/quota/
+  - staging/src/k8s.io/apiserver/pkg/admission/plugin/resourcequota/
+
+- message: |
+    apiserver: add fail-closed admission for equivalent requests
+
+    An update to pods/dynamic would bypass a webhook or policy that matches pod creation but not the
+    subresource. Let a server declare equivalent requests, and deny a request if a webhook or policy
+    matches only an equivalent one.
+  files:
+  - staging/src/k8s.io/apiserver/
+
+- message: |
+    kube-apiserver: add create-equivalent admission
+
+    Fail-closed admission requires a change to every webhook and policy for pods. As an alternative,
+    send them the requests that they already match: an update of the pod, a resize, and the creation
+    of the resulting pod.
+  files:
+  - pkg/kubeapiserver/admission/createequivalent/
+  - pkg/registry/core/pod/admission_state
+  - staging/src/k8s.io/apiserver/pkg/admission/derived
+  - staging/src/k8s.io/apiserver/pkg/admission/plugin/policy/mutating/dispatcher
+  - staging/src/k8s.io/apiserver/pkg/admission/plugin/webhook/mutating/
+  - staging/src/k8s.io/apiserver/pkg/admission/plugin/webhook/request/
+
+- message: |
+    kube-apiserver: apply webhooks and policies to pods/dynamic
+
+    Use fail-closed admission unless --enable-create-equivalent-admission is set. Tests check that
+    no built-in plugin overlooks the subresource, and that a large update does not cost
+    disproportionately more than other requests.
+  files:
+  - pkg/kubeapiserver/
+
+- message: |
+    auth: authorize access for dynamic containers
+
+    A node needs the objects that an added container references, and those of a removed container
+    until it terminates. The view role can read pods/allocated. The edit and admin roles do not
+    grant pods/dynamic.
+  files:
+  - plugin/
+
+- message: |
+    registry: add storage for pods/allocated
+
+    The spec of a pod can be ahead of what its node has admitted. pods/allocated reads the allocated
+    spec from the kubelet, and never falls back to the desired spec.
+  files:
+  - pkg/printers/internalversion/allocated_pods
+  - pkg/registry/core/pod/rest/
 
 - message: |
     kube-apiserver: serve pods/dynamic and pods/allocated
 
     An update to pods/dynamic atomically adds and removes containers and volumes in a running pod.
-    pods/allocated returns the spec that the kubelet has allocated. --disable-pod-subresources
-    disables subresources regardless of feature gates.
+    The writes to a pod are queued, so that frequent updates cannot starve its status updates.
+    --disable-pod-subresources disables subresources regardless of feature gates.
   files:
   - cmd/kube-apiserver/
-  - pkg/api/
-  - pkg/apis/core/validation/
   - pkg/controlplane/
-  - pkg/printers/
   - pkg/registry/
-  - plugin/pkg/auth/authorizer/rbac/
+  - pkg/registry/core/pod/storage/
+
+# kubelet. The components come first, and then the sync that uses them.
 
 - message: |
-    apiserver: apply webhooks and policies to pods/dynamic
+    kubelet: add a tracker for asynchronous operations
 
-    An update to pods/dynamic would bypass a webhook or policy that matches pod creation but not
-    the subresource. Also match the equivalent requests, and deny the update in that case. With
-    --enable-create-equivalent-admission, send the equivalent requests instead.
+    A pod worker must not wait for one container's image pull or grace period before it handles the
+    next container. The tracker runs such work in the background, and reports it as in progress
+    until the worker has observed its effects. The limiter bounds its concurrency.
   files:
-  - pkg/kubeapiserver/
-  - staging/src/k8s.io/apiserver/pkg/admission/
+  - pkg/kubelet/operations/
 
 - message: |
-    admission: apply pod creation checks to added containers
+    kubelet: add metrics and events for dynamic containers
+
+    Operators need to see slow additions, overdue removals and sync errors. Later commits record
+    these metrics. Rate-limit warnings per container, so that one failing container cannot suppress
+    the warnings of the others.
   files:
-  - pkg/controller/resourcequota/
-  - pkg/quota/
-  - plugin/pkg/
-  - staging/src/k8s.io/apiserver/pkg/admission/plugin/resourcequota/
-  - staging/src/k8s.io/pod-security-admission/
+  - cmd/kubelet/
+  - pkg/kubelet/container/sync_result_errors
+  - pkg/kubelet/events/
+  - pkg/kubelet/metrics/
+
+- message: |
+    kubelet: represent removed containers in the runtime status
+
+    A runtime container can outlive its entry in the spec, and a new container can reuse its name.
+    Identify a container by name and generation, and separate the runtime containers of removed
+    containers from those of the allocated spec.
+  files:
+  - pkg/kubelet/container/
+
+- message: |
+    kubelet: checkpoint the allocated spec of each pod
+
+    After a restart, the kubelet must distinguish the containers that it has admitted from a pending
+    update. Keep writing the shared checkpoint, so that a kubelet without this feature can still
+    read the allocated resources.
+  files:
+  - pkg/kubelet/allocation/state/
+
+- message: |
+    kubelet: admit containers that are added to a running pod
+
+    The admission handlers and the CPU and memory managers assume that a pod's containers are all
+    admitted together. Check added containers, ignore failures that the update did not cause, and do
+    not reuse the resources of init containers twice.
+  files:
+  - pkg/kubelet/cm/cpumanager/
+  - pkg/kubelet/cm/memorymanager/
+  - pkg/kubelet/lifecycle/
 
 - message: |
     kubelet: allocate container updates atomically
 
-    Allocate and checkpoint the entire pod spec. PodStatus separates the runtime containers of
-    removed containers from those of the allocated spec. The operations package tracks
-    asynchronous work on behalf of a pod worker.
+    A partial update could run a combination of containers that the user never requested. As for a
+    resize, allocate the entire update, defer it, or report it as infeasible.
   files:
   - pkg/kubelet/allocation/
+
+- message: |
+    kubelet: share and limit the image pulls of a pod
+
+    Added containers start concurrently. Their pod must neither pull one image many times nor fill
+    the node's pull queue. A pull that a removal cancels is not a failure.
+  files:
+  - pkg/kubelet/images/
+
+- message: |
+    volume: keep additions from disturbing mounted volumes
+
+    An added container can mount a volume that other containers are reading. Its mount points, its
+    user and a failed refresh must not change what those containers read.
+  files:
+  - pkg/volume/
+
+- message: |
+    kubelet: mount and unmount volumes in a running pod
+
+    Let a container start wait for only its own volumes, so that a failed mount does not block the
+    pod. Keep a removed volume mounted while a terminating container uses it, also across a kubelet
+    restart.
+  files:
+  - pkg/kubelet/podcertificate/
+  - pkg/kubelet/volumemanager/
+
+- message: |
+    kubelet: handle added and removed containers in the status manager
+
+    Unallocated, removed and exempt containers must not affect pod readiness, and a pod must not
+    succeed if one of its containers never ran. Briefly delay a status that only reports the
+    beginning of a start or a stop, because the next status usually replaces it.
+  files:
+  - pkg/kubelet/status/
+
+- message: |
+    kubelet: probe added containers and stop probing removed ones
+
+    Probe workers used to last as long as their pod. A container that reuses a name must not inherit
+    the workers or the results of its predecessor.
+  files:
+  - pkg/kubelet/prober/
+
+- message: |
+    kubelet: let selected pods relist on demand
+
+    A pod worker needs a new runtime status after each start, stop and exit. Add a pod cache and an
+    evented PLEG that request a relist, so that the worker does not wait for the periodic one.
+  files:
+  - pkg/kubelet/container/cache_on_demand
+  - pkg/kubelet/pleg/evented
+
+- message: |
+    kubelet: track container operations in the pod worker
+
+    A sync needs a consistent view of the allocated spec, the operations in progress and the runtime
+    status. The pod worker now provides that view.
+
+    Also add the steps that use the view to collect results, prepare volumes and clean up after
+    removed containers. Later commits call these steps. Let users attach to a terminating container.
+  files:
+  - pkg/kubelet/container/testing/
+  - pkg/kubelet/kubelet_allocated.go
+  - pkg/kubelet/kubelet_container_volumes.go
+  - pkg/kubelet/kubelet_dynamic.go
+  - pkg/kubelet/kubelet_dynamic_helpers_test.go
+  - pkg/kubelet/kubelet_removed_containers
+  - pkg/kubelet/pod_workers
+  changes:
+    pkg/kubelet/container/helpers.go:
+    - IsDynamicPod(types.UID) bool
+    pkg/kubelet/kubelet.go:
+    - dynamicRuntime kubecontainer.DynamicRuntime
+    pkg/kubelet/kubelet_pods.go:
+    - kl.removedContainerTTY(
+
+- message: |
+    kuberuntime: account for the resources that containers hold
+
+    A removed container holds its resources until it stops, and a pod must never run more than it
+    was admitted for. Compute which starts and resizes fit the allocation, and size the pod cgroup
+    for the larger of the allocated and the held resources. The next commit uses both, and the
+    manager's other new fields.
+  files:
   - pkg/kubelet/cm/
-  - pkg/kubelet/container/
-  - pkg/kubelet/events/
-  - pkg/kubelet/lifecycle/
-  - pkg/kubelet/metrics/
-  - pkg/kubelet/operations/
+  - pkg/kubelet/kuberuntime/kuberuntime_dynamic_cgroup
+  - pkg/kubelet/kuberuntime/kuberuntime_held_resources
+  changes:
+    pkg/kubelet/kuberuntime/kuberuntime_manager.go:
+    - '"sync"'
+    - singleflight
+    - pkg/kubelet/operations
+
+- message: |
+    kuberuntime: run container starts, stops and deletions as operations
+
+    Containers must not wait for each other's image pulls, hooks or grace periods. After a pod's
+    first addition or removal, its sync no longer waits for its operations. Stops are checkpointed,
+    so that a kubelet restart does not extend a grace period.
+  files:
+  - pkg/kubelet/kuberuntime/
+
+- message: |
+    kuberuntime: garbage collect removed containers
+
+    Users can read the logs of a removed container while the pod's status lists it. Retain such
+    containers, but delete them first if the node or the pod runs out of storage.
+  files:
+  - pkg/kubelet/kuberuntime/kuberuntime_gc
 
 - message: |
     kubelet: sync pods with added and removed containers
 
-    Each start, stop and deletion of a container is an operation of the pod worker. After a pod's
-    first addition or removal, its sync no longer waits for these operations. A container starts
-    only if the pod's total then fits its allocation. Removed containers are retained with their
-    logs.
+    Connect the preceding commits. Every spec update now queues an allocation, and the sync acts on
+    the allocated spec. Admission and the resource managers also see terminating containers, because
+    those containers still hold resources.
   files:
-  - cmd/kubelet/
+  - pkg/kubelet/kubelet.go.patch
+  - pkg/kubelet/kubelet_allocated_test.go
+  - pkg/kubelet/kubelet_completion.go
+  - pkg/kubelet/kubelet_getters
+  - pkg/kubelet/kubelet_held_resources.go
+  - pkg/kubelet/kubelet_volume_statuses
+
+- message: |
+    kubelet: report added and removed containers in the pod status
+
+    Clients follow an update through the status, and quota and the scheduler charge what it reports.
+    Report unallocated, waiting and removed containers, held resources and volumes. Also prepare the
+    volumes of each container before it starts.
+  files:
   - pkg/kubelet/
-  - pkg/volume/
+
+- message: |
+    kubelet: keep the hosts file readable while a container starts
+
+    Every container start rewrites the pod's hosts file. With frequent additions, the running
+    containers would sometimes read an empty file.
+  files:
+  - pkg/kubelet/kubelet_hosts_file
   changes:
-    pkg/kubelet/container/helpers.go:
-    - IsDynamicPod(types.UID) bool
+    pkg/kubelet/kubelet_pods.go:
+    - updateHostsFile(
+
+- message: |
+    kubelet: serve allocated pods, logs and stats for dynamic pods
+
+    The API server reads pods/allocated and the logs of removed containers from the kubelet. Added
+    volumes must count toward the pod's ephemeral storage.
+  files:
+  - pkg/kubelet/server/
+  - pkg/kubelet/stats/
 
 - message: |
     kubelet: reduce the start latency of added containers
 
-    No other commit depends on this optimization.
+    An addition should not become slower with each container in its pod or on its node. Skip
+    redundant relists, inspections and spec comparisons, and request container statuses
+    concurrently. No other commit depends on this optimization.
   files:
   - pkg/kubelet/config/
   - pkg/kubelet/kuberuntime/kuberuntime_container_statuses
-  - pkg/kubelet/pleg/unchanged_containers
-  - pkg/kubelet/pleg/generic
-  - pkg/kubelet/pleg/relist_requests
+  - pkg/kubelet/pleg/
   changes:
     pkg/kubelet/kuberuntime/kuberuntime_container.go:
     - m.containerStatuses(
 
+# Controllers and clients
+
 - message: |
-    controllers: ignore removed containers
+    endpointslice: follow the named ports of added and removed containers
+
+    The ports of a running pod can now change. A Service must not route traffic to the port of a
+    container that cannot serve it.
   files:
-  - pkg/controller/
-  - pkg/scheduler/
   - staging/src/k8s.io/endpointslice/
 
 - message: |
-    kubectl: handle added and removed containers
+    controllers: handle added and removed containers
+
+    The exit code, restarts and usage of a removed container must not fail a Job, or affect scaling.
+    An added container can cause an SELinux conflict.
   files:
-  - staging/src/k8s.io/kubectl/
+  - pkg/controller/
 
 - message: |
-    test: dynamic containers
+    controllers: test that the writes for other pods are unchanged
+
+    Pods without additions or removals must be unaffected. Compare the API writes of the controllers
+    with a golden file that was generated from the unpatched controllers.
+  files:
+  - pkg/controller/testdata/
+  - pkg/controller/writes_test.go
+
+- message: |
+    kubectl: handle added and removed containers
+
+    kubectl and the table printer assume that the spec and the status list the same containers. Let
+    users describe removed containers and read their logs, omit those containers from the columns of
+    'kubectl get', and never default to an unallocated container.
+  files:
+  - pkg/printers/
+  - staging/src/k8s.io/kubectl/
+
+# Tests that span components
+
+- message: |
+    integration: test admission for pods/dynamic
+
+    Only a real API server shows that no update bypasses the admission chain. Test the built-in
+    plugins, quota, and fail-closed and create-equivalent admission. The dynamicnode package reports
+    statuses in place of a kubelet.
+  files:
+  - test/integration/dynamicnode/
+  - test/integration/pods/dynamic_admission
+  - test/integration/pods/dynamic_create_equivalent
+  - test/integration/pods/dynamic_fail_closed
+  - test/integration/pods/dynamic_helpers
+  - test/integration/pods/dynamic_injectors
+  - test/integration/pods/dynamic_quota
+
+- message: |
+    integration: test the pods/dynamic and pods/allocated endpoints
+
+    Cover what unit tests of the registry cannot: authorization, discovery, audit, server-side apply
+    and the connection to the kubelet.
+  files:
+  - test/integration/pods/
+
+- message: |
+    integration: test dynamic containers with clients and policies
+
+    kubectl, the Job and EndpointSlice controllers and the sample policies must work with the pods
+    that a real API server stores.
+  files:
+  - test/integration/
+  - test/integration/pods/dynamic_kubectl
+  - test/integration/pods/dynamic_policies
+  - test/integration/pods/dynamic_recommended
+
+- message: |
+    e2e: test the lifecycle and cgroups of dynamic containers
+
+    Additions and removals depend on a real container runtime and kernel. Add the basic specs and
+    the helpers that the other specs share.
+  files:
+  - test/e2e/node/dynamic_containers.go
+  - test/e2e/node/dynamic_containers_call_counts
+  - test/e2e/node/dynamic_containers_cgroups
+  - test/e2e/node/dynamic_containers_daemons
+  - test/e2e/node/dynamic_containers_lifecycle
+
+- message: |
+    e2e: test dynamic containers under disruption
+
+    An update must survive restarts of the kubelet and the runtime, node failures and disk pressure,
+    and must not leak resources under sustained load.
+  files:
+  - test/e2e/node/dynamic_containers_bulk
+  - test/e2e/node/dynamic_containers_disk
+  - test/e2e/node/dynamic_containers_disruptive
+  - test/e2e/node/dynamic_containers_interactions
+  - test/e2e/node/dynamic_containers_node_failures
+  - test/e2e/node/dynamic_containers_soak
+
+- message: |
+    e2e: test dynamic containers with other features
+
+    Volumes, Services, autoscaling, resource claims, the CPU manager and kubectl were all designed
+    for a fixed set of containers.
+  files:
+  - test/e2e/
+
+- message: |
+    test: add a kubelet simulator
+
+    E2E tests rarely hit races between updates, exits and kubelet restarts. The simulator runs the
+    real kubelet on virtual time, and checks its guarantees during random traces and the traces of
+    fixed bugs.
+
+    Start with README.md. Then read the traces (trace, steps, generator), the fakes (world,
+    apiserver, runtime, cgroups) and the rules (checker, safety, progress).
+  files:
+  - test/dynamic_sim/
+
+- message: |
+    test: check the fake runtime of the simulator against containerd
+
+    The results of the simulator hold only if its runtime behaves like a real one. The same contract
+    tests can run against both.
+  files:
+  - test/dynamic_sim/runtime_contract
+
+- message: |
+    test: add a benchmark for dynamic containers
+
+    Start latency is the reason to add a container instead of creating a pod. Compare an addition
+    with an ephemeral container, a new pod and the container runtime alone. Start with main.go and
+    scenarios.go.
+  files:
+  - test/dynamic_perf/
+
+- message: |
+    test: add unit tests for the benchmark
+
+    A bug in the benchmark's parsers, statistics or scenarios would silently distort its results.
+  files:
+  - test/dynamic_perf/arrivals_test
+  - test/dynamic_perf/baseline_test
+  - test/dynamic_perf/checkpoints_test
+  - test/dynamic_perf/parse_test
+  - test/dynamic_perf/report_test
+  - test/dynamic_perf/scenarios_test
+  - test/dynamic_perf/stats_test
+
+- message: |
+    test: fuzz the specs of added containers and volumes
+
+    The simulator uses only ordinary specs. Check on a real node that an unusual spec neither
+    disturbs the pod's other containers nor leaks resources after its removal.
   files:
   - test/
