@@ -16,7 +16,7 @@
 
 # Verifies that each commit of the series applies to upstream with 'git am' and builds. After each
 # commit, the script type-checks kube-apiserver, the kubelet and the changed packages, including
-# their tests. Takes several minutes.
+# their tests. Takes about 20 CPU-seconds per commit.
 #
 # Usage: hack/verify-series.sh
 
@@ -55,7 +55,7 @@ for patch in "${SERIES}"/*.patch; do
   git -C "${CHECKOUT}" am --quiet "${patch}"
   mapfile -t packages < <(series::packages)
   log::step "${name}: ${#packages[@]} packages"
-  go run -C "${CHECKOUT}" ./test/typecheck --platform=linux/amd64 \
+  GOGC=${COMPILER_GOGC} go run -C "${CHECKOUT}" ./test/typecheck --platform=linux/amd64 \
     ./cmd/kube-apiserver ./cmd/kubelet "${packages[@]}" || failed+=("${name}")
 done
 git -C "${CHECKOUT}" diff --exit-code --stat composed HEAD ||
