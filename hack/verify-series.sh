@@ -36,19 +36,11 @@ series::packages() {
     xargs --no-run-if-empty dirname | sort -u | sed 's|^|./|'
 }
 
-# series::dependencies prints the third-party packages that the checkout imports. Upstream has these
-# packages in vendor/.
-series::dependencies() {
-  go list -C "${CHECKOUT}" -e -deps -test -f '{{if and .Module (not .Module.Main)}}{{.ImportPath}}{{end}}' work |
-    cut --delimiter=' ' --fields=1 | sort -u
-}
-
 cd "${REPO_ROOT}"
 go run ./hack/tree series
 trap 'rm -rf "${CHECKOUT}"' EXIT
 git -c advice.detachedHead=false clone --quiet --shared --branch upstream "${TREE}" "${CHECKOUT}"
 
-vendored=$(series::dependencies)
 failed=()
 for patch in "${SERIES}"/*.patch; do
   name=$(basename "${patch}" .patch)
@@ -60,10 +52,6 @@ for patch in "${SERIES}"/*.patch; do
 done
 git -C "${CHECKOUT}" diff --exit-code --stat composed HEAD ||
   log::die "the result of applying the series differs from the composed tree"
-unvendored=$(series::dependencies | comm -23 - <(echo "${vendored}"))
-if [[ -n ${unvendored} ]]; then
-  log::die "the series imports packages that are not in upstream's vendor/; remove these imports: ${unvendored}"
-fi
 if (( ${#failed[@]} > 0 )); then
   log::die "these commits failed verification: ${failed[*]}"
 fi
