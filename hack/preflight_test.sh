@@ -194,7 +194,7 @@ test::plain_user_needs_only_the_packages_of_runnable_groups() {
   run test
   expect_error 'skipping network model sim-runtime e2e e2e-disk client docs:' 'skipping e2e-kind:' 'apt-get install'
   local name
-  for name in g++ jq python3 shellcheck xmllint; do
+  for name in busybox curl dash g++ jq python3 shellcheck xmllint; do
     fake "${name}" true
   done
   fake gcc 'echo /usr/lib/libc.a'

@@ -18,7 +18,7 @@
 # for files instead of asking dpkg, so that it also works on other distributions.
 packages::has() {
   case "$1" in
-    busybox-static) [[ -x /bin/busybox ]] && ! ldd /bin/busybox ;;
+    busybox-static) command -v busybox && ! ldd /bin/busybox ;;
     debian-archive-keyring) [[ -e /usr/share/keyrings/debian-archive-keyring.gpg ]] ;;
     docker.io) command -v dockerd ;;
     e2fsprogs) command -v mke2fs ;;

@@ -47,6 +47,7 @@ needs verify/vulnerabilities  deb:jq
 
 # Parts that several targets share.
 needs cgo                     deb:{gcc,libc6-dev}
+needs client-unit             build deb:{busybox-static,dash}
 needs cluster-host            check:sudo deb:{iptables,iproute2,jq,openssl,mount,util-linux,procps}
 needs debian-image            deb:{mmdebstrap,debian-archive-keyring,jq}
 needs sources                 check:{go,ownership,output} deb:git
@@ -76,12 +77,12 @@ needs test                    build
 needs test-quick              build check:clone
 # hack/test-slow.sh adds the needs of the selected suites.
 needs test-slow               up check:{root,clone}
-needs test-unit               build disk:14
+needs test-unit               build deb:curl disk:14
 needs test-sim                build
 needs test-integration        build disk:9
 needs test-e2e                up
 needs test-e2e-kind           kind-up
-needs test-client             up build/haproxy
+needs test-client             up client-unit build/haproxy
 needs test-swap               kind-up build/haproxy summary
 needs test-docs               up build/haproxy deb:{python3-kubernetes,python3-venv}
 needs test-model              up

@@ -95,6 +95,7 @@ func TestDisablePodSubresourcesFlag(t *testing.T) {
 func TestValidateDisablePodSubresources(t *testing.T) {
 	for subresource, want := range map[string]bool{"dynamic": false, "status": true} {
 		s := NewServerRunOptions()
+		s.SecureServing.ServerCert.CertDirectory = t.TempDir()
 		s.DisabledPodSubresources = []string{subresource}
 		completed, err := s.Complete(t.Context())
 		if err != nil {
