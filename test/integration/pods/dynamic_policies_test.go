@@ -18,7 +18,6 @@ package pods
 
 import (
 	"bufio"
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -62,11 +61,22 @@ func readPolicy(t *testing.T, path string) []runtime.Object {
 	}
 }
 
-// samplePolicies is the directory of the sample policies, which is outside the Kubernetes tree.
-var samplePolicies = cmp.Or(os.Getenv("SAMPLE_POLICIES"), "../../../../../docs/operations/policies")
+// findSamplePolicies returns the directory of the sample policies, which is outside the Kubernetes
+// tree. In an exported fork, it skips the test unless SAMPLE_POLICIES names that directory.
+func findSamplePolicies(t *testing.T) string {
+	if dir := os.Getenv("SAMPLE_POLICIES"); dir != "" {
+		return dir
+	}
+	const dir = "../../../../../docs/operations/policies"
+	if _, err := os.Stat(dir); err != nil {
+		t.Skipf("set SAMPLE_POLICIES to docs/operations/policies of the Dynamic Containers repository: %v", err)
+	}
+	return dir
+}
 
 // Each sample policy denies and allows the requests that it documents.
 func TestDynamicPolicies(t *testing.T) {
+	samplePolicies := findSamplePolicies(t)
 	featurestesting.SetDynamicVolumesDuringTest(t, true)
 	client, _ := startDynamicServer(t, true)
 	ns := framework.CreateNamespaceOrDie(client, "dynamic-policies", t)

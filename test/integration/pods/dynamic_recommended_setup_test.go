@@ -66,6 +66,7 @@ spec:
 
 // Under the threat model's recommended setup, a user can run plain containers and nothing else.
 func TestRecommendedSetup(t *testing.T) {
+	samplePolicies := findSamplePolicies(t)
 	featurestesting.SetDynamicVolumesDuringTest(t, true)
 	client, config := startDynamicServerWithFlags(t, true, []string{"--endpoint-reconciler-type=none", "--authorization-mode=RBAC"})
 	const namespace = "team"
