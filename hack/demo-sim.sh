@@ -34,7 +34,8 @@ simulated. No container runs, and the times are not measurements. The node has 4
   20 s  Deferral: the container "large" does not fit, so it stays Unallocated.
   30 s  Removal: the user removes "small". After "small" terminates, "large" starts.
 
-Each line has its source: the user, the kubelet, a call to the runtime (cri), or the Pod's status.
+Each line has its source: the user, the kubelet, the Pod's cgroup, a call to the runtime (cri), the
+runtime, or the Pod's status. cpu=500m/1000m means the request and the limit.
 END
 # Omit the trace's assertions and the final cleanup, and start a paragraph at each user operation.
 awk '

@@ -134,7 +134,7 @@ func (s *series) message(i int, o *overlay) string {
 	}
 	message := strings.TrimSpace(s.parts[i].Message) + "\n"
 	if len(sections) > 0 {
-		message += "\nKEP-5972: " + strings.Join(slices.Compact(slices.Sorted(slices.Values(sections))), ", ") + "\n"
+		message += "\nKEP sections: " + strings.Join(slices.Compact(slices.Sorted(slices.Values(sections))), ", ") + "\n"
 	}
 	return message + reasons.String()
 }

@@ -1,4 +1,5 @@
-# The trace of 'make demo-sim'. The node has 4 CPUs.
+# The trace of 'make demo-sim'. The node has 4 CPUs, and cpu is an integer in millicores. If you
+# edit a copy, update or delete its expect steps. For the format, see ../README.md.
 seed: 1
 steps:
 - {op: create, pod: web, containers: [{name: app, cpu: 500}]}
