@@ -19,6 +19,7 @@ package kubelet
 import (
 	"context"
 	"slices"
+	"sync"
 	"testing"
 
 	v1 "k8s.io/api/core/v1"
@@ -78,12 +79,21 @@ func asDynamic(pod *v1.Pod, podStatus *kubecontainer.PodStatus, added map[string
 // fakeDynamicRuntime reports the same held resources for every pod.
 type fakeDynamicRuntime struct {
 	kubecontainer.DynamicRuntime
+	lock sync.Mutex
 	held []v1.Container
+}
+
+func (r *fakeDynamicRuntime) setHeld(held []v1.Container) {
+	r.lock.Lock()
+	defer r.lock.Unlock()
+	r.held = held
 }
 
 func (r *fakeDynamicRuntime) PreparePodSync(context.Context, *v1.Pod, *kubecontainer.PodStatus, *v1.PodStatus) {
 }
 
 func (r *fakeDynamicRuntime) GetHeldResources(*v1.Pod) v1.PodSpec {
+	r.lock.Lock()
+	defer r.lock.Unlock()
 	return v1.PodSpec{Containers: slices.Clone(r.held)}
 }

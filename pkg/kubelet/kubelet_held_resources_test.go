@@ -245,7 +245,7 @@ func TestRemovedContainerHoldsExclusiveCPUs(t *testing.T) {
 		require.Equal(t, []cpuset.CPUSet{main, w}, []cpuset.CPUSet{manager.GetExclusiveCPUs("uid", "main"), manager.GetExclusiveCPUs("uid", "w")}, step.name)
 	}
 
-	runtime.held = withoutW.Spec.Containers
+	runtime.setHeld(withoutW.Spec.Containers)
 	require.NoError(t, allocate(manager, other), "the CPUs must be available after the container has exited")
 	require.Equal(t, []cpuset.CPUSet{main, w}, []cpuset.CPUSet{manager.GetExclusiveCPUs("uid", "main"), manager.GetExclusiveCPUs("other", "main")})
 }

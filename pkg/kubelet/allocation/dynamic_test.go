@@ -561,7 +561,10 @@ func TestUpdateIsAllocatedSoonAfterNodePressureEnds(t *testing.T) {
 		synctest.Wait()
 		require.True(t, m.HasPendingResizes(), "the update should stay pending while the node is under pressure")
 
+		// The retry loop calls the handler under this lock.
+		m.(*manager).allocationMutex.Lock()
 		pressure.result.Admit = true
+		m.(*manager).allocationMutex.Unlock()
 		time.Sleep(initialRetryDelay)
 		synctest.Wait()
 		assert.False(t, m.HasPendingResizes(), "the update should be allocated after the pressure ends")

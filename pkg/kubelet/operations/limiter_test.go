@@ -53,6 +53,7 @@ func TestLimiterAcquire(t *testing.T) {
 		require.ErrorIs(t, err, errTest, "a second release should not free another slot")
 
 		time.Sleep(time.Hour)
+		synctest.Wait()
 		assert.Empty(t, l.semaphores, "unused keys should be deleted")
 	})
 }
@@ -67,7 +68,9 @@ func TestLimiterDrain(t *testing.T) {
 		l.Drain("a", 2)
 		assert.Equal(t, time.Minute, time.Since(began))
 		synctest.Wait()
+		l.lock.Lock()
 		assert.NotContains(t, l.semaphores, "a")
+		l.lock.Unlock()
 		time.Sleep(time.Hour)
 	})
 }

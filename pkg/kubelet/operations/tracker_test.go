@@ -89,6 +89,7 @@ func TestWaitAndDetach(t *testing.T) {
 		assert.False(t, op.IsCanceled(), "Detach should not cancel operations")
 
 		time.Sleep(time.Hour)
+		synctest.Wait()
 		require.Len(t, notifications, 1, "only a detached tracker should notify")
 		assert.Equal(t, op.EndedAt(), <-notifications)
 	})
