@@ -70,11 +70,13 @@ func (m *manager) patchPodStatus(ctx context.Context, pod *v1.Pod, status v1.Pod
 	if !kubecontainer.AllocatesPodSpec(pod) {
 		return statusutil.PatchPodStatus(ctx, m.kubeClient, pod.Namespace, pod.Name, pod.UID, pod.Status, status)
 	}
-	// The API server accepts additions until it has stored a terminal phase.
 	if FailIfContainersNeverRan(pod, &status) {
 		m.failCachedStatus(pod)
-	} else if status.Phase == v1.PodSucceeded && pod.Status.Phase != v1.PodSucceeded {
-		return m.patch(ctx, pod, status, pod.ResourceVersion)
+	}
+	// The API server accepts additions until it has stored a terminal phase or a deletion.
+	acceptsAdditions := !podutil.IsPodTerminal(pod) && pod.DeletionTimestamp == nil
+	if status.Phase == v1.PodSucceeded && acceptsAdditions {
+		return m.patchSucceeded(ctx, pod, status)
 	}
 	newPod, patchBytes, unchanged, err := m.patch(ctx, pod, status, "")
 	if !apierrors.IsInvalid(err) {
@@ -95,6 +97,35 @@ func (m *manager) patchPodStatus(ctx context.Context, pod *v1.Pod, status v1.Pod
 		return nil, nil, false, err
 	}
 	return m.patch(ctx, newPod, status, "")
+}
+
+// patchSucceeded stores a status with the phase Succeeded. If the pod's spec has changed, it
+// returns an error and leaves the phase unchanged.
+func (m *manager) patchSucceeded(ctx context.Context, pod *v1.Pod, status v1.PodStatus) (*v1.Pod, []byte, bool, error) {
+	newPod, patch, unchanged, err := m.patch(ctx, pod, status, pod.ResourceVersion)
+	if !apierrors.IsConflict(err) {
+		return newPod, patch, unchanged, err
+	}
+
+	// Other clients can write so often that every attempt conflicts. Only a JSON patch can have the
+	// generation as its precondition, but it cannot merge conditions, so it sets only the phase.
+	status.Phase = pod.Status.Phase
+	if _, _, _, err := m.patch(ctx, pod, status, ""); err != nil {
+		return nil, nil, false, err
+	}
+	patch, err = json.Marshal([]map[string]any{
+		{"op": "test", "path": "/metadata/uid", "value": pod.UID},
+		{"op": "test", "path": "/metadata/generation", "value": pod.Generation},
+		{"op": "replace", "path": "/status/phase", "value": v1.PodSucceeded},
+	})
+	if err != nil {
+		return nil, nil, false, err
+	}
+	newPod, err = m.kubeClient.CoreV1().Pods(pod.Namespace).Patch(ctx, pod.Name, types.JSONPatchType, patch, metav1.PatchOptions{}, "status")
+	if err != nil {
+		return nil, nil, false, fmt.Errorf("failed to set the phase Succeeded for generation %d of pod %q/%q: %w", pod.Generation, pod.Namespace, pod.Name, err)
+	}
+	return newPod, patch, false, nil
 }
 
 func (m *manager) failCachedStatus(pod *v1.Pod) {

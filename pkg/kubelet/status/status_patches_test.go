@@ -17,12 +17,14 @@ limitations under the License.
 package status
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	v1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/kubernetes/fake"
@@ -51,6 +53,50 @@ func TestPatchOfSucceededPod(t *testing.T) {
 
 			require.NoError(t, err)
 			assert.Contains(t, string(patch), tc.want)
+		})
+	}
+}
+
+func TestSucceededIsDelayedOnlyByChangesOfTheSpec(t *testing.T) {
+	featurestesting.SetDynamicContainersDuringTest(t, true)
+	succeeded := v1.PodStatus{Phase: v1.PodSucceeded, ContainerStatuses: []v1.ContainerStatus{{Name: "main", ContainerID: "test://main"}}}
+	for name, tc := range map[string]struct {
+		deleted bool
+		// generation is that of the stored pod. The kubelet has read generation 1.
+		generation  int64
+		wantPhase   v1.PodPhase
+		wantPatches int
+	}{
+		"the pod is deleted":           {deleted: true, generation: 1, wantPhase: v1.PodSucceeded, wantPatches: 1},
+		"an annotation has changed":    {generation: 1, wantPhase: v1.PodSucceeded, wantPatches: 3},
+		"a container may have arrived": {generation: 2, wantPhase: v1.PodRunning, wantPatches: 3},
+	} {
+		t.Run(name, func(t *testing.T) {
+			pod := getTestPod()
+			pod.ResourceVersion = "7"
+			pod.Generation = 1
+			pod.Spec.Containers = []v1.Container{{Name: "main"}}
+			pod.Status.Phase = v1.PodRunning
+			if tc.deleted {
+				pod.DeletionTimestamp = new(metav1.Now())
+			}
+			stored := pod.DeepCopy()
+			stored.Generation = tc.generation
+			client := fake.NewSimpleClientset(stored)
+			client.PrependReactor("patch", "pods", func(action core.Action) (bool, runtime.Object, error) {
+				hasPrecondition := strings.Contains(string(action.(core.PatchAction).GetPatch()), "resourceVersion")
+				return hasPrecondition, nil, apierrors.NewConflict(v1.Resource("pods"), pod.Name, nil)
+			})
+			m := &manager{kubeClient: client}
+
+			_, _, _, err := m.patchPodStatus(ktesting.Init(t), pod, succeeded)
+
+			assert.Equal(t, tc.wantPhase == v1.PodSucceeded, err == nil, "error: %v", err)
+			assert.Len(t, client.Actions(), tc.wantPatches)
+			stored, err = client.CoreV1().Pods(pod.Namespace).Get(t.Context(), pod.Name, metav1.GetOptions{})
+			require.NoError(t, err)
+			assert.Equal(t, tc.wantPhase, stored.Status.Phase)
+			assert.Equal(t, succeeded.ContainerStatuses, stored.Status.ContainerStatuses)
 		})
 	}
 }
