@@ -18,29 +18,117 @@ package kuberuntime
 
 import (
 	"context"
+	"math"
+	"sync"
 	"time"
 
 	v1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/wait"
+	utilfeature "k8s.io/apiserver/pkg/util/feature"
+	runtimeapi "k8s.io/cri-api/pkg/apis/runtime/v1"
+	"k8s.io/kubernetes/pkg/features"
+	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
 )
 
+// Stop slots limit the rate at which the runtime signals the containers of a pod (G6). The
+// containerd shim buffers 32 process exits, and each stop causes at least two. If the buffer
+// overflows, the shim blocks for minutes.
+
 const (
-	// maxConcurrentStops limits the containers per pod that the runtime signals at a time. The
-	// containerd shim buffers 32 process exits, and each stop causes at least two. If the buffer
-	// overflows, the shim blocks for minutes.
+	// maxConcurrentStops limits the containers per pod that the runtime signals at a time.
 	maxConcurrentStops = 10
-	// stopIdleTimeout distinguishes a slow runtime from containers in their grace period. The CRI does
-	// not report the delivery of a signal, but a slow runtime keeps completing stops.
-	stopIdleTimeout = 2 * time.Second
+	// The CRI does not report the delivery of a signal, so a slow runtime looks like a container in its
+	// grace period. A signal counts as delivered after roundTripsPerSignal times the runtime's current
+	// latency, which the kubelet measures once per latencyProbePeriod.
+	roundTripsPerSignal = 20
+	latencyProbePeriod  = 500 * time.Millisecond
 )
 
 // acquireStopSlot blocks until the runtime can signal another container of the pod, or until ctx is
-// done. The slot is released by the returned function, or once no stop in the pod has completed for
-// stopIdleTimeout.
-func (m *kubeGenericRuntimeManager) acquireStopSlot(ctx context.Context, pod *v1.Pod) (release func()) {
-	release, err := m.stopSlots.AcquireUntilIdle(ctx, string(pod.UID), maxConcurrentStops, stopIdleTimeout)
+// done. The slot is released by the returned function, or once the signal counts as delivered. It
+// returns immediately if the feature gates are disabled. ordering can be nil.
+func (m *kubeGenericRuntimeManager) acquireStopSlot(ctx context.Context, pod *v1.Pod, id kubecontainer.ContainerID, ordering *terminationOrdering) (release func()) {
+	if !features.AnyDynamicPodGateEnabled(utilfeature.DefaultFeatureGate) {
+		return func() {}
+	}
+	if ordering != nil {
+		ordering.slotDelay.start()
+		defer ordering.slotDelay.stop()
+	}
+	key := string(pod.UID)
+	free, err := m.stopSlots.Acquire(ctx, key, maxConcurrentStops)
 	if err != nil {
 		// The caller's next runtime call fails with the same error.
 		return func() {}
 	}
-	return release
+	acquiredAt := time.Now()
+	held, cancel := context.WithCancel(ctx)
+	go func() {
+		defer free()
+		// The only error is the cancellation.
+		_ = wait.PollUntilContextCancel(held, latencyProbePeriod, false, func(context.Context) (bool, error) {
+			return m.stopSlots.HasWaiters(key) && time.Since(acquiredAt) >= roundTripsPerSignal*m.measureLatency(ctx, id), nil
+		})
+	}()
+	return func() {
+		cancel()
+		free()
+	}
+}
+
+// measureLatency returns the duration of a read-only call that reaches the pod's shim.
+func (m *kubeGenericRuntimeManager) measureLatency(ctx context.Context, id kubecontainer.ContainerID) time.Duration {
+	began := time.Now()
+	// Unlike ContainerStats, this call does not fail if the container has just exited.
+	_, _ = m.runtimeService.ListContainerStats(ctx, &runtimeapi.ContainerStatsFilter{Id: id.ID})
+	return time.Since(began)
+}
+
+// waitForTurnAfterSlots is waitForTurn, but the time in which any container waits for a stop slot
+// extends a sidecar's grace period. Otherwise, the sidecar could stop while a delayed container is
+// within its own grace period. It returns the remaining grace period, in seconds.
+func (o *terminationOrdering) waitForTurnAfterSlots(name string, gracePeriod int64) int64 {
+	if len(o.prereqs[name]) == 0 {
+		return gracePeriod
+	}
+	var extension int64
+	for {
+		gracePeriod -= int64(o.waitForTurn(name, gracePeriod))
+		delay := o.slotDelay.seconds()
+		if delay == extension {
+			return gracePeriod
+		}
+		gracePeriod += delay - extension
+		extension = delay
+	}
+}
+
+// stopwatch measures the time in which at least one caller is between start and stop. The zero
+// value is ready to use, and safe for concurrent use.
+type stopwatch struct {
+	lock    sync.Mutex
+	callers int
+	// total is the time until updatedAt.
+	total     time.Duration
+	updatedAt time.Time
+}
+
+func (s *stopwatch) start() { s.update(1) }
+func (s *stopwatch) stop()  { s.update(-1) }
+
+// seconds returns the time, rounded up to seconds. The time to acquire free slots rounds to zero.
+func (s *stopwatch) seconds() int64 {
+	return int64(math.Ceil(s.update(0).Truncate(100 * time.Millisecond).Seconds()))
+}
+
+func (s *stopwatch) update(callers int) time.Duration {
+	s.lock.Lock()
+	defer s.lock.Unlock()
+	now := time.Now()
+	if s.callers > 0 {
+		s.total += now.Sub(s.updatedAt)
+	}
+	s.callers += callers
+	s.updatedAt = now
+	return s.total
 }

@@ -17,43 +17,109 @@ limitations under the License.
 package kuberuntime
 
 import (
+	"context"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
+
+	v1 "k8s.io/api/core/v1"
+	internalapi "k8s.io/cri-api/pkg/apis"
+	runtimeapi "k8s.io/cri-api/pkg/apis/runtime/v1"
+	featurestesting "k8s.io/kubernetes/pkg/features/testing"
+	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
 )
 
-func TestAcquireStopSlot(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		m := &kubeGenericRuntimeManager{}
-		pod := makeTestPod("pod", "ns", "uid", nil)
-		began := time.Now()
-		m.acquireStopSlot(t.Context(), pod)()
-		for range maxConcurrentStops {
-			defer m.acquireStopSlot(t.Context(), pod)()
-		}
-		m.acquireStopSlot(t.Context(), makeTestPod("other", "ns", "other", nil))()
-		assert.Zero(t, time.Since(began))
-		m.acquireStopSlot(t.Context(), pod)()
-		assert.Equal(t, stopIdleTimeout, time.Since(began), "a slot should not be held during the grace period")
-	})
+// slowRuntime answers ListContainerStats after its latency.
+type slowRuntime struct {
+	internalapi.RuntimeService
+	latency time.Duration
+	calls   atomic.Int32
 }
 
-func TestStopSlotsAreHeldWhileTheRuntimeIsSlow(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		m := &kubeGenericRuntimeManager{}
-		pod := makeTestPod("pod", "ns", "uid", nil)
-		const stops = 5 * maxConcurrentStops
-		inRuntime := make(chan func(), stops)
-		for range stops {
-			go func() { inRuntime <- m.acquireStopSlot(t.Context(), pod) }()
-		}
-		for range stops {
-			time.Sleep(time.Second)
-			synctest.Wait()
-			assert.LessOrEqual(t, len(inRuntime), maxConcurrentStops)
-			(<-inRuntime)()
-		}
-	})
+func (r *slowRuntime) ListContainerStats(context.Context, *runtimeapi.ContainerStatsFilter) ([]*runtimeapi.ContainerStats, error) {
+	r.calls.Add(1)
+	time.Sleep(r.latency)
+	return nil, nil
+}
+
+func TestAcquireStopSlot(t *testing.T) {
+	const ms = time.Millisecond
+	for name, tc := range map[string]struct {
+		gateDisabled bool
+		containers   int
+		latency      time.Duration
+		// stopTime is the time from a signal to the end of its stop.
+		stopTime time.Duration
+		// wantLast is the time of the last signal.
+		wantLast   time.Duration
+		wantProbes bool
+	}{
+		"few containers":                  {containers: maxConcurrentStops, latency: time.Second, stopTime: time.Minute},
+		"the gates are disabled":          {containers: 100, latency: time.Second, stopTime: time.Minute, gateDisabled: true},
+		"containers exit at once":         {containers: 100, stopTime: 100 * ms, wantLast: 900 * ms},
+		"containers use the grace period": {containers: 100, stopTime: time.Minute, wantLast: 4500 * ms, wantProbes: true},
+		"the runtime is slow":             {containers: 100, latency: time.Second, stopTime: 10 * time.Second, wantLast: 90 * time.Second, wantProbes: true},
+		"the runtime and the containers are slow": {
+			containers: 20, latency: 200 * ms, stopTime: time.Hour, wantLast: 4200 * ms, wantProbes: true,
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			featurestesting.SetDynamicContainersDuringTest(t, !tc.gateDisabled)
+			synctest.Test(t, func(t *testing.T) {
+				runtime := &slowRuntime{latency: tc.latency}
+				m := &kubeGenericRuntimeManager{runtimeService: runtime}
+				pod := makeTestPod("pod", "ns", "uid", nil)
+				began := time.Now()
+				var last atomic.Int64
+				var stops sync.WaitGroup
+				for range tc.containers {
+					stops.Go(func() {
+						defer m.acquireStopSlot(t.Context(), pod, kubecontainer.ContainerID{}, nil)()
+						last.Store(int64(time.Since(began)))
+						time.Sleep(tc.stopTime)
+					})
+				}
+				synctest.Wait()
+				m.acquireStopSlot(t.Context(), makeTestPod("other", "ns", "other", nil), kubecontainer.ContainerID{}, nil)()
+				assert.Zero(t, time.Since(began), "another pod should not wait")
+				stops.Wait()
+				assert.Equal(t, tc.wantLast, time.Duration(last.Load()))
+				assert.Equal(t, tc.wantProbes, runtime.calls.Load() > 0, "the latency was measured")
+				time.Sleep(time.Minute)
+			})
+		})
+	}
+}
+
+func TestSlotDelayExtendsGracePeriodOfSidecar(t *testing.T) {
+	for name, tc := range map[string]struct {
+		delay, exitAfter, wantWait time.Duration
+		wantGracePeriod            int64
+	}{
+		"no delay":                          {exitAfter: time.Hour, wantWait: 30 * time.Second},
+		"the container uses all its period": {delay: 4500 * time.Millisecond, exitAfter: time.Hour, wantWait: 35 * time.Second},
+		"the container exits earlier":       {delay: 5 * time.Second, exitAfter: 25 * time.Second, wantWait: 25 * time.Second, wantGracePeriod: 10},
+		"the delay exceeds the period":      {delay: time.Minute, exitAfter: time.Hour, wantWait: 90 * time.Second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				ordering := newTerminationOrdering(&v1.Pod{Spec: v1.PodSpec{
+					InitContainers: []v1.Container{{Name: "sidecar", RestartPolicy: new(v1.ContainerRestartPolicyAlways)}},
+					Containers:     []v1.Container{{Name: "main"}},
+				}}, []string{"sidecar", "main"})
+				ordering.slotDelay.start()
+				time.AfterFunc(tc.delay, ordering.slotDelay.stop)
+				time.AfterFunc(tc.exitAfter, func() { ordering.containerTerminated("main") })
+				began := time.Now()
+
+				assert.Equal(t, tc.wantGracePeriod, ordering.waitForTurnAfterSlots("sidecar", 30))
+				assert.Equal(t, tc.wantWait, time.Since(began))
+				assert.Equal(t, int64(30), ordering.waitForTurnAfterSlots("main", 30), "the grace period of a regular container")
+			})
+		})
+	}
 }

@@ -254,9 +254,9 @@ func (m *kubeGenericRuntimeManager) withinGracePeriod(logger klog.Logger, pod *v
 }
 
 // executePreStopHookInSlot is executePreStopHook, limited like a stop if the hook runs a command.
-func (m *kubeGenericRuntimeManager) executePreStopHookInSlot(ctx context.Context, pod *v1.Pod, id kubecontainer.ContainerID, container *v1.Container, gracePeriod int64) int64 {
+func (m *kubeGenericRuntimeManager) executePreStopHookInSlot(ctx context.Context, pod *v1.Pod, id kubecontainer.ContainerID, container *v1.Container, gracePeriod int64, ordering *terminationOrdering) int64 {
 	if container.Lifecycle.PreStop.Exec != nil {
-		defer m.acquireStopSlot(ctx, pod)()
+		defer m.acquireStopSlot(ctx, pod, id, ordering)()
 	}
 	return m.executePreStopHook(ctx, pod, id, container, gracePeriod)
 }
@@ -287,8 +287,8 @@ func (m *kubeGenericRuntimeManager) runPreStopHook(ctx context.Context, pod *v1.
 
 // stopContainer sends the container its stop signal, and kills it after gracePeriod seconds. The
 // grace period begins when a slot is available, unless a hook or an earlier attempt has begun it.
-func (m *kubeGenericRuntimeManager) stopContainer(ctx context.Context, pod *v1.Pod, name string, id kubecontainer.ContainerID, gracePeriod int64) error {
-	defer m.acquireStopSlot(ctx, pod)()
+func (m *kubeGenericRuntimeManager) stopContainer(ctx context.Context, pod *v1.Pod, name string, id kubecontainer.ContainerID, gracePeriod int64, ordering *terminationOrdering) error {
+	defer m.acquireStopSlot(ctx, pod, id, ordering)()
 	logger := klog.FromContext(ctx)
 	// The caller rounds down a sidecar's hook and its wait separately, which can add a second.
 	if remaining := m.remainingGracePeriod(logger, pod, name, id, gracePeriod); remaining < gracePeriod-1 {

@@ -19,7 +19,6 @@ package operations
 import (
 	"context"
 	"sync"
-	"time"
 )
 
 // Limiter is a semaphore for each key. The zero value is ready to use, and safe for concurrent use.
@@ -32,8 +31,6 @@ type semaphore struct {
 	slots chan struct{}
 	// users counts the callers that hold or wait for a slot.
 	users int
-	// releasedAt is when a caller of AcquireUntilIdle last called release.
-	releasedAt time.Time
 }
 
 // Acquire blocks until fewer than limit callers hold a slot for the key. All callers must pass the
@@ -52,35 +49,12 @@ func (l *Limiter) Acquire(ctx context.Context, key string, limit int) (release f
 	}
 }
 
-// AcquireUntilIdle is Acquire for work that can turn into a long wait without notice. The slot is
-// also freed once no caller has called release for the key during idleTimeout. While work keeps
-// completing, however slowly, the limit therefore holds. release must be called once.
-func (l *Limiter) AcquireUntilIdle(ctx context.Context, key string, limit int, idleTimeout time.Duration) (release func(), err error) {
-	free, err := l.Acquire(ctx, key, limit)
-	if err != nil {
-		return nil, err
-	}
-	s := l.join(key, limit)
-	var freeIfIdle func()
-	freeIfIdle = func() {
-		l.lock.Lock()
-		remaining := idleTimeout - time.Since(s.releasedAt)
-		l.lock.Unlock()
-		if remaining > 0 {
-			time.AfterFunc(remaining, freeIfIdle)
-		} else {
-			free()
-		}
-	}
-	timer := time.AfterFunc(idleTimeout, freeIfIdle)
-	return func() {
-		timer.Stop()
-		l.lock.Lock()
-		s.releasedAt = time.Now()
-		l.lock.Unlock()
-		free()
-		l.leave(key, s)
-	}, nil
+// HasWaiters returns true if a caller waits for a slot for the key.
+func (l *Limiter) HasWaiters(key string) bool {
+	l.lock.Lock()
+	defer l.lock.Unlock()
+	s := l.semaphores[key]
+	return s != nil && s.users > cap(s.slots)
 }
 
 // Drain blocks until every slot for the key that is held now has been released. It must not be
