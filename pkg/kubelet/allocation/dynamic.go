@@ -36,8 +36,10 @@ import (
 	v1qos "k8s.io/kubernetes/pkg/apis/core/v1/helper/qos"
 	"k8s.io/kubernetes/pkg/features"
 	"k8s.io/kubernetes/pkg/kubelet/allocation/state"
+	"k8s.io/kubernetes/pkg/kubelet/cm"
 	"k8s.io/kubernetes/pkg/kubelet/cm/cpumanager"
 	"k8s.io/kubernetes/pkg/kubelet/cm/memorymanager"
+	"k8s.io/kubernetes/pkg/kubelet/cm/topologymanager"
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
 	"k8s.io/kubernetes/pkg/kubelet/eviction"
 	"k8s.io/kubernetes/pkg/kubelet/lifecycle"
@@ -470,8 +472,15 @@ func (h *podResizesAdmitHandler) disallowContainerChanges(pod, allocatedPod *v1.
 		}
 	}
 
-	// The resource managers cannot assign part of a pod-level pool to a container that is added later.
+	// After a restart, the kubelet admits the whole pod again. Its containers keep their NUMA nodes,
+	// so an addition that was aligned on its own could then make the pod fail (G10).
 	nodeConfig := h.containerManager.GetNodeConfig()
+	if requiresPodAlignment(nodeConfig) && (hasExclusiveResources(nodeConfig, pod) || hasExclusiveResources(nodeConfig, allocatedPod)) {
+		return true, fmt.Sprintf("Container %q cannot be added: the pod has or would get exclusive CPUs or memory, and the topology manager has the scope %q and the policy %q; use a node with the scope %q",
+			added[0].Name, nodeConfig.TopologyManagerScope, nodeConfig.TopologyManagerPolicy, topologymanager.ContainerTopologyScope), "topology_manager_pod_scope"
+	}
+
+	// The resource managers cannot assign part of a pod-level pool to a container that is added later.
 	if v1qos.GetPodQOS(pod) != v1.PodQOSGuaranteed || !utilfeature.DefaultFeatureGate.Enabled(features.PodLevelResourceManagers) ||
 		!resourcehelper.IsPodLevelResourcesSet(pod) {
 		return false, "", ""
@@ -489,6 +498,38 @@ func (h *podResizesAdmitHandler) disallowContainerChanges(pod, allocatedPod *v1.
 		}
 	}
 	return false, "", ""
+}
+
+// requiresPodAlignment returns true if the topology manager rejects a pod whose containers are not
+// aligned as a whole.
+func requiresPodAlignment(nodeConfig cm.NodeConfig) bool {
+	policy := nodeConfig.TopologyManagerPolicy
+	canReject := policy == topologymanager.PolicyRestricted || policy == topologymanager.PolicySingleNumaNode
+	return canReject && nodeConfig.TopologyManagerScope == topologymanager.PodTopologyScope
+}
+
+// hasExclusiveResources returns true if a static policy allocates CPUs or memory to a container of
+// the pod.
+func hasExclusiveResources(nodeConfig cm.NodeConfig, pod *v1.Pod) bool {
+	if v1qos.GetPodQOS(pod) != v1.PodQOSGuaranteed {
+		return false
+	}
+	// Without this feature, the static policies ignore a pod that has pod-level resources.
+	if resourcehelper.IsPodLevelResourcesSet(pod) && !utilfeature.DefaultFeatureGate.Enabled(features.PodLevelResourceManagers) {
+		return false
+	}
+	if nodeConfig.MemoryManagerPolicy == string(memorymanager.PolicyTypeStatic) {
+		return true
+	}
+	if nodeConfig.CPUManagerPolicy != string(cpumanager.PolicyStatic) {
+		return false
+	}
+	for c := range podutil.ContainerIter(&pod.Spec, podutil.InitContainers|podutil.Containers) {
+		if milliCPUs := c.Resources.Requests.Cpu().MilliValue(); milliCPUs > 0 && milliCPUs%1000 == 0 {
+			return true
+		}
+	}
+	return false
 }
 
 // withoutAdditions returns the pod without its added containers and volumes, so that the resize

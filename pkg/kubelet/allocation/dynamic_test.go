@@ -252,6 +252,9 @@ func TestAllocateDynamicContainers(t *testing.T) {
 		}
 	}
 	static := &cm.NodeConfig{CPUManagerPolicy: "static"}
+	podScope := func(policy string) *cm.NodeConfig {
+		return &cm.NodeConfig{CPUManagerPolicy: "static", TopologyManagerScope: "pod", TopologyManagerPolicy: policy}
+	}
 	guaranteed := func(pod *v1.Pod) { pod.Status.QOSClass = v1.PodQOSGuaranteed }
 
 	for name, tc := range map[string]struct {
@@ -344,6 +347,13 @@ func TestAllocateDynamicContainers(t *testing.T) {
 		},
 		"added container with CPUs, static policy, Burstable pod": {update: []func(*v1.Pod){added("1")}, nodeConfig: static},
 		"changed image, static policy, Guaranteed pod":            {update: []func(*v1.Pod){newImage, guaranteed}, nodeConfig: static},
+		"addition to a pod with exclusive CPUs, topology scope pod": {
+			update: []func(*v1.Pod){added("500m"), guaranteed}, nodeConfig: podScope("single-numa-node"), wantPending: v1.PodReasonInfeasible,
+			wantMessage: []string{`Container "new" cannot be added`, `use a node with the scope "container"`},
+		},
+		"addition to a pod with shared CPUs, topology scope pod": {update: []func(*v1.Pod){added("1")}, nodeConfig: podScope("restricted")},
+		"addition, topology scope pod, policy best-effort":       {update: []func(*v1.Pod){added("1"), guaranteed}, nodeConfig: podScope("best-effort")},
+		"removal, topology scope pod":                            {update: []func(*v1.Pod){removed, guaranteed}, nodeConfig: podScope("restricted")},
 		"reordered containers are allocated without admission": {
 			update: []func(*v1.Pod){func(pod *v1.Pod) {
 				pod.Spec.Containers[0], pod.Spec.Containers[1] = pod.Spec.Containers[1], pod.Spec.Containers[0]
