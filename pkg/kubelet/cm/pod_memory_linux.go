@@ -18,9 +18,11 @@ package cm
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"path/filepath"
 	"strconv"
+	"time"
 
 	"github.com/opencontainers/cgroups"
 	"github.com/opencontainers/cgroups/fscommon"
@@ -28,8 +30,14 @@ import (
 	"k8s.io/kubernetes/pkg/kubelet/cm/util"
 )
 
-// reclaimMargin is the bytes to reclaim beyond a limit. The kernel charges memory in batches.
-const reclaimMargin = 1 << 20
+const (
+	// reclaimMargin is the bytes to reclaim beyond a limit. The kernel charges memory in batches.
+	reclaimMargin = 1 << 20
+	// A write to memory.reclaim blocks the pod worker until the kernel has reclaimed the whole amount.
+	// The kubelet therefore reclaims in steps, and leaves the rest to a later sync after the timeout.
+	reclaimStep    = 32 << 20
+	reclaimTimeout = time.Second
+)
 
 // ReclaimPodMemory implements PodMemoryReclaimer. The page cache, dentries and inodes of a removed
 // container stay charged to its pod until the kernel needs the memory.
@@ -62,12 +70,22 @@ func reclaimMemoryV2(dir string, limit uint64) (uint64, error) {
 	if err = errors.Join(err, statErr); err != nil || pinned >= limit || usage < limit {
 		return pinned, err
 	}
-	// Only the kernel knows which caches are dirty, in use or protected by memory.min. The write fails
-	// if too little is reclaimable, and before Linux 5.19.
-	if err := cgroups.WriteFile(dir, "memory.reclaim", strconv.FormatUint(usage-limit+reclaimMargin, 10)); errors.Is(err, fs.ErrNotExist) {
-		return pinned, nil
+	deadline := time.Now().Add(reclaimTimeout)
+	for usage >= limit {
+		if time.Now().After(deadline) {
+			return usage, fmt.Errorf("the kernel has not reclaimed the caches of the pod within %v, and %d bytes are still in use; will retry", reclaimTimeout, usage)
+		}
+		// Only the kernel knows which caches are dirty, in use or protected by memory.min. The write
+		// fails if too little is reclaimable, and before Linux 5.19.
+		writeErr := cgroups.WriteFile(dir, "memory.reclaim", strconv.FormatUint(min(usage-limit+reclaimMargin, reclaimStep), 10))
+		if errors.Is(writeErr, fs.ErrNotExist) {
+			return pinned, nil
+		}
+		if usage, err = fscommon.GetCgroupParamUint(dir, "memory.current"); err != nil || writeErr != nil {
+			return usage, err
+		}
 	}
-	return fscommon.GetCgroupParamUint(dir, "memory.current")
+	return usage, nil
 }
 
 func sumMemoryStats(dir string, keys ...string) (sum uint64, _ error) {

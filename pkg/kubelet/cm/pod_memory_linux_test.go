@@ -56,15 +56,31 @@ func TestReclaimMemoryV1(t *testing.T) {
 }
 
 func TestReclaimMemoryV2(t *testing.T) {
-	// After an attempt, only memory.current counts. A fake cgroup reclaims nothing.
-	for limit, want := range map[uint64]struct {
-		usage   uint64
-		reclaim string
-	}{30: {30, ""}, 40: {100, "1048636"}} {
-		dir := fakeCgroup(t, map[string]string{"memory.current": "100", "memory.reclaim": "", "memory.stat": "active_file 10\ninactive_file 20\nslab_reclaimable 40\n"})
-		usage, err := reclaimMemoryV2(dir, limit)
-		require.NoError(t, err)
-		assert.Equal(t, want.usage, usage, "usage for limit %d", limit)
-		assert.Equal(t, want.reclaim, readCgroupFile(t, dir, "memory.reclaim"))
+	// A fake cgroup reclaims nothing, so an attempt lasts until the timeout.
+	for name, tc := range map[string]struct {
+		current, caches string
+		limit           uint64
+		wantUsage       uint64
+		wantReclaim     string
+	}{
+		"too much is pinned": {current: "100", caches: "40", limit: 30, wantUsage: 30},
+		"a small amount":     {current: "100", caches: "40", limit: 40, wantUsage: 100, wantReclaim: "1048636"},
+		"a large amount":     {current: "10000000060", caches: "10000000000", limit: 40, wantUsage: 10000000060, wantReclaim: "33554432"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir := fakeCgroup(t, map[string]string{
+				"memory.current": tc.current,
+				"memory.reclaim": "",
+				"memory.stat":    "active_file 10\ninactive_file 20\nslab_reclaimable " + tc.caches + "\n",
+			})
+			usage, err := reclaimMemoryV2(dir, tc.limit)
+			if tc.wantReclaim == "" {
+				require.NoError(t, err)
+			} else {
+				require.ErrorContains(t, err, "will retry")
+			}
+			assert.Equal(t, tc.wantUsage, usage)
+			assert.Equal(t, tc.wantReclaim, readCgroupFile(t, dir, "memory.reclaim"))
+		})
 	}
 }

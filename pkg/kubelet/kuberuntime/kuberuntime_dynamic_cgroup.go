@@ -164,11 +164,13 @@ func validatePodMemoryLimit(pcm cm.PodContainerManager, pod *v1.Pod, limit int64
 		return nil
 	}
 	usage, err := pcm.GetPodCgroupMemoryUsage(pod)
-	if reclaimer, ok := pcm.(cm.PodMemoryReclaimer); ok && err == nil && usage >= uint64(limit) {
-		usage, err = reclaimer.ReclaimPodMemory(pod, uint64(limit))
-	}
 	if err != nil {
 		return fmt.Errorf("unable to read pod memory usage: %w", err)
+	}
+	if reclaimer, ok := pcm.(cm.PodMemoryReclaimer); ok && usage >= uint64(limit) {
+		if usage, err = reclaimer.ReclaimPodMemory(pod, uint64(limit)); err != nil {
+			return fmt.Errorf("unable to reclaim pod memory: %w", err)
+		}
 	}
 	if usage >= uint64(limit) {
 		return fmt.Errorf("cannot decrease memory limits: attempting to set pod memory limit (%d) below current usage (%d); delete any files that removed containers have left in /dev/shm or a memory-backed volume", limit, usage)
