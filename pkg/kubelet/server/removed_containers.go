@@ -18,6 +18,7 @@ package server
 
 import (
 	v1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/validation"
 	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
 )
@@ -27,6 +28,10 @@ import (
 func hasContainer(pod *v1.Pod, name string) bool {
 	if kubecontainer.GetContainerSpec(pod, name) != nil {
 		return true
+	}
+	// Names in the status are not validated.
+	if len(validation.IsDNS1123Label(name)) > 0 {
+		return false
 	}
 	_, found := podutil.GetContainerStatus(pod.Status.ContainerStatuses, name)
 	return found && kubecontainer.AllocatesPodSpec(pod)

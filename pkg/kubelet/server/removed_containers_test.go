@@ -38,6 +38,7 @@ func TestLogsAndCheckpointsOfRemovedContainers(t *testing.T) {
 	}{
 		"a container in the spec":                {"main", http.StatusOK, http.StatusOK},
 		"a removed container":                    {"removed", http.StatusOK, http.StatusNotFound},
+		"a name that is not a DNS label":         {"not_a_label", http.StatusNotFound, http.StatusNotFound},
 		"a container in neither spec nor status": {"gone", http.StatusNotFound, http.StatusNotFound},
 	}
 	for name, tc := range tests {
@@ -50,7 +51,7 @@ func TestLogsAndCheckpointsOfRemovedContainers(t *testing.T) {
 					return &v1.Pod{
 						ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name},
 						Spec:       v1.PodSpec{Containers: []v1.Container{{Name: "main"}}},
-						Status:     v1.PodStatus{ContainerStatuses: []v1.ContainerStatus{{Name: "main"}, {Name: "removed"}}},
+						Status:     v1.PodStatus{ContainerStatuses: []v1.ContainerStatus{{Name: "main"}, {Name: "removed"}, {Name: "not_a_label"}}},
 					}, true
 				}
 				setGetContainerLogsFunc(fw, t, getPodName("pod", "ns"), tc.container, &v1.PodLogOptions{}, "output")

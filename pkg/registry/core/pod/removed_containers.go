@@ -22,6 +22,7 @@ import (
 	"strconv"
 
 	"k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/util/validation"
 	utilfeature "k8s.io/apiserver/pkg/util/feature"
 	"k8s.io/component-helpers/podcontainers"
 	api "k8s.io/kubernetes/pkg/apis/core"
@@ -58,6 +59,10 @@ func validateStreamContainer(container string, pod *api.Pod) (string, error) {
 // It returns nil if there is no such status or the feature gate is disabled.
 func removedContainerStatus(pod *api.Pod, container string) *api.ContainerStatus {
 	if !utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) || podHasContainerWithName(pod, container) {
+		return nil
+	}
+	// Names in the status are not validated, and the name becomes part of a URL on the kubelet.
+	if len(validation.IsDNS1123Label(container)) > 0 {
 		return nil
 	}
 	return containerStatus(pod, container)

@@ -52,6 +52,7 @@ func TestLocationsOfRemovedContainers(t *testing.T) {
 			statusRunning("stopping"),
 			statusTerminated("stopped"),
 			statusWaiting("crashing", "CrashLoopBackOff"),
+			statusRunning("../../other/pod/main"),
 		}},
 	}
 
@@ -96,6 +97,12 @@ func TestLocationsOfRemovedContainers(t *testing.T) {
 			container:    "crashing",
 			wantLog:      result{container: "crashing"},
 			want:         result{code: http.StatusBadRequest, err: "container crashing was removed from pod pod1 and is not running"},
+			wantDisabled: invalid,
+		},
+		"a name in the status that is not a DNS label": {
+			container:    "../../other/pod/main",
+			wantLog:      invalid,
+			want:         invalid,
 			wantDisabled: invalid,
 		},
 		"a container whose status is gone": {
