@@ -24,6 +24,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apiserver/pkg/admission"
+	quota "k8s.io/apiserver/pkg/quota/v1"
 	"k8s.io/apiserver/pkg/util/feature"
 	"k8s.io/component-helpers/podcontainers"
 	resourcehelper "k8s.io/component-helpers/resource"
@@ -90,14 +91,15 @@ func ChargesPodStatus(pod *corev1.Pod) bool {
 	return feature.DefaultFeatureGate.Enabled(features.DynamicContainers) || podcontainers.HasChanges(pod)
 }
 
-// peakResources returns the largest requests and limits in the pod's spec, its container statuses
-// and its pod-level status. Unlike the scheduler, quota also charges an Infeasible spec, because a
-// later update can make any part of that spec feasible without increasing it.
+// peakResources returns the largest requests and limits in the pod's spec and its status. Unlike
+// the scheduler, quota also charges an Infeasible spec, because a later update can make any part of
+// that spec feasible without increasing it.
 func peakResources(pod *corev1.Pod, opts resourcehelper.PodResourcesOptions) (requests, limits corev1.ResourceList) {
 	feasible := *pod
 	feasible.Status.Conditions = nil
 	requests = resourcehelper.PodRequests(&feasible, opts)
 	limits = resourcehelper.PodLimits(&feasible, opts)
+	lowerToPodStatus(pod, opts, requests, limits)
 
 	// The pod-level status also includes the resources of claims. On their own, these need no quota.
 	opts.UseDRANodeAllocatableResourceClaimStatus = true
@@ -118,6 +120,51 @@ func peakResources(pod *corev1.Pod, opts resourcehelper.PodResourcesOptions) (re
 		limits[corev1.ResourceMemory] = memory
 	}
 	return requests, limits
+}
+
+// lowerToPodStatus lowers the totals of the containers to what the spec, the pod-level status or
+// the running containers confirm. Those totals mix the values of several generations, which never
+// apply together. A status could otherwise raise the charge above what quota has admitted, and the
+// excess would pay for the next addition.
+func lowerToPodStatus(pod *corev1.Pod, opts resourcehelper.PodResourcesOptions, requests, limits corev1.ResourceList) {
+	if pod.Status.Phase != corev1.PodRunning || pod.Status.Resources == nil {
+		return
+	}
+	opts.UseStatusResources = false
+	specRequests, specLimits := resourcehelper.PodRequests(pod, opts), resourcehelper.PodLimits(pod, opts)
+	// The pod-level values come from the pod cgroup only once the kubelet has seen the phase Running.
+	running := runningResources(pod)
+	if podcontainers.HasChanges(pod) {
+		// A container that runs without a memory request reports that of a resize that must wait.
+		delete(running.Requests, corev1.ResourceMemory)
+	}
+
+	for _, name := range []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory} {
+		lower(requests, name, specRequests[name], running.Requests[name], pod.Status.AllocatedResources[name], pod.Status.Resources.Requests[name])
+		if cgroupLimit := podCgroupLimit(pod, name); !cgroupLimit.IsZero() {
+			lower(limits, name, specLimits[name], running.Limits[name], cgroupLimit)
+		}
+	}
+}
+
+// lower lowers the named resource to the largest of the bounds.
+func lower(list corev1.ResourceList, name corev1.ResourceName, bounds ...resource.Quantity) {
+	bound := slices.MaxFunc(bounds, func(a, b resource.Quantity) int { return a.Cmp(b) })
+	if bound.Cmp(list[name]) < 0 {
+		list[name] = bound
+	}
+}
+
+// runningResources adds up the overhead and the reported resources of the running containers.
+func runningResources(pod *corev1.Pod) corev1.ResourceRequirements {
+	total := corev1.ResourceRequirements{Requests: pod.Spec.Overhead.DeepCopy(), Limits: pod.Spec.Overhead}
+	for _, status := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
+		if status.State.Running != nil && status.Resources != nil {
+			total.Requests = quota.Add(total.Requests, status.Resources.Requests)
+			total.Limits = quota.Add(total.Limits, status.Resources.Limits)
+		}
+	}
+	return total
 }
 
 // isUpdating returns true unless the pod cgroup is expected to match the spec (G5). The kubelet

@@ -207,6 +207,29 @@ func TestPeakResources(t *testing.T) {
 			},
 			want: settled,
 		},
+		"an older resize and a newer addition never apply together": {
+			change: func(pod *corev1.Pod) {
+				pod.Status.Phase = corev1.PodRunning
+				pod.Spec.Containers = []corev1.Container{
+					{Name: "a", Resources: *resources("155m", "16Mi")},
+					{Name: "b", Resources: *resources("100m", "16Mi")},
+				}
+				pod.Status.ContainerStatuses = append(pod.Status.ContainerStatuses, corev1.ContainerStatus{
+					Name: "b", State: corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: corev1.ContainerReasonUnallocated}},
+				})
+			},
+			want: settled,
+		},
+		"the first Running status lacks the values of the pod cgroup": {
+			change: func(pod *corev1.Pod) {
+				pod.Status.Phase = corev1.PodRunning
+				pod.Status.ContainerStatuses[0].State.Running = &corev1.ContainerStateRunning{}
+				pod.Spec.Containers[0].Resources = *resources("100m", "32Mi")
+				pod.Status.Resources = resources("100m", "32Mi")
+				pod.Status.AllocatedResources = list("100m", "32Mi")
+			},
+			want: settled,
+		},
 		"resources of a claim": {
 			change: func(pod *corev1.Pod) {
 				pod.Status.NodeAllocatableResourceClaimStatuses = []corev1.NodeAllocatableResourceClaimStatus{{
