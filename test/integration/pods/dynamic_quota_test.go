@@ -17,12 +17,16 @@ limitations under the License.
 package pods
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
+	admissionv1 "k8s.io/api/admission/v1"
+	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	v1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/resource"
@@ -35,6 +39,7 @@ import (
 	resourcequotacontroller "k8s.io/kubernetes/pkg/controller/resourcequota"
 	quotainstall "k8s.io/kubernetes/pkg/quota/v1/install"
 	"k8s.io/kubernetes/test/integration/framework"
+	testutils "k8s.io/kubernetes/test/utils"
 	"k8s.io/kubernetes/test/utils/ktesting"
 )
 
@@ -164,6 +169,69 @@ func TestDynamicQuotaWithConcurrentWriters(t *testing.T) {
 		t.Logf("round %d: %d containers", round, len(pod.Spec.Containers))
 		waitForUsed(used.String())
 	}
+}
+
+// An update that races with another write is admitted again, but is charged only once.
+func TestDynamicQuotaOfRetriedUpdate(t *testing.T) {
+	client, _ := startDynamicServer(t, true)
+	ns := framework.CreateNamespaceOrDie(client, "dynamic-quota-retry", t)
+	defer framework.DeleteNamespaceOrDie(client, ns, t)
+	waitForUsed := startQuota(t, client, ns.Name, "100m")
+	pod := createRunningPodWith(t, client, ns.Name, dynamicNode, withCPURequests("2m", "3m"))
+	waitForUsed("5m")
+
+	// The webhook runs just before quota admission, and makes the first two attempts conflict.
+	var attempts atomic.Int32
+	var isActive atomic.Bool
+	url := serveWebhook(t, func(review *admissionv1.AdmissionReview) {
+		isActive.Store(true)
+		review.Response = &admissionv1.AdmissionResponse{UID: review.Request.UID, Allowed: true}
+		if *review.Request.DryRun {
+			return
+		}
+		if attempt := attempts.Add(1); attempt <= 2 {
+			if _, err := patchPod(t, client, pod, fmt.Sprintf(`{"metadata":{"annotations":{"attempt":"%d"}}}`, attempt), metav1.PatchOptions{}); err != nil {
+				t.Error(err)
+			}
+		}
+	})
+	webhooks := client.AdmissionregistrationV1().ValidatingWebhookConfigurations()
+	configuration, err := webhooks.Create(t.Context(), &admissionregistrationv1.ValidatingWebhookConfiguration{
+		ObjectMeta: metav1.ObjectMeta{Name: ns.Name},
+		Webhooks: []admissionregistrationv1.ValidatingWebhook{{
+			Name:                    "conflict.example.com",
+			AdmissionReviewVersions: []string{"v1"},
+			SideEffects:             new(admissionregistrationv1.SideEffectClassNoneOnDryRun),
+			ClientConfig:            admissionregistrationv1.WebhookClientConfig{URL: &url, CABundle: testutils.LocalhostCert},
+			Rules: []admissionregistrationv1.RuleWithOperations{{
+				Operations: []admissionregistrationv1.OperationType{admissionregistrationv1.Update},
+				Rule:       admissionregistrationv1.Rule{APIGroups: []string{""}, APIVersions: []string{"v1"}, Resources: []string{"pods/dynamic"}},
+			}},
+		}},
+	}, metav1.CreateOptions{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() {
+		if err := webhooks.Delete(t.Context(), configuration.Name, metav1.DeleteOptions{}); err != nil {
+			t.Error(err)
+		}
+	}()
+	const addW = `{"spec":{"containers":[{"name":"w","image":"image","resources":{"requests":{"cpu":"60m"}}}]}}`
+	waitFor(t, func() error {
+		if _, err := patchPod(t, client, pod, addW, dryRun, "dynamic"); err != nil || isActive.Load() {
+			return err
+		}
+		return errors.New("the webhook is not active yet")
+	})
+
+	if _, err := patchPod(t, client, pod, addW, metav1.PatchOptions{}, "dynamic"); err != nil {
+		t.Fatal(err)
+	}
+	if got := attempts.Load(); got < 3 {
+		t.Errorf("got %d attempts, want at least 3", got)
+	}
+	waitForUsed("65m")
 }
 
 // A container that is removed before the kubelet has reported it may be running. Another pod cannot

@@ -19,18 +19,13 @@ package install
 import (
 	v1 "k8s.io/api/core/v1"
 	quota "k8s.io/apiserver/pkg/quota/v1"
-	"k8s.io/component-helpers/podcontainers"
 	"k8s.io/kubernetes/pkg/quota/v1/evaluator/core"
 	"k8s.io/utils/clock"
 )
 
-// hasUsageChanged returns true if containers were added or removed, or if the pod's charge has
-// changed, for example because a removed container has terminated.
+// hasUsageChanged returns true if the pod's charge has changed, for example because a removed
+// container has terminated.
 func hasUsageChanged(oldPod, newPod *v1.Pod) bool {
-	// Admission also charges the concurrent updates that then fail with a conflict.
-	if podcontainers.Diff(newPod.Spec.Containers, oldPod.Spec.Containers).Any() {
-		return true
-	}
 	if !core.ChargesPodStatus(oldPod) && !core.ChargesPodStatus(newPod) {
 		return false
 	}

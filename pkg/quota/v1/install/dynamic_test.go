@@ -27,6 +27,7 @@ import (
 func TestUpdateFilterOfDynamicContainers(t *testing.T) {
 	featurestesting.SetDynamicContainersDuringTest(t, true)
 	running := v1.ContainerState{Running: &v1.ContainerStateRunning{}}
+	featurestesting.SetDynamicContainersDuringTest(t, true)
 	terminated := v1.ContainerState{Terminated: &v1.ContainerStateTerminated{}}
 	memory := func(value string) v1.ResourceList {
 		return v1.ResourceList{v1.ResourceMemory: resource.MustParse(value)}
@@ -48,16 +49,18 @@ func TestUpdateFilterOfDynamicContainers(t *testing.T) {
 		p.Status.Resources = &v1.ResourceRequirements{Limits: memory(limit)}
 		return p
 	}
+	withRequests := func(p *v1.Pod) *v1.Pod {
+		p.Spec.Containers[len(p.Spec.Containers)-1].Resources.Requests = memory("1Mi")
+		return p
+	}
 	tests := map[string]struct {
 		old, new *v1.Pod
 		want     bool
 	}{
 		"the limit is lowered":                         {old: holding("76Mi"), new: holding("16Mi"), want: true},
 		"the limit stays":                              {old: holding("76Mi"), new: holding("76Mi")},
-		"container added":                              {old: pod(nil, "a"), new: pod(nil, "a", "b"), want: true},
-		"container removed":                            {old: pod(nil, "a", "b"), new: pod(nil, "a"), want: true},
-		"container replaced":                           {old: pod(nil, "a", "b"), new: pod(nil, "a", "c"), want: true},
-		"containers reordered":                         {old: pod(nil, "a", "b"), new: pod(nil, "b", "a")},
+		"container with requests added":                {old: pod(nil, "a"), new: withRequests(pod(nil, "a", "b")), want: true},
+		"container without requests added":             {old: pod(nil, "a"), new: pod(nil, "a", "b")},
 		"removed container terminates":                 {old: pod(statuses{"b": running}, "a"), new: pod(statuses{"b": terminated}, "a"), want: true},
 		"status of a terminating container is dropped": {old: pod(statuses{"b": running}, "a"), new: pod(nil, "a"), want: true},
 		"retained status is dropped":                   {old: pod(statuses{"b": terminated}, "a"), new: pod(nil, "a")},

@@ -25,9 +25,11 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apiserver/pkg/admission/plugin/resourcequota"
 	genericapirequest "k8s.io/apiserver/pkg/endpoints/request"
 	genericregistry "k8s.io/apiserver/pkg/registry/generic/registry"
 	"k8s.io/apiserver/pkg/registry/rest"
+	"k8s.io/apiserver/pkg/util/dryrun"
 	api "k8s.io/kubernetes/pkg/apis/core"
 	"k8s.io/kubernetes/pkg/apis/core/pods"
 	registrypod "k8s.io/kubernetes/pkg/registry/core/pod"
@@ -37,7 +39,7 @@ import (
 // them from a running pod. See KEP-5972, "Dynamic Subresource".
 type DynamicREST struct {
 	store  *genericregistry.Store
-	writes *writeQueue
+	writes writeQueue
 }
 
 var _ rest.Patcher = &DynamicREST{}
@@ -45,10 +47,10 @@ var _ rest.ResetFieldsStrategy = &DynamicREST{}
 var _ rest.TableConvertor = &DynamicREST{}
 
 // newDynamicREST returns a DynamicREST that uses a copy of the pod store with its own strategy.
-func newDynamicREST(store genericregistry.Store, writes *writeQueue) *DynamicREST {
+func newDynamicREST(store genericregistry.Store) *DynamicREST {
 	store.UpdateStrategy = registrypod.DynamicStrategy
 	store.ResetFieldsStrategy = registrypod.DynamicStrategy
-	return &DynamicREST{store: &store, writes: writes}
+	return &DynamicREST{store: &store}
 }
 
 // New creates a new pod resource
@@ -87,11 +89,17 @@ func (r *DynamicREST) Update(ctx context.Context, name string, objInfo rest.Upda
 	if forceAllowCreate && options.FieldManager == "kubectl" {
 		objInfo = rest.WrapUpdatedObjectInfo(objInfo, skipLastAppliedSync)
 	}
-	return r.writes.update(ctx, name, untilCanceled{objInfo}, func(objInfo rest.UpdatedObjectInfo) (runtime.Object, bool, error) {
+	ctx = resourcequota.WithCharges(registrypod.WithAdmissionState(ctx, state))
+	update := func(objInfo rest.UpdatedObjectInfo) (runtime.Object, bool, error) {
 		// We are explicitly setting forceAllowCreate to false in the call to the underlying storage
 		// because subresources should never allow create on update.
-		return r.store.Update(registrypod.WithAdmissionState(ctx, state), name, objInfo, createValidation, updateValidation, false, options)
-	})
+		return r.store.Update(ctx, name, objInfo, createValidation, updateValidation, false, options)
+	}
+	// A dry run cannot cause a conflict, so it must not delay the writes.
+	if dryrun.IsDryRun(options.DryRun) {
+		return update(untilCanceled{objInfo})
+	}
+	return r.writes.update(ctx, name, untilCanceled{objInfo}, update)
 }
 
 // untilCanceled ends the work on an update whose request is canceled or has timed out. The handler

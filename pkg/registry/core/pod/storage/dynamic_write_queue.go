@@ -31,18 +31,14 @@ import (
 	api "k8s.io/kubernetes/pkg/apis/core"
 )
 
-const (
-	// maxSlotDuration is the longest time that a write can block the next one. The limit prevents a
-	// deadlock if a write waits for a webhook that itself writes to the pod.
-	maxSlotDuration = 500 * time.Millisecond
-	// maxStatusWait limits the wait of a status update, because the kubelet sends those of all its
-	// pods one at a time.
-	maxStatusWait = time.Second
-)
+// maxSlotDuration is the longest time that a write can block the next one. The limit prevents a
+// deadlock if a write waits for a webhook that itself writes to the pod.
+const maxSlotDuration = 500 * time.Millisecond
 
-// writeQueue serializes the writes to each pod in arrival order. It is only an optimization. When
-// writes race, etcd accepts one, and the API server must patch, admit and validate the others
-// again.
+// writeQueue serializes the writes to pods/dynamic for each pod in arrival order. It is only an
+// optimization. When writes race, etcd accepts one, and the API server must patch, admit and
+// validate the others again. Status updates must not wait in the queue, because the kubelet sends
+// those of all its pods one at a time.
 //
 // The zero value is ready to use.
 type writeQueue struct {
@@ -57,7 +53,7 @@ type updateFunc func(rest.UpdatedObjectInfo) (runtime.Object, bool, error)
 // update calls update after the previous write to the named pod has released its slot, or after the
 // context is done. It releases its own slot when update returns, or after maxSlotDuration.
 func (q *writeQueue) update(ctx context.Context, name string, objInfo rest.UpdatedObjectInfo, update updateFunc) (runtime.Object, bool, error) {
-	key := queueKey(ctx, name)
+	key := types.NamespacedName{Namespace: genericapirequest.NamespaceValue(ctx), Name: name}
 	released := make(chan string, 1)
 	if previous, ok := q.last.Swap(key, released); ok {
 		select {
@@ -81,21 +77,6 @@ func (q *writeQueue) update(ctx context.Context, name string, objInfo rest.Updat
 		version = pod.ResourceVersion
 	}
 	return obj, created, err
-}
-
-// updateStatus is update if the pod has a write in progress, and otherwise only calls update. A
-// status update takes longer than an addition, and would lose every race against a series of them.
-func (q *writeQueue) updateStatus(ctx context.Context, name string, objInfo rest.UpdatedObjectInfo, update updateFunc) (runtime.Object, bool, error) {
-	if _, isBusy := q.last.Load(queueKey(ctx, name)); !isBusy {
-		return update(objInfo)
-	}
-	ctx, cancel := context.WithTimeout(ctx, maxStatusWait)
-	defer cancel()
-	return q.update(ctx, name, objInfo, update)
-}
-
-func queueKey(ctx context.Context, name string) types.NamespacedName {
-	return types.NamespacedName{Namespace: genericapirequest.NamespaceValue(ctx), Name: name}
 }
 
 // notOlderThan skips the work on a pod that is older than resourceVersion. The store first tries

@@ -27,6 +27,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/types"
 	genericapirequest "k8s.io/apiserver/pkg/endpoints/request"
 	"k8s.io/apiserver/pkg/registry/rest"
 	api "k8s.io/kubernetes/pkg/apis/core"
@@ -35,18 +36,13 @@ import (
 func TestWriteQueue(t *testing.T) {
 	const ms = time.Millisecond
 	for name, tc := range map[string]struct {
-		pods []string
-		// statuses is the number of writes at the end that are status updates.
-		statuses          int
+		pods              []string
 		duration, timeout time.Duration
 		wantStarts        []time.Duration
 	}{
 		"writes to one pod run in order": {pods: []string{"a", "a", "a"}, duration: 10 * ms, timeout: time.Minute, wantStarts: []time.Duration{0, 10 * ms, 20 * ms}},
 		"another pod does not wait":      {pods: []string{"a", "b", "a"}, duration: 10 * ms, timeout: time.Minute, wantStarts: []time.Duration{0, 0, 10 * ms}},
 		"a webhook hangs":                {pods: []string{"a", "a"}, duration: time.Minute, timeout: time.Minute, wantStarts: []time.Duration{0, maxSlotDuration}},
-		"a status waits for a write":     {pods: []string{"a", "a"}, statuses: 1, duration: 10 * ms, timeout: time.Minute, wantStarts: []time.Duration{0, 10 * ms}},
-		"statuses alone do not wait":     {pods: []string{"a", "a"}, statuses: 2, duration: 10 * ms, timeout: time.Minute, wantStarts: []time.Duration{0, 0}},
-		"the wait of a status ends":      {pods: []string{"a", "a", "a", "a"}, statuses: 1, duration: 400 * ms, timeout: time.Minute, wantStarts: []time.Duration{0, 400 * ms, 800 * ms, maxStatusWait}},
 		"the request times out":          {pods: []string{"a", "a"}, duration: 10 * ms, timeout: ms, wantStarts: []time.Duration{0, ms}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -58,11 +54,7 @@ func TestWriteQueue(t *testing.T) {
 				starts := make([]time.Duration, len(tc.pods))
 				for i, pod := range tc.pods {
 					go func() {
-						update := queue.update
-						if i >= len(tc.pods)-tc.statuses {
-							update = queue.updateStatus
-						}
-						_, _, _ = update(ctx, pod, nil, func(rest.UpdatedObjectInfo) (runtime.Object, bool, error) {
+						_, _, _ = queue.update(ctx, pod, nil, func(rest.UpdatedObjectInfo) (runtime.Object, bool, error) {
 							starts[i] = time.Since(start)
 							time.Sleep(tc.duration)
 							return nil, false, nil
@@ -108,22 +100,31 @@ func TestQueuedWriteSkipsStalePod(t *testing.T) {
 	})
 }
 
-func TestDynamicUpdateWaitsForPreviousWrite(t *testing.T) {
-	storage, _, status, server := newStorage(t)
+func TestOnlyDynamicWritesWaitForPreviousWrite(t *testing.T) {
+	storage, _, _, server := newStorage(t)
 	defer server.Terminate(t)
 	defer storage.Store.DestroyFunc()
 	pod := validNewPod()
-	ctx := genericapirequest.WithNamespace(t.Context(), pod.Namespace)
+	dynamic := newDynamicREST(*storage.Store)
 
-	for name, updater := range map[string]rest.Updater{"dynamic": newDynamicREST(*storage.Store, status.writes), "status": status} {
-		const delay = 100 * time.Millisecond
-		start := time.Now()
-		previous := make(chan string, 1)
-		status.writes.last.Store(queueKey(ctx, pod.Name), previous)
-		time.AfterFunc(delay, func() { previous <- "" })
-		_, _, err := updater.Update(ctx, pod.Name, rest.DefaultUpdatedObjectInfo(pod), nil, nil, false, &metav1.UpdateOptions{})
-		if took := time.Since(start); !apierrors.IsNotFound(err) || took < delay {
-			t.Errorf("%s: got error %v after %v, want NotFound after %v", name, err, took, delay)
-		}
+	for name, tc := range map[string]struct {
+		dryRun   []string
+		wantWait bool
+	}{
+		"write":   {wantWait: true},
+		"dry run": {dryRun: []string{metav1.DryRunAll}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			previous := make(chan string, 1)
+			previous <- ""
+			dynamic.writes.last.Store(types.NamespacedName{Namespace: pod.Namespace, Name: pod.Name}, previous)
+			ctx := genericapirequest.WithNamespace(t.Context(), pod.Namespace)
+
+			_, _, err := dynamic.Update(ctx, pod.Name, rest.DefaultUpdatedObjectInfo(pod), nil, nil, false, &metav1.UpdateOptions{DryRun: tc.dryRun})
+
+			if waited := len(previous) == 0; !apierrors.IsNotFound(err) || waited != tc.wantWait {
+				t.Errorf("got error %v and waited=%t, want NotFound and waited=%t", err, waited, tc.wantWait)
+			}
+		})
 	}
 }
