@@ -71,7 +71,8 @@ var replaceBackoff = wait.Backoff{Steps: 20, Duration: 5 * time.Millisecond, Fac
 // subresource is disabled, an update returns ErrNotServed.
 //
 // Kubernetes 1.38 rejects the removal of a container that has no status yet. In that case, the
-// methods wait up to 20 seconds for the status and then retry.
+// methods wait up to 20 seconds for the status and then retry. The quota of a removed container is
+// released asynchronously, so the methods also retry an update that exceeds a quota, for 3 seconds.
 //
 // See KEP-5972, "Dynamic Subresource".
 type Client struct {
@@ -358,7 +359,11 @@ func (c Client) patch(ctx context.Context, pod *v1.Pod, patchType types.PatchTyp
 	if c.DryRun {
 		options.DryRun = []string{metav1.DryRunAll}
 	}
-	updated, err := c.Pods.Pods(pod.Namespace).Patch(ctx, pod.Name, patchType, data, options, "dynamic")
+	var updated *v1.Pod
+	err = c.retryQuota(ctx, func() (err error) {
+		updated, err = c.Pods.Pods(pod.Namespace).Patch(ctx, pod.Name, patchType, data, options, "dynamic")
+		return err
+	})
 	if err == nil {
 		return updated, nil
 	}

@@ -19,6 +19,7 @@ package dynamiccontainers
 import (
 	"context"
 	"regexp"
+	"strings"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -51,6 +52,34 @@ func Retry(ctx context.Context, request func(context.Context) error) error {
 		case <-time.After(time.Second):
 		}
 	}
+}
+
+// quotaReleaseTimeout covers the time from a container's termination until the quota controller has
+// released its resources, and the release of a failed update's charge.
+const quotaReleaseTimeout = 3 * time.Second
+
+// retryQuota calls request until it returns anything but a quota denial, the context is done, or
+// quotaReleaseTimeout has passed. It returns the last result. A dry run is not retried.
+func (c Client) retryQuota(ctx context.Context, request func() error) error {
+	deadline := time.Now().Add(quotaReleaseTimeout)
+	for delay := 20 * time.Millisecond; ; delay *= 2 {
+		err := request()
+		remaining := time.Until(deadline)
+		if !exceedsQuota(err) || c.DryRun || remaining <= 0 {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return err
+		case <-time.After(min(delay, remaining)):
+		}
+	}
+}
+
+// exceedsQuota recognizes the denial by its text, because it has no reason or cause of its own.
+// TestExceededQuotaOnReplacement in pkg/quota/v1/evaluator/core pins that text.
+func exceedsQuota(err error) bool {
+	return apierrors.IsForbidden(err) && strings.Contains(err.Error(), "exceeded quota: ")
 }
 
 // transientForbidden matches the errors of authorization, and of an admission plugin that is not

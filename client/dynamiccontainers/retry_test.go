@@ -19,9 +19,15 @@ package dynamiccontainers
 import (
 	"errors"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/client-go/kubernetes/fake"
+	clienttesting "k8s.io/client-go/testing"
 )
 
 func TestOnlySomeForbiddenErrorsAreTransient(t *testing.T) {
@@ -34,5 +40,40 @@ func TestOnlySomeForbiddenErrorsAreTransient(t *testing.T) {
 		if got := isTransientRejection(apierrors.NewForbidden(corev1.Resource("pods"), "p", errors.New(message))); got != want {
 			t.Errorf("%s: got %v, want %v", message, got, want)
 		}
+	}
+}
+
+func TestQuotaDenialIsRetried(t *testing.T) {
+	for name, tc := range map[string]struct {
+		denial    string
+		deniedFor time.Duration
+		dryRun    bool
+		wantTime  time.Duration
+		wantErr   bool
+	}{
+		"the quota is released": {denial: "exceeded quota: q", deniedFor: 50 * time.Millisecond, wantTime: 60 * time.Millisecond},
+		"the quota stays full":  {denial: "exceeded quota: q", deniedFor: time.Hour, wantTime: quotaReleaseTimeout, wantErr: true},
+		"a dry run":             {denial: "exceeded quota: q", deniedFor: time.Hour, dryRun: true, wantErr: true},
+		"another denial":        {denial: "the image cannot be used", deniedFor: time.Hour, wantErr: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				began := time.Now()
+				pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "p"}}
+				clientset := fake.NewClientset()
+				clientset.PrependReactor("patch", "pods", func(clienttesting.Action) (bool, runtime.Object, error) {
+					if time.Since(began) < tc.deniedFor {
+						return true, nil, apierrors.NewForbidden(corev1.Resource("pods"), "p", errors.New(tc.denial))
+					}
+					return true, pod, nil
+				})
+
+				_, err := Client{Pods: clientset.CoreV1(), DryRun: tc.dryRun}.Add(t.Context(), pod, corev1.Container{Name: "c"})
+
+				if took := time.Since(began); (err != nil) != tc.wantErr || took != tc.wantTime {
+					t.Errorf("got error %v after %v, want error=%t after %v", err, took, tc.wantErr, tc.wantTime)
+				}
+			})
+		})
 	}
 }
