@@ -64,12 +64,14 @@ func TestDynamicAuditPolicy(t *testing.T) {
 			if event.RequestObject != nil {
 				request = string(event.RequestObject.Raw)
 			}
-			got = append(got, fmt.Sprintf("%s %s of %s/%s: %d %s", event.Level, event.Verb, event.ObjectRef.Resource, event.ObjectRef.Subresource, event.ResponseStatus.Code, request))
+			got = append(got, fmt.Sprintf("%s %s %s of %s/%s: %s", event.Stage, event.Level, event.Verb, event.ObjectRef.Resource, event.ObjectRef.Subresource, request))
 		}
 	}
 	want := []string{
-		"Request patch of pods/dynamic: 200 " + removeContainerB,
-		"Metadata patch of pods/: 200 ",
+		"RequestReceived Request patch of pods/dynamic: ",
+		"ResponseComplete Request patch of pods/dynamic: " + removeContainerB,
+		"RequestReceived Metadata patch of pods/: ",
+		"ResponseComplete Metadata patch of pods/: ",
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("unexpected audit events (-want +got):\n%s", diff)
