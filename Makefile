@@ -130,7 +130,7 @@ test-unit: tree ## Run the unit tests of every package that the overlay changes
 
 .PHONY: test-sim
 test-sim: tree ## Run the kubelet simulator (FLAGS='-duration=5m -seed=1')
-	@hack/build.sh gotestsum dynamic_sim
+	@hack/build.sh gotestsum dynamic_sim dynamic_sim_upstream
 	@hack/test-sim.sh $(FLAGS)
 
 .PHONY: test-integration

@@ -54,7 +54,7 @@ source "${REPO_ROOT}/hack/lib/third-party.sh"
 
 COMPONENTS=(kube-apiserver kubelet kube-controller-manager kube-scheduler kube-proxy kubectl kubectl-dynamic)
 KUBERNETES=("${COMPONENTS[@]}" kubeadm)
-TEST_BINARIES=(ginkgo e2e.test dra-test-driver dynamic_perf dynamic_model dynamic_sim)
+TEST_BINARIES=(ginkgo e2e.test dra-test-driver dynamic_perf dynamic_model dynamic_sim dynamic_sim_upstream)
 CONTAINERD=(containerd containerd-shim-runc-v2 ctr)
 RUNTIME_TOOLS=("${CONTAINERD[@]}" runc crictl cni)
 # Built after the tree, with build::tool_in_tree.
@@ -269,11 +269,37 @@ build::tools() {
   done
 }
 
-# build::test compiles the tests of package $2 in the tree into the binary $1.
+# build::test compiles the tests of package $2 in the tree into the binary $1. Remaining arguments
+# are passed to 'go test'.
 build::test() {
   deps::tree
   # With a cold cache, vetting the dependencies of upstream's specs takes minutes.
-  build::go "$1" test "${TREE}" -vet=off -ldflags "all=$(build::ldflags)" -c -o "${GO_OUT}/$1" "$2"
+  build::go "$1" test "${TREE}" -vet=off -ldflags "all=$(build::ldflags)" -c -o "${GO_OUT}/$1" "${@:3}" "$2"
+}
+
+# build::upstream_sim compiles the simulator with the unpatched kubelet and volume plugins. A Go
+# overlay replaces the patched files with upstream's, and hides the new ones.
+build::upstream_sim() {
+  local dir=${REPO_ROOT}/_output/upstream-kubelet change path entries=()
+  deps::tree
+  while read -r change path; do
+    if [[ ${change} == A ]]; then
+      entries+=("\"${path}\": \"\"")
+    else
+      mkdir -p "${dir}/${path%/*}"
+      git -C "${TREE}" show "upstream:${path}" >"${dir}/${path}"
+      entries+=("\"${path}\": \"${dir}/${path}\"")
+    fi
+  done < <(build::changed_files pkg/kubelet pkg/volume)
+  (IFS=,; echo "{\"Replace\": {${entries[*]}}}") >"${dir}/overlay.json"
+  build::test dynamic_sim_upstream.test ./test/dynamic_sim -overlay="${dir}/overlay.json"
+}
+
+# build::changed_files prints the files below the given directories of the tree that differ from
+# upstream, as 'git diff --name-status' does. It includes new files that are not saved yet.
+build::changed_files() {
+  git -C "${TREE}" diff --name-status --no-renames upstream -- "$@"
+  git -C "${TREE}" ls-files --others --exclude-standard -- "$@" | sed 's/^/A /'
 }
 
 # build::plugin builds kubectl-dynamic, which does not need the tree.
@@ -315,6 +341,7 @@ build::tree() {
       dra-test-driver) ln --force "${GO_OUT}"/{,dra-}test-driver ;;
       e2e.test) build::test e2e.test ./test/e2e ;;
       dynamic_model|dynamic_sim) build::test "${name}.test" "./test/${name}" ;;
+      dynamic_sim_upstream) build::upstream_sim ;;
     esac
   done
 }

@@ -22,7 +22,8 @@ source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 
 TRACE=test/dynamic_sim/testdata/demo.yaml
 
-output=$("${REPO_ROOT}/hack/test-sim.sh" -replay="${REPO_ROOT}/${TRACE}") ||
+deps::built dynamic_sim.test
+output=$("${GO_OUT}/dynamic_sim.test" -test.run='^TestSimulation$' -test.v -replay="${REPO_ROOT}/${TRACE}") ||
   log::die "the simulation failed:"$'\n'"${output}"
 
 cat <<END

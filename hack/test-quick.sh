@@ -112,11 +112,12 @@ if (( ${#in_tree[@]} > 0 )); then
     hack/test-unit.sh "${unit[@]}"
   fi
   if grep --quiet -E ' \./(pkg/kubelet|pkg/volume|test/dynamic_sim)' <<<" ${in_tree[*]}"; then
-    hack/build.sh dynamic_sim
+    hack/build.sh dynamic_sim dynamic_sim_upstream
     hack/test-sim.sh -duration=10s
   fi
   if [[ " ${in_tree[*]} " == *" ./test/dynamic_sim "* ]]; then
-    (cd "${TREE}/test/dynamic_sim" && "${GO_OUT}/dynamic_sim.test" -test.skip='^TestSimulation$')
+    (cd "${TREE}/test/dynamic_sim" && "${GO_OUT}/dynamic_sim.test" -test.skip='^TestSimulation$' \
+      -upstream="${GO_OUT}/dynamic_sim_upstream.test")
   fi
 fi
 log::step "passed"

@@ -42,7 +42,7 @@ if [[ $* == -runtime ]]; then
   exit
 fi
 
-flags=(-output-dir="${TEST_OUT}/sim")
+flags=(-output-dir="${TEST_OUT}/sim" -upstream="${GO_OUT}/dynamic_sim_upstream.test")
 for flag in "$@"; do
   if [[ ${flag} =~ ^--?(duration=([0-9.]+[hms])+|(seed|kubelet-v)=[0-9]+)$ ]]; then
     flags+=("${flag}")
@@ -57,7 +57,7 @@ for flag in "$@"; do
     log::die "invalid flag: ${flag}"
   fi
 done
-deps::built dynamic_sim.test
+deps::built dynamic_sim.test dynamic_sim_upstream.test
 mkdir -p "${TEST_OUT}/sim"
 log::step "simulating the kubelet"
 cd "${TREE}/test/dynamic_sim"

@@ -21,11 +21,12 @@ package dynamicsim
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"maps"
 	"slices"
 	"strconv"
 	"time"
+
+	jsonpatch "gopkg.in/evanphx/json-patch.v4"
 
 	v1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -51,7 +52,8 @@ var strategies = map[string]rest.RESTUpdateStrategy{
 	"dynamic":             registrypod.DynamicStrategy,
 }
 
-// apiServer stores pods. It runs the real defaulting, strategies and validation, but no admission.
+// apiServer stores pods. It runs the real defaulting, strategies and validation. The only admission
+// is that of quota, which the callers run.
 type apiServer struct {
 	// pods holds the pods by name. A stored pod is never modified.
 	pods            map[string]*v1.Pod
@@ -72,6 +74,12 @@ func toInternal(pod *v1.Pod) *api.Pod {
 	return internal
 }
 
+func toVersioned(internal *api.Pod) *v1.Pod {
+	pod := &v1.Pod{}
+	must(apiv1.Convert_core_Pod_To_v1_Pod(internal, pod, nil))
+	return pod
+}
+
 func (a *apiServer) store(internal *api.Pod) *v1.Pod {
 	a.resourceVersion++
 	internal.ResourceVersion = strconv.Itoa(a.resourceVersion)
@@ -80,8 +88,7 @@ func (a *apiServer) store(internal *api.Pod) *v1.Pod {
 	if internal.DeletionTimestamp != nil {
 		internal.DeletionTimestamp = new(internal.DeletionTimestamp.Rfc3339Copy())
 	}
-	pod := &v1.Pod{}
-	must(apiv1.Convert_core_Pod_To_v1_Pod(internal, pod, nil))
+	pod := toVersioned(internal)
 	a.pods[pod.Name] = pod
 	a.changed(pod.Name, pod)
 	return pod
@@ -94,19 +101,16 @@ func (a *apiServer) get(name string) (*v1.Pod, error) {
 	return nil, apierrors.NewNotFound(v1.Resource("pods"), name)
 }
 
-func (a *apiServer) create(pod *v1.Pod) error {
+// prepareCreation returns the pod that the creation would store.
+func prepareCreation(pod *v1.Pod) (*api.Pod, error) {
 	apiv1.SetObjectDefaults_Pod(pod)
 	pod.CreationTimestamp = metav1.Now()
 	internal := toInternal(pod)
-	if err := rest.BeforeCreate(registrypod.Strategy, requestContext("create", ""), internal); err != nil {
-		return err
-	}
-	a.store(internal)
-	return nil
+	return internal, rest.BeforeCreate(registrypod.Strategy, requestContext("create", ""), internal)
 }
 
-// update applies a change to the stored pod through the subresource.
-func (a *apiServer) update(name, subresource string, change func(*v1.Pod) error) (*v1.Pod, error) {
+// prepare returns the pod that a change through the subresource would store.
+func (a *apiServer) prepare(name, subresource string, change func(*v1.Pod) error) (*api.Pod, error) {
 	pod, err := a.get(name)
 	if err != nil {
 		return nil, err
@@ -116,10 +120,28 @@ func (a *apiServer) update(name, subresource string, change func(*v1.Pod) error)
 	}
 	apiv1.SetObjectDefaults_Pod(pod)
 	internal := toInternal(pod)
-	if err := rest.BeforeUpdate(strategies[subresource], requestContext("update", subresource), internal, toInternal(a.pods[name])); err != nil {
+	return internal, rest.BeforeUpdate(strategies[subresource], requestContext("update", subresource), internal, toInternal(a.pods[name]))
+}
+
+// update applies a change that needs no quota to the stored pod.
+func (a *apiServer) update(name, subresource string, change func(*v1.Pod) error) (*v1.Pod, error) {
+	pod, err := a.prepare(name, subresource, change)
+	if err != nil {
 		return nil, err
 	}
-	return a.store(internal), nil
+	return a.store(pod), nil
+}
+
+// otherClientAnnotation is the annotation that touch changes.
+const otherClientAnnotation = "example.com/touched"
+
+// touch is a write by another client, which changes neither the spec nor the status.
+func (a *apiServer) touch(name string) {
+	// The pod may have been deleted.
+	_, _ = a.update(name, "", func(pod *v1.Pod) error {
+		metav1.SetMetaDataAnnotation(&pod.ObjectMeta, otherClientAnnotation, pod.ResourceVersion)
+		return nil
+	})
 }
 
 func (a *apiServer) delete(name string, options metav1.DeleteOptions) error {
@@ -177,6 +199,9 @@ func (c *apiClient) serve(ctx context.Context, method, name string, effect func(
 func (c podClient) Get(ctx context.Context, name string, _ metav1.GetOptions) (pod *v1.Pod, err error) {
 	err = c.serve(ctx, "GetPod", name, func() (err error) {
 		pod, err = c.w.api.get(name)
+		if time.Now().Before(c.w.contendedUntil[name]) {
+			c.w.api.touch(name)
+		}
 		return err
 	})
 	return ifSucceeded(pod, err)
@@ -186,11 +211,11 @@ func (c podClient) Delete(ctx context.Context, name string, options metav1.Delet
 	return c.serve(ctx, "DeletePod", name, func() error { return c.w.api.delete(name, options) })
 }
 
-// Patch applies a strategic merge patch to pods/status.
-func (c podClient) Patch(ctx context.Context, name string, _ types.PatchType, patch []byte, _ metav1.PatchOptions, _ ...string) (pod *v1.Pod, err error) {
+// Patch applies a patch to pods/status.
+func (c podClient) Patch(ctx context.Context, name string, patchType types.PatchType, patch []byte, _ metav1.PatchOptions, _ ...string) (pod *v1.Pod, err error) {
 	err = c.serve(ctx, "PatchStatus", name, func() (err error) {
 		c.w.checker.observeAllocations()
-		pod, err = c.w.api.update(name, "status", func(pod *v1.Pod) error { return patchStatus(pod, patch) })
+		pod, err = c.w.api.update(name, "status", func(pod *v1.Pod) error { return patchStatus(pod, patchType, patch) })
 		if apierrors.IsInvalid(err) {
 			c.w.checker.statusRejected(name, err)
 		}
@@ -199,11 +224,23 @@ func (c podClient) Patch(ctx context.Context, name string, _ types.PatchType, pa
 	return ifSucceeded(pod.DeepCopy(), err)
 }
 
-func patchStatus(pod *v1.Pod, patch []byte) error {
+func applyPatch(original []byte, patchType types.PatchType, patch []byte) ([]byte, error) {
+	if patchType == types.StrategicMergePatchType {
+		return strategicpatch.StrategicMergePatch(original, patch, &v1.Pod{})
+	}
+	operations, err := jsonpatch.DecodePatch(patch)
+	if err != nil {
+		return nil, err
+	}
+	return operations.Apply(original)
+}
+
+func patchStatus(pod *v1.Pod, patchType types.PatchType, patch []byte) error {
 	// Serializing the spec would take a large part of the simulation's time.
-	original, err := json.Marshal(&v1.Pod{ObjectMeta: metav1.ObjectMeta{ResourceVersion: pod.ResourceVersion}, Status: pod.Status})
+	metadata := metav1.ObjectMeta{UID: pod.UID, ResourceVersion: pod.ResourceVersion, Generation: pod.Generation}
+	original, err := json.Marshal(&v1.Pod{ObjectMeta: metadata, Status: pod.Status})
 	must(err)
-	data, err := strategicpatch.StrategicMergePatch(original, patch, &v1.Pod{})
+	data, err := applyPatch(original, patchType, patch)
 	if err != nil {
 		return err
 	}
@@ -212,7 +249,7 @@ func patchStatus(pod *v1.Pod, patch []byte) error {
 		return err
 	}
 	if patched.ResourceVersion != pod.ResourceVersion {
-		return apierrors.NewConflict(v1.Resource("pods"), pod.Name, errors.New("the object has been modified"))
+		return apierrors.NewConflict(v1.Resource("pods"), pod.Name, errConflict)
 	}
 	pod.Status = patched.Status
 	return nil

@@ -47,6 +47,7 @@ var latencies = map[string]time.Duration{
 	"UpdateContainerResources": 20 * time.Millisecond,
 	"ListContainers":           3 * time.Millisecond,
 	"ContainerStatus":          3 * time.Millisecond,
+	"ListContainerStats":       time.Millisecond,
 	"ImageStatus":              3 * time.Millisecond,
 	"PullImage":                50 * time.Millisecond,
 	// ExecSync calls are named after their purpose.
@@ -159,7 +160,7 @@ func (w *world) serve(ctx context.Context, c *call, effect func() error) (err er
 
 	before, after := w.latency(c.method, c.pod+c.subject)
 	fault := w.faults[c.method]
-	if remaining := time.Until(fault.until); remaining <= 0 || w.inspectsTerminalPod(c) {
+	if remaining := time.Until(fault.until); remaining <= 0 || (w.inspectsTerminalPod(c) && w.checker.allows(failedInspection)) {
 		fault.op = ""
 	} else if fault.op == "stall" {
 		before += remaining
@@ -186,8 +187,7 @@ func (w *world) serve(ctx context.Context, c *call, effect func() error) (err er
 	return result
 }
 
-// inspectsTerminalPod returns true for a status request about a terminal pod. If that request fails
-// while the kubelet starts, Kubernetes 1.37 counts the pod as active and can reject a running pod.
+// inspectsTerminalPod returns true for a status request about a terminal pod.
 func (w *world) inspectsTerminalPod(c *call) bool {
 	name, _, _ := strings.Cut(c.subject, ".")
 	pod := w.api.pods[name]

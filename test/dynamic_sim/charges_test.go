@@ -160,7 +160,7 @@ func (p *podHistory) observeStatusGaps() {
 // checkCharge checks that the pod is charged for what it can use. It runs after every write to the
 // pod, allocation, start, resize and change of the pod cgroup.
 func (k *checker) checkCharge(p *podHistory) {
-	// Kubernetes 1.37 has its own gaps for resizes; see README.md.
+	// Kubernetes 1.37 has its own gaps for resizes, which are exceptions of G9.
 	if !k.isCharged(p) || !p.usedSubresource || p.pod.Status.ObservedGeneration < p.overtakingResize {
 		return
 	}
@@ -184,6 +184,26 @@ func (k *checker) checkCharge(p *podHistory) {
 	}
 	if !p.hasPlainStatus {
 		check("G9/CgroupUncharged", "the pod cgroup has", amounts{limitsMemory: cgroup.memoryLimit * mebibyte})
+	}
+}
+
+// checkPlainCharge checks that a pod that does not use the feature is charged no less than in
+// Kubernetes 1.37 (G1).
+func (k *checker) checkPlainCharge(p *podHistory) {
+	if p.usedSubresource || !quotacore.QuotaV1Pod(p.pod, clock.RealClock{}) {
+		return
+	}
+	// See "Exceptions to G9".
+	_, resizing := podutil.GetPodCondition(&p.pod.Status, v1.PodResizeInProgress)
+	if resizing != nil && slices.ContainsFunc(containerStatuses(p.pod), func(s v1.ContainerStatus) bool { return s.State.Running == nil }) {
+		return
+	}
+	opts := resourcehelper.PodResourcesOptions{UseStatusResources: true}
+	upstream := amountsOf(&v1.ResourceRequirements{Requests: resourcehelper.PodRequests(p.pod, opts), Limits: resourcehelper.PodLimits(p.pod, opts)})
+	for i, value := range quotaCharge(p.pod) {
+		if value < upstream[i] {
+			k.report(p.name, "G1/ChargedLess", "quota charges %s=%d, but Kubernetes 1.37 charges %d", amountNames[i], value, upstream[i])
+		}
 	}
 }
 

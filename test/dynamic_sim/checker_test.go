@@ -36,7 +36,7 @@ import (
 
 // checker records what crosses the API and the CRI, and reports violations. This file maintains the
 // history. The rules are in safety_test.go, progress_test.go, volumes_test.go, readiness_test.go,
-// charges_test.go, differential_test.go and neighbors_test.go.
+// charges_test.go, quota_test.go, differential_test.go and neighbors_test.go.
 type checker struct {
 	w    *world
 	pods map[string]*podHistory
@@ -53,8 +53,8 @@ type checker struct {
 	callsCountedSince time.Time
 
 	obligations map[obligationKey]*obligation
-	// effects are the mutating calls since the last step of a differential trace.
-	effects []effect
+	// compared is nil unless a step of a differential trace is in progress.
+	compared *comparison
 	// observed has the observations since the last compared step of a neighbor trace. causeAt is when
 	// that step took effect.
 	observed map[string][]observation
@@ -83,6 +83,8 @@ type podHistory struct {
 
 	// usedSubresource is true once the API server has accepted an update of pods/dynamic.
 	usedSubresource bool
+	// admitted has the largest charges that quota has admitted.
+	admitted amounts
 	// overtakingResize is the last generation that pods/resize wrote before the kubelet had reported
 	// the allocation of an earlier resize.
 	overtakingResize int64
@@ -97,6 +99,8 @@ type podHistory struct {
 	deletedAt     time.Time
 	sandboxLostAt time.Time
 	lastCallAt    time.Time
+	// recentStops has the beginnings of the last preStop and StopContainer calls.
+	recentStops []time.Time
 	// changedAt is the time of the last write to the pod, exit or mutating call.
 	changedAt time.Time
 	idleSyncs []time.Time
@@ -188,8 +192,8 @@ func newChecker(w *world) *checker {
 	return &checker{w: w, pods: map[string]*podHistory{}, attempts: map[*container]*attempt{}, obligations: map[obligationKey]*obligation{}}
 }
 
-// violatedUpstream are the rules that Kubernetes 1.37 itself violates; see README.md. G1 requires
-// the same behavior, so they apply only to pods that have had an addition or a removal.
+// violatedUpstream are the rules that Kubernetes 1.37 itself violates; see testdata/exemptions.
+// G1 requires the same behavior, so they apply only to dynamic pods.
 var violatedUpstream = []string{"G5/ContainerCgroupMismatch", "G5/PodCgroupMismatch"}
 
 // report records the first violation of each rule.
@@ -383,12 +387,16 @@ func (k *checker) observeAllocation(p *podHistory, old, pod *v1.Pod) {
 
 func (k *checker) podChanged(name string, pod *v1.Pod) {
 	p := k.pods[name]
-	if p == nil {
+	isNew := p == nil
+	if isNew {
 		p = &podHistory{name: name, specs: map[string]*specHistory{}, pullFailures: map[string]period{}, lastPulls: map[string]period{}, deferred: sets.New[string]()}
 		p.pod = pod
 		p.desired = []*v1.Pod{pod}
 		p.versions = []*v1.Pod{pod}
 		k.pods[name] = p
+		if k.w.trace.AsDynamic {
+			p.dynamicAt = time.Now()
+		}
 	}
 	if pod == nil || pod.DeletionTimestamp != nil {
 		p.deletedAt = cmp.Or(p.deletedAt, time.Now())
@@ -396,6 +404,7 @@ func (k *checker) podChanged(name string, pod *v1.Pod) {
 	if pod == nil {
 		p.gone = true
 		k.w.log(name, "api", "the pod is gone")
+		k.recordTime("the deletion")
 		return
 	}
 	old := p.pod
@@ -404,7 +413,10 @@ func (k *checker) podChanged(name string, pod *v1.Pod) {
 	// An evicted pod succeeds if its containers exit with 0.
 	p.evicted = p.evicted || pod.Status.Reason == "Evicted" || podutil.IsPodTerminal(pod) && k.mayBeEvicted(p)
 	p.observeStatusGaps()
+	k.recordStatus(pod, old)
 	defer k.checkCharge(p)
+	defer k.checkPlainCharge(p)
+	defer k.checkAdmitted(p, isNew || k.subresource == "dynamic" || k.subresource == "resize")
 	if pod.Generation != old.Generation || !maps.Equal(pod.Annotations, old.Annotations) {
 		p.versions = append(p.versions, pod)
 	}
@@ -469,10 +481,7 @@ func (p *podHistory) status(a *attempt) *v1.ContainerStatus {
 }
 
 func (k *checker) statusRejected(pod string, err error) {
-	// Kubernetes 1.37 can report a deleted container of a terminating pod as waiting.
-	if !k.mayBeTerminating(k.pods[pod]) {
-		k.report(pod, "G5/StatusRejected", "the API server rejected the status: %v", err)
-	}
+	k.report(pod, "G5/StatusRejected", "the API server rejected the status: %v", err)
 }
 
 func (k *checker) callBegan(c *call) {
@@ -490,14 +499,15 @@ func (k *checker) callBegan(c *call) {
 		p.sandboxes++
 	}
 	if a := k.attempts[c.container]; a != nil && c.method == "RemoveContainer" {
-		a.deletedInEviction = k.mayBeEvicted(p)
+		a.deletedInEviction = k.mayBeEvicted(p) && k.allows(interruptedEviction)
 		if p.mayRestartAll() {
 			k.containerReset(c.container)
 		}
 	}
 	if a := k.attempts[c.container]; a != nil && (c.method == preStop || c.method == "StopContainer") {
+		p.recentStops = append(p.recentStops[max(len(p.recentStops)-stopSlots+1, 0):], time.Now())
 		if !a.isRunning() {
-			a.stoppedAfterExit = true
+			a.stoppedAfterExit = k.allows(exitBeforeStop)
 			return
 		}
 		if a.stopBeganAt.IsZero() {
@@ -610,7 +620,9 @@ func (k *checker) containerReset(c *container) {
 func (k *checker) containerResized(c *container, old limits) {
 	if a := k.attempts[c]; a != nil && c.isRunning() {
 		k.checkWithinAllocation(k.pods[c.pod()], a, old, time.Now())
-		a.beforeResize = cmp.Or(a.beforeResize, &old)
+		if k.allows(unconfirmedResize) {
+			a.beforeResize = cmp.Or(a.beforeResize, &old)
+		}
 	}
 }
 
@@ -643,8 +655,8 @@ func (k *checker) containerExited(c *container) {
 	if a := k.attempts[c]; a != nil && !a.spec.removed && a.spec.restartsAll(c.exitCode) {
 		p.restartAllUntil = time.Now().Add(recoveryBound)
 	}
-	if a := k.attempts[c]; a != nil && a.stopBeganAt.IsZero() && (!a.sandbox.isReady() || a.failedLiveness) && k.mayWaitForStopSlot(p) {
-		// The stop may be waiting for a slot. If the kubelet crashes, the runtime never sees that stop.
+	if a := k.attempts[c]; a != nil && a.stopBeganAt.IsZero() && (!a.sandbox.isReady() || a.failedLiveness) && p.stopDelay() > 0 {
+		// See "Exceptions to G6". If the kubelet crashes, the runtime never sees the delayed stop.
 		a.stoppedAfterExit = true
 	}
 }
@@ -694,8 +706,9 @@ func (k *checker) kubeletStarted() {
 	k.kubeletStartedAt = time.Now()
 	k.subscriptions = 0
 	for _, a := range k.attempts {
-		// Kubernetes 1.37 reports a container this young as ready; see README.md.
-		a.knownUnready = a.knownUnready && time.Since(a.startedAt) > 10*time.Second
+		if time.Since(a.startedAt) <= 10*time.Second && k.allows(readyAfterKubeletRestart) {
+			a.knownUnready = false
+		}
 	}
 }
 

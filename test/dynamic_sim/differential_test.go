@@ -1,5 +1,3 @@
-//go:build linux
-
 /*
 Copyright The Kubernetes Authors.
 
@@ -20,6 +18,7 @@ package dynamicsim
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"regexp"
@@ -28,15 +27,43 @@ import (
 	"time"
 
 	v1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/runtime"
 	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
 )
 
-// G1 compares two runs of a trace without additions or removals, with the feature gate enabled and
-// disabled. The gate changes timing, so each step waits until the previous one has taken effect.
+// G1 compares the patched kubelet with the unpatched one, on a trace without additions or removals.
+// Each step waits until the previous one has taken effect.
 
-// quietPeriod is long enough for the periodic sync, which has a period of 60 to 90 seconds.
-const quietPeriod = 95 * time.Second
+const (
+	// quietPeriod is long enough for the periodic sync, which has a period of 60 to 90 seconds.
+	quietPeriod = 95 * time.Second
+	// stepAlignment keeps the steps of all runs in the same phase of the probes.
+	stepAlignment = 2 * probePeriod
+	// pollingDelay is how much later the same work can happen, because it waits for the next relist
+	// and the next housekeeping.
+	pollingDelay = 3 * time.Second
+	// maxComparedRuns is how often each kubelet runs a trace before a difference counts. Even two runs
+	// of the unpatched kubelet differ, because of its jitter and the order of its maps.
+	maxComparedRuns = 8
+)
+
+// ownAnnotations are the CRI annotations that only the patched kubelet sets.
+var ownAnnotations = []string{"io.kubernetes.container.generation", "io.kubernetes.container.tty", "io.kubernetes.container.volumes"}
+
+// outcome is what the kubelet did in one step of a differential trace.
+type outcome struct {
+	// Lines has the calls, followed by the fields of the new configurations and of the final statuses.
+	Lines []string
+	// Times has the time from the step to each call, and to each part of a status.
+	Times map[string]time.Duration
+}
+
+// comparison collects the outcome of the current step.
+type comparison struct {
+	began   time.Time
+	effects []effect
+	configs []string
+	times   map[string]time.Duration
+}
 
 // effect is the beginning or the end of a mutating CRI call.
 type effect struct {
@@ -52,12 +79,55 @@ func (e effect) isStop() bool {
 	return e.method == preStop || e.method == "StopContainer"
 }
 
-// recordEffect records the beginning of a call, or its end.
-func (k *checker) recordEffect(c *call, detail string) {
-	if !k.w.trace.Differential {
+// runComparedStep calls apply, waits until the kubelet is idle, and appends the outcome.
+func (w *world) runComparedStep(apply func()) {
+	k := w.checker
+	// Each repetition meets the relist and the housekeeping in another phase.
+	offset := time.Microsecond + time.Duration(w.options.Jitter)*(time.Second+time.Second/maxComparedRuns)
+	w.advance(stepAlignment - time.Since(w.began)%stepAlignment + offset)
+	k.compared = &comparison{began: time.Now(), times: map[string]time.Duration{}}
+	apply()
+	w.waitFor(k.isQuiet)
+	lines := slices.Concat(normalize(k.compared.effects), k.compared.configs, k.comparedStatuses())
+	w.result.Outcomes = append(w.result.Outcomes, outcome{Lines: lines, Times: k.compared.times})
+	k.compared = nil
+}
+
+// isQuiet returns true once the current step has taken effect.
+func (k *checker) isQuiet() bool {
+	last := latest(k.compared.began, k.kubeletStartedAt)
+	if n := len(k.compared.effects); n > 0 {
+		last = latest(last, k.compared.effects[n-1].at)
+	}
+	return k.isSettled() && (time.Since(last) > quietPeriod || len(k.w.api.pods) == 0)
+}
+
+// recordTime records the first time that something happens in the current step.
+func (k *checker) recordTime(event string) {
+	if k.compared != nil && k.compared.times[event] == 0 {
+		k.compared.times[event] = time.Since(k.compared.began)
+	}
+}
+
+// recordStatus records the parts of the pod's status that the old version lacks.
+func (k *checker) recordStatus(pod, old *v1.Pod) {
+	if k.compared == nil {
 		return
 	}
-	// Even in Kubernetes 1.37, which exited containers and sandboxes are deleted depends on timing.
+	oldParts := strings.Fields(describeStatus(old))
+	for part := range strings.FieldsSeq(describeStatus(pod)) {
+		if !slices.Contains(oldParts, part) {
+			k.recordTime("the status " + part)
+		}
+	}
+}
+
+// recordEffect records the beginning of a call, or its end.
+func (k *checker) recordEffect(c *call, detail string) {
+	if k.compared == nil {
+		return
+	}
+	// G1 does not cover the cleanup of exited containers and stopped sandboxes.
 	switch sandbox := k.w.runtime.sandbox(c.subject); c.method {
 	case "RemoveContainer":
 		if c.container == nil || !c.container.isRunning() {
@@ -68,47 +138,54 @@ func (k *checker) recordEffect(c *call, detail string) {
 			return
 		}
 	}
-	k.effects = append(k.effects, effect{time.Now(), c.method, c.subject, detail})
+	k.compared.effects = append(k.compared.effects, effect{time.Now(), c.method, c.subject, detail})
+	k.recordTime(c.method + " " + c.subject)
 }
 
-var timestamp = regexp.MustCompile(`\d{4}-\d\d-\d\dT[\d:]+Z`)
-
-// quietSince returns a condition that is true once a step at the given time has taken effect.
-func (k *checker) quietSince(step time.Time) func() bool {
-	return func() bool {
-		last := latest(step, k.kubeletStartedAt)
-		if len(k.effects) > 0 {
-			last = latest(last, k.effects[len(k.effects)-1].at)
+// recordConfig records every field of a new sandbox or container.
+func (k *checker) recordConfig(id string, config any) {
+	if k.compared == nil {
+		return
+	}
+	for _, line := range flatten("config."+id, toFields(config)) {
+		isIgnored := strings.Contains(line, otherClientAnnotation) ||
+			slices.ContainsFunc(ownAnnotations, func(key string) bool { return strings.Contains(line, key) })
+		if !isIgnored {
+			line = strings.ReplaceAll(line, k.w.dir, "")
+			k.compared.configs = append(k.compared.configs, terminationLog.ReplaceAllString(line, "$1"))
 		}
-		return k.isSettled() && time.Since(last) > quietPeriod
 	}
 }
 
-// takeEffects returns the calls since it was last called, followed by the pods' statuses.
-func (k *checker) takeEffects() []string {
-	lines := normalize(k.effects)
-	k.effects = nil
+var (
+	timestamp = regexp.MustCompile(`\d{4}-\d\d-\d\dT[\d:.]+(Z|[+-][\d:]+)`)
+	// terminationLog matches the random name of a termination message file.
+	terminationLog = regexp.MustCompile(`(/containers/\w+/)[0-9a-f]{8}$`)
+)
+
+// comparedStatuses returns the fields of the pods' statuses.
+func (k *checker) comparedStatuses() (lines []string) {
 	for _, name := range slices.Sorted(maps.Keys(k.w.api.pods)) {
 		status := *k.w.api.pods[name].Status.DeepCopy()
-		for _, statuses := range [][]v1.ContainerStatus{status.InitContainerStatuses, status.ContainerStatuses} {
-			for i := range statuses {
-				// The last state depends on which exited containers were deleted.
-				statuses[i].LastTerminationState = v1.ContainerState{}
-			}
-		}
 		if _, pending := podutil.GetPodCondition(&status, v1.PodResizePending); pending != nil {
 			// With the feature gate, every update triggers the retry that refreshes this field.
 			pending.ObservedGeneration = 0
 		}
-		if status.Phase != v1.PodRunning || k.pods[name].sandboxes > 1 {
-			// The kubelet copies these values from whichever status it generated before.
+		if podutil.IsPodPhaseTerminal(status.Phase) {
+			// These values depend on whether the cleanup of the pod cgroup precedes the last status.
 			status.Resources = nil
 		}
-		fields, err := runtime.DefaultUnstructuredConverter.ToUnstructured(&status)
-		must(err)
-		lines = append(lines, flatten("status", fields)...)
+		lines = append(lines, flatten("status", toFields(&status))...)
 	}
 	return lines
+}
+
+// toFields converts the value to maps and slices.
+func toFields(value any) (fields any) {
+	data, err := json.Marshal(value)
+	must(err)
+	must(json.Unmarshal(data, &fields))
+	return fields
 }
 
 // flatten returns a line with the path and the value of each field, except for timestamps.
@@ -143,27 +220,145 @@ func normalize(effects []effect) (lines []string) {
 	return lines
 }
 
-// compareEffects returns the first difference between the runs of a differential trace.
-func compareEffects(t trace, enabled, disabled [][]string) []violation {
-	for i, s := range t.Steps {
-		a := append(enabled[i], "nothing")
-		b := append(disabled[i], "nothing")
-		if slices.Equal(a, b) {
-			continue
+// compareWithUpstream compares both modes of the patched kubelet with the unpatched kubelet. first
+// is the result of the trace itself.
+func (s *simulator) compareWithUpstream(t trace, first result) (violations []violation) {
+	disabled := t
+	disabled.GateDisabled = true
+	var upstream []result
+	for _, mode := range []trace{t, disabled} {
+		var patched []result
+		var differences []violation
+		for i := range maxComparedRuns {
+			if len(upstream) == i {
+				upstream = append(upstream, s.upstream.run(disabled, options{Jitter: i}))
+			}
+			if i == 0 && mode.GateDisabled == t.GateDisabled {
+				patched = append(patched, first)
+			} else {
+				patched = append(patched, s.patched.run(mode, options{Jitter: i}))
+			}
+			if differences = compareRuns(mode, patched, upstream); len(differences) == 0 {
+				break
+			}
 		}
-		line := 0
-		for a[line] == b[line] {
-			line++
+		violations = append(violations, differences...)
+	}
+	return violations
+}
+
+// compareRuns returns a violation if, in some step, no run of the patched kubelet has the outcome
+// of a run of the unpatched kubelet, or if its fastest run is later than the slowest of those.
+func compareRuns(t trace, patched, upstream []result) []violation {
+	steps := append(slices.Clone(t.Steps), step{Op: "the final deletion"})
+	for _, r := range slices.Concat(patched, upstream) {
+		if len(r.Outcomes) < len(steps) {
+			// The run has ended early.
+			return r.Violations
 		}
-		rule := "G1/CallsDiffer"
-		if slices.Equal(slices.Sorted(slices.Values(a)), slices.Sorted(slices.Values(b))) {
-			rule = "G1/OrderDiffers"
+	}
+	prefix := "G1/"
+	if t.GateDisabled {
+		prefix = "G1/GateDisabled/"
+	}
+	for i, s := range steps {
+		got, want := t.outcomesOf(patched, i), t.outcomesOf(upstream, i)
+		rule, message := compareLines(got, want)
+		if rule == "" {
+			rule, message = compareTimes(got, want, pollingDelay+t.allowedStopDelay())
 		}
-		if strings.HasPrefix(a[line], "status.") && strings.HasPrefix(b[line], "status.") {
-			rule = "G1/StatusDiffers"
+		if rule != "" {
+			return []violation{{Rule: prefix + rule, Pod: s.Pod, Message: fmt.Sprintf("after step %d (%s), %s", i+1, s.Op, message)}}
 		}
-		message := fmt.Sprintf("the first difference after step %d (%s) is [%s] with the gate enabled and [%s] with it disabled", i+1, s.Op, a[line], b[line])
-		return []violation{{Rule: rule, Pod: s.Pod, Message: message}}
 	}
 	return nil
+}
+
+// outcomesOf returns the outcome of a step in each run.
+func (t trace) outcomesOf(runs []result, step int) (outcomes []outcome) {
+	for _, r := range runs {
+		o := r.Outcomes[step]
+		if t.allowedStopDelay() > 0 {
+			o.Lines = t.withoutSidecarTimeouts(o.Lines)
+		}
+		outcomes = append(outcomes, o)
+	}
+	return outcomes
+}
+
+// withoutSidecarTimeouts omits the grace periods that G6 extends.
+func (t trace) withoutSidecarTimeouts(lines []string) []string {
+	lines = slices.Clone(lines)
+	for _, s := range t.Steps {
+		for _, sidecar := range s.Init {
+			for i, line := range lines {
+				if strings.HasPrefix(line, fmt.Sprintf("StopContainer %s.%s.", s.Pod, sidecar.Name)) {
+					lines[i], _, _ = strings.Cut(line, " timeout=")
+				}
+			}
+		}
+	}
+	return lines
+}
+
+// allowedStopDelay returns the time by which G6 can delay the stops in the trace.
+func (t trace) allowedStopDelay() time.Duration {
+	isLarge := func(s step) bool { return len(s.Init)+len(s.Containers) > stopSlots }
+	if !t.GateDisabled && slices.ContainsFunc(t.Steps, isLarge) {
+		return maxStopDelay
+	}
+	return 0
+}
+
+func compareLines(patched, upstream []outcome) (rule, message string) {
+	for _, got := range patched {
+		if slices.ContainsFunc(upstream, func(want outcome) bool { return slices.Equal(got.Lines, want.Lines) }) {
+			return "", ""
+		}
+	}
+	got := append(slices.Clone(patched[0].Lines), "nothing")
+	want := append(slices.Clone(upstream[0].Lines), "nothing")
+	line := 0
+	for got[line] == want[line] {
+		line++
+	}
+	message = fmt.Sprintf("the patched kubelet has [%s] and the unpatched kubelet has [%s]", got[line], want[line])
+	bothHave := func(prefix string) bool {
+		return strings.HasPrefix(got[line], prefix) && strings.HasPrefix(want[line], prefix)
+	}
+	switch {
+	case bothHave("status."):
+		return "StatusDiffers", message
+	case bothHave("config."):
+		return "ConfigDiffers", message
+	case slices.Equal(slices.Sorted(slices.Values(got)), slices.Sorted(slices.Values(want))):
+		return "OrderDiffers", message
+	default:
+		return "CallsDiffer", message
+	}
+}
+
+func compareTimes(patched, upstream []outcome, tolerance time.Duration) (rule, message string) {
+	timesOf := func(outcomes []outcome, event string) (times []time.Duration) {
+		for _, o := range outcomes {
+			if at, ok := o.Times[event]; ok {
+				times = append(times, at.Round(time.Millisecond))
+			}
+		}
+		return times
+	}
+	worst := tolerance
+	for _, event := range slices.Sorted(maps.Keys(patched[0].Times)) {
+		got, want := timesOf(patched, event), timesOf(upstream, event)
+		// A run can skip a transient status.
+		if len(want) == 0 {
+			continue
+		}
+		if delay := slices.Min(got) - slices.Max(want); delay > worst {
+			worst = delay
+			rule = "Late"
+			message = fmt.Sprintf("the patched kubelet needs %v for [%s], and the unpatched kubelet needs %v", slices.Min(got), event, slices.Max(want))
+		}
+	}
+	return rule, message
 }

@@ -74,6 +74,7 @@ var operations = []operation{
 	{name: "swap", weight: 50},
 	{name: "resize", weight: 80, comparable: true},
 	{name: "setImage", weight: 50, comparable: true},
+	{name: "contend", weight: 10, comparable: true},
 	{name: "revert", weight: 20},
 	{name: "debug", weight: 6, comparable: true},
 	{name: "delete", weight: 8, comparable: true},
@@ -110,6 +111,14 @@ func generate(seed uint64) trace {
 		pods = 1
 		steps = stepsPerDifferentialTrace
 	}
+	if g.trace.Differential && g.sometimes("largePod", 5) {
+		g.largeTrace()
+		return g.trace
+	}
+	if !g.trace.Differential && g.IntN(3) == 0 {
+		// Quota requires every container to have limits.
+		g.features["quota"], g.features["allLimits"] = true, true
+	}
 	var choices []string
 	for _, op := range operations {
 		if g.trace.Differential && op.comparable || !g.trace.Differential && (op.always || g.uses(op.name)) {
@@ -124,7 +133,7 @@ func generate(seed uint64) trace {
 	}
 	if !g.trace.Differential && g.sometimes("fullNode", 2) {
 		// Updates are deferred until another pod shrinks.
-		g.append(step{Op: "create", Pod: "large", Containers: []containerSpec{{Name: "c", CPU: nodeCPUs*1000 - int64(pods)*750}}})
+		g.append(step{Op: "create", Pod: "large", Containers: []containerSpec{{Name: "c", CPU: nodeCPUs*1000 - int64(pods)*750, Memory: 10}}})
 	}
 	var p *generatedPod
 	for len(g.trace.Steps) < steps {
@@ -165,7 +174,28 @@ func generate(seed uint64) trace {
 	if !g.trace.Differential && g.uses("exemptions") {
 		g.addExemptions()
 	}
+	if g.features["quota"] {
+		g.addQuota()
+	}
 	return g.trace
+}
+
+// largeTrace appends the steps of a differential trace that terminates a pod with many containers.
+func (g *generator) largeTrace() {
+	create := step{Op: "create", Pod: g.name("p"), Grace: oneOf[int64](g, 3, 15, 30, 60)}
+	if g.IntN(4) > 0 {
+		create.Init = []containerSpec{{Name: g.name("c"), Restart: v1.ContainerRestartPolicyAlways}}
+	}
+	longestStop := oneOf(g, 2*time.Second, 25*time.Second, 25*time.Second, 2*time.Minute)
+	for range oneOf(g, 12, 25, 50, 99) {
+		c := containerSpec{Name: g.name("c"), StopAfter: g.between(time.Millisecond, longestStop)}
+		if g.sometimes(preStop, 2) {
+			c.PreStop = g.between(time.Millisecond, longestStop/2)
+		}
+		create.Containers = append(create.Containers, c)
+	}
+	g.append(create)
+	g.append(step{Op: oneOf(g, "delete", "delete", "evict", "setDeadline", "killSandbox"), Pod: create.Pod})
 }
 
 // neighborTrace appends the steps of a trace for G7. It avoids the exceptions of that guarantee:
@@ -369,7 +399,7 @@ func (g *generator) container(p *generatedPod) containerSpec {
 
 // create appends the steps that create a pod.
 func (g *generator) create() *generatedPod {
-	p := &generatedPod{name: g.name("p"), hasResources: g.IntN(4) > 0}
+	p := &generatedPod{name: g.name("p"), hasResources: g.IntN(4) > 0 || g.features["quota"]}
 	s := step{Op: "create", Pod: p.name, Grace: oneOf[int64](g, 1, 3, 15, 30, 60)}
 	if g.uses("podRestartPolicy") {
 		s.Restart = oneOf(g, v1.RestartPolicyAlways, v1.RestartPolicyOnFailure, v1.RestartPolicyNever, v1.RestartPolicyNever)
@@ -379,10 +409,17 @@ func (g *generator) create() *generatedPod {
 		s.CPU = 1250
 		s.Memory = 2000
 	}
+	if g.trace.Differential && p.hasResources && g.uses("allLimits") {
+		s.Guaranteed = g.uses("guaranteed")
+	}
 	var initTime time.Duration
 	if g.sometimes("initContainers", 3) || g.sometimes("restartAll", 2) {
 		initTime = oneOf(g, g.between(time.Millisecond, time.Second), 2*promptBound)
-		s.Init = append(s.Init, containerSpec{Name: g.name("init"), ExitAfter: initTime})
+		c := containerSpec{Name: g.name("init"), ExitAfter: initTime}
+		if s.Guaranteed || g.features["quota"] {
+			c.CPU, c.Memory = 125, 50
+		}
+		s.Init = append(s.Init, c)
 	}
 	// A pod has only one first update, so make sure that it often coincides with a restart.
 	restart := ""
@@ -396,7 +433,7 @@ func (g *generator) create() *generatedPod {
 			c.Image, c.PostStart, c.PostStartFails, c.ExitAfter = "", min(c.PostStart, time.Second), false, 0
 		}
 		c.CPU = min(c.CPU, 250)
-		// In a new sandbox, Kubernetes 1.37 ignores a container's own restart policy.
+		// See testdata/exemptions/restart-policy-in-new-sandbox.yaml.
 		c.Restart = ""
 		if restart == "failProbe" && !slices.Contains(c.Probes, liveness) {
 			c.Probes = append(c.Probes, liveness)
@@ -423,6 +460,9 @@ func (g *generator) create() *generatedPod {
 	}
 	g.pods = append(g.pods, p)
 	g.append(s)
+	if g.trace.Differential && g.sometimes("contend", 2) {
+		g.append(step{Op: "contend", Pod: p.name, For: forever})
+	}
 	g.now += initTime + g.between(3*time.Second, 7*time.Second)
 	if restart != "" {
 		g.append(g.step(restart, p))
@@ -605,6 +645,8 @@ func (g *generator) step(op string, p *generatedPod) step {
 		}
 	case "useMemory", "shareMemory":
 		s.Names = g.some(all)
+	case "contend":
+		s.For = oneOf(g, time.Minute, forever)
 	case "memoryPressure":
 		s.Pod = ""
 		s.For = 10 * time.Second

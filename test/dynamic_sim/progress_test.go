@@ -69,6 +69,7 @@ func (k *checker) checkPeriodically() {
 			if k.w.kubelet != nil {
 				k.checkProgress(k.pods[name])
 				k.checkVolumes(k.pods[name])
+				k.expectAccurateQuota(k.pods[name])
 			}
 		}
 		maps.DeleteFunc(k.obligations, func(_ obligationKey, o *obligation) bool { return time.Since(o.seenAt) > 0 })
@@ -96,11 +97,11 @@ func (k *checker) track(p *podHistory, rule, subject string, bound time.Duration
 		o.blocker = c
 	}
 	if k.callIn(p, func(c *call) bool { return c.method == "UpdateContainerResources" }) != nil {
-		// A sync resizes its containers one at a time, as in Kubernetes 1.37.
+		// This is an exception of G2.
 		o.since = o.since.Add(checkPeriod)
 	}
 	if p.mayRestartAll() && rule != runningButDeleted {
-		// As in Kubernetes 1.37, one sync kills one container after the other.
+		// This is an exception of G2.
 		o.since = time.Now()
 	}
 	if time.Since(latest(o.since, k.kubeletStartedAt)) > bound && !k.isRecovering() {
@@ -176,23 +177,17 @@ func (k *checker) mayWaitForOrder(p *podHistory, s *specHistory) bool {
 	}) != nil
 }
 
-// mayWaitForSlot returns true if the runtime is busy with another call of a kind that G6 limits.
-func (k *checker) mayWaitForSlot(p *podHistory, method string) bool {
-	return k.callIn(p, func(c *call) bool { return c.method == method && !c.waiting }) != nil
+// mayWaitForStartSlot returns true if the runtime is busy with another start (G6).
+func (k *checker) mayWaitForStartSlot(p *podHistory) bool {
+	return k.callIn(p, func(c *call) bool { return c.method == "StartContainer" }) != nil
 }
 
-// mayWaitForStopSlot returns true if the runtime may be busy with stops. The kubelet cannot tell a
-// slow stop from a grace period until no stop has begun or completed for a while.
-func (k *checker) mayWaitForStopSlot(p *podHistory) bool {
-	stops := 0
-	lastEvent := p.lastCallAt
-	for _, c := range k.w.calls {
-		if c.pod == p.name && (c.method == "StopContainer" || c.method == preStop) {
-			stops = stops + 1
-			lastEvent = latest(lastEvent, c.began)
-		}
+// stopDelay returns how long G6 allows a stop to wait. A stop waits only behind many others.
+func (p *podHistory) stopDelay() time.Duration {
+	if len(p.recentStops) == stopSlots && time.Since(p.recentStops[0]) < maxStopDelay {
+		return maxStopDelay
 	}
-	return k.mayWaitForSlot(p, "StopContainer") || stops >= 10 && time.Since(lastEvent) < promptBound/2
+	return 0
 }
 
 // hadImage returns true if a matching container had the image in any allocation.
@@ -345,8 +340,7 @@ func (k *checker) expectRetentionLimit(p *podHistory) {
 			retained++
 		}
 	}
-	// Kubernetes 1.37 can drop the last status updates of an evicted pod; see README.md.
-	if retained > maxRetained && !k.mayBeEvicted(p) {
+	if retained > maxRetained {
 		k.expect(p, "Retention/TooManyStatuses", fmt.Sprintf("the removal of all but %d statuses", maxRetained), recoveryBound)
 	}
 	if len(left) > maxRetained {
@@ -391,13 +385,13 @@ func (k *checker) expectRemoval(p *podHistory, s *specHistory) {
 	switch {
 	case a == nil || a.startedAt.IsZero() || k.mayBeEvicted(p):
 	case a.isRunning() && a.stopBeganAt.IsZero():
-		if !k.mayBeTerminating(p) && !k.mayWaitForStopSlot(p) {
-			k.expectPromptly(p, "G2/StopLate", "the stop of removed container "+a.id, 0)
+		if !k.mayBeTerminating(p) {
+			k.expectPromptly(p, "G2/StopLate", "the stop of removed container "+a.id, p.stopDelay())
 		}
 	case a.isRunning():
 		// The kubelet always allows 2 seconds after the preStop hook.
-		if time.Since(latest(a.stopBeganAt, s.removedAt)) > p.gracePeriod()+2*time.Second && !k.mayWaitForStopSlot(p) {
-			k.expect(p, "G4/GracePeriodExtended", "the kill of "+a.id+" at the end of its grace period", promptBound)
+		if time.Since(latest(a.stopBeganAt, s.removedAt)) > p.gracePeriod()+2*time.Second {
+			k.expect(p, "G4/GracePeriodExtended", "the kill of "+a.id+" at the end of its grace period", promptBound+p.stopDelay())
 		}
 	case !a.terminalStatusSeen && !a.stopBeganAt.IsZero() && k.mustRetain(p, a) && !podutil.IsPodTerminal(p.pod):
 		k.expectEventually(p, "G4/TerminalStatusMissing", "the terminal status of "+a.id)
@@ -472,10 +466,10 @@ func (k *checker) mayDelayResize(p *podHistory, a *attempt) bool {
 // expectRestart checks a running attempt that the kubelet must stop.
 func (k *checker) expectRestart(p *podHistory, a *attempt) {
 	isOnlyResize := a.spec.Image == a.image() && !a.isUnhealthy()
-	if k.mayWaitForOrder(p, a.spec) || k.mayWaitForStopSlot(p) || isOnlyResize && k.mayDelayResize(p, a) {
+	if k.mayWaitForOrder(p, a.spec) || (isOnlyResize && k.mayDelayResize(p, a)) {
 		return
 	}
-	k.expectOf(p, a.spec, "G2/StopLate", "the restart of "+a.id, 2*probePeriod)
+	k.expectOf(p, a.spec, "G2/StopLate", "the restart of "+a.id, 2*probePeriod+p.stopDelay())
 }
 
 // expectResize checks the resources of an attempt that keeps running.
@@ -592,7 +586,7 @@ func (k *checker) mayDelayStart(p *podHistory, s *specHistory) bool {
 	// CRI-O deletes a container whose start failed, so the next start is a first start again.
 	isFirstStart := s.last() == nil || k.w.trace.CRIO && s.last().startFailed
 	return len(s.VolumeMounts) > 0 && strings.HasPrefix(s.VolumeMounts[0].Name, missingVolume) ||
-		p.inImageBackoff(s.Image) || k.mayWaitForOrder(p, s) || k.mayWaitForSlot(p, "StartContainer") ||
+		p.inImageBackoff(s.Image) || k.mayWaitForOrder(p, s) || k.mayWaitForStartSlot(p) ||
 		isFirstStart && k.mayWaitForResources(p, s, limits{})
 }
 

@@ -86,6 +86,8 @@ type container struct {
 	exited   chan struct{}
 
 	createdAt, startedAt, sigtermAt, finishedAt time.Time
+	// killAt is the end of the last stop's timeout.
+	killAt time.Time
 
 	memoryUsage   int64
 	failingProbes sets.Set[string]
@@ -262,6 +264,7 @@ func (r *runtimeClient) RunPodSandbox(ctx context.Context, config *runtimeapi.Po
 		}
 		id = runtime.newID(config.Metadata.Name, "sandbox")
 		runtime.sandboxes = append(runtime.sandboxes, &sandbox{id: id, config: config, createdAt: time.Now()})
+		r.w.checker.recordConfig(id, config)
 		return nil
 	})
 	return ifSucceeded(id, err)
@@ -370,12 +373,6 @@ func (r *runtimeClient) CreateContainer(ctx context.Context, sandboxID string, c
 	resources := config.GetLinux().GetResources()
 	script := parseScript(config.Command)
 	argument := fmt.Sprintf("%s attempt=%d %s", strings.TrimPrefix(config.Image.UserSpecifiedImage, imageRepository), config.Metadata.Attempt, limitsOf(resources))
-	if r.w.trace.Differential {
-		argument += fmt.Sprintf(" env=%v workingDir=%q", config.Envs, config.WorkingDir)
-		for _, mount := range config.Mounts {
-			argument += " " + mount.ContainerPath
-		}
-	}
 	err = r.serve(ctx, &call{method: "CreateContainer", pod: pod, subject: script.name, argument: argument}, func() error {
 		s := runtime.sandbox(sandboxID)
 		if s == nil {
@@ -399,6 +396,7 @@ func (r *runtimeClient) CreateContainer(ctx context.Context, sandboxID string, c
 		}
 		runtime.containers = append(runtime.containers, c)
 		r.w.checker.containerCreated(c)
+		r.w.checker.recordConfig(id, config)
 		return nil
 	})
 	return ifSucceeded(id, err)
@@ -459,6 +457,7 @@ func (r *runtimeClient) StopContainer(ctx context.Context, id string, timeout in
 			return nil
 		}
 		if timeout > 0 {
+			c.killAt = time.Now().Add(time.Duration(timeout) * time.Second)
 			// containerd sends the stop signal only once.
 			if c.sigtermAt.IsZero() {
 				c.sigtermAt = time.Now()
@@ -601,9 +600,13 @@ func (r *runtimeClient) ListContainers(ctx context.Context, filter *runtimeapi.C
 	return ifSucceeded(list, err)
 }
 
-// ListContainerStats returns nothing. The kubelet then uses the statistics of fakeCadvisor.
-func (r *runtimeClient) ListContainerStats(context.Context, *runtimeapi.ContainerStatsFilter) ([]*runtimeapi.ContainerStats, error) {
-	return nil, nil
+// ListContainerStats returns nothing. The kubelet then uses the statistics of fakeCadvisor. Only a
+// request for one container, which measures the runtime's latency, takes time.
+func (r *runtimeClient) ListContainerStats(ctx context.Context, filter *runtimeapi.ContainerStatsFilter) ([]*runtimeapi.ContainerStats, error) {
+	if filter.GetId() == "" {
+		return nil, nil
+	}
+	return nil, r.serve(ctx, &call{method: "ListContainerStats", subject: filter.Id}, func() error { return nil })
 }
 
 func (r *runtimeClient) ReopenContainerLog(context.Context, string) error {

@@ -35,6 +35,10 @@ const (
 	// maxConcurrentCalls limits the starts and the stops in one pod (G6). The containerd shim buffers
 	// 32 process exits, and a stop causes two.
 	maxConcurrentCalls = 16
+	// stopSlots is the number of containers in a pod that G6 never delays. The others wait for at
+	// most maxStopDelay.
+	stopSlots    = 10
+	maxStopDelay = 10 * time.Second
 	// maxRepeatedCalls limits identical calls in callRateWindow.
 	maxRepeatedCalls = 200
 	callRateWindow   = 30 * time.Second
@@ -77,7 +81,7 @@ func cpuRequest(pod *v1.Pod) int64 {
 func (k *checker) checkConcurrency(c *call) {
 	rules := map[string]string{"CreateContainer": "G6/TooManyStarts", "StartContainer": "G6/TooManyStarts", "StopContainer": "G6/TooManyStops"}
 	rule := rules[c.method]
-	if rule == "" || k.isRecovering() {
+	if rule == "" || k.isRecovering() || k.w.trace.GateDisabled {
 		return
 	}
 	concurrent := 0
@@ -190,8 +194,11 @@ func (k *checker) checkWithinAllocation(p *podHistory, a *attempt, old limits, d
 func (k *checker) checkWithinNode(p *podHistory, a *attempt) {
 	var total int64
 	for _, other := range k.attempts {
-		// Kubernetes 1.37 releases the resources of a force-deleted pod at once.
-		if pod := k.pods[other.pod()]; other.isRunning() && !pod.gone && pod.pod.Spec.Resources == nil {
+		pod := k.pods[other.pod()]
+		if pod.gone && k.allows(forceDeletion) {
+			continue
+		}
+		if other.isRunning() && pod.pod.Spec.Resources == nil {
 			total += other.heldLimits().cpuRequest
 		}
 	}
@@ -268,19 +275,48 @@ func (k *checker) checkPreStopRan(p *podHistory, a *attempt) {
 // checkSignal checks a SIGTERM.
 func (k *checker) checkSignal(p *podHistory, a *attempt) {
 	k.checkPreStopRan(p, a)
+	k.checkSidecarOrder(p, a)
 	if !k.mustStopGracefully(p, a) || time.Until(p.killDeadline(a)) < graceRounding {
 		return
 	}
 	if k.callIn(p, func(c *call) bool { return c.method == preStop && c.container == a.container }) != nil {
 		k.report(p.name, "G4/PreStopCutShort", "%s got its stop signal during its preStop hook", a.id)
 	}
-	if a.spec.isSidecar() && !p.deletedAt.IsZero() && !p.wasStale(a) && !a.failedLiveness && !a.postStartFailed && a.sandbox.isReady() {
-		for _, s := range p.specs {
-			if other := s.running(); other != nil && s.kind == podutil.Containers && !other.stopBeganAt.IsZero() {
-				k.report(p.name, "Lifecycle/SidecarStoppedFirst", "%s got its stop signal before %s has exited", a.id, other.id)
-			}
+}
+
+// checkSidecarOrder checks that a sidecar gets its SIGTERM only after each regular container has
+// exited or used its own grace period (G6).
+func (k *checker) checkSidecarOrder(p *podHistory, a *attempt) {
+	// A restart of all containers is an exception of G4, and a hard eviction has no grace period.
+	if !a.spec.isSidecar() || p.mayRestartAll() || k.mayBeEvicted(p) {
+		return
+	}
+	isRestart := p.wasStale(a) || a.failedLiveness || a.postStartFailed
+	if isRestart && k.allows(sidecarRestart) {
+		return
+	}
+	for _, s := range p.specs {
+		other := s.running()
+		if other == nil || s.kind != podutil.Containers {
+			continue
+		}
+		if other.stopBeganAt.IsZero() || time.Until(p.endOfGracePeriod(other)) > graceRounding {
+			k.report(p.name, "Lifecycle/SidecarStoppedFirst", "%s got its stop signal before %s has exited or used its grace period", a.id, other.id)
 		}
 	}
+}
+
+// endOfGracePeriod returns the end of the grace period of an attempt whose stop has begun.
+func (p *podHistory) endOfGracePeriod(a *attempt) time.Time {
+	grace := p.gracePeriod()
+	if seconds := p.pod.DeletionGracePeriodSeconds; seconds != nil {
+		grace = min(grace, time.Duration(*seconds)*time.Second)
+	}
+	end := a.stopBeganAt.Add(grace)
+	if !a.killAt.IsZero() && a.killAt.Before(end) {
+		return a.killAt
+	}
+	return end
 }
 
 // killDeadline returns the earliest end of the attempt's grace period.
@@ -360,11 +396,16 @@ func (k *checker) checkStatus(p *podHistory, old *v1.Pod) {
 		k.checkSucceeded(p)
 	case phase == v1.PodFailed:
 		k.checkFailed(p)
-	case len(p.pod.Spec.InitContainers) > 0 && (p.sandboxes > 1 || !p.sandboxLostAt.IsZero() || !p.restartAllUntil.IsZero()):
-		// As in Kubernetes 1.37, the pod is Pending until its init containers have run again.
+	case p.mayReinitialize() && k.allows(pendingWhileReinitializing):
 	case phase == v1.PodPending && p.isDynamic():
 		k.report(p.name, "G5/PendingAgain", "the pod went from %s back to Pending", old.Status.Phase)
 	}
+}
+
+// mayReinitialize returns true if the pod has init containers, and they may have to run again.
+func (p *podHistory) mayReinitialize() bool {
+	mayHaveNewSandbox := p.sandboxes > 1 || !p.sandboxLostAt.IsZero()
+	return len(p.pod.Spec.InitContainers) > 0 && (mayHaveNewSandbox || !p.restartAllUntil.IsZero())
 }
 
 // checkSucceeded checks that every regular container in the spec ran and exited with 0.

@@ -40,6 +40,8 @@ var (
 	replay    = flag.String("replay", "", "Run only the trace in this file, and print its timeline.")
 	kubeletV  = flag.Int("kubelet-v", 0, "With -replay, add the kubelet's log at this verbosity to the timeline.")
 	outputDir = flag.String("output-dir", os.TempDir(), "Directory for the shrunk traces of new violations.")
+
+	upstreamBinary = flag.String("upstream", "", "This test binary, built with the unpatched kubelet. G1 is not checked without it.")
 )
 
 const (
@@ -90,15 +92,15 @@ func TestRegressions(t *testing.T) {
 	if len(paths) == 0 {
 		t.Fatalf("no traces in %s: %v", regressions, err)
 	}
-	var w worker
-	defer w.stop()
+	s := newSimulator()
+	defer s.stop()
 	for _, path := range append(paths, "testdata/demo.yaml") {
 		t.Run(filepath.Base(path), func(t *testing.T) {
 			trace, err := readTrace(path)
 			if err != nil {
 				t.Fatal(err)
 			}
-			for _, v := range w.run(trace, options{}).Violations {
+			for _, v := range s.run(trace, options{}).Violations {
 				t.Errorf("%s: %s", v.Rule, v.Message)
 			}
 		})
@@ -144,17 +146,17 @@ func search(t *testing.T) map[string]*finding {
 	}
 	for range workers {
 		wg.Go(func() {
-			var w worker
-			defer w.stop()
+			s := newSimulator()
+			defer s.stop()
 			for seed, ok := next(); ok; seed, ok = next() {
-				record(seed, w.run(generate(seed), options{}))
+				record(seed, s.run(generate(seed), options{}))
 			}
 		})
 	}
 	wg.Wait()
 	elapsed := time.Since(began)
-	t.Logf("%d seeds, %d accepted user operations in %v on %d CPUs: %.0f operations per second per CPU",
-		seeds, operations, elapsed.Round(time.Second), workers, float64(operations)/elapsed.Seconds()/float64(workers))
+	t.Logf("seeds %d to %d, %d accepted user operations in %v on %d CPUs: %.0f operations per second per CPU",
+		*firstSeed, *firstSeed+uint64(seeds-1), operations, elapsed.Round(time.Second), workers, float64(operations)/elapsed.Seconds()/float64(workers))
 	if operations == 0 {
 		t.Error("no user operation ran")
 	}
@@ -163,10 +165,10 @@ func search(t *testing.T) map[string]*finding {
 
 // shrinkAndSave saves a small trace that violates the rule, and returns a report.
 func shrinkAndSave(rule string, original trace) string {
-	var w worker
-	defer w.stop()
+	s := newSimulator()
+	defer s.stop()
 	shrunk := shrink(original, func(candidate trace) bool {
-		_, violated := w.run(candidate, options{StopAt: rule}).violation(rule)
+		_, violated := s.run(candidate, options{StopAt: rule}).violation(rule)
 		return violated
 	})
 	shrunk.Violation = rule
@@ -176,7 +178,7 @@ func shrinkAndSave(rule string, original trace) string {
 	timeline := ""
 	reproduced := 0
 	for range replays {
-		r := w.run(shrunk, options{Timeline: true, StopAt: rule})
+		r := s.run(shrunk, options{Timeline: true, StopAt: rule})
 		if _, violated := r.violation(rule); violated {
 			timeline = describe(r, rule)
 			reproduced++
@@ -192,9 +194,12 @@ func replayTrace(t *testing.T, path string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var w worker
-	defer w.stop()
-	r := w.run(trace, options{Timeline: true, KubeletVerbosity: *kubeletV})
+	if trace.Upstream && *upstreamBinary == "" {
+		t.Fatalf("%s: upstream: requires the flag -upstream; use hack/test-sim.sh", path)
+	}
+	s := newSimulator()
+	defer s.stop()
+	r := s.run(trace, options{Timeline: true, KubeletVerbosity: *kubeletV})
 	t.Logf("timeline of %s:\n%s", path, describe(r, trace.Violation))
 	for _, v := range r.Violations {
 		t.Errorf("%s: %s", v.Rule, v.Message)

@@ -19,16 +19,21 @@ limitations under the License.
 package dynamicsim
 
 import (
+	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	v1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
+	"k8s.io/apiserver/pkg/admission/plugin/resourcequota"
 	runtimeapi "k8s.io/cri-api/pkg/apis/runtime/v1"
 	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
+	api "k8s.io/kubernetes/pkg/apis/core"
 )
 
 // userOperations are requests to the API server.
@@ -41,6 +46,10 @@ var userOperations = map[string]func(*world, step) error{
 	"add":    updateThrough("dynamic"),
 	"remove": updateThrough("dynamic"),
 	"swap":   updateThrough("dynamic"),
+	// fill adds one of Containers, with as much memory as quota admits.
+	"fill": (*world).fill,
+	// setQuota creates a ResourceQuota with Memory for the limits, and half of that for the requests.
+	"setQuota": (*world).setQuota,
 	// resize applies Updates, CPU and Memory.
 	"resize": updateThrough("resize"),
 	// setImage applies Updates.
@@ -53,15 +62,21 @@ var userOperations = map[string]func(*world, step) error{
 		})
 		return err
 	},
+	// contend makes another client annotate the pod after each read by the kubelet, for the time For.
+	"contend": func(w *world, s step) error {
+		w.contendedUntil[s.Pod] = time.Now().Add(s.For)
+		return nil
+	},
 	// revert undoes the last change to the pod's regular containers.
 	"revert": (*world).revert,
 	// debug adds Containers as ephemeral containers.
 	"debug": func(w *world, s step) error {
-		return w.updatePod(s.Pod, "ephemeralcontainers", func(pod *v1.Pod) {
+		return w.updatePod(s, "ephemeralcontainers", func(pod *v1.Pod) error {
 			for _, c := range s.Containers {
 				common := v1.EphemeralContainerCommon(c.build(pod.Generation))
 				pod.Spec.EphemeralContainers = append(pod.Spec.EphemeralContainers, v1.EphemeralContainer{EphemeralContainerCommon: common})
 			}
+			return nil
 		})
 	},
 	// delete deletes the pod with Grace, or by default with the pod's grace period.
@@ -73,7 +88,10 @@ var userOperations = map[string]func(*world, step) error{
 	},
 	// setDeadline sets an activeDeadlineSeconds that has passed.
 	"setDeadline": func(w *world, s step) error {
-		return w.updatePod(s.Pod, "", func(pod *v1.Pod) { pod.Spec.ActiveDeadlineSeconds = new(int64(1)) })
+		return w.updatePod(s, "", func(pod *v1.Pod) error {
+			pod.Spec.ActiveDeadlineSeconds = new(int64(1))
+			return nil
+		})
 	},
 	"forceDelete": func(w *world, s step) error {
 		return w.api.delete(s.Pod, *metav1.NewDeleteOptions(0))
@@ -166,58 +184,98 @@ func (w *world) createPod(s step) error {
 			}
 		}
 	}
-	return w.api.create(buildPod(s, sets.List(volumes)))
+	pod, err := prepareCreation(buildPod(s, sets.List(volumes)))
+	if err == nil {
+		err = w.admit(context.Background(), "", pod, nil, false)
+	}
+	if err == nil {
+		w.api.store(pod)
+	}
+	return err
 }
 
-// updatePod returns errNoChange if the update does not change the spec.
-func (w *world) updatePod(name, subresource string, change func(*v1.Pod)) error {
-	old := w.api.pods[name]
+// updatePod admits and stores a change to the step's pod, and retries after the step's Conflicts.
+// It returns errNoChange if the update does not change the spec.
+func (w *world) updatePod(s step, subresource string, change func(*v1.Pod) error) error {
+	ctx := resourcequota.WithCharges(context.Background())
+	isQuotaAccurate := w.checker.isQuotaAccurate()
+	for attempt := 0; ; attempt++ {
+		old := w.api.pods[s.Pod]
+		pod, err := w.api.prepare(s.Pod, subresource, change)
+		if err != nil {
+			return err
+		}
+		if err := w.admit(ctx, subresource, pod, old, false); err != nil {
+			if isQuotaAccurate && subresource == "dynamic" {
+				w.checker.checkDenial(pod, err)
+			}
+			return err
+		}
+		if attempt == s.Conflicts {
+			return w.storeUpdate(subresource, pod, old)
+		}
+		w.advance(s.For)
+		if attempt == 0 && s.Rival != "" {
+			w.log(s.Rival, "user", "a rival uses the remaining quota")
+			rival := step{Pod: s.Rival, Containers: []containerSpec{{Name: fmt.Sprint("rival", w.api.resourceVersion)}}}
+			// The quota may be full.
+			_ = w.fill(rival)
+		}
+		w.api.touch(s.Pod)
+		if s.Precondition {
+			return apierrors.NewConflict(podsResource.GroupResource(), s.Pod, errConflict)
+		}
+		w.advance(time.Millisecond)
+	}
+}
+
+func (w *world) storeUpdate(subresource string, pod *api.Pod, old *v1.Pod) error {
+	w.checker.observeAllocations()
 	w.checker.subresource = subresource
 	defer func() { w.checker.subresource = "" }()
-	pod, err := w.api.update(name, subresource, func(pod *v1.Pod) error {
-		change(pod)
-		return nil
-	})
-	if err != nil {
-		return err
-	}
-	if pod.Generation == old.Generation {
+	if w.api.store(pod).Generation == old.Generation {
 		return errNoChange
 	}
-	w.previous[name] = old
+	w.previous[pod.Name] = old
 	w.usedSubresource = w.usedSubresource || subresource == "dynamic"
 	return nil
 }
 
 func updateThrough(subresource string) func(*world, step) error {
 	return func(w *world, s step) error {
-		return w.updatePod(s.Pod, subresource, func(pod *v1.Pod) {
-			pod.Spec.Containers = slices.DeleteFunc(pod.Spec.Containers, func(c v1.Container) bool { return slices.Contains(s.Names, c.Name) })
-			for _, c := range s.Containers {
-				pod.Spec.Containers = append(pod.Spec.Containers, c.build(pod.Generation))
-			}
-			for c := range podutil.ContainerIter(&pod.Spec, podutil.InitContainers|podutil.Containers) {
-				for _, update := range s.Updates {
-					if update.Name != c.Name {
-						continue
-					}
-					setResources(&c.Resources, update.CPU, update.Memory)
-					if update.Image != "" {
-						c.Image = imageRepository + update.Image
-					}
+		return w.updatePod(s, subresource, s.changeSpec(subresource))
+	}
+}
+
+// changeSpec returns the change that the step makes through the subresource.
+func (s step) changeSpec(subresource string) func(*v1.Pod) error {
+	return func(pod *v1.Pod) error {
+		pod.Spec.Containers = slices.DeleteFunc(pod.Spec.Containers, func(c v1.Container) bool { return slices.Contains(s.Names, c.Name) })
+		for _, c := range s.Containers {
+			pod.Spec.Containers = append(pod.Spec.Containers, c.build(pod.Generation))
+		}
+		for c := range podutil.ContainerIter(&pod.Spec, podutil.InitContainers|podutil.Containers) {
+			for _, update := range s.Updates {
+				if update.Name != c.Name {
+					continue
+				}
+				setResources(&c.Resources, update.CPU, update.Memory)
+				if update.Image != "" {
+					c.Image = imageRepository + update.Image
 				}
 			}
-			if pod.Spec.Resources == nil && subresource == "dynamic" && s.CPU+s.Memory > 0 {
-				pod.Spec.Resources = &v1.ResourceRequirements{}
-			}
-			if pod.Spec.Resources != nil {
-				setResources(pod.Spec.Resources, s.CPU, s.Memory)
-			}
-			if subresource == "dynamic" {
-				updateVolumes(pod, s.KeepVolumes)
-				updateExemptions(pod, s)
-			}
-		})
+		}
+		if pod.Spec.Resources == nil && subresource == "dynamic" && s.CPU+s.Memory > 0 {
+			pod.Spec.Resources = &v1.ResourceRequirements{}
+		}
+		if pod.Spec.Resources != nil {
+			setResources(pod.Spec.Resources, s.CPU, s.Memory)
+		}
+		if subresource == "dynamic" {
+			updateVolumes(pod, s.KeepVolumes)
+			updateExemptions(pod, s)
+		}
+		return nil
 	}
 }
 
@@ -226,7 +284,7 @@ func (w *world) revert(s step) error {
 	if previous == nil {
 		return errNoChange
 	}
-	return w.updatePod(s.Pod, "dynamic", func(pod *v1.Pod) {
+	return w.updatePod(s, "dynamic", func(pod *v1.Pod) error {
 		containers := previous.DeepCopy().Spec.Containers
 		for i := range containers {
 			// A container that was removed comes back as a new container.
@@ -236,6 +294,7 @@ func (w *world) revert(s step) error {
 		}
 		pod.Spec.Containers = containers
 		updateVolumes(pod, false)
+		return nil
 	})
 }
 

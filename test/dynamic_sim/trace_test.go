@@ -42,8 +42,8 @@ type trace struct {
 	Violation string `yaml:"violation,omitempty"`
 	// Seed determines the latency of each call, and thereby the order of concurrent calls.
 	Seed uint64 `yaml:"seed"`
-	// Differential runs the steps with the feature gate enabled and disabled, and compares the
-	// results. Each step then waits for the previous one to take effect, and At is ignored.
+	// Differential compares the kubelet with the unpatched one, with the feature gates enabled and
+	// disabled. Each step then waits for the previous one to take effect, and At is ignored.
 	Differential bool `yaml:"differential,omitempty"`
 	// Neighbors runs the steps with and without the additions and removals, and compares the original
 	// containers. At is ignored, and For is the pause after an addition or a removal.
@@ -54,8 +54,14 @@ type trace struct {
 	CRIO bool `yaml:"crio,omitempty"`
 	// GateDisabled disables both feature gates, so that the API server rejects additions and
 	// removals.
-	GateDisabled bool   `yaml:"gateDisabled,omitempty"`
-	Steps        []step `yaml:"steps,omitempty"`
+	GateDisabled bool `yaml:"gateDisabled,omitempty"`
+	// Upstream runs the unpatched kubelet instead, with the feature gates disabled.
+	Upstream bool `yaml:"upstream,omitempty"`
+	// AsDynamic applies the rules for dynamic pods to every pod.
+	AsDynamic bool `yaml:"asDynamic,omitempty"`
+	// Without disables an exemption.
+	Without exemption `yaml:"without,omitempty"`
+	Steps   []step    `yaml:"steps,omitempty"`
 }
 
 // step is a user operation or an event on the node. A step that does not apply, such as a rejected
@@ -73,6 +79,8 @@ type step struct {
 	// CPU and Memory are pod-level resources, in the units of containerSpec.
 	CPU    int64 `yaml:"cpu,omitempty"`
 	Memory int64 `yaml:"memory,omitempty"`
+	// Guaranteed creates the pod with requests that equal its limits. Resizes keep them equal.
+	Guaranteed bool `yaml:"guaranteed,omitempty"`
 
 	// Names are existing containers.
 	Names      []string        `yaml:"names,omitempty"`
@@ -85,6 +93,13 @@ type step struct {
 	// Exempt and Unexempt are the containers whose readiness exemption is set and deleted.
 	Exempt   []string `yaml:"exempt,omitempty"`
 	Unexempt []string `yaml:"unexempt,omitempty"`
+
+	// Conflicts is how often the update passes admission, but another client writes to the pod first.
+	// Each of those attempts takes the time For. The API server then retries the update, unless it
+	// has a Precondition. At the end of the first attempt, the pod Rival uses the remaining quota.
+	Conflicts    int    `yaml:"conflicts,omitempty"`
+	Precondition bool   `yaml:"precondition,omitempty"`
+	Rival        string `yaml:"rival,omitempty"`
 
 	ExitCode int32 `yaml:"exitCode,omitempty"`
 	// Status is a part of a status line in the timeline, such as "c1=Ready".
@@ -187,6 +202,9 @@ func readTrace(path string) (trace, error) {
 	}
 	if len(t.Steps) == 0 {
 		return t, fmt.Errorf("%s: steps: at least one step is required", path)
+	}
+	if t.Without != "" && !slices.Contains(exemptions, t.Without) {
+		return t, fmt.Errorf("%s: without: %q is not one of %q", path, t.Without, exemptions)
 	}
 	for i, s := range t.Steps {
 		if err := s.validate(t.Steps[:i]); err != nil {

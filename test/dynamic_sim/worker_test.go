@@ -63,8 +63,44 @@ type workerRequest struct {
 	Options options
 }
 
-// worker runs one simulation at a time in a child process. The zero value is ready to use.
+// simulator runs traces on the patched and the unpatched kubelet.
+type simulator struct {
+	patched, upstream worker
+}
+
+func newSimulator() *simulator {
+	executable, err := os.Executable()
+	must(err)
+	return &simulator{patched: worker{executable: executable}, upstream: worker{executable: *upstreamBinary}}
+}
+
+// run simulates the trace. It runs a differential or neighbor trace more than once, and compares
+// the results.
+func (s *simulator) run(t trace, o options) result {
+	if t.Upstream {
+		t.GateDisabled = true
+		return s.upstream.run(t, o)
+	}
+	r := s.patched.run(t, o)
+	if t.Neighbors {
+		baseline := s.patched.run(t, options{Baseline: true})
+		r.Violations = slices.Concat(r.Violations, baseline.Violations, compareNeighbors(t, r.Neighbors, baseline.Neighbors))
+	}
+	if t.Differential && *upstreamBinary != "" {
+		r.Violations = append(r.Violations, s.compareWithUpstream(t, r)...)
+	}
+	return r
+}
+
+func (s *simulator) stop() {
+	s.patched.stop()
+	s.upstream.stop()
+}
+
+// worker runs one simulation at a time in a child process.
 type worker struct {
+	executable string
+
 	cmd      *exec.Cmd
 	dir      string
 	output   bytes.Buffer
@@ -74,26 +110,7 @@ type worker struct {
 	runs     int
 }
 
-// run simulates the trace. It runs a differential or neighbor trace twice and compares the results.
-func (w *worker) run(t trace, o options) result {
-	enabled := w.runOnce(t, o)
-	if t.Neighbors {
-		baseline := w.runOnce(t, options{Baseline: true})
-		enabled.Violations = slices.Concat(enabled.Violations, baseline.Violations, compareNeighbors(t, enabled.Neighbors, baseline.Neighbors))
-	}
-	if !t.Differential || t.GateDisabled || len(enabled.Effects) != len(t.Steps) {
-		return enabled
-	}
-	t.GateDisabled = true
-	disabled := w.runOnce(t, options{})
-	if len(disabled.Effects) != len(t.Steps) {
-		return disabled
-	}
-	enabled.Violations = append(enabled.Violations, compareEffects(t, enabled.Effects, disabled.Effects)...)
-	return enabled
-}
-
-func (w *worker) runOnce(t trace, o options) (r result) {
+func (w *worker) run(t trace, o options) (r result) {
 	if w.cmd == nil {
 		w.start()
 	}
@@ -117,11 +134,10 @@ func (w *worker) start() {
 		dir, err = os.MkdirTemp("", "dynamic-sim")
 	}
 	must(err)
-	executable, err := os.Executable()
-	must(err)
 	reader, writer, err := os.Pipe()
 	must(err)
-	*w = worker{cmd: exec.Command(executable, "-test.run=^TestSimulation$"), dir: dir, pipe: reader, results: gob.NewDecoder(reader)}
+	cmd := exec.Command(w.executable, "-test.run=^TestSimulation$")
+	*w = worker{executable: w.executable, cmd: cmd, dir: dir, pipe: reader, results: gob.NewDecoder(reader)}
 	// With one thread, the kubelet's goroutines run in nearly the same order every time.
 	w.cmd.Env = append(os.Environ(), workerEnv+"="+dir, "GOMAXPROCS=1", "GODEBUG=randseednop=0", "GOGC=400")
 	w.cmd.Stdout = &w.output
@@ -189,7 +205,7 @@ func simulate(t *testing.T, request workerRequest, dir string) (r result) {
 		}()
 		featuregatetesting.SetFeatureGateDuringTest(t, utilfeature.DefaultFeatureGate, features.DynamicContainers, !request.Trace.GateDisabled)
 		featuregatetesting.SetFeatureGateDuringTest(t, utilfeature.DefaultFeatureGate, features.DynamicNodeLocalEphemeralVolumes, !request.Trace.GateDisabled)
-		rand.Seed(int64(request.Trace.Seed)) //nolint:staticcheck // The kubelet's jitter uses the global source.
+		rand.Seed(int64(request.Trace.Seed) + int64(request.Options.Jitter)<<32) //nolint:staticcheck // The kubelet's jitter uses the global source.
 		r = newWorld(request.Trace, request.Options, dir).run()
 		finished = true
 	})

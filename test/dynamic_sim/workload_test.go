@@ -28,6 +28,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
 	"k8s.io/utils/ptr"
 )
 
@@ -168,17 +169,20 @@ func hasHook(c *v1.Container, name string) bool {
 }
 
 // setResources sets the values that are not zero. See containerSpec for their meaning. A request of
-// 0 stays 0.
+// 0 stays 0, and a request that equals its limit stays equal.
 func setResources(r *v1.ResourceRequirements, cpu, memory int64) {
 	if r.Requests == nil && cpu+memory > 0 {
 		r.Requests = v1.ResourceList{}
 		r.Limits = v1.ResourceList{}
 	}
 	set := func(name v1.ResourceName, request, limit *resource.Quantity) {
-		r.Limits[name] = *limit
-		if old, ok := r.Requests[name]; !ok || !old.IsZero() {
+		switch old, ok := r.Requests[name]; {
+		case ok && old.Equal(r.Limits[name]):
+			r.Requests[name] = *limit
+		case !ok || !old.IsZero():
 			r.Requests[name] = *request
 		}
+		r.Limits[name] = *limit
 	}
 	if cpu > 0 {
 		set(v1.ResourceCPU, resource.NewMilliQuantity(cpu, resource.DecimalSI), resource.NewMilliQuantity(2*cpu, resource.DecimalSI))
@@ -206,6 +210,14 @@ func buildPod(s step, volumes []string) *v1.Pod {
 	}
 	for _, c := range s.Containers {
 		pod.Spec.Containers = append(pod.Spec.Containers, c.build(0))
+	}
+	if s.Guaranteed {
+		for c := range podutil.ContainerIter(&pod.Spec, podutil.AllContainers) {
+			c.Resources.Requests = c.Resources.Limits.DeepCopy()
+		}
+		if r := pod.Spec.Resources; r != nil {
+			r.Requests = r.Limits.DeepCopy()
+		}
 	}
 	for _, name := range volumes {
 		pod.Spec.Volumes = append(pod.Spec.Volumes, buildVolume(name))

@@ -60,6 +60,10 @@ type world struct {
 	calls               []*call
 	faults              map[string]fault
 	memoryPressureUntil time.Time
+	// contendedUntil has the end of each pod's last contend step.
+	contendedUntil map[string]time.Time
+	// quota is nil unless the trace sets one.
+	quota *namespaceQuota
 	// previous holds each pod as it was before its last update.
 	previous map[string]*v1.Pod
 	// usedSubresource is true once the API server has accepted an update of pods/dynamic.
@@ -81,6 +85,8 @@ type options struct {
 	StopAt string
 	// Baseline omits the additions and removals of a neighbor trace.
 	Baseline bool
+	// Jitter numbers the repetitions of a differential trace, which differ in their timing.
+	Jitter int
 }
 
 // result is the outcome of a simulation.
@@ -90,8 +96,8 @@ type result struct {
 	// Operations counts the user operations that the API server accepted.
 	Operations int
 	Timeline   []event
-	// Effects has the calls and the resulting statuses of each step, if the trace is differential.
-	Effects [][]string
+	// Outcomes has the outcome of each step and of the final deletion, if the trace is differential.
+	Outcomes []outcome
 	// Neighbors has the observations after each compared step of a neighbor trace, by container.
 	Neighbors []map[string][]observation
 }
@@ -129,10 +135,15 @@ func newWorld(t trace, o options, dir string) *world {
 		faults:       map[string]fault{},
 		previous:     map[string]*v1.Pod{},
 		options:      o,
+
+		contendedUntil: map[string]time.Time{},
 	}
 	w.checker = newChecker(w)
 	w.api = &apiServer{pods: map[string]*v1.Pod{}, changed: func(name string, pod *v1.Pod) {
 		w.checker.podChanged(name, pod)
+		if w.quota != nil {
+			w.quota.podChanged(name, pod)
+		}
 		if w.kubelet != nil {
 			w.kubelet.events <- podEvent{name, pod, time.Now()}
 		}
@@ -181,30 +192,37 @@ func (w *world) run() result {
 		}
 		// The offset keeps steps from coinciding with the kubelet's timers.
 		w.advance(max(s.At-time.Since(w.began), 0) + time.Microsecond)
-		if w.trace.Neighbors {
+		switch {
+		case w.trace.Neighbors:
 			w.runNeighborStep(s)
-			continue
-		}
-		w.apply(s)
-		if w.trace.Differential {
-			w.waitFor(w.checker.quietSince(time.Now()))
-			w.result.Effects = append(w.result.Effects, w.checker.takeEffects())
+		case w.trace.Differential:
+			w.runComparedStep(func() { w.apply(s) })
+		default:
+			w.apply(s)
 		}
 	}
-	// Wait long enough to see whether the first backoff ends in time.
-	lastStep := time.Now()
-	w.waitFor(func() bool { return w.checker.isSettled() && time.Since(lastStep) > 3*syncBackoff })
-	for _, name := range slices.Sorted(maps.Keys(w.api.pods)) {
-		w.log(name, "user", "end of the trace: delete")
-		must(w.api.delete(name, metav1.DeleteOptions{}))
+	if w.trace.Differential {
+		w.runComparedStep(w.deletePods)
+	} else {
+		// Wait long enough to see whether the first backoff ends in time.
+		lastStep := time.Now()
+		w.waitFor(func() bool { return w.checker.isSettled() && time.Since(lastStep) > 3*syncBackoff })
+		w.deletePods()
+		w.waitFor(w.checker.isSettled)
 	}
-	w.waitFor(w.checker.isSettled)
 	if w.kubelet != nil {
 		w.kubelet.crash()
 	}
 	w.resultMu.Lock()
 	defer w.resultMu.Unlock()
 	return w.result
+}
+
+func (w *world) deletePods() {
+	for _, name := range slices.Sorted(maps.Keys(w.api.pods)) {
+		w.log(name, "user", "end of the trace: delete")
+		must(w.api.delete(name, metav1.DeleteOptions{}))
+	}
 }
 
 func (w *world) apply(s step) {

@@ -1,0 +1,10 @@
+# If the start of an ephemeral container returns an error, its status can keep that error. The rule
+# therefore applies only to dynamic pods.
+violation: Progress/UpdateLate
+seed: 1
+upstream: true
+asDynamic: true
+steps:
+- {op: create, pod: p1, containers: [{name: a}]}
+- {at: 5s, op: loseResponse, call: StartContainer, for: 5s}
+- {at: 6s, op: debug, pod: p1, containers: [{name: d, exitAfter: 1s}]}
