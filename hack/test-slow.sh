@@ -23,7 +23,8 @@
 # resumes. To start over, delete _output/test/slow. A suite that you name always runs.
 #
 # Environment:
-#   SEED   the first seed of the simulator and the spec fuzzer (default: 1)
+#   SEED   the first seed of the simulator and the spec fuzzer (default: from the current time, so
+#          that no run repeats the seeds of another). The table shows the seed.
 #
 # Writes the table to _output/test/slow/results.md, and each suite's log and reports next to it.
 
@@ -33,6 +34,8 @@ source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 cd "${REPO_ROOT}"
 
 OUT=${TEST_OUT}/slow
+# A run gets through far fewer than 1,000 seeds per second, so later runs get new ones.
+SEED=${SEED:-${EPOCHSECONDS}000}
 NAMES=()
 declare -A COMMANDS
 
@@ -52,8 +55,8 @@ suite skew           "make test-skew"
 suite policy-engines "make test-policy-engines"
 suite verify         "make verify-all verify-series"
 suite release        "make release"
-suite sim            "make test-sim FLAGS='-duration=30m -seed=${SEED:-1}'"
-suite model          "make test-model FLAGS='-duration=30m -seed=${SEED:-1}'"
+suite sim            "make test-sim FLAGS='-duration=30m -seed=${SEED}'"
+suite model          "make test-model FLAGS='-duration=30m -seed=${SEED}'"
 suite e2e-slow       "make test-e2e FOCUS='Dynamic Containers.*Slow'"
 suite upstream       "make test-upstream"
 suite gvisor         "make test-gvisor"

@@ -35,8 +35,6 @@ jobs:
         check-latest: true
         cache: false
     - run: sudo --preserve-env env "PATH=$PATH" make test-slow SUITES=${{ matrix.suite }}
-      env:
-        SEED: ${{ github.run_number }}00000
     - if: always()
       run: |
         cat _output/test/slow/${{ matrix.suite }}.log
