@@ -127,16 +127,18 @@ func peakResources(pod *corev1.Pod, opts resourcehelper.PodResourcesOptions) (re
 // apply together. A status could otherwise raise the charge above what quota has admitted, and the
 // excess would pay for the next addition.
 func lowerToPodStatus(pod *corev1.Pod, opts resourcehelper.PodResourcesOptions, requests, limits corev1.ResourceList) {
-	if pod.Status.Phase != corev1.PodRunning || pod.Status.Resources == nil {
+	// Only a dynamic pod reports its cgroup while it is Pending.
+	isDynamic := podcontainers.HasChanges(pod)
+	if pod.Status.Resources == nil || (pod.Status.Phase != corev1.PodRunning && !isDynamic) {
 		return
 	}
 	opts.UseStatusResources = false
 	specRequests, specLimits := resourcehelper.PodRequests(pod, opts), resourcehelper.PodLimits(pod, opts)
 	// The pod-level values come from the pod cgroup only once the kubelet has seen the phase Running.
 	running := runningResources(pod)
-	if podcontainers.HasChanges(pod) {
-		// A container that runs without a memory request reports that of a resize that must wait.
-		delete(running.Requests, corev1.ResourceMemory)
+	if isDynamic {
+		// The allocated resources cover these. A container without a request can report a higher one.
+		running.Requests = nil
 	}
 
 	for _, name := range []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory} {
@@ -157,7 +159,7 @@ func lower(list corev1.ResourceList, name corev1.ResourceName, bounds ...resourc
 
 // runningResources adds up the overhead and the reported resources of the running containers.
 func runningResources(pod *corev1.Pod) corev1.ResourceRequirements {
-	total := corev1.ResourceRequirements{Requests: pod.Spec.Overhead.DeepCopy(), Limits: pod.Spec.Overhead}
+	total := corev1.ResourceRequirements{Requests: pod.Spec.Overhead, Limits: pod.Spec.Overhead}
 	for _, status := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
 		if status.State.Running != nil && status.Resources != nil {
 			total.Requests = quota.Add(total.Requests, status.Resources.Requests)

@@ -209,7 +209,7 @@ func TestPeakResources(t *testing.T) {
 		},
 		"an older resize and a newer addition never apply together": {
 			change: func(pod *corev1.Pod) {
-				pod.Status.Phase = corev1.PodRunning
+				pod.Status.Phase = corev1.PodPending
 				pod.Spec.Containers = []corev1.Container{
 					{Name: "a", Resources: *resources("155m", "16Mi")},
 					{Name: "b", Resources: *resources("100m", "16Mi")},
