@@ -185,6 +185,7 @@ func (g *generator) largeTrace() {
 	create := step{Op: "create", Pod: g.name("p"), Grace: oneOf[int64](g, 3, 15, 30, 60)}
 	if g.IntN(4) > 0 {
 		create.Init = []containerSpec{{Name: g.name("c"), Restart: v1.ContainerRestartPolicyAlways}}
+		create.Init[0].PreStop = oneOf(g, 0, 0, time.Second, 3*time.Minute)
 	}
 	longestStop := oneOf(g, 2*time.Second, 25*time.Second, 25*time.Second, 2*time.Minute)
 	for range oneOf(g, 12, 25, 50, 99) {

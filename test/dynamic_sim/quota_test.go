@@ -242,7 +242,7 @@ func (k *checker) checkAdmitted(p *podHistory, isAdmitted bool) {
 		return
 	}
 	for _, other := range k.pods {
-		// See "Exceptions to G9".
+		// See "Exceptions to G9". What was admitted during the gap stays in the spec afterward.
 		if other.overtakingResize > 0 {
 			return
 		}

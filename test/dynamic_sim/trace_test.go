@@ -210,6 +210,9 @@ func readTrace(path string) (trace, error) {
 		if err := s.validate(t.Steps[:i]); err != nil {
 			return t, fmt.Errorf("%s: steps[%d]: %w", path, i, err)
 		}
+		if t.Upstream && s.isAdditionOrRemoval() {
+			return t, fmt.Errorf("%s: steps[%d]: op: the unpatched kubelet cannot %s containers; remove the step or upstream", path, i, s.Op)
+		}
 	}
 	return t, nil
 }

@@ -65,7 +65,7 @@ func (m *kubeGenericRuntimeManager) acquireStopSlot(ctx context.Context, pod *v1
 	held, cancel := context.WithCancel(ctx)
 	go func() {
 		defer free()
-		// The only error is the cancellation.
+		// The only error is the cancellation. It spares a probe in progress, which would log an error.
 		_ = wait.PollUntilContextCancel(held, latencyProbePeriod, false, func(context.Context) (bool, error) {
 			return m.stopSlots.HasWaiters(key) && time.Since(acquiredAt) >= roundTripsPerSignal*m.measureLatency(ctx, id), nil
 		})
@@ -84,22 +84,28 @@ func (m *kubeGenericRuntimeManager) measureLatency(ctx context.Context, id kubec
 	return time.Since(began)
 }
 
-// waitForTurnAfterSlots is waitForTurn, but the time in which any container waits for a stop slot
-// extends a sidecar's grace period. Otherwise, the sidecar could stop while a delayed container is
-// within its own grace period. It returns the remaining grace period, in seconds.
-func (o *terminationOrdering) waitForTurnAfterSlots(name string, gracePeriod int64) int64 {
-	if len(o.prereqs[name]) == 0 {
-		return gracePeriod
+// extension returns the seconds by which the stop slots have extended the container's grace period
+// so far. For a sidecar, that is the time in which any container has waited for a slot. Otherwise,
+// the sidecar could stop while a delayed container is within its own grace period. o can be nil.
+func (o *terminationOrdering) extension(name string) int64 {
+	if o == nil || len(o.prereqs[name]) == 0 {
+		return 0
 	}
-	var extension int64
+	return o.slotDelay.seconds()
+}
+
+// waitForTurnAfterSlots is waitForTurn with the extension of the grace period. It returns the
+// remaining grace period, in seconds.
+func (o *terminationOrdering) waitForTurnAfterSlots(name string, gracePeriod int64) int64 {
+	var granted int64
 	for {
 		gracePeriod -= int64(o.waitForTurn(name, gracePeriod))
-		delay := o.slotDelay.seconds()
-		if delay == extension {
+		extension := o.extension(name)
+		if extension == granted {
 			return gracePeriod
 		}
-		gracePeriod += delay - extension
-		extension = delay
+		gracePeriod += extension - granted
+		granted = extension
 	}
 }
 

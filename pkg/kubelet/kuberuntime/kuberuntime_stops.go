@@ -291,7 +291,7 @@ func (m *kubeGenericRuntimeManager) stopContainer(ctx context.Context, pod *v1.P
 	defer m.acquireStopSlot(ctx, pod, id, ordering)()
 	logger := klog.FromContext(ctx)
 	// The caller rounds down a sidecar's hook and its wait separately, which can add a second.
-	if remaining := m.remainingGracePeriod(logger, pod, name, id, gracePeriod); remaining < gracePeriod-1 {
+	if remaining := m.remainingGracePeriod(logger, pod, name, id, gracePeriod) + ordering.extension(name); remaining < gracePeriod-1 {
 		gracePeriod = max(remaining, minimumGracePeriodInSeconds)
 	}
 	return m.withinGracePeriod(logger, pod, name, id, gracePeriod, func() error {
