@@ -50,6 +50,13 @@ func TestAddWarnsAboutReadinessOnlyIfAccepted(t *testing.T) {
 	}
 }
 
+func TestQuotaDenialNamesTheFix(t *testing.T) {
+	err := withHint(apierrors.NewForbidden(corev1.Resource("pods"), "p", errors.New("exceeded quota: q")), newPod("main"))
+	if !apierrors.IsForbidden(err) || !strings.Contains(err.Error(), "exceeded quota: q; lower the requests") {
+		t.Errorf("got error %v", err)
+	}
+}
+
 func TestAddWaitFailsIfCommandFailsAtOnce(t *testing.T) {
 	for name, tc := range map[string]struct {
 		statuses            []corev1.ContainerStatus

@@ -278,6 +278,8 @@ func withHint(err error, pod *corev1.Pod) error {
 		hinted.ErrStatus.Message += "; by default, only roles with wildcard permissions allow this; ask your cluster administrator to grant the patch verb on pods/dynamic"
 	case strings.Contains(status.ErrStatus.Message, "kueue.x-k8s.io/managed=true"):
 		hinted.ErrStatus.Message += "; do not add that label, because Kueue deletes such a pod after any change to its containers"
+	case apierrors.IsForbidden(err) && strings.Contains(status.ErrStatus.Message, "exceeded quota: "):
+		hinted.ErrStatus.Message += "; lower the requests and limits, or wait for removed containers to terminate"
 	case apierrors.IsAlreadyExists(err):
 		hinted.ErrStatus.Message += fmt.Sprintf(" in pod %s; use another name", pod.Name)
 	default:
