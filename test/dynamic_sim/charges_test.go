@@ -193,9 +193,8 @@ func (k *checker) checkPlainCharge(p *podHistory) {
 	if p.usedSubresource || !quotacore.QuotaV1Pod(p.pod, clock.RealClock{}) {
 		return
 	}
-	// See "Exceptions to G9".
-	_, resizing := podutil.GetPodCondition(&p.pod.Status, v1.PodResizeInProgress)
-	if resizing != nil && slices.ContainsFunc(containerStatuses(p.pod), func(s v1.ContainerStatus) bool { return s.State.Running == nil }) {
+	// See "Exceptions to G1".
+	if slices.ContainsFunc(containerStatuses(p.pod), func(s v1.ContainerStatus) bool { return s.State.Running == nil }) {
 		return
 	}
 	opts := resourcehelper.PodResourcesOptions{UseStatusResources: true}

@@ -24,7 +24,6 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apiserver/pkg/admission"
-	quota "k8s.io/apiserver/pkg/quota/v1"
 	"k8s.io/apiserver/pkg/util/feature"
 	"k8s.io/component-helpers/podcontainers"
 	resourcehelper "k8s.io/component-helpers/resource"
@@ -132,19 +131,20 @@ func lowerToPodStatus(pod *corev1.Pod, opts resourcehelper.PodResourcesOptions, 
 	if pod.Status.Resources == nil || (pod.Status.Phase != corev1.PodRunning && !isDynamic) {
 		return
 	}
-	opts.UseStatusResources = false
-	specRequests, specLimits := resourcehelper.PodRequests(pod, opts), resourcehelper.PodLimits(pod, opts)
 	// The pod-level values come from the pod cgroup only once the kubelet has seen the phase Running.
-	running := runningResources(pod)
+	running := withOnlyRunningContainers(pod)
+	runningRequests, runningLimits := resourcehelper.PodRequests(running, opts), resourcehelper.PodLimits(running, opts)
 	if isDynamic {
 		// The allocated resources cover these. A container without a request can report a higher one.
-		running.Requests = nil
+		runningRequests = nil
 	}
+	opts.UseStatusResources = false
+	specRequests, specLimits := resourcehelper.PodRequests(pod, opts), resourcehelper.PodLimits(pod, opts)
 
 	for _, name := range []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory} {
-		lower(requests, name, specRequests[name], running.Requests[name], pod.Status.AllocatedResources[name], pod.Status.Resources.Requests[name])
+		lower(requests, name, specRequests[name], runningRequests[name], pod.Status.AllocatedResources[name], pod.Status.Resources.Requests[name])
 		if cgroupLimit := podCgroupLimit(pod, name); !cgroupLimit.IsZero() {
-			lower(limits, name, specLimits[name], running.Limits[name], cgroupLimit)
+			lower(limits, name, specLimits[name], runningLimits[name], cgroupLimit)
 		}
 	}
 }
@@ -157,16 +157,19 @@ func lower(list corev1.ResourceList, name corev1.ResourceName, bounds ...resourc
 	}
 }
 
-// runningResources adds up the overhead and the reported resources of the running containers.
-func runningResources(pod *corev1.Pod) corev1.ResourceRequirements {
-	total := corev1.ResourceRequirements{Requests: pod.Spec.Overhead, Limits: pod.Spec.Overhead}
-	for _, status := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
-		if status.State.Running != nil && status.Resources != nil {
-			total.Requests = quota.Add(total.Requests, status.Resources.Requests)
-			total.Limits = quota.Add(total.Limits, status.Resources.Limits)
-		}
+// withOnlyRunningContainers returns a copy of the pod with only its running containers.
+func withOnlyRunningContainers(pod *corev1.Pod) *corev1.Pod {
+	filter := func(containers []corev1.Container, statuses []corev1.ContainerStatus) ([]corev1.Container, []corev1.ContainerStatus) {
+		statuses = slices.DeleteFunc(slices.Clone(statuses), func(s corev1.ContainerStatus) bool { return s.State.Running == nil })
+		return slices.DeleteFunc(slices.Clone(containers), func(c corev1.Container) bool {
+			return !slices.ContainsFunc(statuses, func(s corev1.ContainerStatus) bool { return s.Name == c.Name })
+		}), statuses
 	}
-	return total
+	running := *pod
+	running.Status.Conditions = nil
+	running.Spec.Containers, running.Status.ContainerStatuses = filter(pod.Spec.Containers, pod.Status.ContainerStatuses)
+	running.Spec.InitContainers, running.Status.InitContainerStatuses = filter(pod.Spec.InitContainers, pod.Status.InitContainerStatuses)
+	return &running
 }
 
 // isUpdating returns true unless the pod cgroup is expected to match the spec (G5). The kubelet
