@@ -146,6 +146,11 @@ func (k *checker) observeNeighbor(c *call) {
 	if isRejected && podcontainers.Find(k.pods[c.pod].pod.Spec.InitContainers, name) != nil {
 		k.renumbered = append(k.renumbered, name)
 	}
+	// See "Exceptions to G7". Stopping a container that has died with its sandbox has no effect.
+	isStop := c.method == preStop || c.method == "StopContainer"
+	if isStop && c.container != nil && c.container.hasExited() && !c.container.sandbox.isReady() {
+		return
+	}
 	if k.observed != nil && isOriginal && c.method != "RemoveContainer" && !isRejected {
 		o := observation{Detail: fmt.Sprintf("%s %s %s", c.method, c.subject, c.argument), After: time.Since(k.causeAt), IsRenumbered: slices.Contains(k.renumbered, name)}
 		o.HasExitedAttempt = c.method == "StopContainer" && slices.ContainsFunc(k.w.runtime.containers, func(other *container) bool {

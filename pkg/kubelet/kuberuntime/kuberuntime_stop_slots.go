@@ -37,9 +37,9 @@ import (
 const (
 	// maxConcurrentStops limits the containers per pod that the runtime signals at a time.
 	maxConcurrentStops = 10
-	// The CRI does not report the delivery of a signal, so a slow runtime looks like a container in its
-	// grace period. A signal counts as delivered after roundTripsPerSignal times the runtime's current
-	// latency, which the kubelet measures once per latencyProbePeriod.
+	// The CRI does not report the delivery of a signal, so a slow runtime looks like a container in
+	// its grace period. A signal counts as delivered after roundTripsPerSignal times the runtime's
+	// current latency, which the kubelet measures once per latencyProbePeriod.
 	roundTripsPerSignal = 20
 	latencyProbePeriod  = 500 * time.Millisecond
 )

@@ -1,5 +1,5 @@
-# After a failure, the kubelet gives up on restarting a container for an update if the restart policy
-# is Never. The rule therefore applies only to dynamic pods.
+# After a failure, the kubelet gives up on restarting a container for an update if the restart
+# policy is Never. The rule therefore applies only to dynamic pods.
 violation: Trace/UnexpectedStatus
 seed: 1
 upstream: true
