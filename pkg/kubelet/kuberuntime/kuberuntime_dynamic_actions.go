@@ -111,13 +111,18 @@ func scheduleOperations(pod *v1.Pod, podStatus *kubecontainer.PodStatus, restart
 		}
 		return nil
 	case restartAllContainers:
-		// This is immediate for terminating containers too, and it resets every backoff.
-		for name, op := range podStatus.Operations.All() {
+		// This is immediate for terminating containers too.
+		for _, op := range inProgress {
 			op.Abort(kubecontainer.ErrPodStopping)
-			podStatus.Operations.Delete(name)
 		}
 		if len(inProgress) > 0 {
+			// Until the reset, a canceled start must keep its container from being reported as ready.
 			changes.ContainersToReset = nil
+			return nil
+		}
+		// The restart resets every backoff.
+		for name := range podStatus.Operations.All() {
+			podStatus.Operations.Delete(name)
 		}
 		return nil
 	}
