@@ -169,9 +169,10 @@ func (kl *Kubelet) addDynamicContainerStatuses(ctx context.Context, pod *v1.Pod,
 	sort.Sort(kubetypes.SortedContainerStatuses(s.ContainerStatuses))
 }
 
-// removedContainerStatuses returns the API statuses of the terminating and retained containers.
+// removedContainerStatuses returns the API statuses of the terminating, retained and discarded
+// containers.
 func (kl *Kubelet) removedContainerStatuses(ctx context.Context, pod *v1.Pod, podStatus *kubecontainer.PodStatus, oldPodStatus *v1.PodStatus) []v1.ContainerStatus {
-	removed := slices.Concat(podStatus.TerminatingStatuses(), podStatus.RetainedStatuses(pod))
+	removed := slices.Concat(podStatus.TerminatingStatuses(), podStatus.RetainedStatuses(pod), podStatus.DiscardedStatuses(pod))
 	if len(removed) == 0 {
 		return nil
 	}

@@ -37,9 +37,10 @@ spec:
     - expression: object.metadata.?labels.orValue({}) == oldObject.metadata.?labels.orValue({})
       message: "metadata.labels cannot be changed through pods/dynamic"
     # The API server deletes the AppArmor annotation of a removed container, and rejects other
-    # changes.
+    # changes. It also limits the discard annotations to one for each removed container.
     - expression: >-
         variables.changed.all(key, key.startsWith('container.apparmor.security.beta.kubernetes.io/') ||
+          key.startsWith('discard.dynamic-containers/') ||
           variables.exemptPrefixes.exists(prefix, key.startsWith(prefix)))
       message: "metadata.annotations cannot be changed through pods/dynamic"
     # The kubelet copies annotations into downward API volumes, in memory that no limit covers.

@@ -175,23 +175,41 @@ func (podStatus *PodStatus) TerminatingStatuses() []*Status {
 }
 
 // RetainedStatuses returns the removed containers that have exited and keep their status, starting
-// with the most recent exit. Only the last attempt of a container is retained, and only if it ran
-// and its name has not been reused.
+// with the most recent exit.
 func (podStatus *PodStatus) RetainedStatuses(allocatedPod *v1.Pod) []*Status {
-	var retained []*Status
+	retained := slices.DeleteFunc(podStatus.lastExits(allocatedPod), func(s *Status) bool {
+		return podcontainers.IsDiscarded(allocatedPod.Annotations, s.Name)
+	})
+	return retained[:min(len(retained), MaxRemovedContainerStatuses)]
+}
+
+// DiscardedStatuses returns the removed containers that have exited and that the user discards.
+//
+// The kubelet reports these containers until it has deleted them. The API server drops the
+// annotation of a container that has no status, and the kubelet would then retain the container.
+func (podStatus *PodStatus) DiscardedStatuses(allocatedPod *v1.Pod) []*Status {
+	return slices.DeleteFunc(podStatus.lastExits(allocatedPod), func(s *Status) bool {
+		return !podcontainers.IsDiscarded(allocatedPod.Annotations, s.Name)
+	})
+}
+
+// lastExits returns the last attempt of each removed container, starting with the most recent exit.
+// It omits a container that is running or never ran, or whose name has been reused.
+func (podStatus *PodStatus) lastExits(allocatedPod *v1.Pod) []*Status {
+	var exits []*Status
 	seen := sets.New[string]()
 	for _, s := range podStatus.RemovedContainerStatuses {
 		// The runtime reports a container that failed to start as started at the Unix epoch.
 		hasRun := s.State == ContainerStateExited && s.StartedAt.UnixNano() != 0
 		if hasRun && !seen.Has(s.Name) && GetContainerSpec(allocatedPod, s.Name) == nil {
-			retained = append(retained, s)
+			exits = append(exits, s)
 		}
 		if hasRun || podStatus.MayBeRunning(s) {
 			seen.Insert(s.Name)
 		}
 	}
-	slices.SortStableFunc(retained, func(a, b *Status) int { return b.ExitTime().Compare(a.ExitTime()) })
-	return retained[:min(len(retained), MaxRemovedContainerStatuses)]
+	slices.SortStableFunc(exits, func(a, b *Status) int { return b.ExitTime().Compare(a.ExitTime()) })
+	return exits
 }
 
 // UnretainedStatuses returns the removed containers that are neither terminating nor retained.

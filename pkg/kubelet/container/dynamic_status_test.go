@@ -135,6 +135,7 @@ func TestStatusWithOperation(t *testing.T) {
 
 func TestRemovedContainerRetention(t *testing.T) {
 	pod := &v1.Pod{Spec: v1.PodSpec{Containers: []v1.Container{{Name: "reused"}}}}
+	pod.Annotations = map[string]string{"discard.dynamic-containers/x": "true"}
 	now := time.Now()
 	exited := func(id string, age time.Duration) *Status {
 		s := statusWithID(id, ContainerStateExited)
@@ -148,8 +149,8 @@ func TestRemovedContainerRetention(t *testing.T) {
 		recent = append(recent, exited(fmt.Sprint(i), time.Duration(i)*time.Second))
 	}
 	for name, tc := range map[string]struct {
-		removed                           []*Status
-		terminating, retained, unretained []string
+		removed                                      []*Status
+		terminating, retained, discarded, unretained []string
 	}{
 		"each state": {
 			removed:     []*Status{statusWithID("a", ContainerStateRunning), statusWithID("b", ContainerStateUnknown), statusWithID("c", ContainerStateCreated), exited("d", 0)},
@@ -160,13 +161,19 @@ func TestRemovedContainerRetention(t *testing.T) {
 		"last attempt failed to start": {removed: []*Status{failedToStart, exited("a/1", time.Hour)}, retained: []string{"a/1"}, unretained: []string{"a/2"}},
 		"name reused":                  {removed: []*Status{exited("reused", 0)}, unretained: []string{"reused"}},
 		"clock was set back":           {removed: []*Status{exited("a", -time.Hour), exited("b", time.Hour)}, retained: []string{"b", "a"}},
-		"over the limit":               {removed: append([]*Status{exited("a", time.Hour)}, recent...), retained: statusIDs(recent), unretained: []string{"a"}},
+		"discarded, but running":       {removed: []*Status{statusWithID("x", ContainerStateRunning)}, terminating: []string{"x"}},
+		"discarded":                    {removed: []*Status{exited("x/2", 0), exited("x/1", time.Hour)}, discarded: []string{"x/2"}, unretained: []string{"x/2", "x/1"}},
+		"discarded does not count toward the limit": {
+			removed: append([]*Status{exited("x", 0)}, recent...), retained: statusIDs(recent), discarded: []string{"x"}, unretained: []string{"x"},
+		},
+		"over the limit": {removed: append([]*Status{exited("a", time.Hour)}, recent...), retained: statusIDs(recent), unretained: []string{"a"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			status := &PodStatus{DynamicStatus: DynamicStatus{RemovedContainerStatuses: tc.removed}}
 			assert.Equal(t, tc.terminating, statusIDs(status.TerminatingStatuses()))
 			assert.Equal(t, tc.unretained, statusIDs(status.UnretainedStatuses(pod)))
 			assert.Equal(t, tc.retained, statusIDs(status.RetainedStatuses(pod)))
+			assert.Equal(t, tc.discarded, statusIDs(status.DiscardedStatuses(pod)))
 		})
 	}
 }

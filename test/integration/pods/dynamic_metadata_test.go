@@ -92,6 +92,40 @@ func TestDynamicWritesMetadata(t *testing.T) {
 	}
 }
 
+// The API server drops a stale discard annotation after the field manager has run.
+func TestDiscardAnnotationsDoNotAccumulate(t *testing.T) {
+	client, _ := startDynamicServer(t, true)
+	ns := framework.CreateNamespaceOrDie(client, "dynamic-discard", t)
+	defer framework.DeleteNamespaceOrDie(client, ns, t)
+	pod := createRunningPod(t, client, ns.Name, dynamicNode)
+	statuses := pod.Status.ContainerStatuses
+	patch := func(format, name string) {
+		t.Helper()
+		var err error
+		if pod, err = patchPod(t, client, pod, fmt.Sprintf(format, name), metav1.PatchOptions{}, "dynamic"); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, name := range []string{"first", "second"} {
+		patch(`{"spec":{"containers":[{"name":%q,"image":"image"}]}}`, name)
+		patch(`{"metadata":{"annotations":{"discard.dynamic-containers/%[1]s":"true"}},"spec":{"containers":[{"name":%[1]q,"$patch":"delete"}]}}`, name)
+		pod.Status.ContainerStatuses = statuses
+		pod.Status.ObservedGeneration = pod.Generation
+		var err error
+		if pod, err = client.CoreV1().Pods(ns.Name).UpdateStatus(t.Context(), pod, metav1.UpdateOptions{}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if diff := cmp.Diff(map[string]string{"discard.dynamic-containers/second": "true"}, pod.Annotations); diff != "" {
+		t.Errorf("unexpected annotations (-want +got):\n%s", diff)
+	}
+	for _, entry := range pod.ManagedFields {
+		if fields := entry.FieldsV1.GetRawString(); strings.Contains(fields, "discard") {
+			t.Errorf("field manager %s owns %s", entry.Manager, fields)
+		}
+	}
+}
+
 func TestDynamicOwnerReferencesPermissionEnforcement(t *testing.T) {
 	client, config := startDynamicServer(t, true, "--authorization-mode=RBAC", "--enable-admission-plugins=OwnerReferencesPermissionEnforcement")
 	ns := framework.CreateNamespaceOrDie(client, "dynamic-owners", t)

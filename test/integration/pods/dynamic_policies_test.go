@@ -152,7 +152,9 @@ func TestDynamicPolicies(t *testing.T) {
 				setMetadata("dynamic", `"finalizers":["example.com/block"]`),
 				setMetadata("dynamic", `"ownerReferences":[{"apiVersion":"v1","kind":"Pod","name":"other","uid":"1"}]`),
 			},
-			allowed: []request{addW("image"), remove("b"), setMetadata("dynamic", `"annotations":{"expiry.dynamic-containers/w":"x","readiness-exempt.dynamic-containers/w":"true"}`), setMetadata("", `"labels":{"tier":null}`)},
+			allowed: []request{addW("image"), remove("b"), setMetadata("dynamic", `"annotations":{"expiry.dynamic-containers/w":"x","readiness-exempt.dynamic-containers/w":"true"}`),
+				{"remove and discard", "dynamic", `{"metadata":{"annotations":{"discard.dynamic-containers/b":"true"}},"spec":{"containers":[{"name":"b","$patch":"delete"}]}}`},
+				setMetadata("", `"labels":{"tier":null}`)},
 			message: "cannot be changed through pods/dynamic",
 		},
 		// hack/test-controllers.sh tests both policies of this file with Kueue itself.

@@ -27,6 +27,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/apimachinery/pkg/util/validation/field"
+	"k8s.io/component-helpers/podcontainers"
 	api "k8s.io/kubernetes/pkg/apis/core"
 	"k8s.io/kubernetes/pkg/apis/core/pods"
 	apiv1 "k8s.io/kubernetes/pkg/apis/core/v1"
@@ -116,7 +117,9 @@ func ValidateDynamicPodSize(newPod, oldPod *api.Pod) *field.Error {
 func countContainers(pod *api.Pod) int {
 	terminating := sets.New[string]()
 	for i := range pod.Status.ContainerStatuses {
-		if status := &pod.Status.ContainerStatuses[i]; status.State.Terminated == nil {
+		// A discarded container has a status, in addition to the retained ones, until it is deleted.
+		status := &pod.Status.ContainerStatuses[i]
+		if status.State.Terminated == nil || podcontainers.IsDiscarded(pod.Annotations, status.Name) {
 			terminating.Insert(status.Name)
 		}
 	}

@@ -22,6 +22,8 @@ import (
 	"slices"
 	"strings"
 
+	"sigs.k8s.io/structured-merge-diff/v6/fieldpath"
+
 	apiequality "k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/validation/field"
@@ -42,6 +44,13 @@ type podDynamicStrategy struct {
 // regular containers and volumes. See KEP-5972, "Dynamic Subresource".
 var DynamicStrategy = podDynamicStrategy{Strategy}
 
+// GetResetFieldsFilter returns a filter for the fields that no field manager owns.
+func (s podDynamicStrategy) GetResetFieldsFilter() map[fieldpath.APIVersion]fieldpath.Filter {
+	filters := fieldpath.NewExcludeFilterSetMap(s.GetResetFields())
+	filters["v1"] = discardAnnotationsFilter{next: filters["v1"]}
+	return filters
+}
+
 // PrepareForUpdate resets the status, as the main resource does. Changes to immutable fields are
 // left in place for ValidateUpdate to reject.
 func (podDynamicStrategy) PrepareForUpdate(ctx context.Context, obj, old runtime.Object) {
@@ -52,6 +61,7 @@ func (podDynamicStrategy) PrepareForUpdate(ctx context.Context, obj, old runtime
 	reportPendingRemovals(newPod, oldPod)
 	reportVolumesOfRemovedContainers(newPod, oldPod)
 	dropAnnotationsOfRemovedContainers(newPod, oldPod)
+	dropStaleDiscardAnnotations(newPod, oldPod)
 
 	if utilfeature.DefaultFeatureGate.Enabled(features.PodLevelResourcesFixDefaulting) {
 		if newPod.Spec.Resources == nil && oldPod.Spec.Resources != nil {
@@ -135,7 +145,9 @@ func (podDynamicStrategy) ValidateUpdate(ctx context.Context, obj, old runtime.O
 		opts.ResourceIsPod = true
 		addedOpts := podutil.GetValidationOptionsFromPodSpecAndMeta(&newPod.Spec, nil, &newPod.ObjectMeta, nil)
 		addedOpts.ResourceIsPod = true
-		errs = append(corevalidation.ValidatePodDynamicUpdate(newPod, oldPod, opts, addedOpts), validateReadinessExemptions(newPod, oldPod)...)
+		errs = corevalidation.ValidatePodDynamicUpdate(newPod, oldPod, opts, addedOpts)
+		errs = append(errs, validateReadinessExemptions(newPod, oldPod)...)
+		errs = append(errs, validateDiscardAnnotations(newPod, oldPod)...)
 	}
 	if omitted := len(errs) - maxDynamicErrors; omitted > 0 {
 		return append(errs[:maxDynamicErrors], field.Forbidden(field.NewPath("spec"), fmt.Sprintf("%d more errors are not shown", omitted)))

@@ -27,20 +27,9 @@ import (
 	corevalidation "k8s.io/kubernetes/pkg/apis/core/validation"
 )
 
-// changedReadinessExemptions returns the sorted keys of the exemptions that the update sets.
-func changedReadinessExemptions(newPod, oldPod *api.Pod) (keys []string) {
-	for key, value := range newPod.Annotations {
-		if old, found := oldPod.Annotations[key]; strings.HasPrefix(key, podcontainers.ReadinessExemptAnnotationPrefix) && (!found || value != old) {
-			keys = append(keys, key)
-		}
-	}
-	slices.Sort(keys)
-	return keys
-}
-
 // validateReadinessExemptions rejects the values that the kubelet would silently ignore.
 func validateReadinessExemptions(newPod, oldPod *api.Pod) (errs field.ErrorList) {
-	for _, key := range changedReadinessExemptions(newPod, oldPod) {
+	for _, key := range changedAnnotations(newPod, oldPod, podcontainers.ReadinessExemptAnnotationPrefix) {
 		if value := newPod.Annotations[key]; value != "true" {
 			errs = append(errs, field.NotSupported(field.NewPath("metadata", "annotations").Key(key), value, []string{"true"}))
 		}
@@ -51,7 +40,7 @@ func validateReadinessExemptions(newPod, oldPod *api.Pod) (errs field.ErrorList)
 // warningsForReadinessExemptions warns about exemptions of containers that the update does not add.
 func warningsForReadinessExemptions(newPod, oldPod *api.Pod) (warnings []string) {
 	added := corevalidation.DiffContainers(&newPod.Spec, &oldPod.Spec).Added
-	for _, key := range changedReadinessExemptions(newPod, oldPod) {
+	for _, key := range changedAnnotations(newPod, oldPod, podcontainers.ReadinessExemptAnnotationPrefix) {
 		name := strings.TrimPrefix(key, podcontainers.ReadinessExemptAnnotationPrefix)
 		if !slices.ContainsFunc(added, func(i int) bool { return newPod.Spec.Containers[i].Name == name }) {
 			warnings = append(warnings, fmt.Sprintf("%s: this update does not add container %q, and the kubelet never exempts a container that it has already allocated",

@@ -43,13 +43,12 @@ type DynamicREST struct {
 }
 
 var _ rest.Patcher = &DynamicREST{}
-var _ rest.ResetFieldsStrategy = &DynamicREST{}
+var _ rest.ResetFieldsFilterStrategy = &DynamicREST{}
 var _ rest.TableConvertor = &DynamicREST{}
 
 // newDynamicREST returns a DynamicREST that uses a copy of the pod store with its own strategy.
 func newDynamicREST(store genericregistry.Store) *DynamicREST {
 	store.UpdateStrategy = registrypod.DynamicStrategy
-	store.ResetFieldsStrategy = registrypod.DynamicStrategy
 	return &DynamicREST{store: &store}
 }
 
@@ -186,9 +185,9 @@ func (o listOwner) UpdatedObject(ctx context.Context, oldObj runtime.Object) (ru
 	return pod, nil
 }
 
-// GetResetFields implements rest.ResetFieldsStrategy
-func (r *DynamicREST) GetResetFields() map[fieldpath.APIVersion]*fieldpath.Set {
-	return r.store.GetResetFields()
+// GetResetFieldsFilter implements rest.ResetFieldsFilterStrategy.
+func (r *DynamicREST) GetResetFieldsFilter() map[fieldpath.APIVersion]fieldpath.Filter {
+	return registrypod.DynamicStrategy.GetResetFieldsFilter()
 }
 
 // ConvertToTable implements rest.TableConvertor.
