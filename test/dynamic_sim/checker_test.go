@@ -110,6 +110,8 @@ type podHistory struct {
 	sandboxes int
 	// deferred has the specIDs in each generation that was reported as Deferred.
 	deferred sets.Set[string]
+	// discarded has the specIDs of the containers that the user has discarded.
+	discarded sets.Set[string]
 	// skipped has the generations between two observed allocations. The kubelet can allocate two
 	// generations at the same instant.
 	skipped []*v1.Pod
@@ -144,6 +146,8 @@ type specHistory struct {
 	removed   bool
 	removedAt time.Time
 	attempts  []*attempt
+	// statusDiscarded is true once the API server has had no status for a discarded container.
+	statusDiscarded bool
 	// createFailedAt is when CreateContainer last failed. A failed restart increases the backoff.
 	createFailedAt time.Time
 }
@@ -389,7 +393,7 @@ func (k *checker) podChanged(name string, pod *v1.Pod) {
 	p := k.pods[name]
 	isNew := p == nil
 	if isNew {
-		p = &podHistory{name: name, specs: map[string]*specHistory{}, pullFailures: map[string]period{}, lastPulls: map[string]period{}, deferred: sets.New[string]()}
+		p = &podHistory{name: name, specs: map[string]*specHistory{}, pullFailures: map[string]period{}, lastPulls: map[string]period{}, deferred: sets.New[string](), discarded: sets.New[string]()}
 		p.pod = pod
 		p.desired = []*v1.Pod{pod}
 		p.versions = []*v1.Pod{pod}
@@ -436,6 +440,7 @@ func (k *checker) podChanged(name string, pod *v1.Pod) {
 	}
 	k.checkStatus(p, old)
 	k.checkReadiness(p)
+	k.checkDiscards(p)
 }
 
 // describeStatus summarizes the parts of a pod's status that the rules check.

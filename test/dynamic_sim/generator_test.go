@@ -174,6 +174,9 @@ func generate(seed uint64) trace {
 	if !g.trace.Differential && g.uses("exemptions") {
 		g.addExemptions()
 	}
+	if !g.trace.Differential && g.uses("discards") {
+		g.addDiscards()
+	}
 	if g.features["quota"] {
 		g.addQuota()
 	}

@@ -381,6 +381,7 @@ func (k *checker) fits(p *podHistory) bool {
 
 // expectRemoval checks G2 and G4 for a removed container.
 func (k *checker) expectRemoval(p *podHistory, s *specHistory) {
+	k.expectDiscard(p, s)
 	a := cmp.Or(s.running(), s.last())
 	switch {
 	case a == nil || a.startedAt.IsZero() || k.mayBeEvicted(p):

@@ -446,6 +446,9 @@ func (p *podHistory) resizePending() *v1.PodCondition {
 // mustRetain returns true if the kubelet has no reason to delete the status and logs of a removed
 // container.
 func (k *checker) mustRetain(p *podHistory, a *attempt) bool {
+	if p.isDiscarded(a.spec) {
+		return false
+	}
 	others := 0
 	for _, s := range p.specs {
 		if s.Name == a.name() && s.last() != a && (!s.removed || !s.removedAt.Before(a.spec.removedAt)) {

@@ -42,7 +42,7 @@ var userOperations = map[string]func(*world, step) error{
 	"create": (*world).createPod,
 	// add, remove and swap remove Names, add Containers and apply Updates, through pods/dynamic.
 	// They also add and remove the containers' dynamic volumes, subject to KeepVolumes, and apply
-	// Exempt and Unexempt. CPU and Memory set pod-level resources.
+	// Exempt, Unexempt and Discard. CPU and Memory set pod-level resources.
 	"add":    updateThrough("dynamic"),
 	"remove": updateThrough("dynamic"),
 	"swap":   updateThrough("dynamic"),
@@ -58,6 +58,14 @@ var userOperations = map[string]func(*world, step) error{
 	"annotate": func(w *world, s step) error {
 		_, err := w.api.update(s.Pod, "", func(pod *v1.Pod) error {
 			updateExemptions(pod, s)
+			return nil
+		})
+		return err
+	},
+	// discard applies Discard.
+	"discard": func(w *world, s step) error {
+		_, err := w.api.update(s.Pod, "dynamic", func(pod *v1.Pod) error {
+			updateDiscards(pod, s)
 			return nil
 		})
 		return err
@@ -274,6 +282,7 @@ func (s step) changeSpec(subresource string) func(*v1.Pod) error {
 		if subresource == "dynamic" {
 			updateVolumes(pod, s.KeepVolumes)
 			updateExemptions(pod, s)
+			updateDiscards(pod, s)
 		}
 		return nil
 	}

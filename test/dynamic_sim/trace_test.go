@@ -93,6 +93,8 @@ type step struct {
 	// Exempt and Unexempt are the containers whose readiness exemption is set and deleted.
 	Exempt   []string `yaml:"exempt,omitempty"`
 	Unexempt []string `yaml:"unexempt,omitempty"`
+	// Discard are the removed containers whose status and logs are discarded.
+	Discard []string `yaml:"discard,omitempty"`
 
 	// Conflicts is how often the update passes admission, but another client writes to the pod first.
 	// Each of those attempts takes the time For. The API server then retries the update, unless it

@@ -245,7 +245,11 @@ func (w *world) apply(s step) {
 		return
 	}
 	w.log(s.Pod, "user", "%v", s)
-	switch err := userOperations[s.Op](w, s); {
+	err := userOperations[s.Op](w, s)
+	if isStored := err == nil || errors.Is(err, errNoChange); isStored && len(s.Discard) > 0 {
+		w.checker.pods[s.Pod].noteDiscards(s)
+	}
+	switch {
 	case errors.Is(err, errNoChange):
 		w.log(s.Pod, "skipped", "%v", err)
 	case err != nil:
