@@ -32,6 +32,20 @@ import (
 // with the value "true". See Client.ReadinessExempt.
 const ReadinessExemptAnnotationPrefix = "readiness-exempt.dynamic-containers/"
 
+// DiscardAnnotationPrefix, followed by a removed container's name, is the key of a pod annotation
+// with the value "true". See Client.Discard.
+const DiscardAnnotationPrefix = "discard.dynamic-containers/"
+
+// staleDiscardAnnotations returns the keys of the annotations whose containers have no status.
+func staleDiscardAnnotations(pod *v1.Pod) (keys []string) {
+	for key := range pod.Annotations {
+		if name, ok := strings.CutPrefix(key, DiscardAnnotationPrefix); ok && FindStatus(pod, name) == nil {
+			keys = append(keys, key)
+		}
+	}
+	return keys
+}
+
 // HasReadinessExemption returns true if the pod has the annotation that exempts the container. The
 // kubelet ignores an annotation that was set after it had allocated the container.
 func HasReadinessExemption(pod *v1.Pod, name string) bool {

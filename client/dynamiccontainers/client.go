@@ -160,25 +160,65 @@ func (c Client) Add(ctx context.Context, pod *v1.Pod, containers ...v1.Container
 }
 
 // Remove removes the named containers from the pod, regardless of their field manager. Names that
-// are not in the spec are ignored.
+// are not in the spec are ignored. The kubelet retains the containers' statuses and logs.
 func (c Client) Remove(ctx context.Context, pod *v1.Pod, names ...string) (*v1.Pod, error) {
-	return c.retryRemoval(ctx, pod, func(*v1.Pod) []string { return names }, func() (*v1.Pod, error) {
+	return c.remove(ctx, pod, removal{containers: names, expiries: names})
+}
+
+// Discard is like Remove, but the kubelet deletes each container's status and logs after the
+// container has terminated. Discard also applies to containers that were removed earlier.
+// Kubernetes 1.38 retains the statuses and logs anyway.
+func (c Client) Discard(ctx context.Context, pod *v1.Pod, names ...string) (*v1.Pod, error) {
+	return c.remove(ctx, pod, removal{containers: names, expiries: names, discard: true})
+}
+
+// DiscardRetained discards every container that was removed from the given version of the pod, and
+// returns the pod and their names. It never removes a container, and makes no request if there is
+// nothing to discard.
+func (c Client) DiscardRetained(ctx context.Context, pod *v1.Pod) (_ *v1.Pod, names []string, err error) {
+	annotations := map[string]string{}
+	for _, status := range pod.Status.ContainerStatuses {
+		key := DiscardAnnotationPrefix + status.Name
+		if FindContainer(pod.Spec.Containers, status.Name) == nil && pod.Annotations[key] == "" {
+			names = append(names, status.Name)
+			annotations[key] = "true"
+		}
+	}
+	if len(names) == 0 || !AcceptsUpdates(pod) {
+		return pod, nil, nil
+	}
+	pod, err = c.patch(ctx, pod, types.MergePatchType, map[string]any{"metadata": map[string]any{"uid": pod.UID, "annotations": annotations}})
+	if err != nil {
+		return nil, nil, err
+	}
+	return pod, names, nil
+}
+
+func (c Client) remove(ctx context.Context, pod *v1.Pod, r removal) (*v1.Pod, error) {
+	return c.retryRemoval(ctx, pod, func(*v1.Pod) []string { return r.containers }, func() (*v1.Pod, error) {
 		current := pod
 		// Only the current pod shows whether other containers use the same volumes.
-		if slices.ContainsFunc(names, func(name string) bool { return mayHaveVolumes(pod, name) }) {
+		if slices.ContainsFunc(r.containers, func(name string) bool { return mayHaveVolumes(pod, name) }) {
 			var err error
 			if current, err = c.get(ctx, pod); err != nil {
 				return nil, err
 			}
 		}
-		return c.patch(ctx, pod, types.StrategicMergePatchType, removalPatch(current, names, names, ""))
+		return c.patch(ctx, pod, types.StrategicMergePatchType, r.patch(current))
 	})
 }
 
-// removalPatch returns a strategic merge patch that deletes containers and expiries by name. The
-// patch also deletes the containers' exemptions, and the volumes that are orphaned as a result. If
-// resourceVersion is not empty, it is a precondition.
-func removalPatch(pod *v1.Pod, containers, expiries []string, resourceVersion string) map[string]any {
+// removal deletes containers and expiries by name.
+type removal struct {
+	containers, expiries []string
+	discard              bool
+	// resourceVersion is a precondition, unless it is empty.
+	resourceVersion string
+}
+
+// patch returns a strategic merge patch. The patch also deletes the containers' exemptions, and the
+// volumes that are orphaned as a result.
+func (r removal) patch(pod *v1.Pod) map[string]any {
 	// Neither the lists nor the map may be nil, because null deletes all entries.
 	deletions := func(names []string) []map[string]string {
 		list := []map[string]string{}
@@ -187,20 +227,27 @@ func removalPatch(pod *v1.Pod, containers, expiries []string, resourceVersion st
 		}
 		return list
 	}
-	spec := map[string]any{"containers": deletions(containers)}
-	annotations := map[string]any{}
-	if volumes := OrphanedVolumes(pod, containers...); len(volumes) > 0 {
+	spec := map[string]any{"containers": deletions(r.containers)}
+	if volumes := OrphanedVolumes(pod, r.containers...); len(volumes) > 0 {
 		spec["volumes"] = deletions(volumes)
 	}
-	for _, name := range expiries {
+	annotations := map[string]any{}
+	// Kubernetes 1.38 does not drop these annotations on its own.
+	for _, key := range staleDiscardAnnotations(pod) {
+		annotations[key] = nil
+	}
+	for _, name := range r.expiries {
 		annotations[ExpiryAnnotationPrefix+name] = nil
 	}
-	for _, name := range containers {
+	for _, name := range r.containers {
 		annotations[ReadinessExemptAnnotationPrefix+name] = nil
+		if r.discard {
+			annotations[DiscardAnnotationPrefix+name] = "true"
+		}
 	}
 	metadata := map[string]any{"uid": pod.UID, "annotations": annotations}
-	if resourceVersion != "" {
-		metadata["resourceVersion"] = resourceVersion
+	if r.resourceVersion != "" {
+		metadata["resourceVersion"] = r.resourceVersion
 	}
 	return map[string]any{"metadata": metadata, "spec": spec}
 }
@@ -260,6 +307,9 @@ func (c Client) replace(ctx context.Context, pod *v1.Pod, names []string, contai
 // Update writes the differences between the pod and a modified copy of it. Unless DryRun is set, it
 // returns a Conflict error if the pod is stale. Unlike a PUT, Update preserves the fields that this
 // client does not know. It does not wait for a status on Kubernetes 1.38.
+//
+// A Pending pod does not accept updates of pods/dynamic. Update then patches the main resource,
+// which can change images, and needs permission to patch pods.
 func (c Client) Update(ctx context.Context, pod, modified *v1.Pod) (*v1.Pod, error) {
 	// A field that the original lacks becomes part of the patch, and so a precondition.
 	original := pod.DeepCopy()
@@ -278,6 +328,9 @@ func (c Client) Update(ctx context.Context, pod, modified *v1.Pod) (*v1.Pod, err
 	patch, err := strategicpatch.CreateTwoWayMergeMapPatch(before, after, v1.Pod{})
 	if err != nil {
 		return nil, err
+	}
+	if pod.Status.Phase == v1.PodPending {
+		return c.patchSubresource(ctx, pod, "", types.StrategicMergePatchType, patch)
 	}
 	return c.patch(ctx, pod, types.StrategicMergePatchType, patch)
 }
@@ -350,6 +403,10 @@ var unsafeInYAML = regexp.MustCompile(`[\x{7f}-\x{9f}\x{fffe}\x{ffff}]`)
 
 // patch sends a patch to the pods/dynamic subresource.
 func (c Client) patch(ctx context.Context, pod *v1.Pod, patchType types.PatchType, patch any) (*v1.Pod, error) {
+	return c.patchSubresource(ctx, pod, "dynamic", patchType, patch)
+}
+
+func (c Client) patchSubresource(ctx context.Context, pod *v1.Pod, subresource string, patchType types.PatchType, patch any) (*v1.Pod, error) {
 	data, err := json.Marshal(patch)
 	if err != nil {
 		return nil, err
@@ -361,7 +418,7 @@ func (c Client) patch(ctx context.Context, pod *v1.Pod, patchType types.PatchTyp
 	}
 	var updated *v1.Pod
 	err = c.retryQuota(ctx, func() (err error) {
-		updated, err = c.Pods.Pods(pod.Namespace).Patch(ctx, pod.Name, patchType, data, options, "dynamic")
+		updated, err = c.Pods.Pods(pod.Namespace).Patch(ctx, pod.Name, patchType, data, options, subresource)
 		return err
 	})
 	if err == nil {

@@ -50,7 +50,7 @@ func (c Client) Renew(ctx context.Context, pod *v1.Pod, name string, expiry time
 	})
 }
 
-// Prune removes the containers that expired before now, and returns the pod and their names. It
+// Prune discards the containers that expired before now, and returns the pod and their names. It
 // makes no request if the given pod has no expiry in the past.
 func (c Client) Prune(ctx context.Context, pod *v1.Pod, now time.Time) (_ *v1.Pod, removed []string, err error) {
 	current := pod
@@ -64,7 +64,8 @@ func (c Client) Prune(ctx context.Context, pod *v1.Pod, now time.Time) (_ *v1.Po
 		annotated, removed = expired(current, now)
 		if len(annotated) > 0 && AcceptsUpdates(current) {
 			// The resource version prevents the removal of a container that was just renewed.
-			current, err = c.patch(ctx, pod, types.StrategicMergePatchType, removalPatch(current, removed, annotated, current.ResourceVersion))
+			r := removal{containers: removed, expiries: annotated, discard: true, resourceVersion: current.ResourceVersion}
+			current, err = c.patch(ctx, pod, types.StrategicMergePatchType, r.patch(current))
 			return err
 		}
 		removed = nil

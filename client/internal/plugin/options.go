@@ -126,12 +126,28 @@ func (o *updateOptions) completeClient(f cmdutil.Factory) (err error) {
 	config := rest.CopyConfig(o.Config)
 	o.Clock = &serverClock{}
 	config.QPS = -1
+	config.WarningHandler = nil
+	config.WarningHandlerWithContext = warningFilter{rest.NewWarningWriter(o.ErrOut, rest.WarningWriterOptions{Deduplicate: true})}
 	config.Wrap(o.Clock.wrap)
 	if o.Clientset, err = kubernetes.NewForConfig(config); err != nil {
 		return err
 	}
 	o.Client.Pods = o.Clientset.CoreV1()
 	return nil
+}
+
+// warningFilter drops the API server's advice about JSON merge patches, which the plugin never
+// sends. It applies to any update that replaces all containers, as in a pod with one container.
+type warningFilter struct {
+	next rest.WarningHandler
+}
+
+// HandleWarningHeaderWithContext implements rest.WarningHandlerWithContext. A warning has only a
+// text, which TestDynamicStrategyWarningsOnUpdate in pkg/registry/core/pod pins.
+func (f warningFilter) HandleWarningHeaderWithContext(_ context.Context, code int, agent, text string) {
+	if !strings.HasPrefix(text, "spec.containers: this update removes every existing container") {
+		f.next.HandleWarningHeader(code, agent, text)
+	}
 }
 
 // complete creates the client and gets the pod.

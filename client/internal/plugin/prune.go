@@ -44,20 +44,27 @@ var (
 		Remove expired containers from running pods.
 
 		The container of "kubectl dynamic run" and the placeholders of "kubectl dynamic swap" expire 30 seconds after that
-		command was killed or lost its connection. Until it is removed, a placeholder can keep its pod from being ready.`))
+		command was killed or lost its connection. Until it is removed, a placeholder can keep its pod from being ready.
+
+		With --discard, the command also deletes the retained statuses and logs of all removed containers. Some software treats
+		a pod with such a status as not ready.`))
 
 	pruneExample = templates.Examples(i18n.T(`
 		# Remove the expired containers of the pod web
 		kubectl dynamic prune web
 
 		# Remove the expired containers of all pods in all namespaces
-		kubectl dynamic prune --all-namespaces`))
+		kubectl dynamic prune --all-namespaces
+
+		# Also delete the statuses and logs of the containers that were removed from the pod web
+		kubectl dynamic prune web --discard`))
 )
 
 // PruneOptions holds the options for "kubectl dynamic prune".
 type PruneOptions struct {
 	updateOptions
 	AllNamespaces bool
+	Discard       bool
 
 	// Namespace is the namespace to list if Pod is nil.
 	Namespace string
@@ -79,6 +86,7 @@ func NewCmdPrune(f cmdutil.Factory, streams genericiooptions.IOStreams) *cobra.C
 		},
 	}
 	cmd.Flags().BoolVarP(&o.AllNamespaces, "all-namespaces", "A", o.AllNamespaces, i18n.T("If true, prune the pods of all namespaces. The default is all pods of the current namespace."))
+	cmd.Flags().BoolVar(&o.Discard, "discard", o.Discard, i18n.T("If true, also delete the retained statuses and logs of removed containers."))
 	o.addWriteFlags(cmd)
 	return cmd
 }
@@ -104,21 +112,15 @@ func (o *PruneOptions) Run(ctx context.Context) error {
 	found := false
 	prune := func(object runtime.Object) error {
 		pod := object.(*corev1.Pod)
-		if slices.ContainsFunc(pod.Spec.Containers, canExpire) {
-			if err := o.validate(ctx, pod, dynamiccontainers.Effects{}, nil); err != nil {
-				errs = append(errs, err)
-				return nil
-			}
-		}
-		_, removed, err := o.Client.Prune(ctx, pod, o.Clock.now())
+		changes, err := o.prune(ctx, pod)
 		if err != nil && !apierrors.IsNotFound(err) {
 			errs = append(errs, fmt.Errorf("pod %s/%s: %w", pod.Namespace, pod.Name, withHint(err, pod)))
 		}
-		if len(removed) == 0 {
+		if len(changes) == 0 {
 			return nil
 		}
 		found = true
-		return o.print(pod, "expired containers removed: %s", strings.Join(removed, ", "))
+		return o.print(pod, "%s", strings.Join(changes, "; "))
 	}
 	var err error
 	if o.Pod != nil {
@@ -129,9 +131,37 @@ func (o *PruneOptions) Run(ctx context.Context) error {
 		}).EachListItem(ctx, metav1.ListOptions{}, prune)
 	}
 	if err = errors.Join(append(errs, err)...); err == nil && !found {
-		fmt.Fprintln(o.ErrOut, "No expired containers found.") //nolint:errcheck
+		what := "expired containers"
+		if o.Discard {
+			what += " or retained statuses"
+		}
+		fmt.Fprintf(o.ErrOut, "No %s found.\n", what) //nolint:errcheck
 	}
 	return err
+}
+
+// prune prunes one pod, and describes the changes that it has made.
+func (o *PruneOptions) prune(ctx context.Context, pod *corev1.Pod) (changes []string, err error) {
+	if slices.ContainsFunc(pod.Spec.Containers, canExpire) {
+		if err := o.validate(ctx, pod, dynamiccontainers.Effects{}, nil); err != nil {
+			return nil, err
+		}
+	}
+	pod, removed, err := o.Client.Prune(ctx, pod, o.Clock.now())
+	if err != nil {
+		return nil, err
+	}
+	if len(removed) > 0 {
+		changes = append(changes, "expired containers removed: "+strings.Join(removed, ", "))
+	}
+	if !o.Discard {
+		return changes, nil
+	}
+	_, discarded, err := o.Client.DiscardRetained(ctx, pod)
+	if len(discarded) > 0 {
+		changes = append(changes, "statuses discarded: "+strings.Join(discarded, ", "))
+	}
+	return changes, err
 }
 
 func canExpire(container corev1.Container) bool {

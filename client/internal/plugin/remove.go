@@ -27,6 +27,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 	cmdutil "k8s.io/kubectl/pkg/cmd/util"
@@ -41,7 +42,7 @@ var (
 		Remove containers from a running pod.
 
 		The kubelet terminates the containers gracefully, using the pod's termination grace period. It retains the statuses
-		and logs of up to ten removed containers. A volume that was added with --volume is removed together with the last
+		and logs of up to ten removed containers, unless you use --discard. A volume that was added with --volume is removed together with the last
 		container that mounts it.`))
 
 	removeExample = templates.Examples(i18n.T(`
@@ -57,6 +58,7 @@ type RemoveOptions struct {
 	updateOptions
 	Wait           bool
 	IgnoreNotFound bool
+	Discard        bool
 
 	Names []string
 }
@@ -83,6 +85,7 @@ func NewCmdRemove(f cmdutil.Factory, streams genericiooptions.IOStreams) *cobra.
 	}
 	cmd.Flags().BoolVar(&o.Wait, "wait", o.Wait, i18n.T("If true, wait for the containers to terminate."))
 	cmd.Flags().BoolVar(&o.IgnoreNotFound, "ignore-not-found", o.IgnoreNotFound, i18n.T("If true, treat a missing pod or container as already removed."))
+	cmd.Flags().BoolVar(&o.Discard, "discard", o.Discard, i18n.T("If true, delete the statuses and logs of the containers after they have terminated."))
 	o.updateOptions.addFlags(cmd, "The length of time to wait for each container to terminate when --wait is set.")
 	o.updateOptions.addOutputFlags(cmd)
 	return cmd
@@ -122,7 +125,7 @@ func (o *RemoveOptions) Run(ctx context.Context) error {
 		if err := o.validate(ctx, o.Pod, dynamiccontainers.EffectsOfRemoving(o.Pod, names...), nil); err != nil {
 			return err
 		}
-		if pod, err = o.replace(ctx, names); err != nil {
+		if pod, err = o.remove(ctx, names); err != nil {
 			return err
 		}
 		o.warnAboutRetainedSecrets(names)
@@ -145,6 +148,14 @@ func (o *RemoveOptions) Run(ctx context.Context) error {
 		return o.print(pod, "container %s removed%s", names[0], volumes)
 	}
 	return o.print(pod, "containers %s removed%s", strings.Join(names, ", "), volumes)
+}
+
+func (o *RemoveOptions) remove(ctx context.Context, names []string) (*corev1.Pod, error) {
+	if !o.Discard || o.DryRunStrategy == cmdutil.DryRunClient {
+		return o.replace(ctx, names)
+	}
+	pod, err := o.Client.Discard(ctx, o.Pod, names...)
+	return pod, withHint(err, o.Pod)
 }
 
 // existingNames returns the names of the containers to remove from the spec.

@@ -54,8 +54,8 @@ var (
 	runLong = templates.LongDesc(i18n.T(`
 		Run a command in a new container in a running pod.
 
-		This command adds the container, prints its output, and removes the container after it exits. The container is
-		exempt from pod readiness, so the pod keeps receiving traffic.
+		This command adds the container, prints its output, and removes the container, with its status and logs, after it
+		exits. The container is exempt from pod readiness, so the pod keeps receiving traffic.
 
 		As with "kubectl exec", stdout and stderr are separate and byte-exact. This requires a command, /bin/sh and basic
 		utilities in the image, and permission to create pods/attach. Otherwise, the output comes from the container's logs, with
@@ -111,6 +111,7 @@ type RunOptions struct {
 	Stdin   bool
 	TTY     bool
 	Remove  bool
+	Retain  bool
 	Streams string
 
 	Container *corev1.Container
@@ -148,6 +149,7 @@ func NewCmdRun(f cmdutil.Factory, streams genericiooptions.IOStreams) *cobra.Com
 	cmd.Flags().BoolVarP(&o.TTY, "tty", "t", o.TTY, i18n.T("Stdin is a TTY."))
 	cmd.Flags().BoolVarP(&o.Quiet, "quiet", "q", o.Quiet, i18n.T("Only print the container's output and errors."))
 	cmd.Flags().BoolVar(&o.Remove, "rm", o.Remove, i18n.T("If false, leave the container in the pod, even if the container fails or this command is interrupted."))
+	cmd.Flags().BoolVar(&o.Retain, "retain", o.Retain, i18n.T("If true, retain the status and logs of the container after its removal."))
 	cmd.Flags().StringVar(&o.Streams, "streams", o.Streams, i18n.T(`How to get the output. "exact" attaches before the command starts, or fails. "logs" reads the container's logs. "auto" tries "exact" first.`))
 	o.updateOptions.addFlags(cmd, "The length of time to wait for the container to start.")
 	return cmd
@@ -284,7 +286,7 @@ func (o *RunOptions) runExactly(ctx context.Context) error {
 // the container to run.
 func (o *RunOptions) releaseName(ctx context.Context) error {
 	name := o.Container.Name
-	pod, err := o.Client.Remove(ctx, o.Pod, name)
+	pod, err := o.removeOnce(ctx, name)
 	if err == nil {
 		pod, err = o.wait(ctx, pod, name, dynamiccontainers.Removed)
 	}
@@ -403,13 +405,24 @@ func withStartExitCode(err error) error {
 	return uexec.CodeExitError{Err: err, Code: notExecutableExitCode}
 }
 
+// removeOnce makes one attempt to remove the container.
+func (o *RunOptions) removeOnce(ctx context.Context, name string) (*corev1.Pod, error) {
+	if !o.Retain {
+		// A policy that only forbids discarding must not leave the container in the pod.
+		if pod, err := o.Client.Discard(ctx, o.Pod, name); !dynamiccontainers.IsRejected(err) {
+			return pod, err
+		}
+	}
+	return o.Client.Remove(ctx, o.Pod, name)
+}
+
 // remove removes the container, even if the command was interrupted. If the container may be
 // running, remove waits until it has terminated, so that it cannot affect the user's next command.
 func (o *RunOptions) remove(ctx context.Context, name string, mayBeRunning bool) {
 	var pod *corev1.Pod
 	err := cleanUp(ctx, func(ctx context.Context) error {
 		var err error
-		if pod, err = o.Client.Remove(ctx, o.Pod, name); err != nil {
+		if pod, err = o.removeOnce(ctx, name); err != nil {
 			// If the request to add the container failed, the removal can fail for the same reason. Ignore
 			// the error if the container does not exist, or if its pod is terminating.
 			current, getErr := o.Client.Pods.Pods(o.Pod.Namespace).Get(ctx, o.Pod.Name, metav1.GetOptions{})

@@ -29,6 +29,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/apimachinery/pkg/util/validation"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 	"k8s.io/cli-runtime/pkg/printers"
@@ -51,9 +52,10 @@ var (
 
 		Restart and Replace first pull the image and take the pod out of its Services, using temporary placeholder
 		containers. They wait while too many pods are unavailable, or while a PodDisruptionBudget allows no disruption.
+		A pod that is the only serving endpoint of a Service is not taken out of it.
 
-		If a pod does not stay healthy, the command rolls it back and upgrades no further pods. After an interruption, run the
-		same command again.`))
+		If a pod does not stay healthy under traffic, the command prints the last log lines of the new container, rolls the pod
+		back and upgrades no further pods. After an interruption, run the same command again.`))
 
 	swapExample = templates.Examples(i18n.T(`
 		# Restart the sidecar proxy with a new image in all pods of a deployment
@@ -64,6 +66,12 @@ var (
 
 		# Print the plan for changing a variable in the pods with a label, two at a time
 		kubectl dynamic swap -l app=web proxy proxy-v2 --in-place --env=LOG=debug --max-concurrency=2 --dry-run=server`))
+)
+
+const (
+	// logLines is how much of the logs of a failed container the command prints.
+	logLines    = 20
+	logsTimeout = 2 * time.Second
 )
 
 // SwapOptions holds the options for "kubectl dynamic swap".
@@ -95,7 +103,10 @@ func NewCmdSwap(f cmdutil.Factory, streams genericiooptions.IOStreams) *cobra.Co
 	flags, r := cmd.Flags(), &o.Request
 	flags.BoolVar(&o.InPlace, "in-place", false, i18n.T("If true, stop the old container before starting the new container."))
 	flags.IntVar(&r.MaxConcurrency, "max-concurrency", 1, i18n.T("The number of pods to upgrade at a time. No pod is taken out of service while this many are unavailable."))
-	flags.DurationVar(&r.MinReady, "min-ready", 0, i18n.T("The length of time that an upgraded pod must stay healthy. Its probes and the workload's minReadySeconds can require more."))
+	flags.DurationVar(&r.MinReady, "min-ready", 0, i18n.T("The length of time that an upgraded pod must stay healthy under traffic. The default is the longest of 10s, the time that its liveness probes need to fail, and the workload's minReadySeconds."))
+	flags.DurationVar(&r.ReadyTimeout, "ready-timeout", 0, i18n.T("The length of time after which a new container that is not ready is rolled back. If the liveness probe of another container depends on it, the default is half of the time that this probe needs to fail."))
+	flags.BoolVar(&r.IgnoreBudgets, "ignore-budgets", false, i18n.T("If true, take pods out of service even if a PodDisruptionBudget allows no disruption."))
+	flags.BoolVar(&r.Retain, "retain", false, i18n.T("If true, retain the statuses and logs of the removed containers."))
 	flags.DurationVar(&r.DrainDelay, "drain-delay", 5*time.Second, i18n.T("The length of time that proxies and load balancers need to stop using a pod."))
 	flags.StringVar(&r.PlaceholderImage, "placeholder-image", "registry.k8s.io/pause:3.10.2", i18n.T("The image of placeholder containers. It must idle until SIGTERM."))
 	flags.StringSliceVar(&r.SkipPlaceholders, "skip-placeholders", nil, i18n.T("The placeholder containers to proceed without: ")+strings.Join(swap.Placeholders, ", ")+".")
@@ -133,8 +144,8 @@ func (o *SwapOptions) completeRequest(names, command []string) error {
 	switch {
 	case invalid >= 0:
 		return fmt.Errorf("%q is not a valid container name; pass an image with --image, and name a workload only without --selector", names[invalid])
-	case min(o.Timeout, r.MinReady, r.DrainDelay) < 0:
-		return errors.New("--timeout, --min-ready and --drain-delay cannot be negative")
+	case min(o.Timeout, r.MinReady, r.ReadyTimeout, r.DrainDelay) < 0:
+		return errors.New("--timeout, --min-ready, --ready-timeout and --drain-delay cannot be negative")
 	case len(names) == 1 && o.InPlace:
 		return errors.New("--in-place needs the old and the new container name; to change only the image, omit --in-place")
 	case r.MaxConcurrency < 1:
@@ -178,37 +189,73 @@ func (o *SwapOptions) completeRequest(names, command []string) error {
 
 // Run upgrades the selected pods, and prints their progress and a summary.
 func (o *SwapOptions) Run(ctx context.Context) error {
-	var status swap.Status
-	var printErr error
-	shown := map[types.UID]swap.Progress{}
-	position, printed, interrupted := map[types.UID]int{}, 0, false
-	err := o.Cluster.Run(ctx, &o.Request, func(current swap.Status) {
-		if status = current; ctx.Err() != nil && !interrupted {
-			interrupted = true
-			o.warn("completing or reverting the upgrades in progress; if you interrupt again, a pod can stay out of its Services until you repeat this command")
-		}
-		for _, p := range status.Pods {
-			if last := shown[p.Pod.UID]; last.State == p.State && last.Message == p.Message {
-				continue
-			}
-			shown[p.Pod.UID] = p
-			if p.State == swap.Upgraded || p.State == swap.Unchanged {
-				printErr = errors.Join(printErr, o.printResult(&p, printed))
-				printed++
-			} else if p.Message != "" && (p.State == swap.Waiting || p.State == swap.Upgrading) {
-				if position[p.Pod.UID] == 0 && p.State == swap.Upgrading {
-					position[p.Pod.UID] = len(position) + 1
-					o.report(&p, fmt.Sprintf(": pod %d of %d", len(position), len(status.Pods)), "")
-				}
-				o.report(&p, ": ", p.Message)
-			}
-		}
-	})
-	if status.Done && len(shown) == 0 {
+	printer := &swapPrinter{o: o, shown: map[types.UID]swap.Progress{}, started: sets.New[types.UID]()}
+	defer context.AfterFunc(ctx, func() {
+		o.warn("completing or reverting the upgrades in progress; if you interrupt again, a pod can stay out of its Services until you repeat this command")
+	})()
+	err := o.Cluster.Run(ctx, &o.Request, printer.update)
+	if printer.status.Done && len(printer.shown) == 0 {
 		return fmt.Errorf("no running pods in namespace %s match %s%s", o.Cluster.Namespace, o.Cluster.Selector.LabelSelector, o.Cluster.Selector.FieldSelector)
 	}
-	o.printSummary(status)
-	return errors.Join(withHint(err, nil), printErr)
+	o.printSummary(printer.status)
+	return errors.Join(withHint(err, nil), printer.err)
+}
+
+// swapPrinter prints what has changed since the previous status.
+type swapPrinter struct {
+	o      *SwapOptions
+	status swap.Status
+	shown  map[types.UID]swap.Progress
+	// started has the pods whose upgrade has begun, and results counts those that are done.
+	started sets.Set[types.UID]
+	results int
+	err     error
+}
+
+func (s *swapPrinter) update(status swap.Status) {
+	for _, warning := range status.Warnings[len(s.status.Warnings):] {
+		s.o.warn("%s", warning)
+	}
+	s.status = status
+	for _, p := range status.Pods {
+		last := s.shown[p.Pod.UID]
+		if p.State == swap.Upgraded || p.State == swap.Unchanged {
+			if last.State != p.State {
+				s.err = errors.Join(s.err, s.o.printResult(&p, s.results))
+				s.results++
+			}
+			s.shown[p.Pod.UID] = p
+			continue
+		}
+		if p.State.InProgress() && !s.started.Has(p.Pod.UID) {
+			s.started.Insert(p.Pod.UID)
+			s.o.report(&p, fmt.Sprintf(": pod %d of %d", s.started.Len(), len(status.Pods)), "")
+		}
+		if p.Message == "" {
+			p.Message = last.Message
+		}
+		// The summary has the reasons of the other states.
+		isUnfinished := p.State == swap.Waiting || p.State.InProgress()
+		if isUnfinished && p.Message != last.Message {
+			s.o.report(&p, ": ", p.Message)
+		}
+		s.shown[p.Pod.UID] = p
+	}
+}
+
+// showLogs prints the last log lines of a failed container. The rollback waits for it.
+func (o *SwapOptions) showLogs(ctx context.Context, pod *corev1.Pod, container string, previous bool) {
+	ctx, cancel := context.WithTimeout(ctx, logsTimeout)
+	defer cancel()
+	options := &corev1.PodLogOptions{Container: container, Previous: previous, TailLines: new(int64(logLines)), LimitBytes: new(int64(64 << 10))}
+	logs, err := o.Client.Pods.Pods(pod.Namespace).GetLogs(pod.Name, options).DoRaw(ctx)
+	if err != nil {
+		o.warn("failed to get the logs of container %s in pod %s: %v", container, pod.Name, err)
+		return
+	}
+	for line := range strings.Lines(string(logs)) {
+		fmt.Fprintf(o.ErrOut, "[pod/%s/%s] %s\n", pod.Name, container, printers.EscapeTerminal(strings.TrimSuffix(line, "\n"))) //nolint:errcheck
+	}
 }
 
 func (o *SwapOptions) printResult(p *swap.Progress, printed int) error {
@@ -225,15 +272,15 @@ func (o *SwapOptions) printResult(p *swap.Progress, printed int) error {
 // printSummary lists the pods that were skipped or have failed, and counts the pods in each state.
 func (o *SwapOptions) printSummary(status swap.Status) {
 	var counts []string
-	for _, state := range []swap.State{swap.Upgraded, swap.Unchanged, swap.Waiting, swap.Upgrading, swap.Skipped, swap.Failed} {
-		pods := slices.DeleteFunc(slices.Clone(status.Pods), func(p swap.Progress) bool { return p.State != state })
+	for _, label := range []string{"upgraded", "unchanged", "not started", "in progress", "skipped", "failed"} {
+		pods := slices.DeleteFunc(slices.Clone(status.Pods), func(p swap.Progress) bool { return summaryLabel(p.State) != label })
 		for _, p := range pods {
-			if state == swap.Skipped || state == swap.Failed {
-				o.report(&p, fmt.Sprintf(" %s: ", state), p.Message)
+			if p.State == swap.Skipped || p.State == swap.Failed {
+				o.report(&p, fmt.Sprintf(" %s: ", label), p.Message)
 			}
 		}
 		if len(pods) > 0 {
-			counts = append(counts, fmt.Sprintf("%d %s", len(pods), state))
+			counts = append(counts, fmt.Sprintf("%d %s", len(pods), label))
 		}
 	}
 	suffix := ""
@@ -243,6 +290,16 @@ func (o *SwapOptions) printSummary(status swap.Status) {
 	if len(status.Pods) > 1 {
 		fmt.Fprintf(o.ErrOut, "%d pods: %s%s\n", len(status.Pods), strings.Join(counts, ", "), suffix) //nolint:errcheck
 	}
+}
+
+func summaryLabel(state swap.State) string {
+	switch {
+	case state == swap.Waiting:
+		return "not started"
+	case state.InProgress():
+		return "in progress"
+	}
+	return strings.ToLower(string(state))
 }
 
 func (o *SwapOptions) report(p *swap.Progress, prefix, message string) {

@@ -33,7 +33,6 @@ import (
 	"k8s.io/kubectl/pkg/polymorphichelpers"
 	"k8s.io/kubectl/pkg/scheme"
 
-	"dynamic-containers/client/dynamiccontainers"
 	"dynamic-containers/client/internal/swap"
 )
 
@@ -45,9 +44,9 @@ func (o *SwapOptions) completeCluster(f cmdutil.Factory, target string) (err err
 	c := &o.Cluster
 	c.Clientset, c.Client, c.Now, c.Offline = o.Clientset, o.Client, o.Clock.now, o.DryRunStrategy == cmdutil.DryRunClient
 	c.Validate = func(ctx context.Context, pod *corev1.Pod, added *corev1.Container) error {
-		// With every method, a bad version can restart and make the pod not Ready.
-		return o.validate(ctx, pod, dynamiccontainers.Effects{Restart: true, Unready: true, Reverts: true}, added)
+		return o.validate(ctx, pod, swap.Effects, added)
 	}
+	c.ShowLogs = o.showLogs
 	var workload runtime.Object
 	var selector labels.Selector
 	c.Selects = func(pod *corev1.Pod) bool {

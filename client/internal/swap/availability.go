@@ -17,16 +17,18 @@ limitations under the License.
 package swap
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 
 	v1 "k8s.io/api/core/v1"
-	discoveryv1 "k8s.io/api/discovery/v1"
+	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/kubectl/pkg/util/podutils"
-	"k8s.io/utils/ptr"
 )
 
 // isDisruptive returns true if the upgrade takes the pod out of service.
@@ -34,55 +36,87 @@ func (u *upgrade) isDisruptive() bool {
 	if u.record != nil {
 		return u.record.Disruptive
 	}
-	return u.Method != Overlap || !u.checked.hasExemptions
+	return u.request.Method != Overlap || !u.progress.checked.hasExemptions
 }
 
 // blocker returns why the upgrade must not take the pod out of service now, or "" (U2).
 func (u *upgrade) blocker() string {
-	if u.isDisruptive() && !isObserved(u.Pod) {
+	if !u.isDisruptive() {
+		return ""
+	}
+	if !isObserved(u.pod) {
 		return "the kubelet has not reported the pod's last update"
 	}
 	// The upgrade of an unready pod may be its fix.
-	if !u.isDisruptive() || !podutils.IsPodReady(u.Pod) {
+	if !podutils.IsPodReady(u.pod) {
 		return ""
 	}
 	var unavailable []*v1.Pod
-	var causes []string
-	for _, other := range u.upgrades {
+	reserved := sets.New[types.UID]()
+	for _, other := range u.rollout.upgrades {
 		// Without exemptions, the upgrade itself has made its pod unavailable.
 		if other == u && u.record != nil {
 			continue
 		}
-		if u.yieldsTo(other.Pod, other.record) || !u.isAvailable(other.Pod) {
-			unavailable = append(unavailable, other.Pod)
-			causes = append(causes, other.Pod.Name)
+		if u.yieldsTo(other.pod, other.record) {
+			reserved.Insert(other.pod.UID)
+		}
+		if reserved.Has(other.pod.UID) || !other.isAvailable() {
+			unavailable = append(unavailable, other.pod)
 		}
 	}
-	missing := max(u.workload.Replicas-len(u.upgrades), 0)
+	return cmp.Or(u.concurrencyBlocker(unavailable), u.serviceBlocker(reserved), u.budgetBlocker(unavailable))
+}
+
+func (u *upgrade) concurrencyBlocker(unavailable []*v1.Pod) string {
+	missing := u.rollout.missingPods()
+	if len(unavailable)+missing < u.request.MaxConcurrency {
+		return ""
+	}
+	var causes []string
+	for _, pod := range unavailable {
+		causes = append(causes, pod.Name)
+	}
 	if missing > 0 {
 		causes = append(causes, fmt.Sprintf("%d missing", missing))
 	}
-	if len(unavailable)+missing >= u.MaxConcurrency {
-		return fmt.Sprintf("the unavailable pods (%s) have reached --max-concurrency=%d", strings.Join(causes, ", "), u.MaxConcurrency)
+	return fmt.Sprintf("the unavailable pods (%s) have reached --max-concurrency=%d", strings.Join(causes, ", "), u.request.MaxConcurrency)
+}
+
+func (r *rollout) missingPods() int {
+	return max(r.observed.workload.Replicas-len(r.upgrades), 0)
+}
+
+// serviceBlocker keeps concurrent upgrades from taking all endpoints of a Service (U7). reserved
+// has the other pods whose upgrade is in progress.
+func (u *upgrade) serviceBlocker(reserved sets.Set[types.UID]) string {
+	index := u.rollout.endpoints
+	isReserved := func(e endpoint) bool { return reserved.Has(e.pod) }
+	keepsServing := func(e endpoint) bool { return e.serving && !isReserved(e) }
+	for _, own := range index.byPod[u.pod.UID] {
+		if index.hasPeer(own, isReserved) && !index.hasPeer(own, keepsServing) {
+			return fmt.Sprintf("the other endpoints of Service %s are being upgraded", own.service)
+		}
 	}
-	for _, pod := range u.neighbors {
+	return ""
+}
+
+func (u *upgrade) budgetBlocker(unavailable []*v1.Pod) string {
+	for _, pod := range u.rollout.observed.neighbors {
 		if u.yieldsTo(pod, readRecord(pod)) {
-			unavailable = append(unavailable, pod)
+			unavailable = append(slices.Clip(unavailable), pod)
 		}
 	}
-	for _, budget := range u.budgets {
-		selector, err := metav1.LabelSelectorAsSelector(budget.Spec.Selector)
-		if err != nil || !selector.Matches(labels.Set(u.Pod.Labels)) {
-			continue
-		}
+	for _, budget := range u.budgets() {
 		// The budget's status lags behind the pods, so also count what it may not show yet.
 		allowed, spare := budget.Status.DisruptionsAllowed, budget.Status.ExpectedPods-budget.Status.DesiredHealthy
 		for _, other := range unavailable {
-			if selector.Matches(labels.Set(other.Labels)) {
-				spare--
-				if podutils.IsPodReady(other) {
-					allowed--
-				}
+			if !selects(budget, other) {
+				continue
+			}
+			spare--
+			if podutils.IsPodReady(other) {
+				allowed--
 			}
 		}
 		if min(allowed, spare) <= 0 || budget.Status.ObservedGeneration < budget.Generation {
@@ -92,53 +126,80 @@ func (u *upgrade) blocker() string {
 	return ""
 }
 
+// budgetError returns an error if a budget would block the upgrade even if all pods were healthy.
+func (u *upgrade) budgetError() error {
+	if !u.isDisruptive() || !podutils.IsPodReady(u.pod) {
+		return nil
+	}
+	for _, budget := range u.budgets() {
+		status := &budget.Status
+		isCurrent := status.ObservedGeneration >= budget.Generation && status.ExpectedPods > 0
+		if isCurrent && int(status.ExpectedPods)+u.rollout.missingPods() <= int(status.DesiredHealthy) {
+			return fmt.Errorf("PodDisruptionBudget %s can never allow a disruption of pod %s, because it requires %d of %d pods to be healthy; to upgrade anyway, use --ignore-budgets",
+				budget.Name, u.pod.Name, status.DesiredHealthy, status.ExpectedPods)
+		}
+	}
+	return nil
+}
+
+// budgets returns the PodDisruptionBudgets that apply to the pod.
+func (u *upgrade) budgets() []*policyv1.PodDisruptionBudget {
+	if u.request.IgnoreBudgets {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(u.rollout.observed.budgets), func(b *policyv1.PodDisruptionBudget) bool { return !selects(b, u.pod) })
+}
+
+func selects(budget *policyv1.PodDisruptionBudget, pod *v1.Pod) bool {
+	selector, err := metav1.LabelSelectorAsSelector(budget.Spec.Selector)
+	return err == nil && selector.Matches(labels.Set(pod.Labels))
+}
+
 // yieldsTo returns true if the record of another pod reserves a disruption, which that pod's status
-// may not show yet. If two commands have made reservations at once, the first name wins.
+// may not show yet.
 func (u *upgrade) yieldsTo(pod *v1.Pod, r *record) bool {
-	return r != nil && r.Disruptive && (u.record == nil || r.Phase != preparing || pod.Name < u.Pod.Name)
+	if r == nil || !r.Disruptive {
+		return false
+	}
+	// If two commands have made reservations at once, the first name wins.
+	isTie := u.record != nil && r.State == Preparing
+	return !isTie || pod.Name < u.pod.Name
 }
 
 // isAvailable returns true if the workload counts the pod as available, and its Services use it.
-func (r *rollout) isAvailable(pod *v1.Pod) bool {
-	return pod.DeletionTimestamp == nil && isObserved(pod) && !r.isListed(pod, false) &&
-		podutils.IsPodAvailable(pod, int32(r.workload.MinReady.Seconds()), metav1.NewTime(r.now))
+func (u *upgrade) isAvailable() bool {
+	minReadySeconds := int32(u.rollout.observed.workload.MinReady.Seconds())
+	return u.pod.DeletionTimestamp == nil && u.isServing() && podutils.IsPodAvailable(u.pod, minReadySeconds, metav1.NewTime(u.now))
 }
 
-// isListed returns true if an EndpointSlice lists the pod with that value of the condition serving.
-// Unlike the condition ready, serving ignores publishNotReadyAddresses.
-func (r *rollout) isListed(pod *v1.Pod, serving bool) bool {
-	return slices.ContainsFunc(r.endpoints[pod.UID], func(e endpoint) bool { return e.serving == serving })
+// isServing returns true if the pod is Ready with its current spec, and its Services know that.
+func (u *upgrade) isServing() bool {
+	return isObserved(u.pod) && podutils.IsPodReady(u.pod) && !u.rollout.endpoints.lists(u.pod, false)
 }
 
-// sharesService returns true if one of the pod's Services has another endpoint. Otherwise, draining
-// would only prolong the outage.
-func (r *rollout) sharesService(pod *v1.Pod) bool {
-	return slices.ContainsFunc(r.endpoints[pod.UID], func(own endpoint) bool {
-		for uid, endpoints := range r.endpoints {
-			if uid != pod.UID && slices.ContainsFunc(endpoints, func(e endpoint) bool { return e.service == own.service }) {
-				return true
-			}
-		}
-		return false
-	})
+// isBackInService returns true if the pod is serving, or was not Ready before the upgrade either.
+func (u *upgrade) isBackInService() bool {
+	return !u.record.PodReady || u.isServing()
 }
 
-func (u *upgrade) interruptsService() bool {
-	return u.Method != Overlap && u.isListed(u.Pod, true) && !u.sharesService(u.Pod)
+// isDrained returns true if the pod is not Ready, and its Services know that.
+func (u *upgrade) isDrained() bool {
+	return !podutils.IsPodReady(u.pod) && !u.rollout.endpoints.lists(u.pod, true)
 }
 
-// endpoint is the membership of a pod in a Service.
-type endpoint struct {
-	service string
-	serving bool
-}
-
-func (r *rollout) indexEndpoints() {
-	for _, slice := range r.slices {
-		for _, e := range slice.Endpoints {
-			if e.TargetRef != nil {
-				r.endpoints[e.TargetRef.UID] = append(r.endpoints[e.TargetRef.UID], endpoint{slice.Labels[discoveryv1.LabelServiceName], ptr.Deref(e.Conditions.Serving, true)})
-			}
-		}
+// warnings returns the harm that the upgrade of the old container can cause.
+func (u *upgrade) warnings(old *v1.Container) (warnings []string) {
+	// In an Overlap, one of the two containers always runs.
+	if u.request.Method == Overlap {
+		return nil
 	}
+	if services := u.rollout.endpoints.dependentServices(u.pod); len(services) > 0 && podutils.IsPodReady(u.pod) {
+		warnings = append(warnings, fmt.Sprintf("pod %s is the only serving endpoint of Service %s, so it is not drained, and new connections can fail until the new container is ready",
+			u.pod.Name, strings.Join(services, ", ")))
+	}
+	if name, _ := dependentLiveness(u.pod, old); name != "" {
+		warnings = append(warnings, fmt.Sprintf("the liveness probe of container %s depends on container %s, so the kubelet can restart it; "+
+			"the rollback begins if the new container is not ready within %v (--ready-timeout)", name, u.request.Old, u.readyTimeout(old)))
+	}
+	return warnings
 }

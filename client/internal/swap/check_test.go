@@ -137,7 +137,7 @@ func TestForgedRecord(t *testing.T) {
 		"other method":     func(r *record) { r.Method, r.Old.Command = Restart, []string{"evil"} },
 		"exemption":        func(r *record) { r.Exempt = true },
 	} {
-		phases := map[phase]bool{}
+		states := map[State]bool{}
 		for kill := range 20 {
 			j := newTestJudge(t, scenario{method: Replace, kills: []int{kill}})
 			j.run()
@@ -146,7 +146,7 @@ func TestForgedRecord(t *testing.T) {
 			if r == nil {
 				continue
 			}
-			phases[r.Phase] = true
+			states[r.State] = true
 			forge(r)
 			r.Failure = "forged"
 			data, _ := json.Marshal(r)
@@ -158,45 +158,46 @@ func TestForgedRecord(t *testing.T) {
 				t.Errorf("%s, kill %d: got %v", name, kill, pod.Spec.Containers)
 			}
 		}
-		if len(phases) != 3 {
-			t.Errorf("got the phases %v, want all but Draining", phases)
+		if len(states) != 4 {
+			t.Errorf("got the states %v, want those of an upgrade without a drain", states)
 		}
 	}
 }
 
-// killIn runs the command until the first pod is in the phase.
-func killIn(t *testing.T, s scenario, phase phase) *judge {
+// killIn runs the command until the first pod is in the state.
+func killIn(t *testing.T, s scenario, state State) *judge {
 	for kill := range 30 {
 		s.kills = []int{kill}
 		j := newTestJudge(t, s)
-		if j.run(); readRecord(j.nodes[0].pod) != nil && readRecord(j.nodes[0].pod).Phase == phase {
+		j.run()
+		if r := readRecord(j.nodes[len(j.nodes)-1].pod); r != nil && r.State == state {
 			return j
 		}
 	}
-	t.Fatalf("the pod was never in the phase %s", phase)
+	t.Fatalf("the pod was never in the state %s", state)
 	return nil
 }
 
 // The new container keeps its marker, so the record of its upgrade stays authentic.
 func TestReplayedRecord(t *testing.T) {
-	for _, phase := range []phase{stopping, verifying} {
-		j := killIn(t, scenario{method: Replace}, verifying)
+	for _, state := range []State{Stopping, RollbackStopping, Verifying} {
+		j := killIn(t, scenario{method: Replace}, Verifying)
 		r := readRecord(j.nodes[0].pod)
 		j.run()
-		r.Phase, r.Failure, r.Stopped = phase, map[bool]string{true: "forged"}[phase == stopping], "gone"
+		r.State, r.Failure, r.Stopped = state, map[bool]string{true: "forged"}[state == RollbackStopping], "gone"
 		data, _ := json.Marshal(r)
 		j.nodes[0].pod.Annotations[recordAnnotation] = string(data)
 		j.nodes[0].broken = true
 		j.modifyRequest = func(r *Request) { r.Method, r.Old, r.New, r.Define = Restart, "app", "app", func(*v1.Container) {} }
 		j.run()
 		if proxies := proxiesOf(j.nodes[0].pod); len(proxies) != 1 || proxies[0].Image != goodImage {
-			t.Errorf("%s: got %v", phase, proxies)
+			t.Errorf("%s: got %v", state, proxies)
 		}
 	}
 }
 
 func TestDeletedRecord(t *testing.T) {
-	j := killIn(t, scenario{method: Replace}, stopping)
+	j := killIn(t, scenario{method: Replace}, Stopping)
 	delete(j.nodes[0].pod.Annotations, recordAnnotation)
 	if status := j.run(); status.Err != nil || !j.hasNew(j.nodes[0].pod) {
 		t.Errorf("got the error %v and %v", status.Err, j.nodes[0].pod.Spec.Containers)
@@ -204,7 +205,7 @@ func TestDeletedRecord(t *testing.T) {
 }
 
 func TestImageIsRevertedByHand(t *testing.T) {
-	j := killIn(t, scenario{method: Restart}, verifying)
+	j := killIn(t, scenario{method: Restart}, Verifying)
 	for range 5 {
 		j.wait()
 	}
@@ -248,10 +249,10 @@ func TestConcurrentCommands(t *testing.T) {
 
 // A command that waits for its pod to be Ready must leave the next command's upgrade alone.
 func TestNextCommandBegins(t *testing.T) {
-	j := killIn(t, scenario{method: Restart}, verifying)
+	j := killIn(t, scenario{method: Restart}, Verifying)
 	pod := j.nodes[0].pod
 	earlier := &Request{Method: Restart, Old: "app", New: "app", MaxConcurrency: 1}
-	last := Status{Pods: []Progress{{Pod: pod, State: Upgrading, outcome: Failed}}}
+	last := Status{Pods: []Progress{{Pod: pod, State: Returning, lastRecord: &record{Failure: "failure"}}}}
 	if status, next := plan(earlier, last, &observation{now: j.now(), pods: []*v1.Pod{pod}}); next != nil || !status.Done {
 		t.Errorf("got the status %+v and a step: %t", status.Pods[0].State, next != nil)
 	}
@@ -278,15 +279,122 @@ func TestCopyAs(t *testing.T) {
 	}
 }
 
-func TestProbeWindow(t *testing.T) {
-	probe := &v1.Probe{PeriodSeconds: 10, TimeoutSeconds: 1, FailureThreshold: 3}
-	delayed := &v1.Probe{InitialDelaySeconds: 100, PeriodSeconds: 10, TimeoutSeconds: 1, FailureThreshold: 3}
-	pod := &v1.Pod{Spec: v1.PodSpec{TerminationGracePeriodSeconds: new(int64(30)), Containers: []v1.Container{
-		{Name: "none"}, {Name: "readiness", ReadinessProbe: probe}, {Name: "liveness", LivenessProbe: delayed},
+func TestVerificationTimes(t *testing.T) {
+	probe := &v1.Probe{InitialDelaySeconds: 100, PeriodSeconds: 10, TimeoutSeconds: 1, FailureThreshold: 3}
+	pod := &v1.Pod{Spec: v1.PodSpec{TerminationGracePeriodSeconds: new(int64(600)), Containers: []v1.Container{
+		{Name: "none"}, {Name: "readiness", ReadinessProbe: probe}, {Name: "liveness", LivenessProbe: probe},
 	}}}
-	for names, want := range map[string]time.Duration{"none": 3, "readiness none": 34, "liveness none": 64, "liveness": 164} {
-		if got := probeWindow(pod, strings.Fields(names)); got != want*time.Second {
-			t.Errorf("%s: got %v, want %ds", names, got, want)
+	for _, tc := range []struct {
+		// The first name is that of the new container.
+		names                    string
+		flag, minReady           time.Duration
+		wantProbing, wantServing time.Duration
+	}{
+		{names: "none", wantProbing: 3, wantServing: 10},
+		{names: "none readiness", wantProbing: 34, wantServing: 10},
+		{names: "none liveness", wantProbing: 3, wantServing: 34},
+		{names: "liveness", wantProbing: 3, wantServing: 134},
+		{names: "none liveness", minReady: 60, wantProbing: 3, wantServing: 60},
+		{names: "liveness readiness", flag: 5, minReady: 60, wantProbing: 34, wantServing: 5},
+	} {
+		u := &upgrade{request: &Request{MinReady: tc.flag * time.Second}, rollout: &rollout{observed: &observation{}}}
+		u.rollout.observed.workload.MinReady = tc.minReady * time.Second
+		names := strings.Fields(tc.names)
+		probing, serving := readinessTime(pod, names[0], names[1:]), u.servingTime(pod, names[0], names[1:])
+		if probing != tc.wantProbing*time.Second || serving != tc.wantServing*time.Second {
+			t.Errorf("%+v: got %v and %v", tc, probing, serving)
+		}
+	}
+}
+
+func TestDependentLiveness(t *testing.T) {
+	probe := func(port int32) *v1.Probe {
+		return &v1.Probe{PeriodSeconds: 10, FailureThreshold: 3, ProbeHandler: v1.ProbeHandler{HTTPGet: &v1.HTTPGetAction{Port: intstr.FromInt32(port)}}}
+	}
+	for name, tc := range map[string]struct {
+		sidecar v1.Container
+		port    int32
+		want    time.Duration
+	}{
+		"declared port":            {sidecar: v1.Container{Ports: []v1.ContainerPort{{ContainerPort: 80}}}, port: 80, want: 15 * time.Second},
+		"probed port":              {sidecar: v1.Container{LivenessProbe: probe(80)}, port: 80, want: 15 * time.Second},
+		"other port":               {sidecar: v1.Container{LivenessProbe: probe(80)}, port: 81},
+		"Istio":                    {sidecar: v1.Container{Name: "istio-proxy"}, port: 15020, want: 15 * time.Second},
+		"another sidecar in Istio": {sidecar: v1.Container{Name: "exporter"}, port: 15020},
+	} {
+		pod := &v1.Pod{Spec: v1.PodSpec{Containers: []v1.Container{{Name: "app", LivenessProbe: probe(tc.port)}, {Name: "istio-proxy"}}}}
+		if _, got := dependentLiveness(pod, &tc.sidecar); got != tc.want {
+			t.Errorf("%s: got %v, want %v", name, got, tc.want)
+		}
+	}
+}
+
+func TestRollbackDigest(t *testing.T) {
+	for _, tc := range []struct {
+		image, imageID string
+		policy         v1.PullPolicy
+		want           string
+	}{
+		{"nginx:1", "docker.io/library/nginx@sha256:a", v1.PullAlways, "sha256:a"},
+		{"docker.io/nginx", "docker.io/library/nginx@sha256:a", v1.PullAlways, "sha256:a"},
+		{"host:5000/proxy", "host:5000/proxy@sha256:a", v1.PullAlways, "sha256:a"},
+		{"proxy:1", "docker-pullable://proxy@sha256:a", v1.PullAlways, "sha256:a"},
+		{"proxy:1", "proxy@sha256:a", v1.PullIfNotPresent, ""},
+		{"proxy:1", "sha256:a", v1.PullAlways, ""},
+		{"proxy:1", "host/other-proxy@sha256:a", v1.PullAlways, ""},
+		{"proxy@sha256:b", "proxy@sha256:a", v1.PullAlways, ""},
+	} {
+		if got := rollbackDigest(&v1.Container{Image: tc.image, ImagePullPolicy: tc.policy}, &v1.ContainerStatus{ImageID: tc.imageID}); got != tc.want {
+			t.Errorf("%+v: got %q", tc, got)
+		}
+	}
+}
+
+func TestBudgetThatNeverAllowsADisruption(t *testing.T) {
+	j := newTestJudge(t, scenario{method: Restart, replicas: 2, minAvailable: 2})
+	if err := j.run().Err; err == nil || !strings.Contains(err.Error(), "--ignore-budgets") || j.seconds > warmUpSeconds+3 {
+		t.Errorf("got the error %v after %ds", err, j.seconds-warmUpSeconds)
+	}
+	// The judge must ignore the budget too.
+	budgets := j.budgets
+	j.minAvailable, j.modifyRequest = 0, func(r *Request) { r.IgnoreBudgets = true }
+	if err := j.run().Err; err != nil || len(budgets) != 1 || len(j.budgets) != 1 {
+		t.Errorf("got the error %v and the budgets %v", err, j.budgets)
+	}
+}
+
+func TestTakeover(t *testing.T) {
+	for _, state := range []State{Preparing, Draining, Stopping, Starting, Probing, Verifying} {
+		j := killIn(t, scenario{method: Replace, replicas: 2}, state)
+		j.image, j.kills = retagImage, nil
+		status := j.run()
+		if p := status.Pods[0]; status.Err == nil || !strings.Contains(p.Message, "another command") {
+			t.Errorf("%s: with a live lease, got %s: %s", state, p.State, p.Message)
+		}
+		for range lease / time.Second {
+			j.wait()
+		}
+		// The first command has not completed its pod, which the judge holds against any command.
+		j.violations, j.changesMind = nil, true
+		if err := j.run().Err; err != nil || len(j.violations) > 0 {
+			t.Errorf("%s: got the error %v and the violations %v", state, err, j.violations)
+		}
+	}
+}
+
+func TestDeletedPod(t *testing.T) {
+	for name, labels := range map[string]map[string]string{"only pod": nil, "LeaderWorkerSet": {"leaderworkerset.sigs.k8s.io/name": "set"}} {
+		j := newTestJudge(t, scenario{method: Restart, replicas: 1 + len(labels)})
+		for _, n := range j.nodes {
+			n.pod.Labels = labels
+		}
+		last := Status{hasUpdated: true, Pods: []Progress{{Pod: j.nodes[0].pod, State: Verifying}}}
+		observed := &observation{now: j.now()}
+		for _, n := range j.nodes[1:] {
+			observed.pods = append(observed.pods, n.pod)
+		}
+		if status, _ := plan(j.request(), last, observed); status.Err == nil || !strings.Contains(status.Err.Error(), "was deleted") {
+			t.Errorf("%s: got the error %v", name, status.Err)
 		}
 	}
 }

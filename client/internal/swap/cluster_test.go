@@ -16,7 +16,7 @@ limitations under the License.
 
 package swap
 
-// This file models a cluster: an API server, kubelets, a workload, a Service and a budget. The
+// This file models a cluster: an API server, kubelets, a workload, Services and a budget. The
 // model advances in steps of one second. It never reads the planner's record.
 
 import (
@@ -36,6 +36,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/intstr"
 	"k8s.io/kubectl/pkg/util/podutils"
 	"k8s.io/kubectl/pkg/util/qos"
 
@@ -53,6 +54,7 @@ const (
 	unreadyImage = "never-ready"
 	silentImage  = "does-not-serve" // Runs, and passes its own probe.
 	lateImage    = "crash-later"
+	trafficImage = "crash-under-traffic"
 	pauseImage   = "pause"
 )
 
@@ -61,6 +63,10 @@ const (
 	probeSeconds = 2
 	// proxySeconds is the delay from a pod's status to the proxies.
 	proxySeconds = 3
+	// livenessSeconds is the time that the application's liveness probe needs to fail.
+	livenessSeconds = 60
+	proxyPort       = 8080
+	discardPrefix   = "discard.dynamic-containers/"
 )
 
 var epoch = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
@@ -76,7 +82,9 @@ type process struct {
 	waiting                      string
 	exitCode                     int32
 	ready                        bool
-	failedProbes                 int
+	failedProbes, failedLiveness int
+	// servedSeconds is for how long the latest attempt has had traffic.
+	servedSeconds int
 }
 
 // node is a pod with its kubelet.
@@ -95,17 +103,28 @@ type node struct {
 	served []bool
 	// broken keeps the application from being ready.
 	broken bool
+	// lacksOldImage keeps the pod Pending, because the registry has deleted that image.
+	lacksOldImage bool
+	// isPrimary is true for the one pod that the Service "primary" selects.
+	isPrimary bool
+}
+
+func (n *node) hasTraffic() bool {
+	return len(n.served) > 0 && n.served[0]
 }
 
 type cluster struct {
 	*scenario
-	rand    *rand.Rand
-	seconds int
-	version int
-	nodes   []*node
-	created int
-	budgets []*policyv1.PodDisruptionBudget
-	slices  []*discoveryv1.EndpointSlice
+	rand     *rand.Rand
+	seconds  int
+	version  int
+	nodes    []*node
+	created  int
+	budgets  []*policyv1.PodDisruptionBudget
+	services []*v1.Service
+	slices   []*discoveryv1.EndpointSlice
+	// outages has the seconds for which each Service has had no serving endpoint.
+	outages map[string]int
 	// violations has the guarantees that were broken.
 	violations []string
 }
@@ -138,12 +157,20 @@ func (c *cluster) createPod(startsAt int) *node {
 	if c.hasProbe {
 		proxy.ReadinessProbe = probe
 	}
+	if c.hasLiveness {
+		app.LivenessProbe = &v1.Probe{PeriodSeconds: 10, FailureThreshold: livenessSeconds / 10}
+		app.LivenessProbe.TCPSocket = &v1.TCPSocketAction{Port: intstr.FromInt32(proxyPort + 1)}
+	}
+	if c.livenessThroughProxy {
+		proxy.Ports = []v1.ContainerPort{{ContainerPort: proxyPort}}
+		app.LivenessProbe.TCPSocket.Port = intstr.FromInt32(proxyPort)
+	}
 	if c.guaranteed {
 		size := v1.ResourceList{v1.ResourceCPU: resource.MustParse("100m"), v1.ResourceMemory: resource.MustParse("1Gi")}
 		app.Resources = v1.ResourceRequirements{Requests: size, Limits: size}
 		proxy.Resources = app.Resources
 	}
-	pod.Spec = v1.PodSpec{Containers: []v1.Container{proxy, app}, RestartPolicy: v1.RestartPolicyAlways, TerminationGracePeriodSeconds: new(int64(c.stopSeconds + 1))}
+	pod.Spec = v1.PodSpec{Containers: []v1.Container{proxy, app}, RestartPolicy: v1.RestartPolicyAlways, TerminationGracePeriodSeconds: new(int64(max(c.stopSeconds+1, c.graceSeconds)))}
 	switch {
 	case c.native:
 		proxy.RestartPolicy = new(v1.ContainerRestartPolicyAlways)
@@ -156,6 +183,7 @@ func (c *cluster) createPod(startsAt int) *node {
 	}
 	pod.Status = v1.PodStatus{Phase: v1.PodPending, QOSClass: qos.ComputePodQOS(pod)}
 	n := &node{startsAt: startsAt, images: map[string]int{"app": 0, oldImage: 0, pauseImage: 0}, allocatedCPU: cpuOf(pod)}
+	n.isPrimary = c.created == 1
 	c.store(n, pod)
 	c.nodes = append(c.nodes, n)
 	return n
@@ -179,22 +207,33 @@ func isProxy(c v1.Container) bool {
 
 // admit returns the error of the API server for an update.
 func (c *cluster) admit(pod, updated *v1.Pod) error {
-	if pod.DeletionTimestamp != nil || pod.Status.Phase != v1.PodRunning {
+	if pod.DeletionTimestamp != nil || pod.Status.Phase == v1.PodFailed {
 		return errors.New("the pod does not accept updates")
+	}
+	sameName := func(a, b v1.Container) bool { return a.Name == b.Name }
+	if pod.Status.Phase == v1.PodPending && !slices.EqualFunc(pod.Spec.Containers, updated.Spec.Containers, sameName) {
+		c.violate("the containers of the Pending pod %s are changed", pod.Name)
 	}
 	if len(updated.Spec.Containers) == 0 || qos.ComputePodQOS(updated) != pod.Status.QOSClass {
 		c.violate("invalid update of pod %s", pod.Name)
 	}
 	for _, container := range containersOf(updated) {
 		existing := dynamiccontainers.FindContainer(containersOf(pod), container.Name)
-		if (existing == nil || existing.Image != container.Image) && container.Image == c.deniedImage {
+		if container.Image == c.deniedImage && (existing == nil || existing.Image != container.Image) {
 			return fmt.Errorf("image %s is denied", container.Image)
+		}
+		if c.hasLimitRange && container.Resources.Requests.Cpu().MilliValue() < 100 {
+			return errors.New("minimum cpu usage per Container is 100m")
 		}
 		if existing == nil && dynamiccontainers.FindStatus(pod, container.Name) != nil {
 			c.violate("the name %s is reserved", container.Name)
 		}
+		if key := discardPrefix + container.Name; updated.Annotations[key] != "" && pod.Annotations[key] == "" {
+			c.violate("container %s is discarded, but is in the spec", container.Name)
+		}
 		if existing != nil {
-			if existing.Image = container.Image; !equality.Semantic.DeepEqual(*existing, container) {
+			existing.Image = container.Image
+			if !equality.Semantic.DeepEqual(*existing, container) {
 				c.violate("container %s is immutable", container.Name)
 			}
 		}
@@ -209,6 +248,9 @@ func (c *cluster) admit(pod, updated *v1.Pod) error {
 
 func (c *cluster) write(n *node, updated *v1.Pod) {
 	updated = updated.DeepCopy()
+	for _, container := range updated.Spec.Containers {
+		delete(updated.Annotations, discardPrefix+container.Name)
+	}
 	if !equality.Semantic.DeepEqual(n.pod.Spec, updated.Spec) {
 		updated.Generation++
 		n.syncsAt = max(n.syncsAt, c.seconds+c.rand.IntN(c.lag+1))
@@ -230,14 +272,22 @@ func (c *cluster) advance() {
 		for _, p := range n.processes {
 			c.syncProcess(n, p)
 		}
-		// A removed container that never ran leaves no status.
-		n.processes = slices.DeleteFunc(n.processes, func(p *process) bool { return p.removed && (p.attempts == 0 || p.exitCode == 128) })
+		n.processes = slices.DeleteFunc(n.processes, func(p *process) bool { return p.removed && !c.retains(n, p) })
 		n.statuses = append(n.statuses, c.statusOf(n))
 		if len(n.statuses) > min(c.lag, 1) {
 			c.publish(n, n.statuses[0])
 			n.statuses = n.statuses[1:]
 		}
 	}
+}
+
+// retains returns true if the kubelet reports a status for the removed container.
+func (c *cluster) retains(n *node, p *process) bool {
+	if p.running {
+		return true
+	}
+	hasRun := p.attempts > 0 && p.exitCode != 128
+	return hasRun && (c.upstream || n.pod.Annotations[discardPrefix+p.spec.Name] == "")
 }
 
 // runControllers acts on the pods of the previous second, so its results lag behind.
@@ -248,7 +298,6 @@ func (c *cluster) runControllers() {
 	if len(c.nodes) < c.replicas && c.rand.IntN(3) == 0 {
 		c.createPod(c.seconds + 4)
 	}
-	slice := &discoveryv1.EndpointSlice{}
 	healthy := 0
 	for _, n := range c.nodes {
 		ready := podutils.IsPodReady(n.pod) && n.pod.DeletionTimestamp == nil
@@ -256,11 +305,19 @@ func (c *cluster) runControllers() {
 		if ready {
 			healthy++
 		}
-		if n.pod.Status.Phase == v1.PodRunning && c.hasService {
-			slice.Endpoints = append(slice.Endpoints, discoveryv1.Endpoint{TargetRef: &v1.ObjectReference{UID: n.pod.UID}, Conditions: discoveryv1.EndpointConditions{Serving: &ready}})
+	}
+	c.services, c.slices = nil, nil
+	if c.hasService {
+		c.publishService("web", false, c.nodes)
+	}
+	if c.hasPrimaryService {
+		c.publishService("primary", false, slices.DeleteFunc(slices.Clone(c.nodes), func(n *node) bool { return !n.isPrimary }))
+	}
+	if c.hasPeerServices {
+		for i, n := range c.nodes {
+			c.publishService(n.pod.Name, true, c.nodes[i:i+1])
 		}
 	}
-	c.slices = []*discoveryv1.EndpointSlice{slice}
 	if c.minAvailable > 0 {
 		c.budgets = []*policyv1.PodDisruptionBudget{{
 			ObjectMeta: metav1.ObjectMeta{Name: "budget"},
@@ -268,6 +325,24 @@ func (c *cluster) runControllers() {
 			Status:     policyv1.PodDisruptionBudgetStatus{ExpectedPods: int32(len(c.nodes)), DesiredHealthy: int32(c.minAvailable), DisruptionsAllowed: int32(max(healthy-c.minAvailable, 0))},
 		}}
 	}
+}
+
+// publishService publishes a Service that selects the nodes, and its EndpointSlice.
+func (c *cluster) publishService(name string, publishNotReady bool, nodes []*node) {
+	slice := &discoveryv1.EndpointSlice{ObjectMeta: metav1.ObjectMeta{Labels: map[string]string{discoveryv1.LabelServiceName: name}}}
+	isServed := publishNotReady
+	for _, n := range nodes {
+		serving := n.served[len(n.served)-1]
+		isServed = isServed || serving
+		if n.pod.Status.ObservedGeneration > 0 {
+			slice.Endpoints = append(slice.Endpoints, discoveryv1.Endpoint{TargetRef: &v1.ObjectReference{UID: n.pod.UID}, Conditions: discoveryv1.EndpointConditions{Serving: &serving}})
+		}
+	}
+	if !isServed {
+		c.outages[name]++
+	}
+	c.slices = append(c.slices, slice)
+	c.services = append(c.services, &v1.Service{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: v1.ServiceSpec{PublishNotReadyAddresses: publishNotReady}})
 }
 
 func (c *cluster) allocate(n *node) {
@@ -310,33 +385,61 @@ func (c *cluster) terminate(n *node, p *process) {
 	}
 }
 
+// crashes returns true if the running container exits now.
+func (c *cluster) crashes(p *process) bool {
+	age := c.seconds - p.startedAt
+	switch p.image {
+	case crashImage:
+		return age >= 1
+	case lateImage:
+		return age >= c.crashSeconds
+	case trafficImage:
+		return p.servedSeconds >= c.crashSeconds
+	case oldImage:
+		return c.oldCrashes && age >= 2
+	}
+	return p.failedLiveness >= livenessSeconds
+}
+
 // syncProcess runs the container for a second.
 func (c *cluster) syncProcess(n *node, p *process) {
-	age := c.seconds - p.startedAt
-	crashes := p.image == crashImage && age >= 1 || p.image == lateImage && age >= c.crashSeconds || p.image == oldImage && c.oldCrashes && age >= 2
+	if c.hasService && n.hasTraffic() {
+		p.servedSeconds++
+	}
+	p.failedLiveness++
+	if p.spec.LivenessProbe == nil || !c.livenessThroughProxy || n.serves() {
+		p.failedLiveness = 0
+	}
 	switch {
 	case p.running && p.stopsAt > 0 && c.seconds >= p.stopsAt:
 		p.running, p.stopsAt, p.exitCode, p.waiting = false, 0, 0, ""
-	case p.running && crashes:
+	case p.running && c.crashes(p):
 		p.running, p.stopsAt, p.exitCode, p.waiting = false, 0, 1, ""
 		if p.image == p.spec.Image {
 			p.startsAt = c.seconds + 1 + min(p.attempts-1, 3)*3
 		}
 	}
-	restarts := restartPolicy(n.pod, &p.spec) == v1.ContainerRestartPolicyAlways
-	if !p.running && !p.removed && (p.attempts == 0 || restarts) {
+	mayStart := p.attempts == 0 || restartPolicy(n.pod, &p.spec) == v1.ContainerRestartPolicyAlways
+	if !p.running && !p.removed && mayStart {
 		c.start(n, p)
 	}
-	passes := p.image != unreadyImage && c.seconds > p.startedAt && p.image != pauseImage
-	if p.spec.Name == "app" {
-		passes = !n.broken && (!c.dependsOnProxy || n.serves())
-	} else if isProxy(p.spec) && c.sharedProbe {
-		passes = passes || n.serves()
-	}
-	if p.failedProbes++; passes || p.spec.ReadinessProbe == nil {
+	p.failedProbes++
+	if p.spec.ReadinessProbe == nil || c.passesReadinessProbe(n, p) {
 		p.failedProbes, p.ready = 0, true
 	}
-	p.ready = p.ready && p.running && !p.removed && p.failedProbes < probeSeconds
+	if !p.running || p.removed || p.failedProbes >= probeSeconds {
+		p.ready = false
+	}
+}
+
+func (c *cluster) passesReadinessProbe(n *node, p *process) bool {
+	if p.spec.Name == "app" {
+		return !n.broken && (!c.dependsOnProxy || n.serves())
+	}
+	if isProxy(p.spec) && c.sharedProbe && n.serves() {
+		return true
+	}
+	return p.image != unreadyImage && p.image != pauseImage && c.seconds > p.startedAt
 }
 
 func (c *cluster) start(n *node, p *process) {
@@ -348,7 +451,7 @@ func (c *cluster) start(n *node, p *process) {
 	case c.seconds < p.startsAt:
 		p.waiting = "CrashLoopBackOff"
 	case c.seconds < n.images[image] || p.attempts == 0 && c.slowStarts && c.rand.IntN(2) == 0:
-	case image == missingImage:
+	case image == missingImage || (image == oldImage && n.lacksOldImage):
 		p.waiting = "ErrImagePull"
 	case image == configImage || image == oldImage && c.oldNeverStarts:
 		p.waiting = "CreateContainerConfigError"
@@ -359,6 +462,7 @@ func (c *cluster) start(n *node, p *process) {
 			c.checkStart(n)
 		}
 		p.attempts, p.image, p.running, p.startedAt, p.ready, p.waiting = p.attempts+1, image, true, c.seconds, false, ""
+		p.servedSeconds, p.failedLiveness = 0, 0
 	}
 }
 
@@ -403,6 +507,9 @@ func (c *cluster) statusOf(n *node) v1.PodStatus {
 			status.ContainerStatuses = append(status.ContainerStatuses, s)
 		}
 	}
+	if proxy := n.process("proxy"); n.lacksOldImage && n.pod.Status.Phase == v1.PodPending && proxy.attempts == 0 {
+		status.Phase = v1.PodPending
+	}
 	status.Conditions = []v1.PodCondition{{Type: v1.PodReady, Status: map[bool]v1.ConditionStatus{true: v1.ConditionTrue, false: v1.ConditionFalse}[ready && counted]}}
 	if n.allocated < n.observed && n.observed == n.pod.Generation {
 		status.Conditions = append(status.Conditions, v1.PodCondition{Type: v1.PodResizePending, Reason: v1.PodReasonDeferred, ObservedGeneration: n.observed})
@@ -445,6 +552,7 @@ func (c *cluster) prune(n *node) {
 			return false
 		}
 		maps.DeleteFunc(pod.Annotations, func(key, _ string) bool { return strings.HasSuffix(key, "/"+container.Name) })
+		pod.Annotations[discardPrefix+container.Name] = "true"
 		return true
 	})
 	c.write(n, pod)

@@ -17,6 +17,7 @@ limitations under the License.
 package swap
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -29,129 +30,169 @@ import (
 )
 
 const (
-	// minReady is how long a container must stay ready even without probes. It also covers the delay
-	// of the pod's status.
-	minReady = 3 * time.Second
-	// minRecovery is how long the pod's other containers may need to notice the new container.
-	minRecovery = 10 * time.Second
+	// statusDelay is how long the pod's status usually needs to show a change.
+	statusDelay = 3 * time.Second
+	// minVerification is how long the status can need on a loaded node. It is also how long the pod's
+	// other containers may need to notice the new container.
+	minVerification = 10 * time.Second
+	// istioProbePort is where Istio's sidecar receives the probes of the other containers.
+	istioProbePort = 15020
 )
 
-// isHealthy returns true if the container, and each one that was ready before, has stayed ready for
-// long enough (U3). It returns an error if there is no point in waiting.
-func (u *upgrade) isHealthy(c *v1.Container) (bool, error) {
-	r, status := u.record, statusOf(u.Pod, c.Name)
-	if r.Method == Overlap && r.Failure == "" && !status.Ready {
-		return false, notReadyError(u.Pod, c.Name)
+// startError returns an error if the new container, which is not ready yet, has failed.
+func (u *upgrade) startError(c *v1.Container, status *v1.ContainerStatus) error {
+	if pending := dynamiccontainers.PendingUpdate(u.pod); pending != nil {
+		return fmt.Errorf("the kubelet cannot allocate container %s: %s: %s", c.Name, pending.Reason, pending.Message)
 	}
-	// The stopped container can answer the probes of its successor until it has terminated.
-	stopped, _ := dynamiccontainers.Removed(u.Pod, r.Stopped)
-	if r.Method == Restart {
-		stopped = status.ContainerID != r.ContainerID || status.State.Running == nil
-	}
-	if !stopped {
-		u.Message = fmt.Sprintf("waiting for container %s to terminate", r.Stopped)
-		return false, u.errorIf(u.enter("terminating", gracePeriod(u.Pod)))
-	}
-	if r.Failure != "" && !slices.Contains(r.Ready, r.Old.Name) {
-		// The old container was not ready before either.
-		return true, nil
-	}
-
-	names := append(slices.DeleteFunc(slices.Clone(r.Ready), func(name string) bool { return name == r.Old.Name }), c.Name)
-	window, recovery := u.verificationTime(names...), max(probeWindow(u.Pod, names), minRecovery)
-	if r.Failure != "" {
-		window = minReady
-	}
-	// If the container happened to restart before the kubelet saw the new image, the kubelet is about
-	// to stop this attempt too. Two tags of one image look the same.
-	mayBeStale := r.Method == Restart && status.ImageID == r.ImageID
-	if mayBeStale {
-		window += gracePeriod(u.Pod)
-	}
-	timedOut := u.enter("starting", 0)
-	if u.readySince.IsZero() {
-		u.Message = fmt.Sprintf("waiting for container %s to be ready", c.Name)
-		if !status.Ready {
-			return false, u.startError(&status, mayBeStale, timedOut)
-		}
-		u.readySince, u.attempts, u.mayBeStale = u.now, attempts(u.Pod, names), mayBeStale
-	}
-
-	name, elapsed := u.unhealthy(c.Name), u.now.Sub(u.readySince)
-	// A kubelet can overwrite the first successful probe with an older result.
-	isFlap := status.State.Running != nil && status.ContainerID == u.attempts[c.Name] && elapsed < minReady
-	switch {
-	case name == c.Name && u.mayBeStale:
-		u.readySince = time.Time{}
-	case name == c.Name && !isFlap || name != "" && elapsed > recovery:
-		return false, notReadyError(u.Pod, name)
-	case name != "":
-		// A probe can report the gap between the two containers after that gap has ended.
-		u.attempts = attempts(u.Pod, names)
-		u.Message = fmt.Sprintf("waiting for container %s to be ready again", name)
-	default:
-		u.Message = fmt.Sprintf("verifying that the pod stays healthy for %v", window)
-	}
-	return u.hasHeld(name == "", window), nil
-}
-
-// startError returns an error if a container that is not ready yet has failed.
-func (u *upgrade) startError(status *v1.ContainerStatus, mayBeStale, timedOut bool) (err error) {
-	reason := ptr.Deref(status.State.Waiting, v1.ContainerStateWaiting{}).Reason
-	switch pending := dynamiccontainers.PendingUpdate(u.Pod); {
-	case u.record.Failure != "":
-		// A rollback has no alternative, and the kubelet keeps retrying.
-	case pending != nil:
-		err = fmt.Errorf("the kubelet cannot allocate container %s: %s: %s", status.Name, pending.Reason, pending.Message)
-	case u.record.Method == Replace && slices.Contains(u.SkipPlaceholders, stop):
-		// The container may have exited only because the old one still had its port.
-		_, err = dynamiccontainers.Started(u.Pod, status.Name)
-	case u.record.Method != Restart:
-		_, err = dynamiccontainers.Ready(u.Pod, status.Name)
-	case status.ContainerID != "" && status.State.Running == nil && !mayBeStale:
-		err = notReadyError(u.Pod, status.Name)
-	case reason != "" && reason != "ContainerCreating" && reason != "PodInitializing" && u.now.Sub(u.since) > minRecovery:
-		// At first, the reason can be that of the old image.
-		err = fmt.Errorf("container %s cannot start: %s", status.Name, dynamiccontainers.Explain(u.Pod, status.Name))
-	}
-	if err != nil {
+	if err := u.exitError(status); err != nil {
 		return err
 	}
-	return u.errorIf(timedOut)
-}
-
-func (u *upgrade) errorIf(timedOut bool) error {
-	if timedOut {
+	if timeout := u.readyTimeout(c); timeout > 0 && u.elapsed() > timeout {
+		return fmt.Errorf("container %s was not ready within %v; to allow more time, use --ready-timeout", c.Name, timeout)
+	}
+	if u.hasTimedOut(0) {
 		return u.timeoutError()
 	}
 	return nil
 }
 
+// exitError returns an error if the new container has exited or cannot start.
+func (u *upgrade) exitError(status *v1.ContainerStatus) (err error) {
+	r := u.record
+	switch {
+	case r.Method == Replace && slices.Contains(u.request.SkipPlaceholders, stop):
+		// The container may have exited only because the old one still had its port.
+		_, err = dynamiccontainers.Started(u.pod, status.Name)
+	case r.Method != Restart:
+		_, err = dynamiccontainers.Ready(u.pod, status.Name)
+	case status.ContainerID != "" && status.State.Running == nil && status.ImageID != r.ImageID:
+		err = notReadyError(u.pod, status.Name)
+	case startFailureReason(status) != "" && u.elapsed() > minVerification:
+		// At first, the reason can be that of the old image.
+		err = fmt.Errorf("container %s cannot start: %s", status.Name, dynamiccontainers.Explain(u.pod, status.Name))
+	}
+	return err
+}
+
+// startFailureReason returns the container's waiting reason, unless that reason is normal.
+func startFailureReason(status *v1.ContainerStatus) string {
+	reason := ptr.Deref(status.State.Waiting, v1.ContainerStateWaiting{}).Reason
+	if reason == "ContainerCreating" || reason == "PodInitializing" {
+		return ""
+	}
+	return reason
+}
+
+// readyTimeout returns how long the new container can take to become ready, or 0 for no limit.
+func (u *upgrade) readyTimeout(c *v1.Container) time.Duration {
+	_, timeout := dependentLiveness(u.pod, c)
+	return cmp.Or(u.request.ReadyTimeout, timeout)
+}
+
+// dependentLiveness finds the containers whose liveness probes go through the sidecar. It returns
+// the one that the kubelet would restart first, and half of the time until then. The other half is
+// for the rollback (U1).
+func dependentLiveness(pod *v1.Pod, sidecar *v1.Container) (name string, timeout time.Duration) {
+	ports := usedPorts(sidecar)
+	// Istio's sidecar does not declare this port. If that sidecar keeps running, the probe is safe.
+	if istio := find(pod, "istio-proxy"); istio == nil || istio.Name == sidecar.Name {
+		ports = append(ports, istioProbePort)
+	}
+	for _, c := range slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers) {
+		port, ok := probePort(&c, c.LivenessProbe)
+		if !ok || c.Name == sidecar.Name || !slices.Contains(ports, port) {
+			continue
+		}
+		half := seconds(c.LivenessProbe.FailureThreshold*c.LivenessProbe.PeriodSeconds) / 2
+		if name == "" || half < timeout {
+			name, timeout = c.Name, half
+		}
+	}
+	return name, timeout
+}
+
+// healthError returns an error if the pod has failed its verification. current is the new
+// container, or nil. checkOthers has already looked for restarts.
+func (u *upgrade) healthError(current *v1.Container) error {
+	if current == nil {
+		return errRemoved
+	}
+	// A kubelet can overwrite the first successful probe with an older result.
+	if !statusOf(u.pod, current.Name).Ready && u.elapsed() >= statusDelay {
+		return notReadyError(u.pod, current.Name)
+	}
+	// A probe can report the gap between the two containers after that gap has ended.
+	recovery := max(readinessTime(u.pod, current.Name, u.watched()), minVerification)
+	if name := firstUnready(u.pod, u.record.Attempts); name != "" && u.elapsed() > recovery {
+		return notReadyError(u.pod, name)
+	}
+	return nil
+}
+
+// watchHealth runs the state's stopwatch while the pod is in place and its containers are ready.
+func (u *upgrade) watchHealth(isInPlace bool, message string) {
+	p, name := u.progress, firstUnready(u.pod, u.record.Attempts)
+	p.goal.observe(isInPlace && name == "", u.now)
+	switch {
+	case name != "":
+		p.Message = fmt.Sprintf("waiting for container %s to be ready again", name)
+	case !isInPlace:
+		p.Message = "waiting for the pod to be Ready"
+	default:
+		p.Message = message
+	}
+}
+
+// watched returns the names of the containers that must stay ready.
+func (u *upgrade) watched() []string {
+	return slices.Collect(maps.Keys(u.record.Attempts))
+}
+
 func notReadyError(pod *v1.Pod, name string) error {
 	status := statusOf(pod, name)
-	if exit := dynamiccontainers.LastExit(&status); exit != nil && (status.State.Running == nil || status.Ready) {
+	// If a running container is not ready, its last exit does not explain that.
+	isUnready := status.State.Running != nil && !status.Ready
+	if exit := dynamiccontainers.LastExit(&status); exit != nil && !isUnready {
 		return fmt.Errorf("container %s did not stay ready; its last exit code is %d (%s)", name, exit.ExitCode, exit.Reason)
 	}
 	return fmt.Errorf("container %s did not stay ready", name)
 }
 
-func attempts(pod *v1.Pod, names []string) map[string]string {
-	result := map[string]string{}
-	for _, name := range names {
-		result[name] = statusOf(pod, name).ContainerID
-	}
-	return result
-}
-
-// unhealthy returns the name of a container in attempts that has restarted or is not ready, or "".
-// The upgraded container comes first. Any other may complete or be removed.
-func (u *upgrade) unhealthy(upgraded string) string {
-	for _, name := range append([]string{upgraded}, slices.Sorted(maps.Keys(u.attempts))...) {
-		c, status := find(u.Pod, name), statusOf(u.Pod, name)
-		if name != upgraded && (c == nil || hasCompleted(u.Pod, c)) {
+// readyAttempts returns the runtime container ID of each ready container, except for the named one.
+func readyAttempts(pod *v1.Pod, except string) map[string]string {
+	attempts := map[string]string{}
+	for _, c := range slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers) {
+		// A container that expires is a task, which can exit at any time.
+		if c.Name == except || slices.Contains(c.Env, dynamiccontainers.ExpiryMarker) {
 			continue
 		}
-		if c == nil || !status.Ready || status.ContainerID != u.attempts[name] {
+		if status := statusOf(pod, c.Name); status.Ready && status.State.Running != nil {
+			attempts[c.Name] = status.ContainerID
+		}
+	}
+	return attempts
+}
+
+// firstRestarted returns the name of a container whose attempt no longer runs, or "".
+func firstRestarted(pod *v1.Pod, attempts map[string]string) string {
+	return firstMatch(pod, attempts, func(status v1.ContainerStatus) bool {
+		return status.State.Running == nil || status.ContainerID != attempts[status.Name]
+	})
+}
+
+// firstUnready returns the name of a container in attempts that is not ready, or "".
+func firstUnready(pod *v1.Pod, attempts map[string]string) string {
+	return firstMatch(pod, attempts, func(status v1.ContainerStatus) bool { return !status.Ready })
+}
+
+// firstMatch ignores the containers that have completed or were removed.
+func firstMatch(pod *v1.Pod, attempts map[string]string, matches func(v1.ContainerStatus) bool) string {
+	for _, name := range slices.Sorted(maps.Keys(attempts)) {
+		c := find(pod, name)
+		if c == nil || c.Name != name || hasCompleted(pod, c) {
+			continue
+		}
+		if matches(statusOf(pod, name)) {
 			return name
 		}
 	}
@@ -167,32 +208,59 @@ func hasCompleted(pod *v1.Pod, c *v1.Container) bool {
 	return exit != nil && exit.ExitCode == 0
 }
 
-// verificationTime returns how long the named containers must stay ready.
-func (u *upgrade) verificationTime(names ...string) time.Duration {
-	return max(probeWindow(u.Pod, names), u.MinReady, u.workload.MinReady)
+// overlapTime returns how long the new container of an Overlap must be ready before the old one is
+// removed. Without a readiness probe, a container is ready even if it is about to crash.
+func overlapTime(c *v1.Container) time.Duration {
+	if c.ReadinessProbe == nil {
+		return minVerification
+	}
+	return statusDelay
 }
 
-// probeWindow returns the longest time until the pod's status shows that one of the containers
-// fails. The last of them has just started.
-func probeWindow(pod *v1.Pod, names []string) (window time.Duration) {
-	toFail := func(probe *v1.Probe) time.Duration {
-		return time.Duration(probe.FailureThreshold*max(probe.PeriodSeconds, probe.TimeoutSeconds)+probe.TimeoutSeconds) * time.Second
-	}
-	for i, name := range names {
-		c := ptr.Deref(find(pod, name), v1.Container{})
-		if c.ReadinessProbe != nil {
-			window = max(window, toFail(c.ReadinessProbe))
-		}
-		if c.LivenessProbe != nil {
-			// The container stays ready until the kubelet has stopped it.
-			duration := toFail(c.LivenessProbe) + gracePeriod(pod)
-			if i == len(names)-1 {
-				duration += time.Duration(c.LivenessProbe.InitialDelaySeconds) * time.Second
-			}
-			window = max(window, duration)
+// verificationTime returns how long a container that the pod already has must have been running.
+func (u *upgrade) verificationTime(name string) time.Duration {
+	return max(readinessTime(u.pod, name, nil), u.servingTime(u.pod, name, nil))
+}
+
+// readinessTime returns how long the pod's status needs to show that the new container, or one of
+// the others, fails its readiness probe.
+func readinessTime(pod *v1.Pod, newName string, others []string) (longest time.Duration) {
+	for _, name := range append([]string{newName}, others...) {
+		if c := find(pod, name); c != nil && c.ReadinessProbe != nil {
+			longest = max(longest, timeToFail(c.ReadinessProbe))
 		}
 	}
-	return window + minReady
+	return longest + statusDelay
+}
+
+// servingTime returns how long the pod must stay healthy under traffic. The new container has just
+// started, so its initial delay counts.
+func (u *upgrade) servingTime(pod *v1.Pod, newName string, others []string) time.Duration {
+	if u.request.MinReady > 0 {
+		return u.request.MinReady
+	}
+	longest := max(minVerification, u.rollout.observed.workload.MinReady)
+	for _, name := range append([]string{newName}, others...) {
+		c := find(pod, name)
+		if c == nil || c.LivenessProbe == nil {
+			continue
+		}
+		duration := timeToFail(c.LivenessProbe) + statusDelay
+		if name == newName {
+			duration += seconds(c.LivenessProbe.InitialDelaySeconds)
+		}
+		longest = max(longest, duration)
+	}
+	return longest
+}
+
+// timeToFail returns the longest time from the failure of a container to that of its probe.
+func timeToFail(probe *v1.Probe) time.Duration {
+	return seconds(probe.FailureThreshold*max(probe.PeriodSeconds, probe.TimeoutSeconds) + probe.TimeoutSeconds)
+}
+
+func seconds(n int32) time.Duration {
+	return time.Duration(n) * time.Second
 }
 
 func gracePeriod(pod *v1.Pod) time.Duration {

@@ -33,6 +33,9 @@ import (
 	"dynamic-containers/client/dynamiccontainers"
 )
 
+// Effects are those of every method, because a bad version can restart and make the pod not Ready.
+var Effects = dynamiccontainers.Effects{Restart: true, Unready: true, Reverts: true}
+
 // Status is the state of the whole upgrade.
 type Status struct {
 	// Pods are in the order of their upgrades.
@@ -41,10 +44,14 @@ type Status struct {
 	Done bool
 	// Err is the first reason to begin no further upgrade.
 	Err error
+	// Warnings only grows, and has no duplicates.
+	Warnings []string
 
 	// blockedSince is the last time at which there was progress.
 	blockedSince time.Time
 	hasUpdated   bool
+	// deleted is the name of the last pod that was deleted during or after its upgrade.
+	deleted string
 }
 
 // observation is what the planner knows about the cluster. The pods include the effect of all
@@ -56,6 +63,7 @@ type observation struct {
 	neighbors []*v1.Pod
 	workload  Workload
 	budgets   []*policyv1.PodDisruptionBudget
+	services  []*v1.Service
 	slices    []*discoveryv1.EndpointSlice
 	// interruption is set after the user has interrupted the command.
 	interruption error
@@ -82,18 +90,18 @@ type result struct {
 
 // rollout holds the inputs and the result of one call of plan.
 type rollout struct {
-	*Request
-	*observation
-	status    Status
+	request   *Request
+	observed  *observation
+	endpoints *endpoints
 	upgrades  []*upgrade
-	endpoints map[types.UID][]endpoint
+	status    Status
 }
 
 // plan returns the new status, and the next step or nil. It does not modify its arguments.
 func plan(request *Request, last Status, observed *observation) (Status, *step) {
-	r := &rollout{Request: request, observation: observed, status: last, endpoints: map[types.UID][]endpoint{}}
-	r.status.Err = cmp.Or(last.Err, observed.interruption)
-	r.indexEndpoints()
+	r := &rollout{request: request, observed: observed, endpoints: indexEndpoints(observed.services, observed.slices), status: last}
+	r.halt(observed.interruption)
+	r.noteLostPods(last)
 	r.selectPods(last)
 	for _, u := range r.upgrades {
 		u.assess()
@@ -102,12 +110,54 @@ func plan(request *Request, last Status, observed *observation) (Status, *step) 
 	next := r.next()
 	r.noteFailures()
 	if next != nil {
-		r.status.blockedSince, r.status.hasUpdated = r.now, last.hasUpdated || next.updated != nil
+		r.status.blockedSince = observed.now
+		r.status.hasUpdated = last.hasUpdated || next.updated != nil
 	}
-	if r.status.Done && r.status.Err == nil {
-		r.status.Err = r.incomplete()
+	if r.status.Done {
+		r.halt(r.incomplete())
 	}
 	return r.status, next
+}
+
+// halt keeps further upgrades from beginning, unless err is nil.
+func (r *rollout) halt(err error) {
+	r.status.Err = cmp.Or(r.status.Err, err)
+}
+
+func (r *rollout) isHalted() bool {
+	return r.status.Err != nil
+}
+
+func (r *rollout) warn(warnings []string) {
+	for _, warning := range warnings {
+		if !slices.Contains(r.status.Warnings, warning) {
+			r.status.Warnings = append(slices.Clip(r.status.Warnings), warning)
+		}
+	}
+}
+
+// noteLostPods handles the pods that have failed or were deleted during or after their upgrade.
+func (r *rollout) noteLostPods(last Status) {
+	pods := map[types.UID]*v1.Pod{}
+	for _, pod := range r.observed.pods {
+		pods[pod.UID] = pod
+	}
+	for _, p := range last.Pods {
+		if !p.State.InProgress() && p.State != Upgraded {
+			continue
+		}
+		if pod := pods[p.Pod.UID]; pod != nil && pod.DeletionTimestamp == nil {
+			if pod.Status.Phase == v1.PodFailed {
+				r.halt(fmt.Errorf("pod %s has failed during or after its upgrade", pod.Name))
+			}
+			continue
+		}
+		// Scaling and evictions also delete pods, and the rollout continues with the others.
+		r.status.deleted = p.Pod.Name
+		if risk := dynamiccontainers.FindDeletionRisk(p.Pod, Effects); risk != nil {
+			r.halt(fmt.Errorf("pod %s was deleted during or after its upgrade: %s", p.Pod.Name, risk.Reason))
+		}
+	}
 }
 
 // selectPods matches the observed pods with their progress. Like the StatefulSet controller, it
@@ -118,12 +168,9 @@ func (r *rollout) selectPods(last Status) {
 		progress[p.Pod.UID] = p
 	}
 	r.status.Pods = nil
-	for _, pod := range r.pods {
-		p := progress[pod.UID]
-		if pod.Status.Phase == v1.PodFailed && pod.DeletionTimestamp == nil && (p.State == Upgrading || p.State == Upgraded) {
-			r.status.Err = cmp.Or(r.status.Err, fmt.Errorf("pod %s has failed during or after its upgrade", pod.Name))
-		}
+	for _, pod := range r.observed.pods {
 		if !isComplete(pod) {
+			p := progress[pod.UID]
 			p.Pod = pod
 			r.status.Pods = append(r.status.Pods, p)
 		}
@@ -137,7 +184,7 @@ func (r *rollout) selectPods(last Status) {
 	})
 	for i := range r.status.Pods {
 		p := &r.status.Pods[i]
-		r.upgrades = append(r.upgrades, &upgrade{rollout: r, Progress: p, record: readRecord(p.Pod)})
+		r.upgrades = append(r.upgrades, &upgrade{request: r.request, rollout: r, now: r.observed.now, pod: p.Pod, record: readRecord(p.Pod), progress: p})
 	}
 }
 
@@ -150,14 +197,10 @@ func isComplete(pod *v1.Pod) bool {
 
 func (r *rollout) noteFailures() {
 	for _, u := range r.upgrades {
-		if r.status.Err == nil && (u.State == Failed || u.outcome == Failed) {
-			r.status.Err = fmt.Errorf("the upgrade of pod %s failed", u.Pod.Name)
+		if u.progress.State == Failed || u.progress.failure != "" {
+			r.halt(fmt.Errorf("the upgrade of pod %s failed", u.pod.Name))
 		}
 	}
-}
-
-func (r *rollout) isHalted() bool {
-	return r.status.Err != nil
 }
 
 // next returns the most urgent step.
@@ -165,82 +208,114 @@ func (r *rollout) next() *step {
 	inProgress := 0
 	var waiting []*upgrade
 	for _, u := range r.upgrades {
-		if u.State == Upgrading && u.record != nil {
+		if u.progress.State.InProgress() {
 			if updated := u.proceed(); updated != nil {
-				return &step{pod: u.Pod, updated: updated}
+				return &step{pod: u.pod, updated: updated}
 			}
 		}
-		if u.State == Upgrading {
+		if u.progress.State.InProgress() {
 			inProgress++
-		} else if u.State == Waiting && !r.isHalted() {
+		} else if u.progress.State == Waiting {
 			waiting = append(waiting, u)
 		}
 	}
-	// Check all pods before the first change.
-	for _, u := range waiting {
-		// prune leaves the annotation behind, and a user can delete it and leave the placeholders.
-		if u.record == nil && !r.DryRun && (u.Pod.Annotations[recordAnnotation] != "" || findFunc(u.Pod, isPlaceholder) != nil) {
-			return &step{pod: u.Pod, updated: u.edit().clear()}
-		}
-		if u.target != nil && u.checked == nil {
-			return &step{pod: u.Pod, checks: u.checks(u.target)}
+	r.noteFailures()
+	if !r.isHalted() {
+		if next := r.preflight(waiting); next != nil {
+			return next
 		}
 	}
-	if r.DryRun {
+	if r.request.DryRun && !r.isHalted() {
 		for _, u := range waiting {
 			u.preview()
 		}
+	}
+	if r.request.DryRun || r.isHalted() {
 		waiting = nil
 	}
 	if inProgress > 0 || r.status.blockedSince.IsZero() {
-		r.status.blockedSince = r.now
+		r.status.blockedSince = r.observed.now
 	}
 	r.status.Done = inProgress == 0 && len(waiting) == 0
-	if len(waiting) == 0 || inProgress >= r.MaxConcurrency {
+	if len(waiting) == 0 || inProgress >= r.request.MaxConcurrency {
 		return nil
 	}
+	return r.beginNext(waiting, inProgress)
+}
 
-	// A pod that already has the new container must prove it before another pod gets it.
-	first := slices.IndexFunc(waiting, func(u *upgrade) bool { return u.target == nil })
-	if first < 0 {
-		for _, u := range waiting {
-			if u.blocker() == "" {
-				return &step{pod: u.Pod, updated: u.begin(u.target)}
-			}
+// preflight returns the steps that precede the upgrade of any waiting pod, or nil if none is left.
+func (r *rollout) preflight(waiting []*upgrade) *step {
+	for _, u := range waiting {
+		if updated := u.cleanUp(); updated != nil {
+			return &step{pod: u.pod, updated: updated}
 		}
-		if first = 0; inProgress == 0 {
-			waiting[0].Message = "waiting, because " + waiting[0].blocker()
+		if target := u.progress.target; target != nil && u.progress.checked == nil {
+			return &step{pod: u.pod, checks: u.checks(target)}
 		}
 	}
-	u := waiting[first]
-	if r.Timeout > 0 && r.now.Sub(r.status.blockedSince) > r.Timeout+u.settlingTime() {
-		r.status.Err = fmt.Errorf("pod %s: %w", u.Pod.Name, u.timeoutError())
+	// Later, the upgrade itself changes the endpoints and the budgets.
+	if r.status.hasUpdated {
+		return nil
+	}
+	for _, u := range waiting {
+		if target := u.progress.target; target != nil {
+			r.warn(u.warnings(target))
+			r.halt(u.budgetError())
+		}
 	}
 	return nil
 }
 
-// settlingTime returns how long a waiting pod can be blocked although nothing is wrong.
-func (u *upgrade) settlingTime() time.Duration {
-	if u.target == nil {
-		return max(u.verificationTime(u.New), lease)
+// beginNext returns the first update of a waiting pod, or nil if all of them must wait.
+func (r *rollout) beginNext(waiting []*upgrade, inProgress int) *step {
+	// A pod that already has the new container must prove it before another pod gets it.
+	for _, u := range waiting {
+		if u.progress.target == nil {
+			r.haltIfBlocked(u, u.verificationTime(u.request.New))
+			return nil
+		}
 	}
-	return u.workload.MinReady
+	for _, u := range waiting {
+		if u.blocker() == "" {
+			r.warn(u.warnings(u.progress.target))
+			return &step{pod: u.pod, updated: u.begin(u.progress.target)}
+		}
+	}
+	if inProgress == 0 {
+		waiting[0].progress.Message = "waiting, because " + waiting[0].blocker()
+		r.haltIfBlocked(waiting[0], r.observed.workload.MinReady)
+	}
+	return nil
+}
+
+// haltIfBlocked halts if nothing has happened for the timeout, plus the time that the waiting pod
+// can take although nothing is wrong.
+func (r *rollout) haltIfBlocked(u *upgrade, expected time.Duration) {
+	if timeout := r.request.Timeout; timeout > 0 && r.observed.now.Sub(r.status.blockedSince) > timeout+expected {
+		r.halt(fmt.Errorf("pod %s: %w", u.pod.Name, u.timeoutError()))
+	}
 }
 
 // incomplete returns an error unless every running pod has the new container (U4).
 func (r *rollout) incomplete() error {
-	skipped, others := 0, 0
+	skipped, done := 0, 0
 	for _, u := range r.upgrades {
-		if u.State != Skipped {
-			others++
-		} else if dynamiccontainers.AcceptsUpdates(u.Pod) {
+		if u.progress.State != Skipped {
+			done++
+		} else if dynamiccontainers.AcceptsUpdates(u.pod) {
 			skipped++
 		}
 	}
-	if others == 0 && (skipped > 0 || !r.status.hasUpdated) {
-		return errors.New("no pod can be upgraded")
-	} else if skipped > 0 {
+	switch {
+	case done > 0 && skipped > 0:
 		return fmt.Errorf("%d of the running pods cannot be upgraded", skipped)
+	case done > 0:
+		return nil
+	case r.status.deleted != "":
+		return fmt.Errorf("pod %s was deleted during or after its upgrade", r.status.deleted)
+	case skipped == 0 && r.status.hasUpdated:
+		// The pods have completed meanwhile.
+		return nil
 	}
-	return nil
+	return errors.New("no pod can be upgraded")
 }

@@ -17,9 +17,11 @@ limitations under the License.
 package swap
 
 import (
+	"cmp"
 	"errors"
 	"flag"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -35,8 +37,9 @@ import (
 )
 
 var (
-	cases = flag.Int("cases", 10000, "the number of generated cases; -short runs a tenth")
-	seed  = flag.Int("seed", -1, "run only this case, and log its steps")
+	cases     = flag.Int("cases", 10000, "the number of generated cases; -short runs a tenth")
+	firstSeed = flag.Int("first-seed", 0, "the seed of the first generated case")
+	seed      = flag.Int("seed", -1, "run only this case, and log its steps")
 )
 
 const defaultContainer = "kubectl.kubernetes.io/default-container"
@@ -57,6 +60,13 @@ type scenario struct {
 	hasService, guaranteed, fullNode, upstream bool
 	oldCrashes, oldNeverStarts                 bool
 	pending, lacksContainer, broken            bool
+	// graceSeconds and minReadyFlag are 0 by default. timeoutSeconds is added to 25.
+	graceSeconds, minReadyFlag, timeoutSeconds int
+	// The application can have a liveness probe, which can go through the proxy.
+	hasLiveness, livenessThroughProxy bool
+	// The Service "primary" selects one pod. A peer Service selects one pod even if it is not Ready.
+	hasPrimaryService, hasPeerServices bool
+	hasLimitRange, oldImageIsGone      bool
 	// These events happen at that second, if it is not 0.
 	deleteAt, scaleAt, breakAt, interruptAt int
 	// kills has the points at which the command is killed: 2n is before request n, and 2n+1 is after
@@ -79,7 +89,7 @@ func generate(r *rand.Rand) *scenario {
 	}
 	s := &scenario{
 		method:   []Method{Restart, Overlap, Replace}[r.IntN(3)],
-		image:    []string{goodImage, goodImage, goodImage, goodImage, retagImage, missingImage, configImage, crashImage, unreadyImage, silentImage, lateImage, lateImage}[r.IntN(12)],
+		image:    []string{goodImage, goodImage, goodImage, goodImage, retagImage, missingImage, configImage, crashImage, unreadyImage, silentImage, lateImage, trafficImage}[r.IntN(12)],
 		replicas: 1 + r.IntN(4), maxConcurrency: 1 + r.IntN(3)/2, crashSeconds: 2 + r.IntN(25),
 		minReadySeconds: []int{0, 0, 15}[r.IntN(3)], stopSeconds: []int{0, 1, 12}[r.IntN(3)], pullSeconds: r.IntN(4), lag: r.IntN(3),
 		hasProbe: oneIn(2), dependsOnProxy: oneIn(2), hasService: !oneIn(4), guaranteed: oneIn(3), upstream: oneIn(4),
@@ -108,6 +118,20 @@ func generate(r *rand.Rand) *scenario {
 	}
 	s.oldNeverStarts = !s.native && !s.oldCrashes && s.image != retagImage && oneIn(15)
 	s.slowStarts, s.flaps = oneIn(2), oneIn(4)
+	s.graceSeconds = []int{0, 0, 30, 600}[r.IntN(4)]
+	s.minReadyFlag = []int{0, 0, 0, 4, 40}[r.IntN(5)]
+	s.hasPrimaryService, s.hasPeerServices = s.hasService && oneIn(3), oneIn(4)
+	s.hasLimitRange = s.guaranteed && !s.lacksContainer && oneIn(3)
+	oldWorks := !s.oldCrashes && !s.oldNeverStarts
+	// A Pending pod cannot have a placeholder, so no dry run shows that its rollback is denied.
+	mayBeGone := s.image != retagImage && s.deniedImage != oldImage && !s.lacksContainer
+	s.oldImageIsGone = oldWorks && mayBeGone && oneIn(12)
+	s.hasLiveness = !s.alone && oneIn(5)
+	s.livenessThroughProxy = s.hasLiveness && oldWorks && !s.oldImageIsGone && oneIn(2)
+	if s.livenessThroughProxy {
+		// As with the defaults, the probe fails long before the timeout.
+		s.timeoutSeconds = 2 * livenessSeconds
+	}
 	return s
 }
 
@@ -120,12 +144,20 @@ type judge struct {
 	modifyRequest func(*Request)
 	// taken has the pods that an update has taken out of service, until they are Ready again.
 	taken map[*node]bool
-	// readyBefore has the containers that were ready at a pod's first update.
+	// readyBefore has the other containers that were ready at an update with the old version.
 	readyBefore map[*node][]string
 	wasReady    map[*node]bool
 	// healthySeconds says for how long the API has shown a pod as healthy with the new version.
 	healthySeconds map[*node]int
-	attempts       map[*node]string
+	// servingSeconds and drainedSeconds count those of the seconds in which the pod was Ready, and in
+	// which a running command has kept it drained.
+	servingSeconds, drainedSeconds map[*node]int
+	// strandedSeconds says for how long a running command has drained a pod although a Service of
+	// that pod has no endpoint.
+	strandedSeconds map[*node]int
+	attempts        map[*node]string
+	// wasKilled is true once the command has been killed, so that a rollback can be late.
+	wasKilled bool
 	// shortage is the result of describeShortage when the current request was sent.
 	shortage string
 	// disturbed is true if something other than the command has affected the pods' health.
@@ -134,9 +166,10 @@ type judge struct {
 
 func newJudge(t *testing.T, s *scenario, r *rand.Rand) *judge {
 	j := &judge{
-		cluster: &cluster{scenario: s, rand: r}, t: t,
+		cluster: &cluster{scenario: s, rand: r, outages: map[string]int{}}, t: t,
 		taken: map[*node]bool{}, readyBefore: map[*node][]string{}, wasReady: map[*node]bool{},
 		healthySeconds: map[*node]int{}, attempts: map[*node]string{},
+		servingSeconds: map[*node]int{}, drainedSeconds: map[*node]int{}, strandedSeconds: map[*node]int{},
 	}
 	for range s.replicas {
 		j.createPod(0)
@@ -148,9 +181,11 @@ func newJudge(t *testing.T, s *scenario, r *rand.Rand) *judge {
 		n.pod.Spec.InitContainers, n.pod.Spec.Containers = nil, []v1.Container{{Name: "other", Image: "app"}}
 	}
 	j.nodes[r.IntN(s.replicas)].broken = s.broken
+	j.nodes[r.IntN(s.replicas)].lacksOldImage = s.oldImageIsGone
 	for j.seconds < warmUpSeconds {
 		j.advance()
 	}
+	clear(j.outages)
 	return j
 }
 
@@ -164,7 +199,8 @@ func (j *judge) request() *Request {
 	image := j.image
 	r := &Request{
 		Method: j.method, Old: "proxy", New: "proxy2", Define: func(c *v1.Container) { c.Image = image },
-		MaxConcurrency: j.maxConcurrency, Timeout: 25 * time.Second, DrainDelay: proxySeconds * time.Second, PlaceholderImage: pauseImage,
+		MaxConcurrency: j.maxConcurrency, Timeout: time.Duration(25+j.timeoutSeconds) * time.Second, MinReady: time.Duration(j.minReadyFlag) * time.Second,
+		DrainDelay: proxySeconds * time.Second, PlaceholderImage: pauseImage,
 	}
 	if j.method == Restart {
 		r.New = r.Old
@@ -193,13 +229,21 @@ func (j *judge) wait() {
 		}
 	}
 	for _, n := range j.nodes {
-		if n.pod.Status.Phase == v1.PodFailed && j.image != lateImage && !j.disturbed {
+		if n.pod.Status.Phase == v1.PodFailed && !j.failsLate() && !j.disturbed {
 			j.violate("U1: pod %s has failed", n.pod.Name)
+		}
+		// Only a ready application can show that a proxy without a probe does not serve.
+		isDetectable := j.image != silentImage || len(j.readyBefore[n]) > 0
+		isKilled := n.process("app") != nil && n.process("app").exitCode != 0
+		if isKilled && isDetectable && !j.wasKilled {
+			j.violate("U1: the application of pod %s is killed", n.pod.Name)
 		}
 		if isObserved(n.pod) && podutils.IsPodReady(n.pod) && len(placeholdersOf(n.pod)) == 0 {
 			delete(j.taken, n)
 		}
-		healthy, ids := j.hasNew(n.pod), ""
+		// After a Restart has changed the image, the old attempt stays ready until it has terminated.
+		runsOld := slices.ContainsFunc(n.processes, func(p *process) bool { return p.running && p.image != p.spec.Image })
+		healthy, ids := j.hasNew(n.pod) && !runsOld, ""
 		for _, c := range containersOf(n.pod) {
 			if status := statusOf(n.pod, c.Name); isProxy(c) || slices.Contains(j.readyBefore[n], c.Name) {
 				healthy, ids = healthy && status.Ready, ids+status.ContainerID
@@ -208,7 +252,43 @@ func (j *judge) wait() {
 		if j.healthySeconds[n]++; !healthy || ids != j.attempts[n] {
 			j.healthySeconds[n], j.attempts[n] = 0, ids
 		}
+		j.servingSeconds[n]++
+		if j.healthySeconds[n] == 0 || (j.wasReady[n] && !podutils.IsPodReady(n.pod)) {
+			j.servingSeconds[n] = 0
+		}
 	}
+}
+
+// checkDrains checks, after a second in which the command has waited, that it drains no pod for
+// longer than necessary.
+func (j *judge) checkDrains() {
+	// The slack covers the delays of the kubelet and of the status.
+	const slack = 8
+	for _, n := range j.nodes {
+		isDrained := n.pod.DeletionTimestamp == nil && slices.ContainsFunc(n.pod.Spec.Containers, func(c v1.Container) bool { return strings.HasPrefix(c.Name, "swap-drain-") })
+		j.drainedSeconds[n]++
+		if !isDrained || j.healthySeconds[n] == 0 {
+			j.drainedSeconds[n] = 0
+		}
+		if j.drainedSeconds[n] > probeSeconds+slack {
+			j.violate("U3: pod %s is healthy, but stays drained", n.pod.Name)
+		}
+		j.strandedSeconds[n]++
+		if !isDrained || !j.lacksPeer(n) {
+			j.strandedSeconds[n] = 0
+		}
+		if j.strandedSeconds[n] > slack {
+			j.violate("U7: pod %s is drained, but one of its Services has no other endpoint", n.pod.Name)
+		}
+	}
+}
+
+// lacksPeer returns true if a Service selects the pod, but no other pod that is Ready.
+func (c *cluster) lacksPeer(n *node) bool {
+	if c.hasPrimaryService && n.isPrimary {
+		return true
+	}
+	return c.hasService && !slices.ContainsFunc(c.nodes, func(other *node) bool { return other != n && other.hasTraffic() })
 }
 
 func placeholdersOf(pod *v1.Pod) []v1.Container {
@@ -228,8 +308,9 @@ func (j *judge) hasNew(pod *v1.Pod) bool {
 func (j *judge) run() (status Status) {
 	request, observed := j.request(), &observation{}
 	done, halted := map[*node]bool{}, false
-	for start, steps := j.seconds, 0; j.seconds < start+300*j.replicas && len(j.violations) == 0; steps++ {
+	for start, steps := j.seconds, 0; j.seconds < start+(400+4*j.timeoutSeconds)*j.replicas && len(j.violations) == 0; steps++ {
 		observed.now, observed.budgets, observed.slices, observed.pods = j.now(), j.budgets, j.slices, nil
+		observed.services = j.services
 		observed.workload = Workload{Replicas: j.replicas, MinReady: time.Duration(j.minReadySeconds) * time.Second}
 		if j.interruptAt > start && j.seconds >= j.interruptAt {
 			observed.interruption, halted = errors.New("interrupted"), true
@@ -260,6 +341,7 @@ func (j *judge) run() (status Status) {
 		}
 		if next == nil {
 			j.wait()
+			j.checkDrains()
 			continue
 		}
 		if j.isKilled() {
@@ -283,7 +365,13 @@ func (j *judge) run() (status Status) {
 
 func (j *judge) isKilled() bool {
 	j.requests++
-	return slices.Contains(j.kills, j.requests-1)
+	if !slices.Contains(j.kills, j.requests-1) {
+		return false
+	}
+	j.wasKilled = true
+	clear(j.drainedSeconds)
+	clear(j.strandedSeconds)
+	return true
 }
 
 func (j *judge) nodeOf(pod *v1.Pod) *node {
@@ -314,17 +402,20 @@ func (j *judge) perform(next *step, halted bool) *result {
 		j.wait()
 		return r
 	}
-	var names []string
-	for _, c := range containersOf(next.updated) {
-		names = append(names, c.Name+"="+c.Image)
-	}
-	j.logf("%s: update to %v", n.pod.Name, names)
+	j.logf("%s: update to %v", n.pod.Name, describeContainers(next.updated))
 	j.checkUpdate(n, next.updated, halted)
 	j.write(n, next.updated)
 	if j.lostResponses && j.rand.IntN(3) == 0 {
 		return nil
 	}
 	return r
+}
+
+func describeContainers(pod *v1.Pod) (descriptions []string) {
+	for _, c := range containersOf(pod) {
+		descriptions = append(descriptions, c.Name+"="+c.Image)
+	}
+	return descriptions
 }
 
 // describeShortage returns "" if U2 allows taking another pod out of service.
@@ -343,6 +434,16 @@ func (j *judge) describeShortage() string {
 	return ""
 }
 
+// leftovers returns the annotations that the command must delete before it exits.
+func leftovers(pod *v1.Pod) (keys []string) {
+	for key := range pod.Annotations {
+		if key != defaultContainer && !strings.HasPrefix(key, discardPrefix) {
+			keys = append(keys, key)
+		}
+	}
+	return keys
+}
+
 // checkUpdate checks U1, U2, and that U3 stops the rollout.
 func (j *judge) checkUpdate(n *node, updated *v1.Pod, halted bool) {
 	pod := n.pod
@@ -351,14 +452,12 @@ func (j *judge) checkUpdate(n *node, updated *v1.Pod, halted bool) {
 			j.violate("U1: an update changes container %s", c.Name)
 		}
 	}
-	isFirst := len(pod.Annotations) <= 1 && len(updated.Annotations) > 1
+	isFirst := len(leftovers(pod)) == 0 && len(leftovers(updated)) > 0
 	if isFirst {
 		j.readyBefore[n], j.wasReady[n] = nil, podutils.IsPodReady(pod)
-		for _, c := range containersOf(pod) {
-			if !isProxy(c) && statusOf(pod, c.Name).Ready {
-				j.readyBefore[n] = append(j.readyBefore[n], c.Name)
-			}
-		}
+	}
+	if slices.ContainsFunc(proxiesOf(pod), func(c v1.Container) bool { return c.Image == oldImage }) && statusOf(pod, "app").Ready {
+		j.readyBefore[n] = []string{"app"}
 	}
 	if isFirst && halted {
 		j.violate("U3: the upgrade of pod %s begins after a failure or an interruption", pod.Name)
@@ -392,7 +491,8 @@ func (c *cluster) checkStop(n *node, p *process) {
 	hasPeer := slices.ContainsFunc(c.nodes, func(other *node) bool {
 		return other != n && other.startsAt == 0 && !slices.Contains(other.served, false)
 	})
-	if c.hasService && hasPeer && c.method != Overlap && slices.Contains(n.served, true) {
+	mustDrain := c.hasService && hasPeer && !c.lacksPeer(n)
+	if mustDrain && c.method != Overlap && slices.Contains(n.served, true) {
 		c.violate("U6: pod %s gets requests while its proxy stops", n.pod.Name)
 	}
 }
@@ -406,12 +506,15 @@ func (c *cluster) checkStart(n *node) {
 
 // checkDone checks U3 for a pod that is reported as upgraded.
 func (j *judge) checkDone(n *node) {
-	required := max(3, j.minReadySeconds)
-	if j.hasProbe || len(j.readyBefore[n]) > 0 {
-		required = max(required, probeSeconds+1)
+	if j.healthySeconds[n] <= probeSeconds {
+		j.violate("U3: pod %s is done after it was healthy for %ds", n.pod.Name, j.healthySeconds[n])
 	}
-	if j.healthySeconds[n] < required {
-		j.violate("U3: pod %s is done after it was healthy for %ds, want %ds", n.pod.Name, j.healthySeconds[n], required)
+	required := j.requiredSeconds()
+	if j.hasLiveness && j.minReadyFlag == 0 && len(j.readyBefore[n]) > 0 {
+		required = livenessSeconds
+	}
+	if j.servingSeconds[n] < required {
+		j.violate("U3: pod %s is done after it has served for %ds, want %ds", n.pod.Name, j.servingSeconds[n], required)
 	}
 	if slices.ContainsFunc(n.processes, func(p *process) bool { return p.running && p.image == oldImage }) {
 		j.violate("U3: pod %s is done while the old version runs", n.pod.Name)
@@ -427,23 +530,29 @@ func (j *judge) checkExit(status Status) {
 	for _, p := range status.Pods {
 		pod := p.Pod
 		if status.Err == nil && !j.hasNew(pod) && (dynamiccontainers.AcceptsUpdates(pod) || p.State != Skipped || p.Message == "") {
-			j.violate("U4: the command succeeds, but pod %s is %s and has %v", pod.Name, p.State, proxiesOf(pod))
+			j.violate("U4: the command succeeds, but pod %s is %s and has %v", pod.Name, p.State, describeContainers(pod))
 		}
 		// Another command is in charge of a pod that is still waiting.
-		if !dynamiccontainers.AcceptsUpdates(pod) || pod.Spec.Containers[0].Name == "other" || j.changesMind && p.State == Waiting {
+		isForeign := j.changesMind && (p.State == Waiting || isRejected(p))
+		if !dynamiccontainers.AcceptsUpdates(pod) || pod.Spec.Containers[0].Name == "other" || isForeign {
 			continue
 		}
 		proxies := proxiesOf(pod)
-		if len(placeholdersOf(pod)) > 0 || len(proxies) != 1 || len(pod.Annotations) != 1 {
-			j.violate("U5: pod %s is left with the containers %v and the annotations %v", pod.Name, pod.Spec.Containers, pod.Annotations)
+		if len(placeholdersOf(pod)) > 0 || len(proxies) != 1 || len(leftovers(pod)) > 0 {
+			j.violate("U5: pod %s is left with the containers %v and the annotations %v", pod.Name, describeContainers(pod), leftovers(pod))
 		} else if name := proxies[0].Name; pod.Annotations[defaultContainer] != name || containersOf(pod)[0].Name != name {
 			j.violate("container %s of pod %s is no longer the first and the default container", name, pod.Name)
 		} else if isRolledBack := p.State == Failed && proxies[0].Image == oldImage; isRolledBack && j.wasReady[j.nodeOf(pod)] && j.isHealthy() && !podutils.IsPodReady(pod) {
 			j.violate("U3: the command exits before pod %s is restored", pod.Name)
-		} else if j.failsAtOnce() && j.hasNew(pod) && !j.disturbed {
+		} else if j.mustBeRolledBack() && j.hasNew(pod) && !j.disturbed {
 			j.violate("U3: pod %s keeps a version that fails", pod.Name)
 		}
 	}
+}
+
+// isRejected returns true if the pod has a live lease of another command.
+func isRejected(p Progress) bool {
+	return strings.HasPrefix(p.Message, "another command is upgrading")
 }
 
 // isHealthy returns true if only the new version can make a pod unready.
@@ -451,8 +560,25 @@ func (s *scenario) isHealthy() bool {
 	return !s.oldCrashes && !s.oldNeverStarts && !s.broken && s.breakAt == 0
 }
 
-func (s *scenario) failsAtOnce() bool {
-	return slices.Contains([]string{missingImage, configImage, crashImage, unreadyImage}, s.image) || s.image == lateImage && s.crashSeconds+2 < s.minReadySeconds
+// requiredSeconds returns for how long a pod without a liveness probe must serve (U3).
+func (s *scenario) requiredSeconds() int {
+	return cmp.Or(s.minReadyFlag, max(10, s.minReadySeconds))
+}
+
+func (s *scenario) failsLate() bool {
+	return s.image == lateImage || s.image == trafficImage
+}
+
+// mustBeRolledBack returns true if the new version fails before its verification can end.
+func (s *scenario) mustBeRolledBack() bool {
+	failsInTime := s.crashSeconds+proxySeconds+2 < s.requiredSeconds()
+	switch s.image {
+	case lateImage:
+		return failsInTime
+	case trafficImage:
+		return failsInTime && s.hasService && s.isHealthy()
+	}
+	return slices.Contains([]string{missingImage, configImage, crashImage, unreadyImage}, s.image)
 }
 
 // mustSucceed returns true if nothing justifies a failure of the last run.
@@ -460,6 +586,9 @@ func (s *scenario) mustSucceed(replicas int) bool {
 	runningPods := replicas - min(s.deleteAt, 1)
 	if s.pending {
 		runningPods--
+	}
+	if s.oldImageIsGone && s.method != Restart {
+		return false
 	}
 	isBlocked := s.pending || s.minAvailable >= replicas
 	return (s.image == goodImage || s.image == retagImage) && s.isHealthy() && !s.lacksContainer && !s.fullNode && s.deniedImage == "" &&
@@ -471,10 +600,20 @@ func (j *judge) complete() Status {
 	replicas := j.replicas
 	for len(j.violations) == 0 {
 		status := j.run()
+		if slices.ContainsFunc(status.Pods, isRejected) && status.Done {
+			if !j.changesMind || j.downtime > 31 {
+				j.violate("U5: the command is rejected without a cause")
+			}
+			for range lease / time.Second {
+				j.wait()
+			}
+			continue
+		}
 		if isInterrupted := status.Err != nil && status.Err.Error() == "interrupted"; status.Done && !isInterrupted {
 			if status.Err != nil && j.mustSucceed(replicas) && !j.disturbed {
 				j.violate("U5: the command fails without a cause: %v", status.Err)
 			}
+			j.checkStatuses(status)
 			return status
 		}
 		j.logf("killed")
@@ -488,11 +627,67 @@ func (j *judge) complete() Status {
 		}
 		if j.changesMind && j.image != goodImage {
 			// The names of the first command can be in use.
-			j.disturbed = j.method != Restart || j.image == lateImage || j.image == silentImage
+			j.disturbed = j.method != Restart || j.failsLate() || j.image == silentImage
 			j.image = goodImage
 		}
 	}
 	return Status{}
+}
+
+// checkStatuses checks that the command has left no status behind (U7).
+func (j *judge) checkStatuses(status Status) {
+	outages := maps.Clone(j.outages)
+	for range j.stopSeconds + 5 {
+		j.advance()
+	}
+	j.outages = outages
+	for _, p := range status.Pods {
+		n := j.nodeOf(p.Pod)
+		if j.upstream || n == nil || !dynamiccontainers.AcceptsUpdates(n.pod) {
+			continue
+		}
+		for _, s := range n.pod.Status.ContainerStatuses {
+			if dynamiccontainers.FindContainer(n.pod.Spec.Containers, s.Name) == nil {
+				j.violate("U7: pod %s has a status for container %s", n.pod.Name, s.Name)
+			}
+		}
+	}
+}
+
+// setImage runs "kubectl set image" on one pod at a time.
+func (j *judge) setImage() {
+	for _, n := range j.nodes {
+		pod := n.pod.DeepCopy()
+		if proxy := find(pod, "proxy"); proxy != nil {
+			proxy.Image = j.image
+		}
+		j.write(n, pod)
+		for range j.stopSeconds + 20 {
+			j.advance()
+		}
+	}
+}
+
+// isComparable returns true if only the upgrade can take the pods of a Service out of it.
+func (s *scenario) isComparable() bool {
+	isDisturbed := s.oldCrashes || s.deleteAt > 0 || s.breakAt > 0
+	// An earlier command can have tried a bad version.
+	isDisturbed = isDisturbed || s.changesMind
+	// Kubernetes 1.38 has no exemptions, so the pull takes the pod out of its Services.
+	return s.method == Restart && !isDisturbed && !s.upstream
+}
+
+// compareWithSetImage checks U7 after a successful run. baseline has the same scenario.
+func (j *judge) compareWithSetImage(baseline *judge) {
+	baseline.advance()
+	wasDown := maps.Clone(baseline.outages)
+	baseline.image = j.image
+	baseline.setImage()
+	for service, seconds := range j.outages {
+		if wasDown[service] == 0 && seconds > baseline.outages[service]+2 {
+			j.violate("U7: Service %s has no endpoint for %ds, but for %ds with kubectl set image", service, seconds, baseline.outages[service])
+		}
+	}
 }
 
 // checkPrune checks that prune removes the expired placeholders, unless the pod has no proxy.
@@ -509,26 +704,34 @@ func (j *judge) checkPrune(n *node) {
 
 // TestGeneratedCases checks the guarantees on random cases. To debug one, pass -seed and -v.
 func TestGeneratedCases(t *testing.T) {
-	first, count := 0, *cases
+	first, count := *firstSeed, *cases
 	if *seed >= 0 {
 		first, count = *seed, 1
 	} else if testing.Short() {
 		count /= 10
 	}
-	failures, states := 0, map[State]int{}
+	failures, comparisons, states := 0, 0, map[State]int{}
 	for i := first; i < first+count && failures < 5; i++ {
-		r := rand.New(rand.NewPCG(uint64(i), 0))
-		j := newJudge(t, generate(r), r)
+		newCase := func() *judge {
+			r := rand.New(rand.NewPCG(uint64(i), 0))
+			return newJudge(t, generate(r), r)
+		}
+		j := newCase()
 		description := fmt.Sprintf("%+v", *j.scenario)
-		for _, p := range j.complete().Pods {
+		status := j.complete()
+		for _, p := range status.Pods {
 			states[p.State]++
+		}
+		if status.Done && status.Err == nil && j.isComparable() {
+			comparisons++
+			j.compareWithSetImage(newCase())
 		}
 		if len(j.violations) > 0 {
 			failures++
 			t.Errorf("-seed=%d: %.300s\n%s", i, j.violations[0], description)
 		}
 	}
-	t.Logf("%d cases, with the final states %v", count, states)
+	t.Logf("%d cases, %d of them compared with kubectl set image, with the final states %v", count, comparisons, states)
 }
 
 // TestEveryInterruption kills each method before and after each of its requests.

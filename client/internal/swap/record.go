@@ -41,66 +41,79 @@ const (
 	suffixLength = 5
 )
 
-// phase is a part of the upgrade of a pod. A rollback repeats the last two.
-type phase string
-
-const (
-	// preparing waits for the image pull or, in an Overlap, for the new container.
-	preparing phase = "Preparing"
-	// draining waits until the Services have stopped sending traffic to the pod.
-	draining phase = "Draining"
-	// stopping waits until the container has terminated. A placeholder holds its resources.
-	stopping phase = "Stopping"
-	// verifying waits until the pod has stayed healthy.
-	verifying phase = "Verifying"
-)
-
 // record is the state of an upgrade that must survive an interruption.
 type record struct {
+	State State `json:"state"`
+	// Request identifies the command that is in charge.
+	Request string `json:"request"`
+	// Expiry is when another command may take over, and when prune may remove the placeholders.
+	Expiry time.Time `json:"expiry"`
+
 	Method Method `json:"method"`
 	// Old is the container to restore. For Restart, it has only a name and an image.
 	Old v1.Container `json:"old"`
 	// Exempt is true if Old was exempt from pod readiness.
 	Exempt bool `json:"exempt,omitempty"`
-	// Request identifies the new container, so that only the same command continues the upgrade.
-	Request string `json:"request"`
-	// Ready lists the containers that were ready before the upgrade.
-	Ready    []string `json:"ready,omitempty"`
-	PodReady bool     `json:"podReady,omitempty"`
-
-	Phase phase `json:"phase"`
+	// OldDigest pins the image of Old in a rollback, if its tag can move.
+	OldDigest string `json:"oldDigest,omitempty"`
+	// NewImage is the image of a Restart, as admission has rewritten it.
+	NewImage string `json:"newImage,omitempty"`
 	// Volumes lists the volumes that were added with the new container.
 	Volumes []string `json:"volumes,omitempty"`
+	// CopiesResources gives the placeholders the CPU and memory of the old container.
+	CopiesResources bool `json:"copiesResources,omitempty"`
+
+	// PodReady and OldReady are true if the pod and the old container were ready before the upgrade.
+	PodReady bool `json:"podReady,omitempty"`
+	OldReady bool `json:"oldReady,omitempty"`
+	// Attempts has the runtime container ID of each container that must stay ready: the others that
+	// were ready before the upgrade, and the new one after it has become ready.
+	Attempts map[string]string `json:"attempts,omitempty"`
 	// Disruptive is true after the upgrade was allowed to take the pod out of service.
 	Disruptive bool `json:"disruptive,omitempty"`
-	// Stopped, ContainerID and ImageID identify the attempt that was stopped last.
+	// Probed is true if the pod has stayed healthy throughout the state Probing.
+	Probed bool `json:"probed,omitempty"`
+
+	// Stopped, ContainerID and ImageID identify the attempt that was stopped last. NextImageID is
+	// that of its successor, if known.
 	Stopped     string `json:"stopped,omitempty"`
 	ContainerID string `json:"containerID,omitempty"`
 	ImageID     string `json:"imageID,omitempty"`
-	// Failure is the cause of the rollback that is in progress.
-	Failure string `json:"failure,omitempty"`
-	// Expiry is when another command may take over, and when prune may remove the placeholders.
-	Expiry time.Time `json:"expiry"`
+	NextImageID string `json:"nextImageID,omitempty"`
+
+	// Failure or SkipReason says why the upgrade is reverted. Without either, it then begins again.
+	Failure    string `json:"failure,omitempty"`
+	SkipReason string `json:"skipReason,omitempty"`
 }
 
 // readRecord returns the pod's record, or nil if it has no authentic one.
 func readRecord(pod *v1.Pod) *record {
 	values := []string{pod.Annotations[recordAnnotation]}
-	stopper := findPlaceholder(pod, stop)
-	if stopper != nil {
+	if stopper := findPlaceholder(pod, stop); stopper != nil {
 		values = append(values, variable(stopper, recordVariable))
 	}
 	for _, value := range values {
 		r := &record{}
-		if value == "" || json.Unmarshal([]byte(value), r) != nil || (r.Phase == stopping) != (stopper != nil) {
-			continue
-		}
-		// A Restart may add no container, but it only changes an image, as any writer of the pod can.
-		if r.Method == Restart && stopper == nil || slices.ContainsFunc(pod.Spec.Containers, r.hasAdded) {
+		if value != "" && json.Unmarshal([]byte(value), r) == nil && r.isAuthentic(pod) {
 			return r
 		}
 	}
 	return nil
+}
+
+// isAuthentic returns false if the record could make swap add or remove a container although it
+// comes from a user who can only patch pods.
+func (r *record) isAuthentic(pod *v1.Pod) bool {
+	if !r.State.InProgress() {
+		return false
+	}
+	hasAddedContainer := slices.ContainsFunc(pod.Spec.Containers, r.hasAdded)
+	if findPlaceholder(pod, stop) != nil {
+		// The pod has neither container, so only a state that installs one is valid.
+		return hasAddedContainer && (r.State == Stopping || r.State == RollbackStopping)
+	}
+	// A Restart only changes an image, as any writer of the pod can. Returning changes nothing.
+	return hasAddedContainer || r.Method == Restart || r.State == Returning
 }
 
 // variable returns the value of the container's environment variable, or "".
@@ -132,9 +145,11 @@ func (r *record) current(pod *v1.Pod) *v1.Container {
 	return findFunc(pod, func(c v1.Container) bool { return !isPlaceholder(c) && r.hasAdded(c) })
 }
 
-// isEarly returns true if the old container is still untouched.
-func (r *record) isEarly() bool {
-	return r.Phase == preparing || r.Phase == draining
+func (r *record) restoredImage() string {
+	if r.OldDigest == "" {
+		return r.Old.Image
+	}
+	return r.Old.Image + "@" + r.OldDigest
 }
 
 func digest(values ...any) string {

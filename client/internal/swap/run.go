@@ -31,6 +31,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/resourceversion"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/cache"
@@ -66,6 +67,9 @@ type Cluster struct {
 	// added is nil if the method adds no container. Validate also runs before each update, because a
 	// resumed upgrade has no dry runs. An error then ends Run.
 	Validate func(ctx context.Context, pod *v1.Pod, added *v1.Container) error
+	// ShowLogs is called before an update stops a container that has failed, and discards its logs.
+	// previous is true if the failed attempt is not the latest one.
+	ShowLogs func(ctx context.Context, pod *v1.Pod, container string, previous bool)
 
 	// isPatched is true if the API server is that of this project.
 	isPatched bool
@@ -82,23 +86,11 @@ func (c *Cluster) Run(interrupt context.Context, request *Request, report func(S
 		return err
 	}
 	c.isPatched = strings.Contains(version.GitVersion, "+dynamic")
-	changed := make(chan struct{}, 1)
-	budgets, endpoints := func() []*policyv1.PodDisruptionBudget { return nil }, func() []*discoveryv1.EndpointSlice { return nil }
-	if request.Method != Overlap || !c.isPatched {
-		var budgetsErr error
-		managed := metav1.ListOptions{LabelSelector: discoveryv1.LabelManagedBy + "=endpointslice-controller.k8s.io"}
-		budgets, budgetsErr = inform[*policyv1.PodDisruptionBudget](ctx, c.Clientset.PolicyV1().RESTClient(), "poddisruptionbudgets", c.Namespace, metav1.ListOptions{}, changed)
-		endpoints, err = inform[*discoveryv1.EndpointSlice](ctx, c.Clientset.DiscoveryV1().RESTClient(), "endpointslices", c.Namespace, managed, changed)
-		if err := errors.Join(budgetsErr, err); err != nil {
-			return fmt.Errorf("%s needs permission to list and watch poddisruptionbudgets and endpointslices: %w", request.Method, err)
-		}
+	if !c.isPatched {
+		// Kubernetes 1.38 cannot discard a status, and would keep the annotations forever.
+		request.Retain = true
 	}
-	selector := c.Selector
-	if len(budgets()) > 0 {
-		// Another command can be upgrading other pods of the same budget.
-		selector = metav1.ListOptions{}
-	}
-	pods, err := inform[*v1.Pod](ctx, c.Clientset.CoreV1().RESTClient(), "pods", c.Namespace, selector, changed)
+	w, err := c.watch(ctx, request)
 	if err != nil {
 		return err
 	}
@@ -110,6 +102,7 @@ func (c *Cluster) Run(interrupt context.Context, request *Request, report func(S
 	var workloadTime time.Time
 	// latest has the pods that requests have returned, which can be newer than those of the watch.
 	latest := map[string]*v1.Pod{}
+	shownLogs := sets.New[string]()
 	for {
 		if time.Since(workloadTime) > workloadInterval {
 			if workload, err := c.Workload(); err == nil {
@@ -119,8 +112,8 @@ func (c *Cluster) Run(interrupt context.Context, request *Request, report func(S
 			}
 			workloadTime = time.Now()
 		}
-		observed.pods = slices.DeleteFunc(pods(), func(pod *v1.Pod) bool { return !c.Selects(pod) })
-		observed.neighbors = slices.DeleteFunc(pods(), c.Selects)
+		observed.pods = slices.DeleteFunc(w.pods(), func(pod *v1.Pod) bool { return !c.Selects(pod) })
+		observed.neighbors = slices.DeleteFunc(w.pods(), c.Selects)
 		for i, pod := range observed.pods {
 			if other := latest[pod.Name]; other != nil {
 				if order, _ := resourceversion.CompareResourceVersion(other.ResourceVersion, pod.ResourceVersion); order > 0 {
@@ -129,7 +122,7 @@ func (c *Cluster) Run(interrupt context.Context, request *Request, report func(S
 			}
 		}
 		observed.now, observed.interruption = serverTime.Add(time.Since(began)), context.Cause(interrupt)
-		observed.budgets, observed.slices = budgets(), endpoints()
+		observed.budgets, observed.services, observed.slices = w.budgets(), w.services(), w.slices()
 		var next *step
 		status, next = plan(request, status, &observed)
 		report(status)
@@ -139,15 +132,86 @@ func (c *Cluster) Run(interrupt context.Context, request *Request, report func(S
 		}
 		if next == nil {
 			select {
-			case <-changed:
+			case <-w.changed:
 			case <-time.After(tick):
 			}
 			continue
 		}
-		if observed.result, latest[next.pod.Name], err = c.perform(ctx, request, next); err != nil {
+		if failed, previous := failedContainer(next); failed != "" && !shownLogs.Has(next.pod.Name) {
+			shownLogs.Insert(next.pod.Name)
+			c.ShowLogs(ctx, next.pod, failed, previous)
+		}
+		observed.result, latest[next.pod.Name], err = c.perform(ctx, request, next)
+		if err != nil {
 			return err
 		}
 	}
+}
+
+// failedContainer returns the name of the new container if the step begins its withdrawal or
+// rollback after a failure, and if it has run. previous is true if it has restarted since it failed.
+func failedContainer(next *step) (name string, previous bool) {
+	if next.updated == nil {
+		return "", false
+	}
+	before, after := readRecord(next.pod), readRecord(next.updated)
+	if before == nil || after == nil {
+		return "", false
+	}
+	current := before.current(next.pod)
+	if current == nil || before.Failure != "" || after.Failure == "" {
+		return "", false
+	}
+	// In a Restart, the container also has the attempts of the old image.
+	if before.Method == Restart && before.State.canWithdraw() {
+		return "", false
+	}
+	isNew := func(id string) bool { return id != "" && id != before.ContainerID }
+	status := statusOf(next.pod, current.Name)
+	if !isNew(status.ContainerID) {
+		return "", false
+	}
+	last := status.LastTerminationState.Terminated
+	return current.Name, status.State.Running != nil && last != nil && isNew(last.ContainerID)
+}
+
+// watches lists the objects that the planner observes.
+type watches struct {
+	pods     func() []*v1.Pod
+	budgets  func() []*policyv1.PodDisruptionBudget
+	services func() []*v1.Service
+	slices   func() []*discoveryv1.EndpointSlice
+	// changed has a value after any of the objects has changed.
+	changed chan struct{}
+}
+
+// watch starts the watches that the request needs. They end with the context.
+func (c *Cluster) watch(ctx context.Context, request *Request) (_ *watches, err error) {
+	w := &watches{
+		budgets:  func() []*policyv1.PodDisruptionBudget { return nil },
+		services: func() []*v1.Service { return nil },
+		slices:   func() []*discoveryv1.EndpointSlice { return nil },
+		changed:  make(chan struct{}, 1),
+	}
+	core, all := c.Clientset.CoreV1().RESTClient(), metav1.ListOptions{}
+	// With an exemption, an Overlap never takes a pod out of service.
+	if request.Method != Overlap || !c.isPatched {
+		var budgetsErr, servicesErr, slicesErr error
+		managed := metav1.ListOptions{LabelSelector: discoveryv1.LabelManagedBy + "=endpointslice-controller.k8s.io"}
+		w.budgets, budgetsErr = inform[*policyv1.PodDisruptionBudget](ctx, c.Clientset.PolicyV1().RESTClient(), "poddisruptionbudgets", c.Namespace, all, w.changed)
+		w.services, servicesErr = inform[*v1.Service](ctx, core, "services", c.Namespace, all, w.changed)
+		w.slices, slicesErr = inform[*discoveryv1.EndpointSlice](ctx, c.Clientset.DiscoveryV1().RESTClient(), "endpointslices", c.Namespace, managed, w.changed)
+		if err := errors.Join(budgetsErr, servicesErr, slicesErr); err != nil {
+			return nil, fmt.Errorf("%s needs permission to list and watch poddisruptionbudgets, services and endpointslices: %w", request.Method, err)
+		}
+	}
+	selector := c.Selector
+	if len(w.budgets()) > 0 {
+		// Another command can be upgrading other pods of the same budget.
+		selector = all
+	}
+	w.pods, err = inform[*v1.Pod](ctx, core, "pods", c.Namespace, selector, w.changed)
+	return w, err
 }
 
 // perform makes the requests of a step. It returns the result, which is nil if the pod has changed,

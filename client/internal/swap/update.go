@@ -19,6 +19,7 @@ package swap
 import (
 	"cmp"
 	"encoding/json"
+	"maps"
 	"slices"
 	"time"
 
@@ -26,6 +27,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/kubectl/pkg/cmd/util/podcmd"
+	"k8s.io/kubectl/pkg/util/podutils"
 	"k8s.io/utils/ptr"
 
 	"dynamic-containers/client/dynamiccontainers"
@@ -67,13 +69,14 @@ func findPlaceholder(pod *v1.Pod, role string) *v1.Container {
 
 // update is a modified copy of a pod and its record. One request writes it.
 type update struct {
-	*upgrade
-	pod    *v1.Pod
-	record record
+	request *Request
+	now     time.Time
+	pod     *v1.Pod
+	record  record
 }
 
 func (u *upgrade) edit() *update {
-	return &update{upgrade: u, pod: u.Pod.DeepCopy(), record: ptr.Deref(u.record, record{})}
+	return &update{request: u.request, now: u.now, pod: u.pod.DeepCopy(), record: ptr.Deref(u.record, record{})}
 }
 
 // put puts a container at the position of the replaced one. If that is nil, put appends it.
@@ -85,9 +88,11 @@ func (e *update) put(replaced, c *v1.Container, exempt bool) {
 	if replaced == nil {
 		*containers = append(*containers, *c)
 	} else {
-		*dynamiccontainers.FindContainer(*containers, replaced.Name) = *c
-		e.deleteAnnotations(replaced.Name)
+		name := replaced.Name
+		*dynamiccontainers.FindContainer(*containers, name) = *c
+		e.annotateRemoval(name)
 	}
+	delete(e.pod.Annotations, dynamiccontainers.DiscardAnnotationPrefix+c.Name)
 	if exempt {
 		metav1.SetMetaDataAnnotation(&e.pod.ObjectMeta, dynamiccontainers.ReadinessExemptAnnotationPrefix+c.Name, "true")
 	}
@@ -98,31 +103,81 @@ func (e *update) remove(c *v1.Container) {
 	if c != nil {
 		name := c.Name
 		e.pod.Spec.Containers = slices.DeleteFunc(e.pod.Spec.Containers, func(c v1.Container) bool { return c.Name == name })
-		e.deleteAnnotations(name)
+		e.annotateRemoval(name)
 	}
 }
 
-// deleteAnnotations deletes the annotations of a removed container.
-func (e *update) deleteAnnotations(name string) {
+// annotateRemoval deletes the annotations of a removed container, and discards its status (U7).
+func (e *update) annotateRemoval(name string) {
 	delete(e.pod.Annotations, dynamiccontainers.ReadinessExemptAnnotationPrefix+name)
 	delete(e.pod.Annotations, dynamiccontainers.ExpiryAnnotationPrefix+name)
+	if !e.request.Retain {
+		metav1.SetMetaDataAnnotation(&e.pod.ObjectMeta, dynamiccontainers.DiscardAnnotationPrefix+name, "true")
+	}
 }
 
-// install puts the new container or, in a rollback, a copy of the old one in place of replaced.
-func (e *update) install(replaced *v1.Container, exempt bool) {
-	c := copyAs(generateName(e.pod, aliasPrefix(e.record.Old.Name)), &e.record.Old)
-	if e.record.Failure == "" {
-		name := e.New
-		if dynamiccontainers.FindStatus(e.pod, name) != nil {
-			name = generateName(e.pod, aliasPrefix(name))
-		}
-		c = e.define(name, &e.record.Old)
-		for _, volume := range e.Volumes {
-			e.pod.Spec.Volumes = append(e.pod.Spec.Volumes, volume)
-			e.record.Volumes = append(e.record.Volumes, volume.Name)
-		}
+// noteHealth adds what is ready now to the record, while the old container still runs. A pod that
+// has just started can become ready after its upgrade has begun.
+func (e *update) noteHealth(old *v1.Container) {
+	r := &e.record
+	r.PodReady = r.PodReady || podutils.IsPodReady(e.pod)
+	r.OldReady = r.OldReady || statusOf(e.pod, old.Name).Ready
+	attempts := readyAttempts(e.pod, old.Name)
+	maps.Copy(attempts, r.Attempts)
+	r.Attempts = attempts
+}
+
+// noteStop records the attempt of the container that this update stops.
+func (e *update) noteStop(c *v1.Container) {
+	status := statusOf(e.pod, c.Name)
+	e.record.Stopped = c.Name
+	e.record.ContainerID = status.ContainerID
+	e.record.ImageID = status.ImageID
+}
+
+// holdResources replaces the container with the placeholder stop, and saves the state.
+func (e *update) holdResources(c *v1.Container, state State) *v1.Pod {
+	e.addPlaceholder(stop, c)
+	stopper := findPlaceholder(e.save(state), stop)
+	stopper.Env = append(stopper.Env, v1.EnvVar{Name: recordVariable, Value: e.pod.Annotations[recordAnnotation]})
+	return e.pod
+}
+
+// exchangeForNew replaces the container with the new one.
+func (e *update) exchangeForNew(c *v1.Container) {
+	if e.record.Method == Restart {
+		find(e.pod, c.Name).Image = e.record.NewImage
+		return
 	}
-	e.put(replaced, c, exempt)
+	e.installNew(c, e.record.Exempt)
+}
+
+// installNew puts the new container in place of replaced, which can be nil, and adds its volumes.
+func (e *update) installNew(replaced *v1.Container, exempt bool) {
+	for _, volume := range e.request.Volumes {
+		e.pod.Spec.Volumes = append(e.pod.Spec.Volumes, volume)
+		e.record.Volumes = append(e.record.Volumes, volume.Name)
+	}
+	e.put(replaced, e.request.define(availableName(e.pod, e.request.New), &e.record.Old), exempt)
+}
+
+// exchangeForOld replaces the container, which can be nil, with a copy of the old one.
+func (e *update) exchangeForOld(c *v1.Container) {
+	if e.record.Method != Restart {
+		restored := copyAs(availableName(e.pod, e.record.Old.Name), &e.record.Old)
+		restored.Image = e.record.restoredImage()
+		e.put(c, restored, e.record.Exempt)
+	} else if c != nil {
+		find(e.pod, c.Name).Image = e.record.restoredImage()
+	}
+}
+
+// availableName returns the name or, if a container or a status has that name, an alias of it.
+func availableName(pod *v1.Pod, name string) string {
+	if dynamiccontainers.FindContainer(pod.Spec.Containers, name) == nil && dynamiccontainers.FindStatus(pod, name) == nil {
+		return name
+	}
+	return generateName(pod, aliasPrefix(name))
 }
 
 // addPlaceholder adds a placeholder that meets the restricted Pod Security Standard. For the role
@@ -133,9 +188,9 @@ func (e *update) addPlaceholder(role string, container *v1.Container) {
 	user := cmp.Or(ptr.Deref(container.SecurityContext, v1.SecurityContext{}).RunAsUser, podUser, new(nobody))
 	c := &v1.Container{
 		Name:      generateName(e.pod, "swap-"+role+"-"),
-		Image:     e.PlaceholderImage,
+		Image:     e.request.PlaceholderImage,
 		Env:       []v1.EnvVar{{Name: roleVariable, Value: role}, dynamiccontainers.ExpiryMarker},
-		Resources: placeholderResources(e.pod, container),
+		Resources: smallestResources(e.pod, container),
 		SecurityContext: &v1.SecurityContext{
 			RunAsUser:                user,
 			RunAsNonRoot:             new(*user != 0),
@@ -145,11 +200,14 @@ func (e *update) addPlaceholder(role string, container *v1.Container) {
 			SeccompProfile:           &v1.SeccompProfile{Type: v1.SeccompProfileTypeRuntimeDefault},
 		},
 	}
+	if e.record.CopiesResources {
+		c.Resources = v1.ResourceRequirements{Requests: cpuAndMemory(container.Resources.Requests), Limits: cpuAndMemory(container.Resources.Limits)}
+	}
 	// Istio rewrites every other type of probe.
 	neverReady := &v1.Probe{InitialDelaySeconds: 1 << 30, ProbeHandler: v1.ProbeHandler{Exec: &v1.ExecAction{Command: []string{"/never-ready"}}}}
 	switch role {
 	case pull:
-		replacement := e.define(e.New, container)
+		replacement := e.request.define(e.request.New, container)
 		c.Image, c.ImagePullPolicy = replacement.Image, replacement.ImagePullPolicy
 		c.Command = []string{"/placeholder-that-only-pulls-the-image"}
 		c.RestartPolicy = new(v1.ContainerRestartPolicyNever)
@@ -166,9 +224,9 @@ func (e *update) addPlaceholder(role string, container *v1.Container) {
 	}
 }
 
-// placeholderResources returns the smallest resources that preserve the pod's QoS class. They name
-// the same resources as those of the container, because a quota can require that.
-func placeholderResources(pod *v1.Pod, container *v1.Container) (resources v1.ResourceRequirements) {
+// smallestResources returns the smallest resources that preserve the pod's QoS class. They name the
+// same resources as those of the container, because a quota can require that.
+func smallestResources(pod *v1.Pod, container *v1.Container) (resources v1.ResourceRequirements) {
 	if pod.Spec.Resources != nil {
 		return resources
 	}
@@ -187,34 +245,71 @@ func placeholderResources(pod *v1.Pod, container *v1.Container) (resources v1.Re
 	return resources
 }
 
-// save returns the pod with the record in the phase, and with a new lease.
-func (e *update) save(phase phase) *v1.Pod {
-	e.record.Phase = phase
+func cpuAndMemory(resources v1.ResourceList) v1.ResourceList {
+	result := resources.DeepCopy()
+	maps.DeleteFunc(result, func(name v1.ResourceName, _ resource.Quantity) bool {
+		return name != v1.ResourceCPU && name != v1.ResourceMemory
+	})
+	return result
+}
+
+// save returns the pod with the record in the state, and with a new lease.
+func (e *update) save(state State) *v1.Pod {
+	e.record.State = state
 	e.record.Expiry = e.now.Add(lease).UTC().Truncate(time.Second)
 	data, _ := json.Marshal(e.record) // API types always have an encoding.
 	metav1.SetMetaDataAnnotation(&e.pod.ObjectMeta, recordAnnotation, string(data))
+	// If the pod has neither container, prune must leave the only way to restore one.
+	mayExpire := findPlaceholder(e.pod, stop) == nil
 	for _, c := range e.pod.Spec.Containers {
 		key := dynamiccontainers.ExpiryAnnotationPrefix + c.Name
-		if isPlaceholder(c) && phase == stopping {
-			// The pod has neither container, so prune must leave the only way to restore one.
-			delete(e.pod.Annotations, key)
-		} else if isPlaceholder(c) {
+		if isPlaceholder(c) && mayExpire {
 			e.pod.Annotations[key] = e.record.Expiry.Format(time.RFC3339)
+		} else if isPlaceholder(c) {
+			delete(e.pod.Annotations, key)
 		}
 	}
-	if current := e.record.current(e.pod); current != nil && phase == verifying {
-		if name := e.pod.Annotations[podcmd.DefaultContainerAnnotationName]; name == e.record.Old.Name || name != "" && name == e.record.Stopped {
-			e.pod.Annotations[podcmd.DefaultContainerAnnotationName] = current.Name
-		}
-	}
+	e.updateDefaultContainer()
 	return e.pod
 }
 
-// clear returns the pod without the record, the placeholders and the volumes that only a removed
-// container has used. Until now, those volumes have kept their data for a rollback.
+// updateDefaultContainer makes kubectl default to the successor of a container that is gone.
+func (e *update) updateDefaultContainer() {
+	name, current := e.pod.Annotations[podcmd.DefaultContainerAnnotationName], e.record.current(e.pod)
+	if name == "" || current == nil || dynamiccontainers.FindContainer(e.pod.Spec.Containers, name) != nil {
+		return
+	}
+	if name == e.record.Old.Name || name == e.record.Stopped {
+		e.pod.Annotations[podcmd.DefaultContainerAnnotationName] = current.Name
+	}
+}
+
+// returnToService ends a withdrawal or a rollback. The note follows the reason in the pod's result.
+func (e *update) returnToService(note string) *v1.Pod {
+	if e.record.Failure != "" {
+		e.record.Failure += note
+	} else if e.record.SkipReason != "" {
+		e.record.SkipReason += note
+	}
+	e.removeLeftovers()
+	return e.save(Returning)
+}
+
+// clear returns the pod without the record and the leftovers.
 func (e *update) clear() *v1.Pod {
+	e.removeLeftovers()
+	return e.deleteRecord()
+}
+
+func (e *update) deleteRecord() *v1.Pod {
 	delete(e.pod.Annotations, recordAnnotation)
-	for _, c := range e.Pod.Spec.Containers {
+	return e.pod
+}
+
+// removeLeftovers removes the placeholders, and the volumes that only a removed container has used.
+// Until now, those volumes have kept their data for a rollback.
+func (e *update) removeLeftovers() {
+	for _, c := range slices.Clone(e.pod.Spec.Containers) {
 		if isPlaceholder(c) {
 			e.remove(&c)
 		}
@@ -227,5 +322,4 @@ func (e *update) clear() *v1.Pod {
 	withRemoved.Spec.Containers = append(withRemoved.Spec.Containers, removed)
 	orphaned := dynamiccontainers.OrphanedVolumes(withRemoved, removed.Name)
 	e.pod.Spec.Volumes = slices.DeleteFunc(e.pod.Spec.Volumes, func(v v1.Volume) bool { return slices.Contains(orphaned, v.Name) })
-	return e.pod
 }

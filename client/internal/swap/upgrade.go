@@ -19,11 +19,11 @@ package swap
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
 	v1 "k8s.io/api/core/v1"
-	"k8s.io/kubectl/pkg/util/podutils"
 	"k8s.io/utils/ptr"
 
 	"dynamic-containers/client/dynamiccontainers"
@@ -33,61 +33,82 @@ import (
 // example, Kubernetes 1.38 rejects the removal of a container until that container has a status.
 const maxRejections = 30
 
-// upgrade plans the steps for one pod. Its methods return the updated pod, or nil to wait.
+// upgrade plans the next step for one pod. Each state has a method, which returns the updated pod,
+// or nil to wait. The state changes after the pod shows that update.
 type upgrade struct {
-	*rollout
-	*Progress
-	// record is nil unless the pod is in the middle of an upgrade.
+	request *Request
+	rollout *rollout
+	now     time.Time
+	// pod and record are as observed. record is nil unless the pod is in the middle of an upgrade.
+	pod    *v1.Pod
 	record *record
+	// progress is the only part that the methods modify.
+	progress *Progress
 }
 
-// define returns the new container.
-func (u *upgrade) define(name string, old *v1.Container) *v1.Container {
-	c := copyAs(u.New, old)
-	if u.Define != nil {
-		u.Define(c)
+// enter sets the state and the message. A new state restarts the timers.
+func (u *upgrade) enter(state State, message string) {
+	p := u.progress
+	if state != p.State {
+		p.since = u.now
+		p.goal = stopwatch{}
 	}
-	return copyAs(name, c)
+	p.State = state
+	p.Message = message
 }
 
-// requestID identifies the result of applying the request to the old container.
-func (u *upgrade) requestID(old *v1.Container) string {
-	return digest(u.Method, u.New, definition(u.define(u.New, old), u.Volumes))
+func (u *upgrade) elapsed() time.Duration {
+	return u.now.Sub(u.progress.since)
 }
 
-// isForeign returns true if a different command has written the record.
-func (u *upgrade) isForeign() bool {
-	return !isNamed(u.record.Old.Name, u.Old) || u.record.Request != u.requestID(&u.record.Old)
+// hasTimedOut returns true if the state has lasted longer than the timeout plus the time that it is
+// expected to take.
+func (u *upgrade) hasTimedOut(expected time.Duration) bool {
+	return u.request.Timeout > 0 && u.elapsed() > u.request.Timeout+expected
 }
 
-func (u *upgrade) newRecord(old *v1.Container) record {
-	r := record{Method: u.Method, Old: *old, PodReady: podutils.IsPodReady(u.Pod), Exempt: u.checked != nil && u.checked.isExempt}
-	if u.Method == Restart {
-		r.Old = v1.Container{Name: old.Name, Image: old.Image}
-	}
-	r.Request = u.requestID(&r.Old)
-	for _, c := range slices.Concat(u.Pod.Spec.InitContainers, u.Pod.Spec.Containers) {
-		// A container that expires is a task, which can exit at any time.
-		if status := statusOf(u.Pod, c.Name); status.Ready && status.State.Running != nil && !slices.Contains(c.Env, dynamiccontainers.ExpiryMarker) {
-			r.Ready = append(r.Ready, c.Name)
-		}
-	}
-	return r
+func (u *upgrade) timeoutError() error {
+	return fmt.Errorf("timed out after %v while %s", u.request.Timeout, u.progress.Message)
 }
 
 // needs returns true if replacing the old container takes a placeholder with the role.
 func (u *upgrade) needs(role string, old *v1.Container) bool {
-	switch {
-	case slices.Contains(u.SkipPlaceholders, role):
+	// Only a Running pod can get more containers.
+	if slices.Contains(u.request.SkipPlaceholders, role) || u.pod.Status.Phase != v1.PodRunning {
 		return false
-	case role == hold:
-		return u.Pod.Spec.RestartPolicy != v1.RestartPolicyAlways || restartPolicy(u.Pod, old) != v1.ContainerRestartPolicyAlways
-	case role == pull:
-		return u.Method != Overlap && u.define(u.New, old).Image != old.Image
-	case role == drain:
-		return u.Method != Overlap && u.sharesService(u.Pod)
 	}
-	return u.Method == Replace
+	method := u.request.Method
+	if u.record != nil {
+		// The record can be that of a command with another method.
+		method = u.record.Method
+	}
+	switch role {
+	case hold:
+		return u.pod.Spec.RestartPolicy != v1.RestartPolicyAlways || restartPolicy(u.pod, old) != v1.ContainerRestartPolicyAlways
+	case pull:
+		return method != Overlap && u.request.define(u.request.New, old).Image != old.Image
+	case drain:
+		return method != Overlap && u.rollout.endpoints.mayDrain(u.pod)
+	}
+	return method == Replace
+}
+
+// newRecord returns the record for an upgrade of the old container.
+func (u *upgrade) newRecord(old *v1.Container) record {
+	status := statusOf(u.pod, old.Name)
+	r := record{
+		Method:          u.request.Method,
+		Old:             *old,
+		Exempt:          u.progress.checked != nil && u.progress.checked.isExempt,
+		OldDigest:       rollbackDigest(old, &status),
+		CopiesResources: u.progress.copiesResources,
+	}
+	if r.Method == Restart {
+		r.Old = v1.Container{Name: old.Name, Image: old.Image}
+		r.NewImage = u.newImage(old)
+	}
+	r.Request = u.request.id(&r.Old)
+	return r
 }
 
 // begin returns the first update.
@@ -95,268 +116,314 @@ func (u *upgrade) begin(old *v1.Container) *v1.Pod {
 	e := u.edit()
 	e.record = u.newRecord(old)
 	e.record.Disruptive = u.isDisruptive()
-	if u.interruptsService() {
-		u.Message = "warning: the pod is the only endpoint of a Service, so requests fail until the new container is ready"
-	}
+	e.noteHealth(old)
 	if u.needs(hold, old) {
 		e.addPlaceholder(hold, old)
 	}
 	switch {
-	case u.Method == Overlap:
-		e.install(nil, true)
+	case u.request.Method == Overlap:
+		e.installNew(nil, true)
 	case u.needs(pull, old):
 		e.addPlaceholder(pull, old)
 	default:
-		return e.drain(old)
+		return u.drainOld(e, old)
 	}
-	return e.save(preparing)
+	return e.save(Preparing)
 }
 
-// drain takes the pod out of its Services, or else stops the old container at once.
-func (e *update) drain(old *v1.Container) *v1.Pod {
-	e.remove(findPlaceholder(e.pod, pull))
-	if !e.needs(drain, old) {
-		return e.stop(old)
+// drainOld takes the pod out of its Services, or else stops the old container at once.
+func (u *upgrade) drainOld(e *update, old *v1.Container) *v1.Pod {
+	e.noteHealth(old)
+	if puller := findPlaceholder(u.pod, pull); puller != nil {
+		e.record.NextImageID = statusOf(u.pod, puller.Name).ImageID
+		e.remove(puller)
+	}
+	if !u.needs(drain, old) {
+		return u.stopOld(e, old)
 	}
 	e.addPlaceholder(drain, old)
-	return e.save(draining)
+	return e.save(Draining)
 }
 
-// stop makes the kubelet stop the container. In a rollback, that is the new one, and can be nil.
-func (e *update) stop(c *v1.Container) *v1.Pod {
-	if c != nil {
-		status := statusOf(e.pod, c.Name)
-		e.record.Stopped, e.record.ContainerID, e.record.ImageID = c.Name, status.ContainerID, status.ImageID
-	}
+// stopOld makes the kubelet stop the old container.
+func (u *upgrade) stopOld(e *update, old *v1.Container) *v1.Pod {
+	e.noteHealth(old)
+	e.noteStop(old)
 	switch {
-	case e.record.Method == Replace && c != nil && !slices.Contains(e.SkipPlaceholders, stop):
-		e.addPlaceholder(stop, c)
-		stopper := findPlaceholder(e.save(stopping), stop)
-		stopper.Env = append(stopper.Env, v1.EnvVar{Name: recordVariable, Value: e.pod.Annotations[recordAnnotation]})
-		return e.pod
-	case e.record.Method == Overlap && e.record.Failure == "":
+	case u.needs(stop, old):
+		return e.holdResources(old, Stopping)
+	case e.record.Method == Overlap:
 		// The position matters, because kubectl exec and kubectl logs default to the first container.
 		replacement := *e.record.current(e.pod)
 		e.remove(&replacement)
-		e.put(c, &replacement, e.record.Exempt)
+		e.put(old, &replacement, e.record.Exempt)
 	default:
-		e.exchange(c)
+		e.exchangeForNew(old)
 	}
-	return e.save(verifying)
+	return e.save(Stopping)
 }
 
-// exchange replaces the container with the new one or, in a rollback, with the old one.
-func (e *update) exchange(c *v1.Container) {
-	switch {
-	case e.record.Method != Restart:
-		e.install(c, e.record.Exempt)
-	case c != nil && e.record.Failure != "":
-		find(e.pod, c.Name).Image = e.record.Old.Image
-	case c != nil:
-		find(e.pod, c.Name).Image = e.define(c.Name, c).Image
-	}
-}
-
-// proceed returns the next update of a pod that has a record.
+// proceed returns the next update of a pod whose upgrade is in progress.
 func (u *upgrade) proceed() *v1.Pod {
-	if u.rejections >= maxRejections {
-		u.State, u.Message = Failed, fmt.Sprintf("the upgrade is incomplete: %v; fix that, and run the command again", u.rejection)
+	p := u.progress
+	if p.rejections >= maxRejections {
+		u.enter(Failed, fmt.Sprintf("the upgrade is incomplete: %v; fix that, and run the command again", p.rejection))
 		return nil
 	}
-	var updated *v1.Pod
-	switch {
-	case u.record.isEarly():
-		updated = u.prepare()
-	case u.record.Phase == stopping:
-		updated = u.awaitStop()
-	default:
-		updated = u.verify()
+	if updated := u.advance(); updated != nil {
+		return updated
 	}
-	if updated == nil && u.record.Expiry.Sub(u.now) < lease/2 {
-		return u.edit().save(u.record.Phase)
+	// Another endpoint has failed since the drain began, so a Service depends on this pod (U7).
+	if drainer := findPlaceholder(u.pod, drain); drainer != nil && u.rollout.endpoints.isNeeded(u.pod) {
+		e := u.edit()
+		e.remove(drainer)
+		return e.save(p.State)
 	}
-	return updated
+	if u.record.Expiry.Sub(u.now) < lease/2 {
+		return u.edit().save(p.State)
+	}
+	return nil
 }
 
-// prepare handles the phases in which the old container still runs, and the upgrade can be
+// advance calls the method of the state.
+func (u *upgrade) advance() *v1.Pod {
+	p := u.progress
+	if !p.State.isReverting() {
+		if p.failure != "" {
+			return u.revert(u.edit())
+		}
+		if updated := u.checkOthers(); updated != nil {
+			return updated
+		}
+	}
+	switch p.State {
+	case Preparing, Draining:
+		return u.prepare()
+	case Stopping:
+		return u.awaitOldStop()
+	case Starting:
+		return u.awaitStart()
+	case Probing:
+		return u.probe()
+	case Verifying:
+		return u.verify()
+	case RollbackDraining:
+		return u.awaitRollbackDrain()
+	case RollbackStopping:
+		return u.awaitNewStop()
+	case Restoring:
+		return u.awaitRestore()
+	default:
+		return u.awaitReturn()
+	}
+}
+
+// checkOthers ends the upgrade if another client has changed the image of a Restart, or if another
+// container has restarted (U1).
+func (u *upgrade) checkOthers() *v1.Pod {
+	r, current := u.record, u.record.current(u.pod)
+	hasNewImage := r.Method == Restart && r.State.canRollBack()
+	if hasNewImage && current != nil && current.Image != r.NewImage {
+		e := u.edit()
+		if current.Image != r.Old.Image {
+			e.record.SkipReason = fmt.Sprintf("another client changed the image of container %s to %s", current.Name, current.Image)
+		}
+		return e.returnToService("")
+	}
+	if name := firstRestarted(u.pod, r.Attempts); name != "" {
+		return u.fail(notReadyError(u.pod, name))
+	}
+	return nil
+}
+
+// prepare handles the states in which the old container still runs, so that the upgrade can be
 // withdrawn without harm.
 func (u *upgrade) prepare() *v1.Pod {
-	old, pending := find(u.Pod, u.record.Old.Name), dynamiccontainers.PendingUpdate(u.Pod)
-	subject := findPlaceholder(u.Pod, pull)
-	if u.record.Phase == draining {
-		subject = findPlaceholder(u.Pod, drain)
-	} else if u.record.Method == Overlap {
-		subject = u.record.current(u.Pod)
-	}
-	timedOut := u.enter(string(u.record.Phase), u.DrainDelay)
+	p, old, subject := u.progress, find(u.pod, u.record.Old.Name), u.subject()
 	switch {
-	case u.outcome != "":
-		return u.withdraw(u.outcome, u.reason)
-	case u.isForeign() || u.isHalted() || subject == nil:
-		return u.withdraw(Waiting, "")
+	case u.rollout.isHalted() || subject == nil:
+		return u.withdraw(u.edit())
 	case old == nil:
-		return u.withdraw(Skipped, fmt.Sprintf("another client removed container %s", u.record.Old.Name))
-	case u.rejection != nil:
-		return u.withdraw(Skipped, u.rejection.Error())
-	case pending != nil:
-		return u.withdraw(Skipped, fmt.Sprintf("the kubelet cannot add container %s: %s%s", subject.Name, dynamiccontainers.Explain(u.Pod, subject.Name), u.deferralAdvice(old)))
-	case !isObserved(u.Pod) && timedOut:
-		return u.withdraw(Skipped, fmt.Sprintf("the kubelet of node %s did not respond within %v", u.Pod.Spec.NodeName, u.Timeout))
-	case !isObserved(u.Pod):
+		return u.skip(fmt.Sprintf("another client removed container %s", u.record.Old.Name))
+	case p.rejection != nil:
+		return u.skip(p.rejection.Error())
+	case dynamiccontainers.PendingUpdate(u.pod) != nil:
+		return u.skip(fmt.Sprintf("the kubelet cannot add container %s: %s%s", subject.Name, dynamiccontainers.Explain(u.pod, subject.Name), u.deferralAdvice(old)))
+	case !isObserved(u.pod) && u.hasTimedOut(0):
+		return u.skip(fmt.Sprintf("the kubelet of node %s did not respond within %v", u.pod.Spec.NodeName, u.request.Timeout))
+	case !isObserved(u.pod):
 		return nil
 	}
-	done, err := u.isPrepared(subject)
+
+	var reached bool
+	var duration time.Duration
+	var err error
+	switch {
+	case p.State == Draining:
+		p.Message = "taking the pod out of its Services"
+		reached, duration = u.isDrained(), u.request.DrainDelay
+	case u.record.Method == Overlap:
+		p.Message = fmt.Sprintf("waiting for container %s to be ready", subject.Name)
+		reached, err = dynamiccontainers.Ready(u.pod, subject.Name)
+		duration = overlapTime(subject)
+	default:
+		p.Message = "pulling image " + subject.Image
+		reached, err = hasPulled(u.pod, subject)
+	}
+	p.goal.observe(reached, u.now)
 	switch {
 	case err != nil:
-		return u.withdraw(Failed, err.Error())
-	case !done && timedOut:
-		return u.withdraw(Failed, u.timeoutError().Error())
-	case !done:
+		return u.fail(err)
+	case !reached && u.hasTimedOut(0):
+		return u.fail(u.timeoutError())
+	case !p.goal.hasReached(duration, u.now):
 		return nil
 	case u.blocker() != "":
 		// Another pod has become unavailable meanwhile, and its upgrade may be the fix.
-		return u.withdraw(Waiting, "")
-	case u.record.Phase == draining:
-		return u.edit().stop(old)
+		return u.withdraw(u.edit())
+	case p.State == Draining:
+		return u.stopOld(u.edit(), old)
 	}
-	return u.edit().drain(old)
+	return u.drainOld(u.edit(), old)
 }
 
-// isPrepared returns true if the container that the phase has added has done its job.
-func (u *upgrade) isPrepared(subject *v1.Container) (bool, error) {
-	status := statusOf(u.Pod, subject.Name)
-	switch variable(subject, roleVariable) {
-	case drain:
-		u.Message = "taking the pod out of its Services"
-		return u.hasHeld(!podutils.IsPodReady(u.Pod) && !u.isListed(u.Pod, true), u.DrainDelay), nil
-	case pull:
-		u.Message = "pulling image " + subject.Image
-		// The kubelet pulls an image before it prepares the container.
-		reason := ptr.Deref(status.State.Waiting, v1.ContainerStateWaiting{}).Reason
-		if status.ContainerID != "" || reason == "CreateContainerConfigError" || reason == "CreateContainerError" {
-			return true, nil
-		}
-		if _, err := dynamiccontainers.Started(u.Pod, subject.Name); err != nil {
-			return false, fmt.Errorf("cannot pull image %s: %s", subject.Image, dynamiccontainers.Explain(u.Pod, subject.Name))
-		}
-		return false, nil
-	}
-	u.Message = fmt.Sprintf("waiting for container %s to be ready", subject.Name)
-	// A container without a readiness probe is ready even if it is about to crash.
-	ready, err := dynamiccontainers.Ready(u.Pod, subject.Name)
-	return u.hasHeld(ready, minReady), err
-}
-
-// withdraw returns the pod as it was before the upgrade.
-func (u *upgrade) withdraw(outcome State, reason string) *v1.Pod {
-	u.outcome, u.reason = outcome, reason
-	e := u.edit()
-	if old := find(u.Pod, u.record.Old.Name); old != nil {
-		u.note = fmt.Sprintf("; container %s keeps running", old.Name)
-		if u.record.Method == Overlap {
-			e.remove(u.record.current(u.Pod))
-		}
-	}
-	return e.clear()
-}
-
-// awaitStop starts the next container after the previous one has released its ports and files.
-func (u *upgrade) awaitStop() *v1.Pod {
-	u.Message = fmt.Sprintf("waiting for container %s to terminate", u.record.Stopped)
-	timedOut := u.enter(string(stopping), gracePeriod(u.Pod))
-	stopped, _ := dynamiccontainers.Removed(u.Pod, u.record.Stopped)
-	e := u.edit()
+// subject returns the container that was added for the state Preparing or Draining, or nil.
+func (u *upgrade) subject() *v1.Container {
 	switch {
-	case !timedOut && (!stopped || !isObserved(u.Pod)):
-		return nil
-	case u.record.Failure != "":
-	case u.isForeign():
-		e.record.Failure = "another command took over"
-	case u.rejection != nil:
-		e.record.Failure = u.rejection.Error()
-	case !stopped:
-		e.record.Failure = u.timeoutError().Error()
+	case u.record.State == Draining:
+		return findPlaceholder(u.pod, drain)
+	case u.record.Method == Overlap:
+		return u.record.current(u.pod)
 	}
-	e.install(findPlaceholder(u.Pod, stop), u.record.Exempt)
-	return e.save(verifying)
+	return findPlaceholder(u.pod, pull)
 }
 
-// verify completes the upgrade or the rollback if the pod is healthy, and otherwise rolls back.
+// hasPulled returns true if the node has the placeholder's image, and an error if the pull failed.
+func hasPulled(pod *v1.Pod, puller *v1.Container) (bool, error) {
+	status := statusOf(pod, puller.Name)
+	// The kubelet pulls an image before it prepares the container.
+	reason := startFailureReason(&status)
+	if status.ContainerID != "" || reason == "CreateContainerConfigError" || reason == "CreateContainerError" {
+		return true, nil
+	}
+	if _, err := dynamiccontainers.Started(pod, puller.Name); err != nil {
+		return false, fmt.Errorf("cannot pull image %s: %s", puller.Image, dynamiccontainers.Explain(pod, puller.Name))
+	}
+	return false, nil
+}
+
+// awaitOldStop waits until the old container has released its ports and files. Until then, it could
+// also answer the probes of the new container.
+func (u *upgrade) awaitOldStop() *v1.Pod {
+	p, stopper, current := u.progress, findPlaceholder(u.pod, stop), u.record.current(u.pod)
+	p.Message = fmt.Sprintf("waiting for container %s to terminate", u.record.Stopped)
+	switch {
+	case stopper == nil && current == nil:
+		return u.fail(errRemoved)
+	case u.record.Method == Overlap && !statusOf(u.pod, current.Name).Ready:
+		return u.fail(notReadyError(u.pod, current.Name))
+	case stopper != nil && p.rejection != nil:
+		return u.fail(p.rejection)
+	case !u.hasStopped() && u.hasTimedOut(gracePeriod(u.pod)):
+		return u.fail(u.timeoutError())
+	case !u.hasStopped():
+		return nil
+	}
+	e := u.edit()
+	if stopper != nil {
+		e.installNew(stopper, e.record.Exempt)
+	}
+	return e.save(Starting)
+}
+
+var errRemoved = errors.New("another client removed the new container")
+
+// hasStopped returns true if the attempt that was stopped last has terminated.
+func (u *upgrade) hasStopped() bool {
+	r := u.record
+	if !isObserved(u.pod) {
+		return false
+	}
+	if r.Method != Restart {
+		removed, _ := dynamiccontainers.Removed(u.pod, r.Stopped)
+		return removed
+	}
+	status := statusOf(u.pod, r.Stopped)
+	if status.State.Running == nil {
+		return true
+	}
+	// The container can restart on its own before the kubelet sees the next image.
+	imageChanges := r.NextImageID != "" && r.NextImageID != r.ImageID
+	if imageChanges && status.ImageID == r.ImageID {
+		return false
+	}
+	return status.ContainerID != r.ContainerID
+}
+
+// awaitStart waits until the new container is ready.
+func (u *upgrade) awaitStart() *v1.Pod {
+	current := u.record.current(u.pod)
+	if current == nil {
+		return u.fail(errRemoved)
+	}
+	u.progress.Message = fmt.Sprintf("waiting for container %s to be ready", current.Name)
+	status := statusOf(u.pod, current.Name)
+	if !status.Ready {
+		if err := u.startError(current, &status); err != nil {
+			return u.fail(err)
+		}
+		return nil
+	}
+	e := u.edit()
+	e.record.Attempts = map[string]string{current.Name: status.ContainerID}
+	maps.Copy(e.record.Attempts, u.record.Attempts)
+	if findPlaceholder(u.pod, drain) == nil {
+		return e.save(Verifying)
+	}
+	return e.save(Probing)
+}
+
+// probe ends the drain after the readiness probes have had the time to fail (U3).
+func (u *upgrade) probe() *v1.Pod {
+	current, drainer := u.record.current(u.pod), findPlaceholder(u.pod, drain)
+	if err := u.healthError(current); err != nil {
+		return u.fail(err)
+	}
+	if drainer == nil {
+		return u.edit().save(Verifying)
+	}
+	duration := readinessTime(u.pod, current.Name, u.watched())
+	u.watchHealth(true, fmt.Sprintf("verifying for %v that the pod stays healthy, while it is drained", duration))
+	if !u.progress.goal.hasReached(duration, u.now) {
+		return nil
+	}
+	e := u.edit()
+	e.record.Probed = true
+	e.remove(drainer)
+	return e.save(Verifying)
+}
+
+// verify completes the upgrade after the pod has stayed healthy under traffic (U3).
 func (u *upgrade) verify() *v1.Pod {
-	// Without a placeholder, the record could be a copy from a completed upgrade.
-	if u.isForeign() && findFunc(u.Pod, func(c v1.Container) bool { return isPlaceholder(c) && u.record.hasAdded(c) }) == nil && u.record.Failure == "" {
-		return u.edit().clear()
+	p, current := u.progress, u.record.current(u.pod)
+	if err := u.healthError(current); err != nil {
+		return u.fail(err)
 	}
-	current := u.record.current(u.Pod)
-	healthy, err := false, errors.New("another client removed the container")
-	if u.outcome == Failed && u.record.Failure == "" {
-		// The update that begins the rollback has not succeeded yet.
-		err = errors.New(u.reason)
-	} else if current != nil {
-		healthy, err = u.isHealthy(current)
+	duration := u.servingTime(u.pod, current.Name, u.watched())
+	if !u.record.Probed {
+		duration = max(duration, readinessTime(u.pod, current.Name, u.watched()))
 	}
-	switch {
-	case !healthy && err == nil:
+	isBack := u.isBackInService()
+	u.watchHealth(isBack, fmt.Sprintf("verifying for %v that the pod stays healthy", duration))
+	if !isBack && u.hasTimedOut(duration) {
+		return u.fail(u.timeoutError())
+	}
+	if !p.goal.hasReached(duration, u.now) {
 		return nil
-	case u.isForeign() && (healthy || u.record.Failure != ""):
-		u.outcome = Waiting
-	case u.record.Failure != "" && err != nil:
-		u.note = fmt.Sprintf("; the old container was restored, but the pod is not healthy: %v", err)
-	case u.record.Failure != "":
-		u.note = fmt.Sprintf("; rolled back to container %s with image %s", current.Name, current.Image)
-	case err != nil:
-		e := u.edit()
-		e.record.Failure, u.Message = err.Error(), "rolling back: "+err.Error()
-		if !u.isForeign() {
-			u.outcome, u.reason = Failed, err.Error()
-		}
-		return e.stop(current)
-	case !u.hasRequestedImage(current):
-		// Someone has changed the image meanwhile.
-		u.outcome = Waiting
-	default:
-		u.outcome, u.reason, u.upgraded = Upgraded, u.describe(u.record.Old.Name, current), current.Name
 	}
+	p.upgraded = current.Name
+	p.attempts = u.record.Attempts
 	return u.edit().clear()
-}
-
-func (u *upgrade) hasRequestedImage(c *v1.Container) bool {
-	_, admitted := u.admitted()
-	return c.Image == u.define(u.New, &u.record.Old).Image || admitted != nil && c.Image == admitted.Image
-}
-
-// describe says what the upgrade does to the pod.
-func (u *upgrade) describe(oldName string, replacement *v1.Container) string {
-	if u.Method == Restart {
-		return fmt.Sprintf("container %s restarted with image %s", oldName, replacement.Image)
-	}
-	return fmt.Sprintf("container %s replaced by %s", oldName, replacement.Name)
-}
-
-// enter starts the timers if the stage is new. It returns true if the stage has lasted longer than
-// the timeout plus the time that it is expected to take.
-func (u *upgrade) enter(stage string, expected time.Duration) bool {
-	if u.record != nil {
-		stage += u.record.Failure
-	}
-	if stage != u.stage {
-		u.stage, u.since, u.readySince, u.stableSince = stage, u.now, time.Time{}, time.Time{}
-	}
-	return u.Timeout > 0 && u.now.Sub(u.since) > u.Timeout+expected
-}
-
-// hasHeld returns true if the condition has been true for the duration.
-func (u *upgrade) hasHeld(condition bool, duration time.Duration) bool {
-	if !condition {
-		u.stableSince = time.Time{}
-	} else if u.stableSince.IsZero() {
-		u.stableSince = u.now
-	}
-	return condition && u.now.Sub(u.stableSince) >= duration
-}
-
-func (u *upgrade) timeoutError() error {
-	return fmt.Errorf("timed out after %v while %s", u.Timeout, u.Message)
 }
 
 // isObserved returns true if the pod's status describes its current spec.
