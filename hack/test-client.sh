@@ -49,7 +49,7 @@ if [[ ${CLIENT_TESTS:-} != unit ]]; then
   CLIENT_KUBECONFIG=$(realpath "${CLIENT_KUBECONFIG}")
 fi
 GOWORK=$(go::workspace)
-export CLIENT_KUBECONFIG GO_OUT GOWORK
+export CLIENT_KUBECONFIG GO_OUT GOWORK IMAGES_OUT
 cd "${REPO_ROOT}"
 packages=$(go list ./{client,integrations}/... | "${filter[@]}")
 log::step "running the client tests"
@@ -57,4 +57,4 @@ log::step "running the client tests"
 # run more of them concurrently than there are cores.
 GOGC=${COMPILER_GOGC} "${GO_OUT}/gotestsum" --format=pkgname --format-hide-empty-pkg \
   --junitfile="${TEST_OUT}/${report}.xml" --packages="${packages}" -- \
-  -count=1 -vet=off -parallel=4 -timeout=30m "$@"
+  -count=1 -vet=off -parallel=4 -timeout=45m "$@"

@@ -15,7 +15,8 @@
 # limitations under the License.
 
 # Tests 'kubectl dynamic swap' on a temporary kind cluster with two workers: HAProxy under load in
-# both admission modes, and Debian's node exporter as a DaemonSet.
+# both admission modes, the node exporter as a DaemonSet, and sidecars of Redis and Prometheus. The
+# images come from Debian's packages.
 #
 # Usage: hack/test-swap.sh
 #
@@ -28,34 +29,38 @@ source "${REPO_ROOT}/hack/lib/kind.sh"
 source "${REPO_ROOT}/hack/lib/test.sh"
 
 export DYNAMIC_CLUSTER_NAME=swap KIND_DIR=${REPO_ROOT}/_output/kind-swap NODES=3 ISOLATED=true
-export CLIENT_KUBECONFIG=${KIND_DIR}/kubeconfig KUBECONFIG=${KIND_DIR}/kubeconfig NODE_EXPORTER=true
+export CLIENT_KUBECONFIG=${KIND_DIR}/kubeconfig KUBECONFIG=${KIND_DIR}/kubeconfig DEBIAN_IMAGES=true
 RESULTS=${TEST_OUT}/swap
 
-# load_node_exporter gives the nodes the image of the node exporter from the Debian release $1.
-load_node_exporter() (
+# load_image gives the nodes the image localhost/$1:$2 from the Debian release $2. The image has the
+# package $3, and runs the binary of that name.
+load_image() (
   cd "${KIND_DIR}"
-  if [[ ! -f node-exporter-$1.tar ]]; then
-    image::debian debian.tar extract "$1" base-files,prometheus-node-exporter
-    image::write "node-exporter-$1.tar" "localhost/node-exporter:$1" \
-      '{"Entrypoint": ["/usr/bin/prometheus-node-exporter"]}' debian.tar
+  if [[ ! -f $1-$2.tar ]]; then
+    image::debian debian.tar extract "$2" "base-files,$3"
+    image::write "$1-$2.tar" "localhost/$1:$2" "{\"Entrypoint\": [\"/usr/bin/$3\"]}" debian.tar
   fi
-  kind::run load image-archive --name="${DYNAMIC_CLUSTER_NAME}" "node-exporter-$1.tar"
+  kind::run load image-archive --name="${DYNAMIC_CLUSTER_NAME}" "$1-$2.tar"
 )
 
 # run_tests runs the tests that match $2 as the group $1, and prints their measurements.
 run_tests() {
   export TEST_OUT=${RESULTS}/$1 GOTESTSUM_JSONFILE=${RESULTS}/$1/client.json
   test::group "$1/client" "${REPO_ROOT}/hack/test-client.sh" -run "$2"
-  jq --join-output 'select(.Output // "" | test(" requests, | was closed ")) | "\(.Test):\(.Output)"' \
+  jq --join-output 'select(.Output // "" | test(" requests, | was closed | was out of ")) | "\(.Test):\(.Output)"' \
     "${GOTESTSUM_JSONFILE}"
 }
 
 rm -rf "${RESULTS}"
 trap '"${REPO_ROOT}/hack/kind.sh" down' EXIT
 "${REPO_ROOT}/hack/kind.sh" up
-load_node_exporter bookworm
-load_node_exporter trixie
-run_tests default 'TestSwapUnderLoad|TestSwapNodeExporter'
+for release in bookworm trixie; do
+  load_image node-exporter "${release}" prometheus-node-exporter
+  load_image redis-exporter "${release}" prometheus-redis-exporter
+done
+load_image redis trixie redis-server
+load_image prometheus trixie prometheus
+run_tests default 'TestSwap(UnderLoad|NodeExporter|RedisExporter|PrometheusSidecar)'
 kind::enable_create_equivalent_admission
 # In the default mode, this policy would block every update.
 "${GO_OUT}/kubectl" apply -f "${REPO_ROOT}/client/e2e/testdata/require-limits.yaml"

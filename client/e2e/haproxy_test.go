@@ -120,7 +120,7 @@ func TestHAProxy(t *testing.T) {
 	}
 	swap := func(f *fixture, version int, flags ...string) []string {
 		_, container := sidecarFiles(f, version)
-		return append([]string{"swap", "deployment/shop", fmt.Sprint("proxy-", version-1), fmt.Sprint("proxy-", version), "-f", container}, flags...)
+		return append([]string{"swap", "deployment/shop", fmt.Sprint("proxy-", version-1), fmt.Sprint("proxy-", version), "-f", container, "--min-ready=1s"}, flags...)
 	}
 
 	t.Run("one replica", func(t *testing.T) {
@@ -178,8 +178,8 @@ func TestHAProxy(t *testing.T) {
 	t.Run("rollback after the removal", func(t *testing.T) {
 		f, pods := deploy(t, 1)
 		applySidecar(f, 2)
-		f.expectPlugin(1, "rolled back to container proxy-1-swap-", swap(f, 2, "--in-place", "--image="+notHAProxy)...)
-		f.expectPlugin(0, "container proxy-1-swap-..... replaced by proxy-2", swap(f, 2)...)
+		f.expectPlugin(1, "rolled back to container proxy-1", swap(f, 2, "--in-place", "--image="+notHAProxy)...)
+		f.expectPlugin(0, "container proxy-1(-swap-.....)? replaced by proxy-2", swap(f, 2)...)
 		f.ExpectUntouched(&pods[0], "app")
 	})
 }

@@ -188,7 +188,7 @@ func TestKilledRunExpires(t *testing.T) {
 	}
 	for _, pod := range []*v1.Pod{reused, pruned} {
 		f.expectContainers(pod, "main")
-		f.Eventually("a ready pod without expiries", func() bool { pod = f.Get(pod); return framework.IsReady(pod) && len(pod.Annotations) == 0 })
+		f.Eventually("a ready pod without expiries", func() bool { pod = f.Get(pod); return framework.IsReady(pod) && countAnnotations(pod) == 0 })
 	}
 }
 
@@ -201,7 +201,7 @@ func TestSwapVerifiesWithoutOldContainer(t *testing.T) {
 		wantName string
 	}{
 		"working container": {nil, "new"},
-		"broken container":  {[]string{"--", "sleep", "3600"}, "old-"},
+		"broken container":  {[]string{"--", "sleep", "3600"}, "old"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -211,7 +211,7 @@ func TestSwapVerifiesWithoutOldContainer(t *testing.T) {
 			pod.Spec.Containers[0].Command = serve
 			pod.Spec.Containers[0].ReadinessProbe = &v1.Probe{PeriodSeconds: 2, TimeoutSeconds: 2, FailureThreshold: 4, ProbeHandler: v1.ProbeHandler{Exec: &v1.ExecAction{Command: probe}}}
 			pod = f.Start(pod)
-			_, stderr, exitCode := f.plugin("", append([]string{"swap", pod.Name, "old", "new"}, tc.args...)...)
+			_, stderr, exitCode := f.plugin("", append([]string{"swap", pod.Name, "old", "new", "--min-ready=1s"}, tc.args...)...)
 			if names := framework.ContainerNames(f.Get(pod)); (exitCode == 0) != (tc.wantName == "new") || len(names) != 1 || !strings.HasPrefix(names[0], tc.wantName) {
 				t.Fatalf("got exit code %d and containers %v, want %s:\n%s", exitCode, names, tc.wantName, stderr)
 			}

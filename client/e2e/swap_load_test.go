@@ -93,7 +93,7 @@ func TestSwapUnderLoad(t *testing.T) {
 			}
 			defer startLoad(f, "web", replicas).expectNoFailure(replicas - 1)
 
-			f.expectPlugin(0, fmt.Sprint(replicas, " upgraded"), append([]string{"swap", "deployment/web", "--image=localhost/haproxy:3.0"}, tc.good...)...)
+			f.expectPlugin(0, fmt.Sprint(replicas, " upgraded"), append([]string{"swap", "deployment/web", "--image=localhost/haproxy:3.0", "--min-ready=2s"}, tc.good...)...)
 			f.expectPlugin(1, "rolled back to", append([]string{"swap", "deployment/web", "--image=" + notHAProxy}, tc.bad...)...)
 
 			for _, pod := range pods {
@@ -133,9 +133,7 @@ securityContext:
 // TestSwapNodeExporter validates that the port of a daemon on the host network is hardly closed for
 // longer than with kubectl set image. hack/test-swap.sh provides the cluster and the images.
 func TestSwapNodeExporter(t *testing.T) {
-	if os.Getenv("NODE_EXPORTER") == "" {
-		t.Skip("run make test-swap")
-	}
+	requireDebianImages(t)
 	const oldImage, newImage = "localhost/node-exporter:bookworm", "localhost/node-exporter:trixie"
 	for name, tc := range map[string]struct {
 		port   string

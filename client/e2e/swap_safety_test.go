@@ -71,9 +71,9 @@ func TestSwapWatchesTheApplication(t *testing.T) {
 func TestSwapHonorsMinReadySeconds(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
-	pods := f.deploy(2, framework.NewPod("main", "old"), func(spec *appsv1.DeploymentSpec) { spec.MinReadySeconds = int32(shortened(12, 60)) })
+	pods := f.deploy(2, framework.NewPod("main", "old"), func(spec *appsv1.DeploymentSpec) { spec.MinReadySeconds = int32(shortened(15, 60)) })
 
-	f.expectPlugin(1, "container new did not stay ready", "swap", "deployment/web", "old", "new", "--image="+agnhost, "--", "sleep", fmt.Sprint(shortened(10, 40)))
+	f.expectPlugin(1, "container new did not stay ready", "swap", "deployment/web", "old", "new", "--in-place", "--image="+agnhost, "--", "sleep", fmt.Sprint(shortened(13, 40)))
 
 	f.expectSwapped(&pods[0], framework.Busybox)
 	f.ExpectUntouched(&pods[1], "main", "old")
@@ -89,7 +89,7 @@ func TestSwapHonorsDisruptionBudget(t *testing.T) {
 	f.kubectl("exec", pods[2].Name, "--container=main", "--", "touch", "/tmp/down")
 	f.kubectl("wait", "--for=condition=Ready=false", "pod/"+pods[2].Name)
 
-	f.expectPlugin(1, "PodDisruptionBudget web allows no disruption", "swap", "deployment/web", "old", "new", "--in-place", "--max-concurrency=2", "--timeout=15s")
+	f.expectPlugin(1, "PodDisruptionBudget web allows no disruption", "swap", "deployment/web", "old", "new", "--in-place", "--max-concurrency=2", "--timeout=15s", "--min-ready=1s")
 
 	f.ExpectUntouched(&pods[0], "main", "old")
 	f.ExpectUntouched(&pods[1], "main", "old")
@@ -116,7 +116,7 @@ func TestSwapWaitsForThePort(t *testing.T) {
 				pod = &f.List("")[0]
 			}
 
-			f.expectPlugin(0, "replaced by new", "swap", pod.Name, "old", "new", "--in-place", "--image="+agnhost, "--timeout=40s")
+			f.expectPlugin(0, "replaced by new", "swap", pod.Name, "old", "new", "--in-place", "--image="+agnhost, "--timeout=40s", "--min-ready=1s")
 
 			f.expectSwapped(pod, agnhost)
 			if status := dynamiccontainers.FindStatus(f.Get(pod), "new"); status.RestartCount > 0 {
@@ -139,7 +139,7 @@ func TestSwapSkipsPods(t *testing.T) {
 	f.Start(unrelated)
 	f.Start(pod)
 	// Without exemptions, the unavailable pod would block the upgrade.
-	swap := []string{"swap", "--selector=app=web", "old", "new", "--max-concurrency=2", "--timeout=20s"}
+	swap := []string{"swap", "--selector=app=web", "old", "new", "--max-concurrency=2", "--timeout=20s", "--min-ready=1s"}
 
 	f.expectPlugin(1, `pod/a skipped: the pod is Pending\npod/b skipped: the pod has no container "old".*\n3 pods: 1 upgraded, 2 skipped\nerror: [^\n]*upgraded\n$`, swap...)
 	f.expectContainers(pod, "main", "new")
@@ -161,8 +161,8 @@ func TestSwapRejectsWrongNames(t *testing.T) {
 	f.ExpectUntouched(pod, "main", "proxy")
 
 	// The stored container has defaults and a token that the file lacks.
-	f.expectPlugin(0, "replaced by proxy-2", "swap", pod.Name, "proxy", "proxy-2", "-f", file)
-	f.expectPlugin(0, "container proxy-2 unchanged", "swap", pod.Name, "proxy", "proxy-2", "-f", file)
+	f.expectPlugin(0, "replaced by proxy-2", "swap", pod.Name, "proxy", "proxy-2", "-f", file, "--in-place", "--min-ready=1s")
+	f.expectPlugin(0, "container proxy-2 unchanged", "swap", pod.Name, "proxy", "proxy-2", "-f", file, "--in-place", "--min-ready=1s")
 }
 
 func TestSwapUpdatesTheDefaultContainer(t *testing.T) {
@@ -172,7 +172,7 @@ func TestSwapUpdatesTheDefaultContainer(t *testing.T) {
 	pod.Annotations = map[string]string{"kubectl.kubernetes.io/default-container": "old"}
 	pod = f.Start(pod)
 
-	f.expectPlugin(0, "replaced by new", "swap", pod.Name, "old", "new", "--env=VERSION=2")
+	f.expectPlugin(0, "replaced by new", "swap", pod.Name, "old", "new", "--env=VERSION=2", "--min-ready=1s")
 
 	f.kubectl("exec", pod.Name, "--", "sh", "-c", `test "$VERSION" = 2`)
 }
@@ -186,9 +186,9 @@ func TestSwapNamesTheMethodThatWorks(t *testing.T) {
 	pod = f.Start(pod)
 
 	f.expectPlugin(1, "native sidecar, .* omit the new name", "swap", pod.Name, "istio-proxy", "new", "--image="+agnhost)
-	f.expectPlugin(0, `\(Restart: pull the image; change the image; verify\) \(server dry run\)`, "swap", pod.Name, "istio-proxy", "--image="+agnhost, "--dry-run=server")
+	f.expectPlugin(0, `\(Restart: pull the image; change the image; verify for 10s\) \(server dry run\)`, "swap", pod.Name, "istio-proxy", "--image="+agnhost, "--dry-run=server")
 	f.expectSwapped(pod, framework.Busybox)
-	f.expectPlugin(0, "container istio-proxy restarted", "swap", pod.Name, "istio-proxy", "--image="+agnhost)
+	f.expectPlugin(0, "container istio-proxy restarted", "swap", pod.Name, "istio-proxy", "--image="+agnhost, "--min-ready=1s")
 	f.expectSwapped(pod, agnhost)
 }
 

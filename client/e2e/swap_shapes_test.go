@@ -115,10 +115,18 @@ func TestSwapPopularSidecars(t *testing.T) {
 			f.Eventually("the label to take effect", func() bool {
 				return f.Command("kubectl", "run", "test", "--image=none", "--privileged", "--dry-run=server").Run() == nil
 			})
+			// The peer makes the Service survive a drain. It leaves the host port to the pod.
+			peer := framework.NewPod("main")
+			pod.Labels, peer.Labels = map[string]string{"app": "web"}, map[string]string{"app": "web"}
 			pod := f.Start(pod)
-			f.expectPlugin(0, "container sidecar restarted", "swap", pod.Name, "sidecar", "--image="+agnhost)
+			f.Start(peer)
+			f.kubectl("expose", "pod/"+pod.Name, "--name=web", "--port=80")
+			f.waitForEndpoints(2)
+			swap := []string{"swap", pod.Name, "sidecar", "--drain-delay=1s", "--min-ready=2s"}
+
+			f.expectPlugin(0, "container sidecar restarted(?s:.*)taking the pod out of its Services", append(swap, "--image="+agnhost)...)
 			f.expectSwapped(pod, agnhost)
-			f.expectPlugin(1, "rolled back to container sidecar", "swap", pod.Name, "sidecar", "--image="+framework.Pause)
+			f.expectPlugin(1, "rolled back to container sidecar", append(swap, "--image="+framework.Pause)...)
 			f.expectSwapped(pod, agnhost)
 		})
 	}

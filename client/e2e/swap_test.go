@@ -66,7 +66,7 @@ func TestSwapWorkloads(t *testing.T) {
 			f.Must(err)
 			f.kubectl("rollout", "status", kind+"/web", "--timeout=3m")
 
-			f.expectPlugin(0, "new pods still get container old", "swap", kind+"/web", "old", "new", "--max-concurrency=2")
+			f.expectPlugin(0, "new pods still get container old", "swap", kind+"/web", "old", "new", "--in-place", "--max-concurrency=2", "--min-ready=1s")
 
 			f.expectContainers(other, "main", "old")
 			for _, pod := range f.List("app=web") {
@@ -126,7 +126,7 @@ func TestSwapIsKilled(t *testing.T) {
 		"Restart":             {args: []string{"--image=" + agnhost}, wantImage: agnhost, isSlow: true},
 		"Restart, bad image":  {args: []string{"--image=" + framework.Pause}, wantImage: framework.Busybox, isSlow: true},
 		"Overlap":             {args: []string{"new", "--image=" + agnhost, "--volume=emptydir:/scratch"}, wantImage: agnhost, isSlow: true},
-		"Overlap, late crash": {args: []string{"new", "--image=" + agnhost, "--min-ready=20s", "--", "sleep", "10"}, wantImage: framework.Busybox, isSlow: true},
+		"Overlap, late crash": {args: []string{"new", "--image=" + agnhost, "--min-ready=30s", "--", "sleep", "20"}, wantImage: framework.Busybox, isSlow: true},
 		"Replace":             {args: []string{"new", "--in-place", "--image=" + agnhost, "--volume=emptydir:/scratch"}, wantImage: agnhost, isSlow: true},
 		"Replace, bad image":  {args: []string{"new", "--in-place", "--image=" + framework.Pause, "--volume=emptydir:/scratch"}, wantImage: framework.Busybox},
 	} {
@@ -153,7 +153,7 @@ func TestSwapIsKilled(t *testing.T) {
 			kills, exitCode := -1, -1
 			for ; exitCode < 0; kills++ {
 				before := generations()
-				command := f.Command("kubectl-dynamic", append([]string{"swap", "deployment/web", "--drain-delay=1s", "old"}, tc.args...)...)
+				command := f.Command("kubectl-dynamic", append([]string{"swap", "deployment/web", "--drain-delay=1s", "--min-ready=1s", "old"}, tc.args...)...)
 				command.Stderr = t.Output()
 				f.Must(command.Start())
 				exited := make(chan error, 1)
@@ -163,7 +163,7 @@ func TestSwapIsKilled(t *testing.T) {
 				<-exited
 				exitCode = command.ProcessState.ExitCode()
 				// After a rollback, the same command would try again.
-				if tc.wantImage == framework.Busybox && !slices.ContainsFunc(f.List("app=web"), func(pod v1.Pod) bool { return len(pod.Annotations) > 0 }) {
+				if tc.wantImage == framework.Busybox && !slices.ContainsFunc(f.List("app=web"), func(pod v1.Pod) bool { return countAnnotations(&pod) > 0 }) {
 					exitCode = max(exitCode, 0)
 				}
 			}
@@ -227,13 +227,13 @@ func TestSwapKeepsOnlyEffectiveExemptions(t *testing.T) {
 	pod := framework.NewPod("old")
 	pod.Annotations = map[string]string{dynamiccontainers.ReadinessExemptAnnotationPrefix + "old": "true"}
 	pod = f.Start(pod)
-	f.expectPlugin(0, "replaced by new", "swap", pod.Name, "old", "new")
+	f.expectPlugin(0, "replaced by new", "swap", pod.Name, "old", "new", "--in-place", "--min-ready=1s")
 	if dynamiccontainers.HasReadinessExemption(f.Get(pod), "new") {
 		t.Error("the replacement of a container that counts is exempt")
 	}
 
 	f.expectPlugin(0, "added", "add", pod.Name, "exempt", imageFlag, "--readiness-exempt", "--wait", "--", "sleep", "3600")
-	_, stderr, exitCode := f.plugin("", "swap", pod.Name, "exempt", "next")
+	_, stderr, exitCode := f.plugin("", "swap", pod.Name, "exempt", "next", "--min-ready=1s")
 	// Kubernetes 1.38 has no exemptions.
 	if exitCode != 0 || dynamiccontainers.HasReadinessExemption(f.Get(pod), "next") == strings.Contains(stderr, "cannot exempt") {
 		t.Errorf("got exit code %d and the annotations %v, want an exempt replacement:\n%s", exitCode, f.Get(pod).Annotations, stderr)
@@ -245,7 +245,7 @@ func TestSwapIsInterrupted(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
 	pods := f.deploy(2, framework.NewPod("main", "old"), nil)
-	command := f.Command("kubectl-dynamic", "swap", "deployment/web", "old", "--image="+agnhost)
+	command := f.Command("kubectl-dynamic", "swap", "deployment/web", "old", "--image="+agnhost, "--min-ready=1s")
 	stderr, err := command.StderrPipe()
 	f.Must(err)
 	f.Must(command.Start())
@@ -294,9 +294,25 @@ func (f *fixture) deploy(replicas int32, pod *v1.Pod, modify func(*appsv1.Deploy
 func (f *fixture) expose(replicas int) {
 	f.T.Helper()
 	f.kubectl("expose", "deployment/web", "--port=80")
+	f.waitForEndpoints(replicas)
+}
+
+// waitForEndpoints waits until all Services together have that many serving endpoints.
+func (f *fixture) waitForEndpoints(count int) {
+	f.T.Helper()
 	f.Eventually("the endpoints", func() bool {
-		return strings.Count(f.kubectl("get", "endpointslices", "-o=jsonpath={..serving}"), "true") == replicas
+		return strings.Count(f.kubectl("get", "endpointslices", "-o=jsonpath={..serving}"), "true") == count
 	})
+}
+
+// countAnnotations ignores the discard annotations, of which the last few remain.
+func countAnnotations(pod *v1.Pod) (count int) {
+	for key := range pod.Annotations {
+		if !strings.HasPrefix(key, dynamiccontainers.DiscardAnnotationPrefix) {
+			count++
+		}
+	}
+	return count
 }
 
 // expectSwapped checks that the pod is Ready with the image in the only container other than main,
@@ -304,6 +320,7 @@ func (f *fixture) expose(replicas int) {
 func (f *fixture) expectSwapped(before *v1.Pod, image string) {
 	f.T.Helper()
 	f.Eventually("pod "+before.Name+" to be Ready", func() bool { return framework.IsReady(f.Get(before)) })
+	f.expectAllReady(before)
 	pod := f.Get(before)
 	var images []string
 	for _, c := range slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers) {
@@ -313,7 +330,7 @@ func (f *fixture) expectSwapped(before *v1.Pod, image string) {
 			images = append(images, c.Image)
 		}
 	}
-	if !slices.Equal(images, []string{image}) || len(pod.Annotations) != len(before.Annotations) || pod.UID != before.UID {
+	if !slices.Equal(images, []string{image}) || countAnnotations(pod) != countAnnotations(before) || pod.UID != before.UID {
 		f.T.Errorf("pod %s has the images %v and the annotations %v, want only %s", pod.Name, images, pod.Annotations, image)
 	}
 }

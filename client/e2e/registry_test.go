@@ -1,0 +1,113 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package e2e
+
+import (
+	"archive/tar"
+	"bytes"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path"
+	"path/filepath"
+	"strings"
+	"sync"
+	"time"
+)
+
+const manifestType = "application/vnd.oci.image.manifest.v1+json"
+
+// registry serves one repository on loopback, where the node of the local cluster can reach it.
+type registry struct {
+	f          *fixture
+	repository string
+	// contents has the manifests by tag and digest, and the blobs by digest.
+	contents sync.Map
+}
+
+func startRegistry(f *fixture) *registry {
+	if !strings.HasPrefix(f.kubectl("get", "nodes", `-o=jsonpath={..addresses[?(@.type=="InternalIP")].address}`), "127.") {
+		f.T.Skip("requires the local cluster")
+	}
+	r := &registry{f: f}
+	server := httptest.NewServer(r)
+	f.T.Cleanup(server.Close)
+	r.repository = server.Listener.Addr().String() + "/" + f.Namespace
+	return r
+}
+
+func (r *registry) ServeHTTP(w http.ResponseWriter, request *http.Request) {
+	content, ok := r.contents.Load(path.Base(request.URL.Path))
+	if !ok {
+		http.NotFound(w, request)
+		return
+	}
+	if strings.Contains(request.URL.Path, "/manifests/") {
+		w.Header().Set("Content-Type", manifestType)
+	}
+	http.ServeContent(w, request, "", time.Time{}, bytes.NewReader(content.([]byte)))
+}
+
+// push points the tag at a copy of an image of hack/build.sh, and returns its name and digest.
+func (r *registry) push(tag, archive string) (image, digest string) {
+	files := r.readArchive(filepath.Join(os.Getenv("IMAGES_OUT"), archive+".tar"))
+	var index []struct {
+		Config string
+		Layers []string
+	}
+	r.f.Must(json.Unmarshal(files["manifest.json"], &index))
+	var layers []map[string]any
+	for _, name := range index[0].Layers {
+		// The runtime detects the compression.
+		layers = append(layers, r.store("application/vnd.oci.image.layer.v1.tar+gzip", files[name]))
+	}
+	// With another configuration, the node does not know the image from another repository.
+	config := bytes.Replace(files[index[0].Config], []byte("{"), fmt.Appendf(nil, `{"author":%q,`, r.repository), 1)
+	manifest, err := json.Marshal(map[string]any{
+		"schemaVersion": 2, "mediaType": manifestType, "config": r.store("application/vnd.oci.image.config.v1+json", config), "layers": layers,
+	})
+	r.f.Must(err)
+	r.contents.Store(tag, manifest)
+	return r.repository + ":" + tag, r.store(manifestType, manifest)["digest"].(string)
+}
+
+// store stores the content, and returns its descriptor.
+func (r *registry) store(mediaType string, content []byte) map[string]any {
+	digest := fmt.Sprintf("sha256:%x", sha256.Sum256(content))
+	r.contents.Store(digest, content)
+	return map[string]any{"mediaType": mediaType, "digest": digest, "size": len(content)}
+}
+
+func (r *registry) readArchive(name string) map[string][]byte {
+	data, err := os.ReadFile(name)
+	r.f.Must(err)
+	files := map[string][]byte{}
+	for reader := tar.NewReader(bytes.NewReader(data)); ; {
+		header, err := reader.Next()
+		if errors.Is(err, io.EOF) {
+			return files
+		}
+		r.f.Must(err)
+		files[header.Name], err = io.ReadAll(reader)
+		r.f.Must(err)
+	}
+}
