@@ -44,7 +44,8 @@ func TestExpiry(t *testing.T) {
 			for _, c := range updated.Spec.Containers {
 				names = append(names, c.Name)
 			}
-			keys := strings.ReplaceAll(strings.Join(slices.Sorted(maps.Keys(updated.Annotations)), " "), ExpiryAnnotationPrefix, "")
+			shorten := strings.NewReplacer(ExpiryAnnotationPrefix, "", DiscardAnnotationPrefix, "discard:").Replace
+			keys := shorten(strings.Join(slices.Sorted(maps.Keys(updated.Annotations)), " "))
 			if pod = updated; strings.Join(names, " ") != containers || keys != expiries {
 				t.Fatalf("got containers %v and expiries %q, want %q and %q", names, keys, containers, expiries)
 			}
@@ -62,8 +63,9 @@ func TestExpiry(t *testing.T) {
 	expect("main a b", "a b")(client.Renew(ctx, pod, "b", now.Add(time.Hour)))
 	// Only a container from AddUntil expires.
 	expect("main a b", "a b main")(client.Renew(ctx, pod, "main", now))
-	expect("main b", "b")(prune(2 * time.Minute))
-	expect("main b c", "b c")(client.AddUntil(ctx, pod, now, container("c")))
+	expect("main b", "discard:a b")(prune(2 * time.Minute))
+	expect("main b c", "discard:a b c")(client.AddUntil(ctx, pod, now, container("c")))
+	// A removal also deletes the stale annotation, which Kubernetes 1.38 would keep.
 	expect("main b", "b")(client.Remove(ctx, pod, "c"))
 	expect("main d", "")(client.Replace(ctx, pod, []string{"b"}, container("d")))
 	// A new container does not inherit a stale expiry.

@@ -84,7 +84,8 @@ func TestDiscard(t *testing.T) {
 	expectLogs("task", true)
 	expectLogs("b", true)
 
-	f.expectPlugin(0, "statuses discarded: b, task", "prune", pod.Name, "--discard")
+	f.expectPlugin(0, "removed", "remove", pod.Name, "b", "--discard")
+	f.expectPlugin(0, "statuses marked for deletion: task", "prune", pod.Name, "--discard")
 	f.expectAllReady(pod)
 }
 

@@ -159,7 +159,7 @@ func (o *PruneOptions) prune(ctx context.Context, pod *corev1.Pod) (changes []st
 	}
 	_, discarded, err := o.Client.DiscardRetained(ctx, pod)
 	if len(discarded) > 0 {
-		changes = append(changes, "statuses discarded: "+strings.Join(discarded, ", "))
+		changes = append(changes, "statuses marked for deletion: "+strings.Join(discarded, ", "))
 	}
 	return changes, err
 }

@@ -85,7 +85,7 @@ func NewCmdRemove(f cmdutil.Factory, streams genericiooptions.IOStreams) *cobra.
 	}
 	cmd.Flags().BoolVar(&o.Wait, "wait", o.Wait, i18n.T("If true, wait for the containers to terminate."))
 	cmd.Flags().BoolVar(&o.IgnoreNotFound, "ignore-not-found", o.IgnoreNotFound, i18n.T("If true, treat a missing pod or container as already removed."))
-	cmd.Flags().BoolVar(&o.Discard, "discard", o.Discard, i18n.T("If true, delete the statuses and logs of the containers after they have terminated."))
+	cmd.Flags().BoolVar(&o.Discard, "discard", o.Discard, i18n.T("If true, delete the statuses and logs of the containers after they have terminated. This also applies to containers that were removed earlier."))
 	o.updateOptions.addFlags(cmd, "The length of time to wait for each container to terminate when --wait is set.")
 	o.updateOptions.addOutputFlags(cmd)
 	return cmd
@@ -168,6 +168,8 @@ func (o *RemoveOptions) existingNames() (names []string, err error) {
 			names = append(names, name)
 		case dynamiccontainers.FindContainer(others, name) != nil:
 			return nil, fmt.Errorf("container %q of pod %s is an init, sidecar or ephemeral container; only regular containers can be removed", name, o.Pod.Name)
+		case o.Discard && dynamiccontainers.FindStatus(o.Pod, name) != nil:
+			names = append(names, name)
 		case o.IgnoreNotFound:
 		case dynamiccontainers.FindStatus(o.Pod, name) != nil:
 			return nil, fmt.Errorf("container %q was already removed from pod %s; to ignore that, use --ignore-not-found", name, o.Pod.Name)

@@ -139,11 +139,12 @@ func (u *upgrade) assessRecord() {
 	switch {
 	case u.ownsRecord():
 		u.enter(Waiting, fmt.Sprintf("the upgrade of container %s is resumed", name))
-	case u.now.Before(u.record.Expiry):
-		u.enter(Failed, fmt.Sprintf("another command is upgrading container %s; wait for that command or, if it was killed, wait %v",
-			name, u.record.Expiry.Sub(u.now).Truncate(time.Second)+time.Second))
+	case u.record.isLive(u.now):
+		u.enter(Waiting, "")
+		u.rollout.halt(fmt.Errorf("another command is upgrading container %s in pod %s; if that command was killed, run it again, or retry in %v to roll its upgrade back",
+			name, u.pod.Name, u.record.Expiry.Sub(u.now).Truncate(time.Second)+time.Second))
 	default:
-		u.enter(Waiting, fmt.Sprintf("an interrupted upgrade of container %s is rolled back first", name))
+		u.enter(Waiting, fmt.Sprintf("an interrupted upgrade of container %s is first rolled back to image %s; the checks follow afterward", name, u.record.restoredImage()))
 	}
 }
 

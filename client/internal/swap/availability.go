@@ -34,7 +34,8 @@ import (
 // isDisruptive returns true if the upgrade takes the pod out of service.
 func (u *upgrade) isDisruptive() bool {
 	if u.record != nil {
-		return u.record.Disruptive
+		// A waiting pod has the record of another command, whose rollback stops a container.
+		return u.record.Disruptive || u.progress.State == Waiting
 	}
 	return u.request.Method != Overlap || !u.progress.checked.hasExemptions
 }
@@ -158,7 +159,7 @@ func selects(budget *policyv1.PodDisruptionBudget, pod *v1.Pod) bool {
 // yieldsTo returns true if the record of another pod reserves a disruption, which that pod's status
 // may not show yet.
 func (u *upgrade) yieldsTo(pod *v1.Pod, r *record) bool {
-	if r == nil || !r.Disruptive {
+	if r == nil || !r.Disruptive || !r.isLive(u.now) {
 		return false
 	}
 	// If two commands have made reservations at once, the first name wins.
@@ -177,9 +178,9 @@ func (u *upgrade) isServing() bool {
 	return isObserved(u.pod) && podutils.IsPodReady(u.pod) && !u.rollout.endpoints.lists(u.pod, false)
 }
 
-// isBackInService returns true if the pod is serving, or was not Ready before the upgrade either.
+// isBackInService returns true if the pod is serving, or cannot be expected to.
 func (u *upgrade) isBackInService() bool {
-	return !u.record.PodReady || u.isServing()
+	return !u.record.PodReady || u.isServing() || u.hasWorkEnded()
 }
 
 // isDrained returns true if the pod is not Ready, and its Services know that.

@@ -56,6 +56,8 @@ func (u *upgrade) applicability(old *v1.Container) error {
 	c := u.request.define(u.request.New, old)
 	owner := ptr.Deref(metav1.GetControllerOf(u.pod), metav1.OwnerReference{})
 	switch {
+	case isInit && old.RestartPolicy == nil && u.pod.Status.Phase == v1.PodPending:
+		return fmt.Errorf("container %s is an init container that runs only once; to change its image, use kubectl set image", old.Name)
 	case isInit && ptr.Deref(old.RestartPolicy, "") != v1.ContainerRestartPolicyAlways:
 		return fmt.Errorf("container %s is an init container that has completed, so only a new pod can run another version", old.Name)
 	case isInit && u.request.Method != Restart:

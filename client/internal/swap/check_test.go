@@ -129,6 +129,16 @@ func TestHighestOrdinalIsFirst(t *testing.T) {
 	}
 }
 
+func TestPrimaryIsLast(t *testing.T) {
+	j := newTestJudge(t, scenario{method: Restart, replicas: 2, hasPrimaryService: true})
+	j.nodes[0].isPrimary, j.nodes[1].isPrimary = false, true
+	j.wait()
+	j.image = crashImage
+	if j.run(); j.nodes[0].pod.Generation == 1 || j.nodes[1].pod.Generation > 1 {
+		t.Error("the bad version has reached the primary, or not the replica")
+	}
+}
+
 // A user who can only patch pods must not be able to make swap add or remove a container.
 func TestForgedRecord(t *testing.T) {
 	for name, forge := range map[string]func(*record){
@@ -366,18 +376,70 @@ func TestBudgetThatNeverAllowsADisruption(t *testing.T) {
 func TestTakeover(t *testing.T) {
 	for _, state := range []State{Preparing, Draining, Stopping, Starting, Probing, Verifying} {
 		j := killIn(t, scenario{method: Replace, replicas: 2}, state)
-		j.image, j.kills = retagImage, nil
-		status := j.run()
-		if p := status.Pods[0]; status.Err == nil || !strings.Contains(p.Message, "another command") {
-			t.Errorf("%s: with a live lease, got %s: %s", state, p.State, p.Message)
+		j.image, j.kills, j.changesMind = retagImage, nil, true
+		if status := j.run(); !isRejected(status) {
+			t.Errorf("%s: with a live lease, got the error %v", state, status.Err)
 		}
 		for range lease / time.Second {
 			j.wait()
 		}
-		// The first command has not completed its pod, which the judge holds against any command.
-		j.violations, j.changesMind = nil, true
 		if err := j.run().Err; err != nil || len(j.violations) > 0 {
 			t.Errorf("%s: got the error %v and the violations %v", state, err, j.violations)
+		}
+	}
+}
+
+func TestTakeoverProtectsAvailability(t *testing.T) {
+	j := newTestJudge(t, scenario{method: Restart, replicas: 2, minAvailable: 1, minReadyFlag: 100})
+	// Each pod has a command of its own, which is killed while the pod serves.
+	for _, n := range j.nodes {
+		var status Status
+		observed := &observation{}
+		for r := readRecord(n.pod); r == nil || r.State != Verifying; r = readRecord(n.pod) {
+			var next *step
+			observed.now, observed.pods = j.now(), []*v1.Pod{n.pod}
+			status, next = plan(j.request(), status, observed)
+			if observed.result = nil; next != nil {
+				observed.result = j.perform(next, false)
+			}
+			j.wait()
+		}
+	}
+	for range 2 * lease / time.Second {
+		j.wait()
+	}
+	j.violations, j.image, j.minReadyFlag = nil, retagImage, 0
+	clear(j.outages)
+	if err := j.run().Err; err != nil || j.outages["web"] > 0 {
+		t.Errorf("got the error %v, and an outage of %ds", err, j.outages["web"])
+	}
+}
+
+// The containers of a Job can complete during the verification.
+func TestCompletedWork(t *testing.T) {
+	for _, names := range [][]string{{"app"}, {"app", "proxy2"}} {
+		j := killIn(t, scenario{method: Replace, neverRestarts: true}, Verifying)
+		for _, name := range names {
+			j.nodes[0].process(name).isDone = true
+		}
+		// The model knows no phase Succeeded, and expects every pod to serve.
+		j.disturbed, j.kills, j.wasReady[j.nodes[0]], j.readyBefore[j.nodes[0]] = true, nil, false, nil
+		if status := j.run(); status.Err != nil || !j.hasNew(j.nodes[0].pod) || len(placeholdersOf(j.nodes[0].pod)) > 0 {
+			t.Errorf("%v: got the error %v and the containers %v", names, status.Err, describeContainers(j.nodes[0].pod))
+		}
+	}
+}
+
+// A restored container has the same marker as the new one had.
+func TestRecordIsReplayedAfterARollback(t *testing.T) {
+	j := killIn(t, scenario{method: Replace}, Verifying)
+	r := readRecord(j.nodes[0].pod)
+	for _, failure := range []string{"forged", ""} {
+		r.Failure, r.Attempts = failure, nil
+		data, _ := json.Marshal(r)
+		j.nodes[0].pod.Annotations[recordAnnotation] = string(data)
+		if j.run().Err == nil && !j.hasNew(j.nodes[0].pod) {
+			t.Errorf("the command succeeds with the containers %v", describeContainers(j.nodes[0].pod))
 		}
 	}
 }

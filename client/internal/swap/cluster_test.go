@@ -83,6 +83,8 @@ type process struct {
 	exitCode                     int32
 	ready                        bool
 	failedProbes, failedLiveness int
+	// isDone makes the container exit with 0.
+	isDone bool
 	// servedSeconds is for how long the latest attempt has had traffic.
 	servedSeconds int
 }
@@ -413,6 +415,8 @@ func (c *cluster) syncProcess(n *node, p *process) {
 	switch {
 	case p.running && p.stopsAt > 0 && c.seconds >= p.stopsAt:
 		p.running, p.stopsAt, p.exitCode, p.waiting = false, 0, 0, ""
+	case p.running && p.isDone:
+		p.running, p.exitCode = false, 0
 	case p.running && c.crashes(p):
 		p.running, p.stopsAt, p.exitCode, p.waiting = false, 0, 1, ""
 		if p.image == p.spec.Image {

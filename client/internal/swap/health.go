@@ -67,6 +67,8 @@ func (u *upgrade) exitError(status *v1.ContainerStatus) (err error) {
 		_, err = dynamiccontainers.Ready(u.pod, status.Name)
 	case status.ContainerID != "" && status.State.Running == nil && status.ImageID != r.ImageID:
 		err = notReadyError(u.pod, status.Name)
+	case r.WasWaiting && r.NextImageID == "":
+		// Without the placeholder pull, the reason stays that of the old image for the whole pull.
 	case startFailureReason(status) != "" && u.elapsed() > minVerification:
 		// At first, the reason can be that of the old image.
 		err = fmt.Errorf("container %s cannot start: %s", status.Name, dynamiccontainers.Explain(u.pod, status.Name))
@@ -150,6 +152,10 @@ func (u *upgrade) watched() []string {
 
 func notReadyError(pod *v1.Pod, name string) error {
 	status := statusOf(pod, name)
+	if exit := dynamiccontainers.LastExit(&status); exit != nil && exit.Reason == "StartError" && status.State.Running == nil {
+		// The container has no logs that could show the cause.
+		return fmt.Errorf("container %s failed to start: %s", name, exit.Message)
+	}
 	// If a running container is not ready, its last exit does not explain that.
 	isUnready := status.State.Running != nil && !status.Ready
 	if exit := dynamiccontainers.LastExit(&status); exit != nil && !isUnready {
@@ -197,6 +203,16 @@ func firstMatch(pod *v1.Pod, attempts map[string]string, matches func(v1.Contain
 		}
 	}
 	return ""
+}
+
+// hasWorkEnded returns true if another container that was ready has completed, as in a Job. The pod
+// can then never be Ready again, and its sidecar may exit too.
+func (u *upgrade) hasWorkEnded() bool {
+	current := u.record.current(u.pod)
+	return slices.ContainsFunc(u.watched(), func(name string) bool {
+		c := find(u.pod, name)
+		return c != nil && c != current && hasCompleted(u.pod, c)
+	})
 }
 
 // hasCompleted returns true if the container has succeeded and is not restarted.

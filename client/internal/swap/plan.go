@@ -270,16 +270,29 @@ func (r *rollout) preflight(waiting []*upgrade) *step {
 func (r *rollout) beginNext(waiting []*upgrade, inProgress int) *step {
 	// A pod that already has the new container must prove it before another pod gets it.
 	for _, u := range waiting {
-		if u.progress.target == nil {
+		if u.progress.target == nil && u.record == nil {
 			r.haltIfBlocked(u, u.verificationTime(u.request.New))
 			return nil
 		}
 	}
+	// A bad version must fail in a replica before it reaches a pod that cannot be drained.
+	var replaceable, needed []*upgrade
 	for _, u := range waiting {
-		if u.blocker() == "" {
-			r.warn(u.warnings(u.progress.target))
-			return &step{pod: u.pod, updated: u.begin(u.progress.target)}
+		if r.endpoints.isNeeded(u.pod) {
+			needed = append(needed, u)
+		} else {
+			replaceable = append(replaceable, u)
 		}
+	}
+	for _, u := range slices.Concat(replaceable, needed) {
+		if u.blocker() != "" {
+			continue
+		}
+		if u.record != nil {
+			return &step{pod: u.pod, updated: u.takeOver()}
+		}
+		r.warn(u.warnings(u.progress.target))
+		return &step{pod: u.pod, updated: u.begin(u.progress.target)}
 	}
 	if inProgress == 0 {
 		waiting[0].progress.Message = "waiting, because " + waiting[0].blocker()

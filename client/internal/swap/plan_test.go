@@ -126,6 +126,9 @@ func generate(r *rand.Rand) *scenario {
 	// A Pending pod cannot have a placeholder, so no dry run shows that its rollback is denied.
 	mayBeGone := s.image != retagImage && s.deniedImage != oldImage && !s.lacksContainer
 	s.oldImageIsGone = oldWorks && mayBeGone && oneIn(12)
+	if s.oldImageIsGone && oneIn(2) {
+		s.pullSeconds = 15
+	}
 	s.hasLiveness = !s.alone && oneIn(5)
 	s.livenessThroughProxy = s.hasLiveness && oldWorks && !s.oldImageIsGone && oneIn(2)
 	if s.livenessThroughProxy {
@@ -533,7 +536,7 @@ func (j *judge) checkExit(status Status) {
 			j.violate("U4: the command succeeds, but pod %s is %s and has %v", pod.Name, p.State, describeContainers(pod))
 		}
 		// Another command is in charge of a pod that is still waiting.
-		isForeign := j.changesMind && (p.State == Waiting || isRejected(p))
+		isForeign := j.changesMind && p.State == Waiting
 		if !dynamiccontainers.AcceptsUpdates(pod) || pod.Spec.Containers[0].Name == "other" || isForeign {
 			continue
 		}
@@ -550,9 +553,9 @@ func (j *judge) checkExit(status Status) {
 	}
 }
 
-// isRejected returns true if the pod has a live lease of another command.
-func isRejected(p Progress) bool {
-	return strings.HasPrefix(p.Message, "another command is upgrading")
+// isRejected returns true if a pod has a live lease of another command.
+func isRejected(status Status) bool {
+	return status.Err != nil && strings.HasPrefix(status.Err.Error(), "another command is upgrading")
 }
 
 // isHealthy returns true if only the new version can make a pod unready.
@@ -600,7 +603,7 @@ func (j *judge) complete() Status {
 	replicas := j.replicas
 	for len(j.violations) == 0 {
 		status := j.run()
-		if slices.ContainsFunc(status.Pods, isRejected) && status.Done {
+		if isRejected(status) && status.Done {
 			if !j.changesMind || j.downtime > 31 {
 				j.violate("U5: the command is rejected without a cause")
 			}

@@ -80,6 +80,8 @@ type record struct {
 	ContainerID string `json:"containerID,omitempty"`
 	ImageID     string `json:"imageID,omitempty"`
 	NextImageID string `json:"nextImageID,omitempty"`
+	// WasWaiting is true if that container was failing to start.
+	WasWaiting bool `json:"wasWaiting,omitempty"`
 
 	// Failure or SkipReason says why the upgrade is reverted. Without either, it then begins again.
 	Failure    string `json:"failure,omitempty"`
@@ -114,6 +116,12 @@ func (r *record) isAuthentic(pod *v1.Pod) bool {
 	}
 	// A Restart only changes an image, as any writer of the pod can. Returning changes nothing.
 	return hasAddedContainer || r.Method == Restart || r.State == Returning
+}
+
+// isLive returns true if the record's command may still be running. No command writes an expiry
+// far in the future, so such a record cannot block the others.
+func (r *record) isLive(now time.Time) bool {
+	return now.Before(r.Expiry) && r.Expiry.Before(now.Add(2*lease))
 }
 
 // variable returns the value of the container's environment variable, or "".

@@ -22,6 +22,7 @@ import (
 	"strings"
 
 	v1 "k8s.io/api/core/v1"
+	"k8s.io/kubectl/pkg/util/podutils"
 
 	"dynamic-containers/client/dynamiccontainers"
 )
@@ -131,7 +132,7 @@ func (u *upgrade) awaitRestore() *v1.Pod {
 	p.goal.observe(isReady, u.now)
 	note := fmt.Sprintf("; rolled back to container %s with image %s", restored.Name, restored.Image)
 	switch {
-	case !u.record.OldReady || p.goal.hasReached(statusDelay, u.now):
+	case !u.record.OldReady || hasCompleted(u.pod, restored) || p.goal.hasReached(statusDelay, u.now):
 		return u.edit().returnToService(note)
 	case !isReady && u.hasTimedOut(0):
 		return u.edit().returnToService(note + ", which is not ready")
@@ -148,7 +149,8 @@ func (u *upgrade) awaitReturn() *v1.Pod {
 	return nil
 }
 
-// cleanUp returns the update that reverts what another command has left in a waiting pod, or nil.
+// cleanUp returns the update that reverts what another command has left in a waiting pod. It returns
+// nil if there is nothing, or if the rollback would take the pod out of service.
 func (u *upgrade) cleanUp() *v1.Pod {
 	if u.request.DryRun {
 		return nil
@@ -166,9 +168,17 @@ func (u *upgrade) cleanUp() *v1.Pod {
 	if !isNamed(u.record.Old.Name, u.request.Old) && !slices.ContainsFunc(u.pod.Spec.Containers, isOwnPlaceholder) {
 		return u.edit().clear()
 	}
+	if u.record.State.canRollBack() && podutils.IsPodReady(u.pod) {
+		return nil
+	}
+	return u.takeOver()
+}
 
-	// The record now belongs to this command, which begins its own upgrade after the rollback.
+// takeOver makes an expired record that of this command, and reverts its upgrade. This command's own
+// upgrade begins afterward.
+func (u *upgrade) takeOver() *v1.Pod {
 	e := u.edit()
+	e.record.Disruptive = e.record.Disruptive || u.record.State.canRollBack()
 	e.record.Request = u.request.id(&u.record.Old)
 	e.record.Failure = ""
 	e.record.SkipReason = ""

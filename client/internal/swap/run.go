@@ -90,7 +90,7 @@ func (c *Cluster) Run(interrupt context.Context, request *Request, report func(S
 		// Kubernetes 1.38 cannot discard a status, and would keep the annotations forever.
 		request.Retain = true
 	}
-	w, err := c.watch(ctx, request)
+	w, err := c.watch(ctx)
 	if err != nil {
 		return err
 	}
@@ -185,25 +185,17 @@ type watches struct {
 	changed chan struct{}
 }
 
-// watch starts the watches that the request needs. They end with the context.
-func (c *Cluster) watch(ctx context.Context, request *Request) (_ *watches, err error) {
-	w := &watches{
-		budgets:  func() []*policyv1.PodDisruptionBudget { return nil },
-		services: func() []*v1.Service { return nil },
-		slices:   func() []*discoveryv1.EndpointSlice { return nil },
-		changed:  make(chan struct{}, 1),
-	}
+// watch starts the watches, which end with the context.
+func (c *Cluster) watch(ctx context.Context) (_ *watches, err error) {
+	w := &watches{changed: make(chan struct{}, 1)}
 	core, all := c.Clientset.CoreV1().RESTClient(), metav1.ListOptions{}
-	// With an exemption, an Overlap never takes a pod out of service.
-	if request.Method != Overlap || !c.isPatched {
-		var budgetsErr, servicesErr, slicesErr error
-		managed := metav1.ListOptions{LabelSelector: discoveryv1.LabelManagedBy + "=endpointslice-controller.k8s.io"}
-		w.budgets, budgetsErr = inform[*policyv1.PodDisruptionBudget](ctx, c.Clientset.PolicyV1().RESTClient(), "poddisruptionbudgets", c.Namespace, all, w.changed)
-		w.services, servicesErr = inform[*v1.Service](ctx, core, "services", c.Namespace, all, w.changed)
-		w.slices, slicesErr = inform[*discoveryv1.EndpointSlice](ctx, c.Clientset.DiscoveryV1().RESTClient(), "endpointslices", c.Namespace, managed, w.changed)
-		if err := errors.Join(budgetsErr, servicesErr, slicesErr); err != nil {
-			return nil, fmt.Errorf("%s needs permission to list and watch poddisruptionbudgets, services and endpointslices: %w", request.Method, err)
-		}
+	managed := metav1.ListOptions{LabelSelector: discoveryv1.LabelManagedBy + "=endpointslice-controller.k8s.io"}
+	var budgetsErr, servicesErr, slicesErr error
+	w.budgets, budgetsErr = inform[*policyv1.PodDisruptionBudget](ctx, c.Clientset.PolicyV1().RESTClient(), "poddisruptionbudgets", c.Namespace, all, w.changed)
+	w.services, servicesErr = inform[*v1.Service](ctx, core, "services", c.Namespace, all, w.changed)
+	w.slices, slicesErr = inform[*discoveryv1.EndpointSlice](ctx, c.Clientset.DiscoveryV1().RESTClient(), "endpointslices", c.Namespace, managed, w.changed)
+	if err := errors.Join(budgetsErr, servicesErr, slicesErr); err != nil {
+		return nil, fmt.Errorf("swap needs permission to list and watch poddisruptionbudgets, services and endpointslices: %w", err)
 	}
 	selector := c.Selector
 	if len(w.budgets()) > 0 {

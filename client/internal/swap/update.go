@@ -133,6 +133,7 @@ func (e *update) noteStop(c *v1.Container) {
 	e.record.Stopped = c.Name
 	e.record.ContainerID = status.ContainerID
 	e.record.ImageID = status.ImageID
+	e.record.WasWaiting = startFailureReason(&status) != ""
 }
 
 // holdResources replaces the container with the placeholder stop, and saves the state.

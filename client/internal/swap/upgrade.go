@@ -218,17 +218,23 @@ func (u *upgrade) advance() *v1.Pod {
 	}
 }
 
-// checkOthers ends the upgrade if another client has changed the image of a Restart, or if another
-// container has restarted (U1).
+// checkOthers ends the upgrade if another client has interfered, if the pod's work has ended, or if
+// another container has restarted (U1).
 func (u *upgrade) checkOthers() *v1.Pod {
 	r, current := u.record, u.record.current(u.pod)
-	hasNewImage := r.Method == Restart && r.State.canRollBack()
-	if hasNewImage && current != nil && current.Image != r.NewImage {
+	switch {
+	case current == nil || !r.State.canRollBack():
+	case r.Method == Restart && current.Image != r.NewImage:
 		e := u.edit()
 		if current.Image != r.Old.Image {
 			e.record.SkipReason = fmt.Sprintf("another client changed the image of container %s to %s", current.Name, current.Image)
 		}
 		return e.returnToService("")
+	case !isNamed(current.Name, u.request.New):
+		// A restored container also has the marker, so the record can be a copy from before a rollback.
+		return u.edit().clear()
+	case hasCompleted(u.pod, current) && u.hasWorkEnded():
+		return u.edit().clear()
 	}
 	if name := firstRestarted(u.pod, r.Attempts); name != "" {
 		return u.fail(notReadyError(u.pod, name))
