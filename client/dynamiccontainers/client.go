@@ -14,24 +14,18 @@ See the License for the specific language governing permissions and
 limitations under the License.
 */
 
-// Package dynamiccontainers is a client for the pods/dynamic subresource. Controllers and tools use
-// it to add and remove regular containers in running pods and to wait for the result. It works with
-// this project's Kubernetes 1.37 and with Kubernetes 1.38.
+// Package dynamiccontainers is a client for the pods/dynamic subresource, which adds and removes
+// regular containers in running pods. It works with this project's Kubernetes 1.37 and with
+// Kubernetes 1.38.
 //
-// A controller calls Apply with a separate field manager for each unit of work in a pod, such as a
-// warm pool claim or a job step:
-//
-//	step := dynamiccontainers.Client{Pods: client.CoreV1(), FieldManager: "steps/" + job.Name}
-//	pod, err := step.Apply(ctx, pod, v1.Container{Name: name, Image: image, RestartPolicy: &never})
-//	...
-//	pod, err = step.Wait(ctx, pod, name, dynamiccontainers.Exited)
-//	...
-//	exit := dynamiccontainers.LastExit(dynamiccontainers.FindStatus(pod, name))
-//	_, err = step.Apply(ctx, pod) // Removes the field manager's containers.
+//   - To run a command once and get its output and exit code, call [Client.Run].
+//   - To manage a container that keeps running, call [Client.Add], [Client.Wait] and [Client.Remove].
+//   - In a controller that reconciles, call [Client.Apply], which is idempotent.
 package dynamiccontainers
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -52,7 +46,10 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 	corev1ac "k8s.io/client-go/applyconfigurations/core/v1"
 	corev1client "k8s.io/client-go/kubernetes/typed/core/v1"
+	"k8s.io/client-go/rest"
 	"k8s.io/client-go/util/retry"
+
+	"dynamic-containers/client/internal/transport"
 )
 
 // ErrNotServed is returned if the API server does not serve the pods/dynamic subresource.
@@ -88,6 +85,36 @@ type Client struct {
 	ReadinessExempt bool
 
 	volumes []v1.Volume
+	// NewForConfig sets these fields, which Run needs for attaching and for expiries.
+	config *rest.Config
+	rest   rest.Interface
+	clock  *transport.ServerClock
+}
+
+// NewForConfig returns a client for the cluster. Unless the configuration sets QPS, the client does
+// not limit its rate. The configuration's Timeout does not apply to watches and streams.
+func NewForConfig(config *rest.Config) (Client, error) {
+	c := Client{config: transport.ForStreams(config), clock: &transport.ServerClock{}}
+	config = rest.CopyConfig(c.config)
+	// Each command needs several requests, so the default of 5 per second would delay it.
+	config.QPS = cmp.Or(config.QPS, -1)
+	config.Wrap(c.clock.Wrap)
+	core, err := corev1client.NewForConfig(config)
+	if err != nil {
+		return Client{}, err
+	}
+	c.Pods = core
+	c.rest = core.RESTClient()
+	return c, nil
+}
+
+// NewForConfigOrDie is like NewForConfig, but panics if the configuration is invalid.
+func NewForConfigOrDie(config *rest.Config) Client {
+	c, err := NewForConfig(config)
+	if err != nil {
+		panic(err)
+	}
+	return c
 }
 
 // Apply uses server-side apply to set the containers that the field manager owns in the pod. It
@@ -153,8 +180,9 @@ func applyConfiguration(container *v1.Container) (*corev1ac.ContainerApplyConfig
 	return configuration, nil
 }
 
-// Add adds containers to the pod. It returns an AlreadyExists error if the spec already has a
-// container with one of the names.
+// Add adds containers to the pod. Unless a container sets its own restart policy, it inherits that
+// of the pod, which is usually Always. To run a command once, use Run. Add returns an AlreadyExists
+// error if the spec already has a container with one of the names.
 func (c Client) Add(ctx context.Context, pod *v1.Pod, containers ...v1.Container) (*v1.Pod, error) {
 	return c.Replace(ctx, pod, nil, containers...)
 }

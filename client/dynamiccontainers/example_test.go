@@ -19,6 +19,7 @@ package dynamiccontainers_test
 import (
 	"context"
 	"fmt"
+	"log"
 
 	v1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -26,6 +27,33 @@ import (
 
 	"dynamic-containers/client/dynamiccontainers"
 )
+
+// A container that keeps running needs Add and Remove. To run a command once, use Run.
+func ExampleClient_Add() {
+	ctx := context.Background()
+	pod := &v1.Pod{
+		ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "web", UID: "uid"},
+		Spec:       v1.PodSpec{Containers: []v1.Container{{Name: "main", Image: "web:1"}}},
+	}
+	client := dynamiccontainers.Client{Pods: fake.NewClientset(pod).CoreV1()}
+
+	// The pod keeps serving while the added container starts or fails.
+	client.ReadinessExempt = true
+	pod, err := client.Add(ctx, pod, v1.Container{Name: "exporter", Image: "exporter:1"})
+	if err != nil {
+		log.Fatal(err)
+	}
+	fmt.Println(len(pod.Spec.Containers), "containers")
+	pod, err = client.Remove(ctx, pod, "exporter")
+	if err != nil {
+		log.Fatal(err)
+	}
+
+	fmt.Println(len(pod.Spec.Containers), "container")
+	// Output:
+	// 2 containers
+	// 1 container
+}
 
 // Two controllers manage containers in the same pod without coordination. Each controller applies
 // only its own containers, and can safely reapply them.

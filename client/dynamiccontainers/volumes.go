@@ -38,13 +38,17 @@ const ContainerVolumePrefix = "dynamic-volume-"
 // volume to WithVolumes. The source must be a ConfigMap, Secret, projected, emptyDir or image
 // volume.
 func Mount(container *v1.Container, path string, source v1.VolumeSource) v1.Volume {
-	name := ContainerVolumePrefix + rand.String(8)
+	name := generateVolumeName()
 	container.VolumeMounts = append(container.VolumeMounts, v1.VolumeMount{Name: name, MountPath: path})
 	return v1.Volume{Name: name, VolumeSource: source}
 }
 
-// WithVolumes returns a client whose Add, AddUntil and Replace also add the volumes in the same
-// update. Its Apply sets the volumes that the field manager owns. Adding a volume requires the
+func generateVolumeName() string {
+	return ContainerVolumePrefix + rand.String(8)
+}
+
+// WithVolumes returns a client whose Run, Add, AddUntil and Replace also add the volumes in the
+// same update. Its Apply sets the volumes that the field manager owns. Adding a volume requires the
 // DynamicNodeLocalEphemeralVolumes feature gate.
 func (c Client) WithVolumes(volumes ...v1.Volume) Client {
 	c.volumes = volumes

@@ -20,6 +20,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -55,71 +58,54 @@ func newRunner(f *fixture, groups ...[]steps.Step) (*steps.Runner, *[]steps.Resu
 	pod.Spec.Containers[0].VolumeMounts = []v1.VolumeMount{workMount}
 	var results []steps.Result
 	report := func(result steps.Result) { results = append(results, result) }
-	return &steps.Runner{Pods: f.Client.CoreV1(), Pod: f.Start(pod), Groups: groups, Report: report}, &results
+	return &steps.Runner{Client: dynamiccontainers.NewForConfigOrDie(f.Config), Pod: f.Start(pod), Groups: groups, Report: report}, &results
 }
 
-func TestStepsRunOnceAfterCrash(t *testing.T) {
+func TestRunExample(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
-	ctx, cancel := context.WithTimeout(t.Context(), framework.Timeout)
-	defer cancel()
+	pod := f.Start(framework.NewPod("main"))
+	binary := filepath.Join(t.TempDir(), "run")
+	if output, err := exec.Command("go", "build", "-o", binary, "../examples/run").CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, output)
+	}
+	kubeconfig := filepath.Join(t.TempDir(), "kubeconfig")
+	f.Must(os.WriteFile(kubeconfig, []byte(f.kubectl("config", "view", "--flatten")), 0o600))
+	f.kubectl("config", "set-context", "--current", "--kubeconfig="+kubeconfig)
+
+	command := exec.CommandContext(t.Context(), binary, pod.Name, framework.Busybox, "sh", "-c", `echo 'pa$$word'; exit 3`)
+	command.Env = append(os.Environ(), "KUBECONFIG="+kubeconfig)
+	command.Stderr = t.Output()
+	if output, _ := command.Output(); string(output) != "pa$$word\n" || command.ProcessState.ExitCode() != 3 {
+		t.Errorf("got the output %q and exit code %d", output, command.ProcessState.ExitCode())
+	}
+}
+
+func TestSteps(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
 	runner, results := newRunner(f,
-		[]steps.Step{step("first", "echo first >>runs; until [ -e go ]; do sleep 0.1; done")},
+		[]steps.Step{step("first", "echo first >>runs")},
 		// These steps wait for each other, so they must run concurrently.
 		[]steps.Step{step("ping", "touch ping; until [ -e pong ]; do sleep 0.1; done"), step("pong", "touch pong; until [ -e ping ]; do sleep 0.1; done")},
-		[]steps.Step{step("last", "cat runs")},
-	)
-	crashingRunner := *runner
-	crashing, crash := context.WithCancel(ctx)
-	defer crash()
-	crashed := make(chan error, 1)
-	go func() { crashed <- crashingRunner.Run(crashing) }()
-	f.waitFor(runner.Pod, "first", dynamiccontainers.Started)
-	crash()
-	if err := <-crashed; !errors.Is(err, context.Canceled) || len(*results) > 0 {
-		t.Fatalf("got error %v and results %v, want a cancellation and no results", err, *results)
-	}
-	f.Must(f.Command("kubectl", "exec", runner.Pod.Name, "--container=idle", "--", "touch", "/work/go").Run())
-
-	f.Must(runner.Run(ctx))
-	if got := *results; len(got) != 4 || got[0].Step != "first" || !cmp.Equal(got[3], steps.Result{Step: "last", Log: []byte("first\n")}) {
-		t.Errorf("got results %+v, want four steps, of which the last shows that the first ran once", got)
-	}
-	f.Must(runner.CleanUp(ctx))
-	f.expectContainers(runner.Pod, "idle")
-}
-
-func TestStepsStopAtFirstFailure(t *testing.T) {
-	t.Parallel()
-	f := newFixture(t)
-	ctx, cancel := context.WithTimeout(t.Context(), framework.Timeout)
-	defer cancel()
-	runner, _ := newRunner(f,
-		[]steps.Step{step("endless", "touch started; sleep 3600"), step("failing", "until [ -e started ]; do sleep 0.1; done; echo sorry; exit 7")},
+		[]steps.Step{step("endless", "cat runs; touch started; exec sleep 3600"), step("failing", "until [ -e started ]; do sleep 0.1; done; echo sorry >&2; exit 7")},
 		[]steps.Step{step("never", "true")},
 	)
-	var exit *steps.ExitError
-	if err := runner.Run(ctx); !errors.As(err, &exit) {
-		t.Fatalf("got error %v, want an ExitError", err)
+	if exit, ok := errors.AsType[*dynamiccontainers.ExitError](runner.Run(t.Context())); !ok || exit.Code != 7 {
+		t.Errorf("got the error %v, want the exit code 7", exit)
 	}
-	if diff := cmp.Diff(steps.ExitError{Step: "failing", ExitCode: 7, Log: []byte("sorry\n")}, *exit); diff != "" {
-		t.Errorf("unexpected error (-want +got):\n%s", diff)
-	}
-	f.Must(runner.CleanUp(ctx))
-	f.expectContainers(runner.Pod, "idle")
-	if pod := f.waitFor(runner.Pod, "endless", dynamiccontainers.Removed); dynamiccontainers.FindStatus(pod, "never") != nil {
-		t.Error("the step after the failed step was added")
+	want := []steps.Result{{Step: "failing", ExitCode: 7, Output: "sorry\n"}, {Step: "endless", ExitCode: 143, Output: "first\n"}}
+	if diff := cmp.Diff(want, (*results)[3:]); diff != "" {
+		t.Errorf("unexpected results (-want +got):\n%s", diff)
 	}
 
 	late := step("late", "sleep 3600")
 	late.Timeout.Duration = time.Second
 	runner.Groups = [][]steps.Step{{late}}
-	if err := runner.Run(ctx); err == nil || !strings.Contains(err.Error(), "timed out after 1s") {
+	if err := runner.Run(t.Context()); err == nil || !strings.Contains(err.Error(), "timed out after 1s") {
 		t.Errorf("got error %v, want a timeout", err)
 	}
-	f.Must(runner.CleanUp(ctx))
 	f.expectContainers(runner.Pod, "idle")
-	f.waitFor(runner.Pod, "late", dynamiccontainers.Removed)
 }
 
 var idle = labels.Set{warmpool.Label: warmpool.Idle}

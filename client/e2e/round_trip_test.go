@@ -43,7 +43,7 @@ func benchmarkRoundTrip(b *testing.B, size int) {
 		names = append(names, fmt.Sprint("idle-", i))
 	}
 	pod := f.Start(framework.NewPod(names...))
-	client := dynamiccontainers.Client{Pods: f.Client.CoreV1()}
+	client := dynamiccontainers.NewForConfigOrDie(f.Config)
 	command := func(binary string, args ...string) func() {
 		return func() {
 			if output, err := f.Command(binary, append(args, "--", "sleep", "0.3")...).CombinedOutput(); err != nil {
@@ -65,12 +65,7 @@ func benchmarkRoundTrip(b *testing.B, size int) {
 			command("kubectl", "run", dynamiccontainers.GenerateName(pod, "new-"), imageFlag, "--rm", "--attach", "--restart=Never")()
 		},
 		"go-client": func() {
-			name := dynamiccontainers.GenerateName(pod, "w-")
-			added, err := client.Add(b.Context(), pod, v1.Container{Name: name, Image: framework.Busybox, Command: []string{"sleep", "0.3"}, RestartPolicy: new(v1.ContainerRestartPolicyNever)})
-			f.Must(err)
-			_, err = client.Wait(b.Context(), added, name, dynamiccontainers.Exited)
-			f.Must(err)
-			_, err = client.Remove(b.Context(), pod, name)
+			_, err := client.Run(b.Context(), pod, dynamiccontainers.Command{Container: v1.Container{Image: framework.Busybox, Command: []string{"sleep", "0.3"}}})
 			f.Must(err)
 		},
 	}

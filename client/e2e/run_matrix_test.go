@@ -38,12 +38,14 @@ import (
 
 	v1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/rest"
 
+	"dynamic-containers/client/dynamiccontainers"
 	"dynamic-containers/client/e2e/framework"
 )
 
-// runCase is a command that must behave the same through "kubectl dynamic run" and as a plain
-// process on the host. Both use BusyBox.
+// runCase is a command that must behave the same through "kubectl dynamic run", through the library,
+// and as a plain process on the host. All use BusyBox.
 type runCase struct {
 	name    string
 	command []string
@@ -230,6 +232,10 @@ func (c runCase) observe(f *fixture, command *exec.Cmd, stdin []byte, readDelay 
 	if status := command.ProcessState.Sys().(syscall.WaitStatus); status.Signaled() {
 		result.exitCode = 128 + int(status.Signal())
 	}
+	return c.normalize(result)
+}
+
+func (c runCase) normalize(result outcome) outcome {
 	if c.env != nil {
 		variables := slices.DeleteFunc(strings.Split(result.stdout, "\x00"), runtimeVariable.MatchString)
 		result.stdout = strings.Join(slices.Sorted(slices.Values(variables)), "\x00")
@@ -270,10 +276,8 @@ func (c runCase) throughRun(f *fixture, pod *v1.Pod) outcome {
 		stdin = append([]byte(c.definition), stdin...)
 	}
 	if c.envFrom {
-		configMap, err := f.Client.CoreV1().ConfigMaps(f.Namespace).Create(f.T.Context(), &v1.ConfigMap{ObjectMeta: metav1.ObjectMeta{GenerateName: "env-"}, Data: c.env}, metav1.CreateOptions{})
-		f.Must(err)
 		args = append(args, "-f", "-")
-		stdin = fmt.Appendf(nil, "envFrom: [{configMapRef: {name: %s}}]", configMap.Name)
+		stdin = fmt.Appendf(nil, "envFrom: [{configMapRef: {name: %s}}]", c.createConfigMap(f))
 	} else {
 		for name, value := range c.env {
 			args = append(args, "--env="+name+"="+value)
@@ -287,6 +291,42 @@ func (c runCase) throughRun(f *fixture, pod *v1.Pod) outcome {
 		result.stdout = notices.ReplaceAllString(result.stdout, "")
 	}
 	return result
+}
+
+func (c runCase) createConfigMap(f *fixture) (name string) {
+	configMap, err := f.Client.CoreV1().ConfigMaps(f.Namespace).Create(f.T.Context(), &v1.ConfigMap{ObjectMeta: metav1.ObjectMeta{GenerateName: "env-"}, Data: c.env}, metav1.CreateOptions{})
+	f.Must(err)
+	return configMap.Name
+}
+
+// needsPlugin returns true if the case tests a flag, a file or the local terminal.
+func (c runCase) needsPlugin() bool {
+	return c.flags != nil || c.definition != "" || c.keys != nil
+}
+
+// throughLibrary runs the case with Client.Run. It reports a failure as the plugin does.
+func (c runCase) throughLibrary(f *fixture, pod *v1.Pod) outcome {
+	var stdout, stderr bytes.Buffer
+	cmd := dynamiccontainers.Command{Container: v1.Container{Image: framework.Busybox, Command: c.command}, Stdout: &stallingWriter{&stdout, c.readDelay}, Stderr: &stderr}
+	if c.stdin != nil {
+		cmd.Stdin = bytes.NewReader(c.stdin)
+	}
+	if c.envFrom {
+		cmd.Container.EnvFrom = []v1.EnvFromSource{{ConfigMapRef: &v1.ConfigMapEnvSource{LocalObjectReference: v1.LocalObjectReference{Name: c.createConfigMap(f)}}}}
+	} else {
+		for name, value := range c.env {
+			cmd.Container.Env = append(cmd.Container.Env, v1.EnvVar{Name: name, Value: value})
+		}
+	}
+	config := rest.CopyConfig(f.Config)
+	if c.proxy != nil {
+		config.Host, config.ServerName = "https://"+c.proxy.start(f), "kubernetes"
+	}
+	exit, err := dynamiccontainers.NewForConfigOrDie(config).Run(f.T.Context(), &v1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: pod.Namespace, Name: pod.Name}}, cmd)
+	if exit == nil {
+		return outcome{stderr: fmt.Sprint("error: ", err), exitCode: 125}
+	}
+	return c.normalize(outcome{stdout.String(), stderr.String(), exit.Code})
 }
 
 // asPlainProcess runs the case on the host, with the applets in the directory.
@@ -316,21 +356,29 @@ func TestRunMatrix(t *testing.T) {
 	cases := slices.Concat(redirectionCases(), processCases(), environmentCases(), terminalCases(), connectionCases(), flagCases(t))
 	slices.SortFunc(cases, func(a, b runCase) int { return strings.Compare(a.name, b.name) })
 	for i, c := range cases {
-		if testing.Short() && !c.always && i%11 != 0 {
-			continue
-		}
-		t.Run(c.name, func(t *testing.T) {
-			t.Parallel()
-			f := fixture{new(*f.Fixture)}
-			f.T = t
-			got := c.throughRun(&f, pods[c.sharePIDs])
-			want := c.asPlainProcess(&f, applets)
-			if got != want && c.mayFail && got.exitCode == 125 && strings.Contains(got.stderr, "error: ") {
-				t.Logf("run reported a failure: %v", got)
-			} else if got != want {
-				t.Errorf("%.200q:\nthrough run:   %v\nplain process: %v", c.command, got, want)
+		for offset, way := range []struct {
+			name string
+			run  func(*fixture, *v1.Pod) outcome
+		}{{"plugin", c.throughRun}, {"library", c.throughLibrary}} {
+			// In a short run, the two ways share the sample.
+			isSampled := i%22 == 11*offset || (c.always && offset == 0)
+			if (testing.Short() && !isSampled) || (way.name == "library" && c.needsPlugin()) {
+				continue
 			}
-		})
+			t.Run(way.name+"/"+c.name, func(t *testing.T) {
+				t.Parallel()
+				f := fixture{new(*f.Fixture)}
+				f.T = t
+				got := way.run(&f, pods[c.sharePIDs])
+				want := c.asPlainProcess(&f, applets)
+				hasReportedFailure := got.exitCode == 125 && strings.Contains(got.stderr, "error: ")
+				if got != want && c.mayFail && hasReportedFailure {
+					t.Logf("run reported a failure: %v", got)
+				} else if got != want {
+					t.Errorf("%.200q:\nthrough run:   %v\nplain process: %v", c.command, got, want)
+				}
+			})
+		}
 	}
 }
 

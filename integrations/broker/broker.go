@@ -25,30 +25,33 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"net/url"
 	"os"
 	"strings"
 	"syscall"
+	"time"
 
 	v1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/client-go/kubernetes/scheme"
-	corev1client "k8s.io/client-go/kubernetes/typed/core/v1"
 	"k8s.io/client-go/rest"
-	"k8s.io/client-go/tools/remotecommand"
 	"k8s.io/klog/v2"
 
 	"dynamic-containers/client/dynamiccontainers"
-	"dynamic-containers/client/stdio"
 	"dynamic-containers/integrations/broker/api"
 )
 
-// maxRequestSize exceeds the size of any container that fits in a pod.
-const maxRequestSize = 1 << 20
+const (
+	// maxRequestSize exceeds the size of any container that fits in a pod.
+	maxRequestSize = 1 << 20
+	// expiry lets the containers outlast an outage of the API server. After a restart, the broker
+	// removes them without waiting for that.
+	expiry = 24 * time.Hour
+)
 
 type broker struct {
 	*policy
-	config *rest.Config
-	core   corev1client.CoreV1Interface
+	client dynamiccontainers.Client
 	// pod is the version from the broker's start.
 	pod *v1.Pod
 }
@@ -59,14 +62,14 @@ func runBroker(ctx context.Context, namespace, name string, p *policy) error {
 	if err != nil {
 		return err
 	}
-	// The number of clients is already limited.
-	config.QPS = -1
-	b := &broker{policy: p, config: config}
-	if b.core, err = corev1client.NewForConfig(config); err != nil {
+	client, err := dynamiccontainers.NewForConfig(config)
+	if err != nil {
 		return err
 	}
+	client.FieldManager = "broker"
+	b := &broker{policy: p, client: client}
 	err = dynamiccontainers.Retry(ctx, func(ctx context.Context) (err error) {
-		b.pod, err = b.core.Pods(namespace).Get(ctx, name, metav1.GetOptions{})
+		b.pod, err = client.Pods.Pods(namespace).Get(ctx, name, metav1.GetOptions{})
 		return err
 	})
 	if err != nil {
@@ -82,15 +85,27 @@ func runBroker(ctx context.Context, namespace, name string, p *policy) error {
 	if err != nil {
 		return err
 	}
-	// If the broker has restarted, the clients of the remaining containers have failed.
-	for _, container := range b.pod.Spec.Containers {
-		if strings.HasPrefix(container.Name, p.namePrefix) {
-			if _, err := b.apply(ctx, container.Name); err != nil {
-				return err
-			}
-		}
+	if err := b.removeLeftovers(ctx); err != nil {
+		return err
 	}
 	return b.accept(ctx, listener)
+}
+
+// removeLeftovers removes the containers from before a restart, whose clients have failed.
+func (b *broker) removeLeftovers(ctx context.Context) error {
+	var names []string
+	for _, container := range b.pod.Spec.Containers {
+		if strings.HasPrefix(container.Name, b.namePrefix) {
+			names = append(names, container.Name)
+		}
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	return dynamiccontainers.Retry(ctx, func(ctx context.Context) error {
+		_, err := b.client.Remove(ctx, b.pod, names...)
+		return err
+	})
 }
 
 // accept serves each connection in its own goroutine.
@@ -150,105 +165,63 @@ func (b *broker) serve(ctx context.Context, conn *net.UnixConn, user *syscall.Uc
 	if err != nil {
 		return api.Result{}, err
 	}
-	var pipes []*os.File
+	// Without attaching, the logs are the only output.
+	cmd := dynamiccontainers.Command{Container: *container, Expiry: expiry, Retain: !request.Attach}
 	if request.Attach {
-		pipes, err = sendPipes(conn)
+		pipes, err := sendPipes(conn)
 		defer closeAll(pipes)
 		if err != nil {
 			return api.Result{}, err
 		}
+		cmd.Stdin, cmd.Stdout, cmd.Stderr = pipes[0], pipes[1], pipes[2]
 	}
-	clientCtx, cancel := context.WithCancelCause(ctx)
+	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	go func() {
 		_, _ = io.Copy(io.Discard, conn)
 		cancel(errCanceled)
 	}()
-	return b.run(ctx, clientCtx, container, pipes)
+	return b.run(ctx, cmd)
 }
 
-// run adds the container, and removes it after it has exited or clientCtx is canceled.
-func (b *broker) run(ctx, clientCtx context.Context, container *v1.Container, pipes []*os.File) (api.Result, error) {
-	name := container.Name
-	client := dynamiccontainers.Client{Pods: b.core}
-	pod, err := b.apply(clientCtx, name, *container)
-	if err == nil {
-		pod, err = client.Wait(clientCtx, pod, name, dynamiccontainers.Started)
-	}
-	if err != nil {
-		var result api.Result
-		if errors.As(err, new(*dynamiccontainers.Failure)) {
-			result.Reason = api.ReasonNotStarted
+// run runs the command until it has terminated, so that its client keeps the slot until then,
+// however it has ended the request.
+func (b *broker) run(ctx context.Context, cmd dynamiccontainers.Command) (api.Result, error) {
+	// Run gets the current pod.
+	pod := &v1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: b.pod.Namespace, Name: b.pod.Name}}
+	// validate has checked the pod. A label that arrives later must not fail the clients.
+	cmd.AllowPodDeletion = true
+	prefix := cmd.Container.Name
+	var exit *dynamiccontainers.ExitStatus
+	var err error
+	// The result of Retry is also in err.
+	_ = dynamiccontainers.Retry(ctx, func(ctx context.Context) error {
+		// An earlier attempt can have used the name.
+		cmd.Container.Name = dynamiccontainers.GenerateName(pod, prefix)
+		exit, err = b.client.Run(ctx, pod, cmd)
+		if start, ok := errors.AsType[*dynamiccontainers.StartError](err); ok && isFromAPIServer(start.Err) {
+			return err
 		}
-		_, removeErr := b.terminate(ctx, name)
-		return result, errors.Join(err, removeErr)
-	}
-
-	// The stream outlasts clientCtx, because the command can write output while it terminates.
-	var streamErr error
-	streamed := make(chan struct{})
-	go func() {
-		defer close(streamed)
-		streamErr = b.stream(ctx, name, pipes)
-	}()
-	select {
-	case <-streamed:
-		if err = streamErr; err == nil {
-			pod, err = client.Wait(clientCtx, pod, name, dynamiccontainers.Exited)
-		}
-	case <-clientCtx.Done():
-	}
-
-	var removeErr error
-	if err == nil && clientCtx.Err() == nil {
-		// The container has exited.
-		_, removeErr = b.apply(ctx, name)
-	} else if pod, removeErr = b.terminate(ctx, name); removeErr == nil && clientCtx.Err() != nil {
-		<-streamed
-		err = streamErr
-	}
-	if err := errors.Join(err, removeErr); err != nil {
-		return api.Result{}, err
-	}
-	status := dynamiccontainers.FindStatus(pod, name)
-	if status == nil || dynamiccontainers.LastExit(status) == nil {
-		return api.Result{}, fmt.Errorf("container %q was removed and has no exit code", name)
-	}
-	exit := dynamiccontainers.LastExit(status)
-	return api.Result{ExitCode: int(exit.ExitCode), Reason: exit.Reason}, nil
-}
-
-// terminate removes a container that may be running, and waits until it has stopped. Its client
-// keeps the slot until then, however it has ended the request.
-func (b *broker) terminate(ctx context.Context, name string) (*v1.Pod, error) {
-	pod, err := b.apply(ctx, name)
-	if err != nil {
-		return nil, err
-	}
-	return dynamiccontainers.Client{Pods: b.core}.Wait(ctx, pod, name, dynamiccontainers.Removed)
-}
-
-// stream connects the container to the pipes, if there are any, until its output ends.
-func (b *broker) stream(ctx context.Context, name string, pipes []*os.File) error {
-	if pipes == nil {
 		return nil
+	})
+	_, isStartError := errors.AsType[*dynamiccontainers.StartError](err)
+	_, isFailure := errors.AsType[*dynamiccontainers.Failure](err)
+	_, isStreamError := errors.AsType[*dynamiccontainers.StreamError](err)
+	switch {
+	case exit != nil && !isStreamError:
+		return api.Result{ExitCode: exit.Code, Reason: exit.Reason}, nil
+	case isStartError && isFailure:
+		return api.Result{Reason: api.ReasonNotStarted}, err
 	}
-	url := b.core.RESTClient().Post().Namespace(b.pod.Namespace).Resource("pods").Name(b.pod.Name).SubResource("attach").
-		VersionedParams(&v1.PodAttachOptions{Container: name, Stdin: true, Stdout: true, Stderr: true}, scheme.ParameterCodec).URL()
-	return stdio.Stream(ctx, b.config, url, remotecommand.StreamOptions{Stdin: pipes[0], Stdout: pipes[1], Stderr: pipes[2]})
+	return api.Result{}, err
 }
 
-// apply sets the containers of a field manager. Each container has its own field manager, which
-// has the name of the container.
-//
-// If ctx is done, apply stops retrying, but lets the current request complete. The API server could
-// otherwise add the container after its removal.
-func (b *broker) apply(ctx context.Context, name string, containers ...v1.Container) (pod *v1.Pod, err error) {
-	err = dynamiccontainers.Retry(ctx, func(ctx context.Context) error {
-		pod, err = dynamiccontainers.Client{Pods: b.core, FieldManager: name, ReadinessExempt: true}.Apply(context.WithoutCancel(ctx), b.pod, containers...)
-		return err
-	})
-	return pod, err
+// isFromAPIServer returns true for a response of the API server, and for a failure to reach it.
+func isFromAPIServer(err error) bool {
+	if errors.Is(err, dynamiccontainers.ErrNotExact) {
+		return false
+	}
+	return errors.As(err, new(apierrors.APIStatus)) || errors.As(err, new(*url.Error))
 }
 
 // peerCredentials returns the user that the kernel reports for the other end of the connection.

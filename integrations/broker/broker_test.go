@@ -27,8 +27,9 @@ import (
 	"time"
 
 	v1 "k8s.io/api/core/v1"
-	corev1client "k8s.io/client-go/kubernetes/typed/core/v1"
 	"k8s.io/client-go/rest"
+
+	"dynamic-containers/client/dynamiccontainers"
 )
 
 func TestAdditionIsNotRetriedForAClientThatHasGone(t *testing.T) {
@@ -43,17 +44,19 @@ func TestAdditionIsNotRetriedForAClientThatHasGone(t *testing.T) {
 			w.WriteHeader(http.StatusGatewayTimeout)
 			return
 		}
-		removals.Add(1)
+		if r.Method == http.MethodPatch {
+			removals.Add(1)
+		}
 		w.Header().Set("Content-Type", "application/json")
-		_, _ = io.WriteString(w, `{"apiVersion": "v1", "kind": "Pod"}`)
+		_, _ = io.WriteString(w, `{"apiVersion": "v1", "kind": "Pod", "metadata": {"namespace": "default", "name": "pod", "uid": "uid"}}`)
 	}))
 	defer server.Close()
 	pod := testPod.DeepCopy()
 	pod.Name = "pod"
 	pod.Namespace = "default"
-	b := &broker{core: corev1client.NewForConfigOrDie(&rest.Config{Host: server.URL}), pod: pod}
+	b := &broker{client: dynamiccontainers.NewForConfigOrDie(&rest.Config{Host: server.URL}), pod: pod}
 
-	_, err := b.run(ctx, clientCtx, &v1.Container{Name: "task", Image: "slow-image"}, nil)
+	_, err := b.run(clientCtx, dynamiccontainers.Command{Container: v1.Container{Name: "task", Image: "slow-image"}})
 	if err == nil || additions.Load() != 1 || removals.Load() == 0 {
 		t.Errorf("got error %v after %d additions and %d removals, want an error after one addition and a removal", err, additions.Load(), removals.Load())
 	}

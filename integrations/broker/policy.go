@@ -21,7 +21,6 @@ package main
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -32,14 +31,9 @@ import (
 	"k8s.io/apimachinery/pkg/util/rand"
 	"k8s.io/utils/ptr"
 
-	"dynamic-containers/client/stdio"
 	"dynamic-containers/integrations/broker/api"
 	"dynamic-containers/integrations/internal/untrusted"
 )
-
-// maxNameLength limits the values that runc repeats in its errors. An error that exceeds the 64 KiB
-// of a pipe blocks runc for two minutes.
-const maxNameLength = 1024
 
 // policy is what the operator allows clients to run.
 type policy struct {
@@ -90,20 +84,19 @@ func (p *policy) newContainer(pod *v1.Pod, request *api.Request, user *syscall.U
 	if len(request.Command) == 0 {
 		return nil, errors.New("the request has no command")
 	}
-	if len(request.Command[0]) > maxNameLength {
-		return nil, fmt.Errorf("the path of the command is too long: use at most %d bytes", maxNameLength)
+	if len(request.Command[0]) > untrusted.MaxNameLength {
+		return nil, fmt.Errorf("the path of the command is too long: use at most %d bytes", untrusted.MaxNameLength)
 	}
 	limits, err := untrusted.ParseLimits(request.CPU, request.Memory)
 	if err != nil {
 		return nil, err
 	}
 	container := &v1.Container{
-		Name:  fmt.Sprintf("%s%d-%s", p.namePrefix, user.Uid, rand.String(10)),
+		Name:  fmt.Sprintf("%s%d-%s", p.namePrefix, user.Uid, rand.String(5)),
 		Image: image,
 		// The runtime creates and enters the working directory as root, so a client cannot choose it.
-		WorkingDir:    "/",
-		Stdin:         request.Attach,
-		RestartPolicy: ptr.To(v1.ContainerRestartPolicyNever),
+		WorkingDir: "/",
+		Command:    request.Command,
 		Resources: v1.ResourceRequirements{
 			Limits: limits,
 			// The pod-level requests reserve the capacity, and the client's scheduler allocates it.
@@ -122,27 +115,13 @@ func (p *policy) newContainer(pod *v1.Pod, request *api.Request, user *syscall.U
 	for _, name := range p.claims {
 		container.Resources.Claims = append(container.Resources.Claims, v1.ResourceClaim{Name: name})
 	}
-	// The kubelet would expand $(NAME).
-	escape := strings.NewReplacer("$", "$$").Replace
-	for _, arg := range request.Command {
-		container.Command = append(container.Command, escape(arg))
-	}
-	// Server-side apply fails for a repeated name, with an error that looks transient.
 	env := map[string]string{}
 	for _, variable := range request.Env {
 		name, value, _ := strings.Cut(variable, "=")
-		if len(name) > maxNameLength || strings.ContainsRune(variable, 0) {
-			return nil, fmt.Errorf("the variable %.40q is invalid: use a name of at most %d bytes, and no NUL", name, maxNameLength)
-		}
 		env[name] = value
 	}
-	for _, name := range slices.Sorted(maps.Keys(env)) {
-		container.Env = append(container.Env, v1.EnvVar{Name: name, Value: escape(env[name])})
-	}
-	if request.Attach {
-		return stdio.Hold(container)
-	}
-	return container, nil
+	container.Env, err = untrusted.Variables(env)
+	return container, err
 }
 
 // image returns the image to run, or an error if that image is not allowed.

@@ -19,6 +19,7 @@ limitations under the License.
 package main
 
 import (
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -35,6 +36,10 @@ var testPod = &v1.Pod{Spec: v1.PodSpec{
 
 func TestNewContainer(t *testing.T) {
 	digest := "@sha256:" + strings.Repeat("a", 64)
+	var variables []string
+	for i := range 149_000 {
+		variables = append(variables, strconv.Itoa(i))
+	}
 	p := &policy{namePrefix: "task-", images: []string{"docker.io/library/busybox:1*", "example.com/team/*"}}
 	for name, test := range map[string]struct {
 		request api.Request
@@ -52,6 +57,7 @@ func TestNewContainer(t *testing.T) {
 		"path traversal":          {api.Request{Image: "example.com/team/.."}, "is not an image name"},
 		"malformed limit":         {api.Request{Memory: "400MB"}, `memory: "400MB" is not a positive quantity`},
 		"NUL in a variable":       {api.Request{Env: []string{"A=\x00"}}, "no NUL"},
+		"too many variables":      {api.Request{Env: variables}, "149000 variables are too many"},
 		"long command":            {api.Request{Command: []string{strings.Repeat("x", 1025)}}, "too long"},
 		"exponent":                {api.Request{Memory: "1e2000000000"}, "is not a positive quantity"},
 		"bytes":                   {request: api.Request{Memory: "2199023255552", CPU: "0.3333333333333333"}},

@@ -26,6 +26,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -72,9 +73,9 @@ const noExitCode = -1
 // toolResult has the fields of all results.
 type toolResult struct {
 	toolOutput
-	Workspace, Reason string
-	Stdout, Stderr    toolOutput
-	ExitCode          int
+	Workspace, Process, Reason string
+	Stdout, Stderr, Output     toolOutput
+	ExitCode, NextOffset       int
 }
 
 func newMCPFixture(t testing.TB) *framework.Fixture {
@@ -140,6 +141,11 @@ func shell(workspace, script string) arguments {
 	return arguments{"workspace": workspace, "command": []string{"sh", "-c", script}}
 }
 
+func with(args arguments, key string, value any) arguments {
+	args[key] = value
+	return args
+}
+
 // waitForNoCommands waits until no container other than the idle one is in the spec or running.
 func (a *agent) waitForNoCommands(pod *v1.Pod) {
 	a.T.Helper()
@@ -156,10 +162,6 @@ func TestMCPTools(t *testing.T) {
 	t.Parallel()
 	a := startAgent(newMCPFixture(t))
 	id, pod := a.createWorkspace()
-	with := func(args arguments, key string, value any) arguments {
-		args[key] = value
-		return args
-	}
 
 	a.call("write_file", arguments{"workspace": id, "path": "a dir/it's $HOME", "text": "AP8=", "base64": true})
 	if got := a.call("read_file", arguments{"workspace": id, "path": "a dir/it's $HOME"}); got.toolOutput != (toolOutput{Text: "AP8=", Base64: true}) {
@@ -181,8 +183,8 @@ func TestMCPTools(t *testing.T) {
 	if r := a.call("run_command", with(shell(id, "dd if=/dev/zero of=/dev/null bs=200M count=1"), "memory", "300Mi")); r.ExitCode != 0 {
 		t.Errorf("got %+v, want success with a larger limit", r)
 	}
-	if r := a.call("run_command", shell(id, "head -c 5000000 /dev/zero")); len(r.Stdout.Text) != 64*1024 || !r.Stdout.Truncated || r.ExitCode != 0 {
-		t.Errorf("got %d bytes, want truncated output", len(r.Stdout.Text))
+	if r := a.call("run_command", shell(id, "echo first; seq 800000; echo FAILED")).Stdout; !r.Truncated || !regexp.MustCompile(`(?s)^first\n.* bytes omitted.*\nFAILED\n$`).MatchString(r.Text) {
+		t.Errorf("got %d bytes, want the beginning and the end", len(r.Text))
 	}
 	if r := a.call("run_command", with(shell(id, "trap '' TERM; echo partial; sleep 601"), "timeoutSeconds", 5)); r.Reason != "TimedOut" || r.ExitCode != noExitCode || r.Stdout.Text != "partial\n" {
 		t.Errorf("got %+v, want a timeout", r)
@@ -218,6 +220,76 @@ func TestMCPTools(t *testing.T) {
 	}
 	a.call("release_workspace", arguments{"workspace": id})
 	a.Eventually("the deletion of the workspace", func() bool { return len(a.List("workspace=claimed")) == 1 })
+}
+
+func TestMCPFiles(t *testing.T) {
+	t.Parallel()
+	a := startAgent(newMCPFixture(t))
+	id, _ := a.createWorkspace()
+	expectOutput := func(args arguments, want string) {
+		t.Helper()
+		if r := a.call("run_command", args); r.Stdout.Text+r.Stderr.Text != want {
+			t.Errorf("%v: got %+v, want the output %q", args["command"], r, want)
+		}
+	}
+
+	expectOutput(shell(id, "echo setting >~/.config; mkdir bin; touch bin/script; chmod 750 bin/script; ln -s bin/script link; seq 20000 >large"), "")
+	a.call("write_file", arguments{"workspace": id, "path": "/workspace/link", "text": "#!/bin/sh\necho \"$PWD $A\"; cat ~/.config\n"})
+	a.call("write_file", arguments{"workspace": id, "path": "new", "text": ""})
+	expectOutput(shell(id, "stat -c '%a %F' bin/script link new"), "750 regular file\n777 symbolic link\n644 regular empty file\n")
+	expectOutput(arguments{"workspace": id, "command": []string{"./script"}, "directory": "bin", "env": arguments{"A": "pa$$word"}}, "/workspace/bin pa$$word\nsetting\n")
+	if r := a.call("run_command", with(shell(id, "echo ran"), "directory", "missing")); r.ExitCode != 125 || !strings.Contains(r.Stderr.Text, "missing") {
+		t.Errorf("in a missing directory, got %+v", r)
+	}
+
+	first := a.call("read_file", arguments{"workspace": id, "path": "/workspace/large"})
+	rest := a.call("read_file", arguments{"workspace": id, "path": "large", "offset": first.NextOffset})
+	if text := first.Text + rest.Text; !first.Truncated || rest.Truncated || len(text) != 108894 || !strings.HasSuffix(text, "\n20000\n") {
+		t.Errorf("read %d and %d bytes", len(first.Text), len(rest.Text))
+	}
+	if r := a.call("read_file", arguments{"workspace": id, "path": "large", "offset": 2, "length": 4}); r.Text != "2\n3\n" || r.NextOffset != 6 {
+		t.Errorf("read %+v", r)
+	}
+}
+
+func TestMCPProcesses(t *testing.T) {
+	t.Parallel()
+	a := startAgent(newMCPFixture(t))
+	id, pod := a.createWorkspace()
+	tools, err := a.session.ListTools(t.Context(), nil)
+	a.Must(err)
+	if !slices.ContainsFunc(tools.Tools, func(tool *mcp.Tool) bool {
+		return tool.Name == "run_command" && strings.Contains(tool.Description, "in the background is killed, so use start_process")
+	}) {
+		t.Error("run_command does not explain background processes")
+	}
+
+	server := a.call("start_process", shell(id, "trap 'echo stopping; exit 4' TERM; echo '$$' >index.html; httpd -f -p 8080 & echo started; wait"))
+	ref := arguments{"workspace": id, "process": server.Process}
+	if r := a.call("run_command", shell(id, "until wget -qO- localhost:8080; do sleep 0.1; done")); r.Stdout.Text != "$$\n" {
+		t.Errorf("the server answered %+v", r)
+	}
+	if r := a.call("read_process", ref); r.Reason != "Running" || r.Output.Text != "started\n" {
+		t.Errorf("read %+v", r)
+	}
+	if r := a.call("stop_process", ref); r.ExitCode != 4 || r.Output.Text != "started\nstopping\n" {
+		t.Errorf("stopped %+v", r)
+	}
+
+	for _, tc := range []struct {
+		tool, want string
+		args       arguments
+	}{
+		{"read_process", "does not exist", ref},
+		{"stop_process", "does not exist", arguments{"workspace": id, "process": "idle"}},
+		{"start_process", `"other" is not allowed`, with(shell(id, "true"), "image", "other")},
+		{"start_process", "/missing", arguments{"workspace": id, "command": []string{"/missing"}}},
+	} {
+		if _, err := a.try(t.Context(), tc.tool, tc.args); err == nil || !strings.Contains(err.Error(), tc.want) {
+			t.Errorf("%s %v: got error %v, want %q", tc.tool, tc.args, err, tc.want)
+		}
+	}
+	a.waitForNoCommands(pod)
 }
 
 // Every tenth call is canceled, either while its container starts or while it runs.

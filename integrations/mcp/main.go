@@ -32,7 +32,6 @@ import (
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 
 	"k8s.io/apimachinery/pkg/api/resource"
-	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/tools/clientcmd"
 
 	"dynamic-containers/client/dynamiccontainers"
@@ -66,15 +65,16 @@ func (s *server) run() (err error) {
 	if s.namespace, _, err = kubeconfig.Namespace(); err != nil {
 		return err
 	}
-	if s.config, err = kubeconfig.ClientConfig(); err != nil {
+	config, err := kubeconfig.ClientConfig()
+	if err != nil {
 		return err
 	}
-	// Each command needs several requests, so the default rate limit would delay it.
-	s.config.QPS = -1
-	if s.clientset, err = kubernetes.NewForConfig(s.config); err != nil {
+	s.client, err = dynamiccontainers.NewForConfig(config)
+	if err != nil {
 		return err
 	}
-	s.client = dynamiccontainers.Client{Pods: s.clientset.CoreV1(), FieldManager: "mcp", ReadinessExempt: true}
+	s.client.FieldManager = "mcp"
+	s.client.ReadinessExempt = true
 
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()

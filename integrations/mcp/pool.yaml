@@ -22,6 +22,7 @@ spec:
       # The kubelet evicts a workspace that exceeds a size limit.
       volumes:
       - {name: workspace, emptyDir: {sizeLimit: 1Gi}}
+      - {name: home, emptyDir: {sizeLimit: 1Gi}}
       - {name: tmp, emptyDir: {sizeLimit: 1Gi}}
       # Add an init container for each allowed image, so that the node has it before any claim.
       initContainers:
@@ -51,6 +52,7 @@ rules:
 - {apiGroups: [""], resources: [pods], verbs: [get, list, watch, delete]}
 - {apiGroups: [""], resources: [pods/dynamic], verbs: [patch]}
 - {apiGroups: [""], resources: [pods/attach], verbs: [create]}
+- {apiGroups: [""], resources: [pods/log], verbs: [get]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

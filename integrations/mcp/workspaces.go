@@ -54,7 +54,7 @@ const (
 )
 
 func (s *server) pods() corev1client.PodInterface {
-	return s.clientset.CoreV1().Pods(s.namespace)
+	return s.client.Pods.Pods(s.namespace)
 }
 
 // createWorkspace claims an idle pod. It waits for one if the pool is empty.
@@ -138,6 +138,15 @@ func (s *server) getWorkspace(ctx context.Context, id string) (*v1.Pod, error) {
 	}
 	if err == nil && pod.Status.Phase == v1.PodFailed {
 		return nil, fmt.Errorf("workspace: %q has failed; call create_workspace: %s", id, pod.Status.Message)
+	}
+	return pod, err
+}
+
+// useWorkspace returns the pod of a workspace, which does not expire until ctx is done.
+func (s *server) useWorkspace(ctx context.Context, id string) (*v1.Pod, error) {
+	pod, err := s.getWorkspace(ctx, id)
+	if err == nil {
+		go s.keepAlive(ctx, pod)
 	}
 	return pod, err
 }

@@ -27,11 +27,13 @@ import (
 	v1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes/fake"
+
+	"dynamic-containers/client/dynamiccontainers"
 )
 
 func TestWorkspacesAreLimited(t *testing.T) {
 	const limit, calls = 10, 30
-	s := &server{clientset: fake.NewClientset(), namespace: "ns", expireAfter: time.Minute, maxWorkspaces: limit}
+	s := &server{client: dynamiccontainers.Client{Pods: fake.NewClientset().CoreV1()}, namespace: "ns", expireAfter: time.Minute, maxWorkspaces: limit}
 	for i := range calls {
 		pod := &v1.Pod{
 			ObjectMeta: metav1.ObjectMeta{Name: fmt.Sprint("pod-", i), Labels: map[string]string{label: idle}, CreationTimestamp: metav1.Now()},

@@ -34,6 +34,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/client-go/kubernetes"
 	corev1client "k8s.io/client-go/kubernetes/typed/core/v1"
+	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
 
 	"dynamic-containers/client/dynamiccontainers"
@@ -53,6 +54,7 @@ const (
 // Fixture gives a test its own namespace.
 type Fixture struct {
 	T         testing.TB
+	Config    *rest.Config
 	Client    kubernetes.Interface
 	Namespace string
 	Pods      corev1client.PodInterface
@@ -71,6 +73,7 @@ func New(t testing.TB) *Fixture {
 	config, err := clientcmd.BuildConfigFromFlags("", kubeconfig)
 	f.Must(err)
 	config.QPS = -1
+	f.Config = config
 	f.Client, err = kubernetes.NewForConfig(config)
 	f.Must(err)
 	namespace, err := f.Client.CoreV1().Namespaces().Create(t.Context(), &v1.Namespace{ObjectMeta: metav1.ObjectMeta{

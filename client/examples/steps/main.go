@@ -29,9 +29,11 @@ import (
 	"os/signal"
 	"syscall"
 
+	v1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/yaml"
 
+	"dynamic-containers/client/dynamiccontainers"
 	exampleclient "dynamic-containers/client/examples/internal/client"
 	"dynamic-containers/client/examples/steps/runner"
 )
@@ -49,9 +51,8 @@ func main() {
 	}
 	if err := run(*file, flag.Arg(0)); err != nil {
 		fmt.Fprintln(os.Stderr, err)
-		var exit *runner.ExitError
-		if errors.As(err, &exit) {
-			os.Exit(int(exit.ExitCode))
+		if exit, ok := errors.AsType[*dynamiccontainers.ExitError](err); ok {
+			os.Exit(exit.Code)
 		}
 		os.Exit(1)
 	}
@@ -63,16 +64,21 @@ func run(file, podName string) error {
 		return err
 	}
 	job := runner.Runner{Report: func(result runner.Result) {
-		fmt.Printf("--- %s: exit code %d\n%s", result.Step, result.ExitCode, result.Log)
+		fmt.Printf("--- %s: exit code %d\n%s", result.Step, result.ExitCode, result.Output)
 	}}
 	if err := yaml.UnmarshalStrict(data, &job.Groups); err != nil {
 		return err
 	}
 
-	client, namespace, err := exampleclient.New()
+	config, namespace, err := exampleclient.Config()
 	if err != nil {
 		return err
 	}
+	job.Client, err = dynamiccontainers.NewForConfig(config)
+	if err != nil {
+		return err
+	}
+	job.Pod = &v1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: podName}}
 
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -80,10 +86,5 @@ func run(file, podName string) error {
 	context.AfterFunc(ctx, stop)
 	// Ignore SIGPIPE so that cleanup still runs if stdout is closed.
 	signal.Ignore(syscall.SIGPIPE)
-	job.Pods = client.CoreV1()
-	if job.Pod, err = client.CoreV1().Pods(namespace).Get(ctx, podName, metav1.GetOptions{}); err != nil {
-		return err
-	}
-	err = job.Run(ctx)
-	return errors.Join(err, job.CleanUp(context.WithoutCancel(ctx)))
+	return job.Run(ctx)
 }

@@ -24,6 +24,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
@@ -78,6 +79,19 @@ type AddOptions struct {
 	Restart string
 
 	Container *corev1.Container
+	// argsBeforeImage counts the arguments that precede --image.
+	argsBeforeImage int
+}
+
+// notifyingValue calls a function when the parser reaches its flag.
+type notifyingValue struct {
+	pflag.Value
+	onSet func()
+}
+
+func (v notifyingValue) Set(value string) error {
+	v.onSet()
+	return v.Value.Set(value)
 }
 
 // NewAddOptions returns AddOptions with default values.
@@ -87,7 +101,10 @@ func NewAddOptions(streams genericiooptions.IOStreams) *AddOptions {
 
 // NewCmdAdd returns the "kubectl dynamic add" command.
 func NewCmdAdd(f cmdutil.Factory, streams genericiooptions.IOStreams) *cobra.Command {
-	o := NewAddOptions(streams)
+	return NewAddOptions(streams).newCommand(f)
+}
+
+func (o *AddOptions) newCommand(f cmdutil.Factory) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:                   "add (POD | TYPE/NAME) (CONTAINER --image=IMAGE | [CONTAINER] -f FILE) [-- COMMAND [args...]]",
 		DisableFlagsInUseLine: true,
@@ -102,6 +119,8 @@ func NewCmdAdd(f cmdutil.Factory, streams genericiooptions.IOStreams) *cobra.Com
 	}
 	cmd.SetFlagErrorFunc(explainFlagError)
 	o.containerFlags.addFlags(cmd)
+	image := cmd.Flags().Lookup("image")
+	image.Value = notifyingValue{Value: image.Value, onSet: func() { o.argsBeforeImage = cmd.Flags().NArg() }}
 	cmd.Flags().BoolVar(&o.Client.ReadinessExempt, "readiness-exempt", o.Client.ReadinessExempt, i18n.T("If true, the container never affects the readiness of the pod."))
 	cmd.Flags().BoolVar(&o.Wait, "wait", o.Wait, i18n.T("If true, wait for the container to start, and fail if the kubelet reports an error within the next second."))
 	cmd.Flags().StringVar(&o.Restart, "restart", o.Restart, i18n.T("The restart policy of the container: Always, OnFailure or Never. The default is that of the pod."))
@@ -115,6 +134,10 @@ func (o *AddOptions) Complete(f cmdutil.Factory, cmd *cobra.Command, args []stri
 	names, command := splitCommand(cmd, args)
 	if len(names) < 1 || len(names) > 2 {
 		return cmdutil.UsageErrorf(cmd, "expected a pod and a container name; put the command after --")
+	}
+	// As with "docker run", a word after the image is probably meant as the command.
+	if len(names) == 2 && o.argsBeforeImage == 1 && cmd.ArgsLenAtDash() < 0 {
+		return cmdutil.UsageErrorf(cmd, "to run the command %[1]q, use \"%[2]s CONTAINER --image=IMAGE -- %[1]s\"; to name the container %[1]q, put the name before --image", names[1], names[0])
 	}
 	if !slices.Contains([]string{"", "Always", "OnFailure", "Never"}, o.Restart) {
 		return cmdutil.UsageErrorf(cmd, "invalid --restart %q: must be Always, OnFailure or Never", o.Restart)

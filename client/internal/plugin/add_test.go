@@ -83,3 +83,19 @@ func TestAddWaitFailsIfCommandFailsAtOnce(t *testing.T) {
 		})
 	}
 }
+
+func TestAddDoesNotTakeACommandForAName(t *testing.T) {
+	for args, wantRejected := range map[string]bool{
+		"web --image=i sh": true, "web sh --image=i": false, "--image=i web sh": false, "web --image=i sh -- true": false,
+	} {
+		o := NewAddOptions(genericiooptions.NewTestIOStreamsDiscard())
+		cmd := o.newCommand(nil)
+		// The invalid flag ends Complete before it needs a cluster.
+		if err := cmd.ParseFlags(strings.Fields("--restart=invalid " + args)); err != nil {
+			t.Fatal(err)
+		}
+		if err := o.Complete(nil, cmd, cmd.Flags().Args()); strings.Contains(err.Error(), `to run the command "sh"`) != wantRejected {
+			t.Errorf("%s: got the error %v", args, err)
+		}
+	}
+}

@@ -35,6 +35,8 @@ import (
 	utilyaml "k8s.io/apimachinery/pkg/util/yaml"
 	cmdenv "k8s.io/kubectl/pkg/cmd/set/env"
 	"k8s.io/kubectl/pkg/util/i18n"
+
+	"dynamic-containers/client/dynamiccontainers"
 )
 
 // containerFlags holds the flags that define a container.
@@ -141,7 +143,7 @@ func (f *containerFlags) applyTo(container *corev1.Container, command []string) 
 		container.Command = nil
 		container.Args = nil
 		for _, argument := range command {
-			container.Command = append(container.Command, escapeReferences(argument))
+			container.Command = append(container.Command, dynamiccontainers.EscapeReferences(argument))
 		}
 	}
 
@@ -156,7 +158,7 @@ func (f *containerFlags) applyTo(container *corev1.Container, command []string) 
 	}
 	container.Env = slices.DeleteFunc(container.Env, func(old corev1.EnvVar) bool { return slices.Contains(removed, old.Name) })
 	for _, variable := range env {
-		variable.Value = escapeReferences(variable.Value)
+		variable.Value = dynamiccontainers.EscapeReferences(variable.Value)
 		// An override keeps its place, because a variable can reference only earlier variables.
 		overridden := false
 		for i := range container.Env {
@@ -203,12 +205,4 @@ func setResources(list *corev1.ResourceList, quantities map[string]string, flag 
 		(*list)[corev1.ResourceName(name)] = quantity
 	}
 	return nil
-}
-
-// escapeReferences prevents the kubelet from expanding $(NAME) and from replacing $$ with $.
-func escapeReferences(value string) string {
-	if !strings.Contains(value, "$$") && !strings.Contains(value, "$(") {
-		return value
-	}
-	return strings.ReplaceAll(value, "$", "$$")
 }

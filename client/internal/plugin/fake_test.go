@@ -27,6 +27,7 @@ import (
 	"k8s.io/apimachinery/pkg/watch"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 	"k8s.io/client-go/kubernetes/fake"
+	"k8s.io/client-go/rest"
 	clienttesting "k8s.io/client-go/testing"
 
 	"dynamic-containers/client/dynamiccontainers"
@@ -138,7 +139,9 @@ func (n *fakeNode) containers() []string {
 // options returns updateOptions for the fake pod.
 func (n *fakeNode) options(streams genericiooptions.IOStreams) updateOptions {
 	options := newUpdateOptions(streams, 10*time.Second)
-	options.Client = dynamiccontainers.Client{Pods: n.CoreV1()}
+	options.Client = dynamiccontainers.NewForConfigOrDie(&rest.Config{Host: "http://localhost"})
+	options.Client.Pods = n.CoreV1()
+	options.Clientset = n
 	options.Pod = n.pod()
 	return options
 }

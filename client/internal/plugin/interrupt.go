@@ -22,11 +22,8 @@ import (
 	"os/signal"
 	"slices"
 	"syscall"
-	"time"
 
 	uexec "k8s.io/utils/exec"
-
-	"dynamic-containers/client/dynamiccontainers"
 )
 
 // interruptedExitCode is the conventional exit code of an interrupted command (128 + SIGINT).
@@ -47,15 +44,4 @@ func interruptible(ctx context.Context, run func(context.Context) error) error {
 		return uexec.CodeExitError{Err: err, Code: interruptedExitCode}
 	}
 	return err
-}
-
-// cleanUpTimeout limits the retries of a cleanup request.
-const cleanUpTimeout = 30 * time.Second
-
-// cleanUp makes a request that must run even if the command was interrupted. It retries the request
-// in case the API server is restarting.
-func cleanUp(ctx context.Context, request func(context.Context) error) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanUpTimeout)
-	defer cancel()
-	return dynamiccontainers.Retry(ctx, request)
 }

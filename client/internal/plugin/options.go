@@ -40,6 +40,7 @@ import (
 	"k8s.io/kubectl/pkg/scheme"
 
 	"dynamic-containers/client/dynamiccontainers"
+	"dynamic-containers/client/internal/transport"
 )
 
 // getPodTimeout is how long to wait for a workload that is specified as TYPE/NAME to have a pod.
@@ -78,9 +79,8 @@ type updateOptions struct {
 	// AllowPodDeletion allows an update that the pod's controller answers by deleting the pod.
 	AllowPodDeletion bool
 
-	Config    *rest.Config
 	Clientset kubernetes.Interface
-	Clock     *serverClock
+	Clock     *transport.ServerClock
 	Client    dynamiccontainers.Client
 	Pod       *corev1.Pod
 
@@ -120,20 +120,34 @@ func (o *updateOptions) completeClient(f cmdutil.Factory) (err error) {
 	if o.Timeout < 0 {
 		return errors.New("--timeout cannot be negative; for no timeout, use 0")
 	}
-	if o.Config, err = streamingConfig(f); err != nil {
+	config, err := streamingConfig(f)
+	if err != nil {
 		return err
 	}
-	config := rest.CopyConfig(o.Config)
-	o.Clock = &serverClock{}
 	config.QPS = -1
 	config.WarningHandler = nil
 	config.WarningHandlerWithContext = warningFilter{rest.NewWarningWriter(o.ErrOut, rest.WarningWriterOptions{Deduplicate: true})}
-	config.Wrap(o.Clock.wrap)
-	if o.Clientset, err = kubernetes.NewForConfig(config); err != nil {
+	client, err := dynamiccontainers.NewForConfig(config)
+	if err != nil {
 		return err
 	}
-	o.Client.Pods = o.Clientset.CoreV1()
-	return nil
+	// The flags have set these fields.
+	client.FieldManager, client.DryRun, client.ReadinessExempt = o.Client.FieldManager, o.Client.DryRun, o.Client.ReadinessExempt
+	o.Client = client.WithVolumes(o.newVolumes...)
+	o.Clock = &transport.ServerClock{}
+	config.Wrap(o.Clock.Wrap)
+	o.Clientset, err = kubernetes.NewForConfig(config)
+	return err
+}
+
+// streamingConfig returns the user's client configuration, in which --request-timeout does not end
+// watches, logs and attachments.
+func streamingConfig(f cmdutil.Factory) (*rest.Config, error) {
+	config, err := f.ToRESTConfig()
+	if err != nil {
+		return nil, err
+	}
+	return transport.ForStreams(config), nil
 }
 
 // warningFilter drops the API server's advice about JSON merge patches, which the plugin never
@@ -171,7 +185,7 @@ func (o *updateOptions) complete(f cmdutil.Factory, podName string) error {
 		}
 		podName = pod.Name
 	}
-	o.Pod, err = o.Client.Pods.Pods(namespace).Get(context.Background(), podName, metav1.GetOptions{})
+	o.Pod, err = o.Clientset.CoreV1().Pods(namespace).Get(context.Background(), podName, metav1.GetOptions{})
 	return err
 }
 
@@ -241,12 +255,6 @@ func (o *updateOptions) replace(ctx context.Context, removed []string, added ...
 	}
 	pod, err := o.Client.Replace(ctx, o.Pod, removed, added...)
 	return pod, withHint(err, o.Pod)
-}
-
-// mayHaveAdded returns true if the request that returned err added the container, or might have
-// added it before the response was lost.
-func (o *updateOptions) mayHaveAdded(name string, err error) bool {
-	return err == nil || !dynamiccontainers.IsRejected(err) && dynamiccontainers.FindContainer(o.Pod.Spec.Containers, name) == nil
 }
 
 // wait waits up to --timeout for the milestone, and reports progress if the wait is long.

@@ -28,6 +28,8 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 	clienttesting "k8s.io/client-go/testing"
+
+	"dynamic-containers/client/dynamiccontainers"
 )
 
 // TestLostResponse validates that commands clean up if the connection is lost, whether or not the
@@ -36,7 +38,7 @@ func TestLostResponse(t *testing.T) {
 	run := func(t *testing.T, options updateOptions) error {
 		o := NewRunOptions(options.IOStreams)
 		o.updateOptions = options
-		o.Streams = streamsLogs
+		o.Streams = dynamiccontainers.StreamsLogs
 		o.Container = &corev1.Container{Name: "new", Image: "image"}
 		return o.Run(t.Context())
 	}

@@ -48,16 +48,31 @@ func newProgress(out io.Writer) *progress {
 	return p
 }
 
+// report says why the container is waiting, or that it no longer is.
 func (p *progress) report(name, explanation string) {
+	if explanation == "" {
+		p.set("")
+		return
+	}
+	p.set(fmt.Sprintf("waiting for container %s: %s", name, explanation))
+}
+
+func (p *progress) set(message string) {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
-	p.last = ""
-	if explanation != "" {
-		p.last = fmt.Sprintf("waiting for container %s: %s", name, explanation)
-	}
+	p.last = message
 	if p.delayElapsed {
 		p.show()
 	}
+}
+
+// restart begins another wait, which has its own delay.
+func (p *progress) restart(message string) {
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	p.last = message
+	p.delayElapsed = false
+	p.timer.Reset(progressDelay)
 }
 
 func (p *progress) show() {

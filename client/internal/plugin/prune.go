@@ -127,7 +127,7 @@ func (o *PruneOptions) Run(ctx context.Context) error {
 		err = prune(o.Pod)
 	} else {
 		err = pager.New(func(ctx context.Context, options metav1.ListOptions) (runtime.Object, error) {
-			return o.Client.Pods.Pods(o.Namespace).List(ctx, options)
+			return o.Clientset.CoreV1().Pods(o.Namespace).List(ctx, options)
 		}).EachListItem(ctx, metav1.ListOptions{}, prune)
 	}
 	if err = errors.Join(append(errs, err)...); err == nil && !found {
@@ -147,7 +147,7 @@ func (o *PruneOptions) prune(ctx context.Context, pod *corev1.Pod) (changes []st
 			return nil, err
 		}
 	}
-	pod, removed, err := o.Client.Prune(ctx, pod, o.Clock.now())
+	pod, removed, err := o.Client.Prune(ctx, pod, o.Clock.Now())
 	if err != nil {
 		return nil, err
 	}

@@ -36,8 +36,10 @@ import (
 	restclient "k8s.io/client-go/rest"
 	clienttesting "k8s.io/client-go/testing"
 	"k8s.io/client-go/tools/remotecommand"
-	"k8s.io/kubectl/pkg/scheme"
 	uexec "k8s.io/utils/exec"
+
+	"dynamic-containers/client/dynamiccontainers"
+	"dynamic-containers/client/internal/stdio"
 )
 
 // closedPipe simulates stdout after the reader, such as "head", has exited.
@@ -56,7 +58,7 @@ func (slowWriter) Write(data []byte) (int, error) {
 func newRunOptions(node *fakeNode, streams genericiooptions.IOStreams) *RunOptions {
 	o := NewRunOptions(streams)
 	o.updateOptions = node.options(streams)
-	o.Streams = streamsLogs
+	o.Streams = dynamiccontainers.StreamsLogs
 	o.Container = &corev1.Container{Name: "w", Image: "image", RestartPolicy: new(corev1.ContainerRestartPolicyNever)}
 	return o
 }
@@ -72,8 +74,8 @@ func TestRunFallsBackToLogs(t *testing.T) {
 		"postStart hook":  {corev1.Container{Command: []string{"true"}, Lifecycle: &corev1.Lifecycle{PostStart: &corev1.LifecycleHandler{}}}, true, "postStart"},
 		"unusual command": {corev1.Container{Command: []string{"a=b"}}, true, `parse the command "a=b"`},
 	} {
-		for _, mode := range []string{streamsAuto, streamsExact} {
-			t.Run(name+", "+mode, func(t *testing.T) {
+		for _, mode := range []dynamiccontainers.StreamMode{dynamiccontainers.StreamsAuto, dynamiccontainers.StreamsExact} {
+			t.Run(name+", "+string(mode), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					node := newFakeNode(t, newPod("main"), exited(0))
 					node.logs("hello\n")
@@ -84,8 +86,8 @@ func TestRunFallsBackToLogs(t *testing.T) {
 					o.Container = &tc.container
 					tc.container.Name = "w"
 					err := o.Run(t.Context())
-					if mode == streamsAuto && (err != nil || out.String() != "hello\n" || !strings.Contains(errOut.String(), tc.want)) ||
-						mode == streamsExact && (err == nil || out.Len() > 0 || !strings.Contains(err.Error(), tc.want)) {
+					if mode == dynamiccontainers.StreamsAuto && (err != nil || out.String() != "hello\n" || !strings.Contains(errOut.String(), tc.want)) ||
+						mode == dynamiccontainers.StreamsExact && (err == nil || out.Len() > 0 || !strings.Contains(err.Error(), tc.want)) {
 						t.Errorf("got output %q, warnings %q and error %v, want the reason %q", out, errOut, err, tc.want)
 					}
 				})
@@ -117,9 +119,8 @@ func TestRunRenewsExpiry(t *testing.T) {
 		var run sync.WaitGroup
 		defer run.Wait()
 		defer cancel()
-		run.Go(func() {
-			_ = o.run(ctx, o.Container, func(context.Context, string, <-chan struct{}) (bool, error) { return false, nil })
-		})
+		run.Go(func() { _, _ = o.Client.Run(ctx, o.Pod, dynamiccontainers.Command{Container: *o.Container}) })
+		const expiryPeriod = 30 * time.Second
 		time.Sleep(5 * expiryPeriod)
 		for _, tc := range []struct {
 			after time.Duration
@@ -264,15 +265,15 @@ type fakeAttach struct {
 	err   error
 }
 
-func (a *fakeAttach) Attach(url *url.URL, _ *restclient.Config, stdin io.Reader, stdout, stderr io.Writer, _ bool, _ remotecommand.TerminalSizeQueue) error {
+func (a *fakeAttach) attach(_ context.Context, _ *restclient.Config, url *url.URL, options remotecommand.StreamOptions) error {
 	a.url = url.String()
-	if !a.tty && (stdout != nil || stderr != nil) {
+	if !a.tty && (options.Stdout != nil || options.Stderr != nil) {
 		return errors.New("stdout and stderr must not be attached without a TTY")
 	}
 	if a.err != nil {
 		return a.err
 	}
-	data, err := io.ReadAll(stdin)
+	data, err := io.ReadAll(options.Stdin)
 	a.stdin = string(data)
 	return err
 }
@@ -301,10 +302,9 @@ func TestRunPassesStdin(t *testing.T) {
 				streams.Out = slowWriter{}
 				attach := &fakeAttach{tty: tc.tty, err: tc.attachErr}
 				o := newRunOptions(node, streams)
-				o.Attach = attach
-				o.Config = &restclient.Config{Host: "http://localhost", APIPath: "/api", ContentConfig: restclient.ContentConfig{
-					GroupVersion: &corev1.SchemeGroupVersion, NegotiatedSerializer: scheme.Codecs,
-				}}
+				original := stdio.Attach
+				defer func() { stdio.Attach = original }()
+				stdio.Attach = attach.attach
 				o.Container = &corev1.Container{Name: "w", Image: "image", Stdin: true, TTY: tc.tty}
 				o.Stdin = true
 				o.TTY = tc.tty
@@ -320,7 +320,7 @@ func TestRunPassesStdin(t *testing.T) {
 				}
 				want := "/api/v1/namespaces/ns/pods/p/attach?container=w&stdin=true"
 				if tc.tty {
-					want = "/api/v1/namespaces/ns/pods/p/attach?container=w&stderr=true&stdin=true&stdout=true"
+					want = "/api/v1/namespaces/ns/pods/p/attach?container=w&stdin=true&stdout=true&tty=true"
 				}
 				if !strings.HasSuffix(attach.url, want) {
 					t.Errorf("attached to %s, want %s", attach.url, want)

@@ -42,7 +42,7 @@ func (o *SwapOptions) completeCluster(f cmdutil.Factory, target string) (err err
 		return err
 	}
 	c := &o.Cluster
-	c.Clientset, c.Client, c.Now, c.Offline = o.Clientset, o.Client, o.Clock.now, o.DryRunStrategy == cmdutil.DryRunClient
+	c.Clientset, c.Client, c.Now, c.Offline = o.Clientset, o.Client, o.Clock.Now, o.DryRunStrategy == cmdutil.DryRunClient
 	c.Validate = func(ctx context.Context, pod *corev1.Pod, added *corev1.Container) error {
 		return o.validate(ctx, pod, swap.Effects, added)
 	}

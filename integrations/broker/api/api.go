@@ -29,7 +29,8 @@ type Request struct {
 	// Image defaults to the image of the pod's first container.
 	Image   string   `json:"image,omitempty"`
 	Command []string `json:"command"`
-	// Env has entries of the form NAME=value. If a name repeats, its last value applies.
+	// Env has entries of the form NAME=value. If a name repeats, its last value applies. There can be
+	// 1,000 names.
 	Env []string `json:"env,omitempty"`
 	// CPU and Memory are limits, as Kubernetes quantities. They default to the pod-level limits.
 	CPU    string `json:"cpu,omitempty"`

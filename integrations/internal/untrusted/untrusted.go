@@ -20,6 +20,7 @@ package untrusted
 
 import (
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -52,6 +53,29 @@ func ParseLimits(cpu, memory string) (v1.ResourceList, error) {
 		limits[name] = limit
 	}
 	return limits, nil
+}
+
+const (
+	// maxVariables protects the API server, which needs kilobytes of memory for each variable.
+	maxVariables = 1000
+	// MaxNameLength limits the values that runc repeats in its errors. An error that exceeds the 64 KiB
+	// of a pipe blocks runc for two minutes.
+	MaxNameLength = 1024
+)
+
+// Variables returns the environment of a container, sorted by name. It returns an error if there
+// are more than 1,000 variables, or if one could harm the node.
+func Variables(env map[string]string) (variables []v1.EnvVar, err error) {
+	if len(env) > maxVariables {
+		return nil, fmt.Errorf("env: %d variables are too many; use at most %d", len(env), maxVariables)
+	}
+	for _, name := range slices.Sorted(maps.Keys(env)) {
+		if len(name) > MaxNameLength || strings.ContainsRune(name+env[name], 0) {
+			return nil, fmt.Errorf("env: the variable %.40q is invalid; use a name of at most %d bytes, and no NUL", name, MaxNameLength)
+		}
+		variables = append(variables, v1.EnvVar{Name: name, Value: env[name]})
+	}
+	return variables, nil
 }
 
 // ValidatePod returns an error if admission would mount the pod's service account token in every

@@ -19,23 +19,31 @@ package client
 
 import (
 	"k8s.io/client-go/kubernetes"
+	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
 )
 
-// New returns a client and the current namespace. It loads the configuration from KUBECONFIG, from
+// Config returns the configuration and the current namespace. It loads them from KUBECONFIG, from
 // ~/.kube/config, or from the pod's service account.
-func New() (client kubernetes.Interface, namespace string, err error) {
+func Config() (config *rest.Config, namespace string, err error) {
 	clientConfig := clientcmd.NewNonInteractiveDeferredLoadingClientConfig(clientcmd.NewDefaultClientConfigLoadingRules(), &clientcmd.ConfigOverrides{})
-	if namespace, _, err = clientConfig.Namespace(); err != nil {
+	namespace, _, err = clientConfig.Namespace()
+	if err != nil {
 		return nil, "", err
 	}
-	config, err := clientConfig.ClientConfig()
+	config, err = clientConfig.ClientConfig()
+	return config, namespace, err
+}
+
+// New returns a client and the current namespace.
+func New() (kubernetes.Interface, string, error) {
+	config, namespace, err := Config()
 	if err != nil {
 		return nil, "", err
 	}
 	// The default limit of 5 QPS would throttle a warm pool at three claims per second.
 	config.QPS = 50
 	config.Burst = 100
-	client, err = kubernetes.NewForConfig(config)
+	client, err := kubernetes.NewForConfig(config)
 	return client, namespace, err
 }

@@ -14,7 +14,8 @@ See the License for the specific language governing permissions and
 limitations under the License.
 */
 
-package plugin
+// Package transport adapts the HTTP transport of a client to commands that run for a long time.
+package transport
 
 import (
 	"net/http"
@@ -22,26 +23,27 @@ import (
 	"time"
 )
 
-// serverClock follows the Date header of the API server's responses. Clients with different clocks
-// must agree on whether a container has expired. A nil serverClock is the local clock.
-type serverClock struct {
+// ServerClock follows the Date header of the API server's responses. Clients with different clocks
+// must agree on whether a container has expired. A nil ServerClock is the local clock.
+type ServerClock struct {
 	offset atomic.Int64
 }
 
-func (c *serverClock) now() time.Time {
+// Now returns the API server's time, to about one second.
+func (c *ServerClock) Now() time.Time {
 	if c == nil {
 		return time.Now()
 	}
 	return time.Now().Add(time.Duration(c.offset.Load()))
 }
 
-// wrap is a transport.WrapperFunc.
-func (c *serverClock) wrap(next http.RoundTripper) http.RoundTripper {
+// Wrap is an argument for rest.Config.Wrap.
+func (c *ServerClock) Wrap(next http.RoundTripper) http.RoundTripper {
 	return clockRoundTripper{clock: c, next: next}
 }
 
 type clockRoundTripper struct {
-	clock *serverClock
+	clock *ServerClock
 	next  http.RoundTripper
 }
 

@@ -14,7 +14,7 @@ See the License for the specific language governing permissions and
 limitations under the License.
 */
 
-package plugin
+package transport
 
 import (
 	"context"
@@ -23,21 +23,17 @@ import (
 	"time"
 
 	"k8s.io/client-go/rest"
-	cmdutil "k8s.io/kubectl/pkg/cmd/util"
 )
 
-// streamingConfig returns the user's client configuration, except that --request-timeout does not
-// end watches, logs and attachments. They must last as long as the container.
-func streamingConfig(f cmdutil.Factory) (*rest.Config, error) {
-	config, err := f.ToRESTConfig()
-	if err != nil || config.Timeout == 0 {
-		return config, err
-	}
-	timeout := config.Timeout
+// ForStreams returns a copy of the configuration whose Timeout does not end watches, logs and
+// attachments. They must last as long as the container.
+func ForStreams(config *rest.Config) *rest.Config {
 	config = rest.CopyConfig(config)
-	config.Timeout = 0
-	config.Wrap(func(next http.RoundTripper) http.RoundTripper { return timeoutRoundTripper{next, timeout} })
-	return config, nil
+	if timeout := config.Timeout; timeout != 0 {
+		config.Timeout = 0
+		config.Wrap(func(next http.RoundTripper) http.RoundTripper { return timeoutRoundTripper{next, timeout} })
+	}
+	return config
 }
 
 // timeoutRoundTripper limits the time of each request that is not a stream.

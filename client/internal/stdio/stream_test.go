@@ -1,0 +1,292 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package stdio
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"testing/iotest"
+	"testing/synctest"
+	"time"
+
+	v1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/httpstream"
+	"k8s.io/client-go/tools/remotecommand"
+)
+
+// localExecutor runs a container's command on the host. Like a runtime, it connects stdin first,
+// and drops the output until it has connected the other streams.
+type localExecutor struct {
+	remotecommand.Executor
+	container *v1.Container
+	// shell replaces the container's shell.
+	shell []string
+	env   []string
+	delay time.Duration
+}
+
+type lateWriter struct {
+	io.Writer
+	connectedAt time.Time
+}
+
+func (w lateWriter) Write(data []byte) (int, error) {
+	if time.Now().Before(w.connectedAt) {
+		return len(data), nil
+	}
+	return w.Writer.Write(data)
+}
+
+func (e localExecutor) command(ctx context.Context) *exec.Cmd {
+	args := slices.Concat(e.shell, e.container.Command[1:], e.container.Args)
+	for i := range args {
+		args[i] = strings.ReplaceAll(args[i], "$$", "$")
+	}
+	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
+	cmd.Env = append([]string{"PATH=/usr/bin:/bin"}, e.env...)
+	return cmd
+}
+
+func (e localExecutor) StreamWithContext(ctx context.Context, options remotecommand.StreamOptions) error {
+	cmd := e.command(ctx)
+	cmd.Stdout = lateWriter{options.Stdout, time.Now().Add(e.delay)}
+	cmd.Stderr = lateWriter{options.Stderr, time.Now().Add(2 * e.delay)}
+	stdin, err := cmd.StdinPipe()
+	if err != nil {
+		return err
+	}
+	var inputEnded atomic.Bool
+	go func() {
+		_, err := io.Copy(stdin, options.Stdin)
+		inputEnded.Store(err == nil)
+		_ = stdin.Close()
+	}()
+	if err := cmd.Run(); cmd.ProcessState == nil {
+		return err
+	}
+	// A frame that arrives after the exit makes the runtime reset the connection.
+	if e.shell[0] != "true" && !inputEnded.Load() {
+		return syscall.ECONNRESET
+	}
+	return nil
+}
+
+type closedPipe struct{}
+
+func (closedPipe) Write([]byte) (int, error) { return 0, syscall.EPIPE }
+
+func TestStream(t *testing.T) {
+	for _, shell := range []string{"dash", "bash --posix", "busybox sh"} {
+		t.Run(shell, func(t *testing.T) { testStream(t, strings.Fields(shell)) })
+	}
+}
+
+func testStream(t *testing.T, shell []string) {
+	const value = "=a 'b' \"c\" #\\ $(id) * \xff\n\n"
+	var env []string
+	for _, name := range strings.Fields("-x 1 A BASH_FUNC_f%% IFS OLDPWD PPID PS1 PWD RANDOM SHLVL _ _fifo _hash a.b") {
+		env = append(env, name+value)
+	}
+	env = append(env, "PS2=", "ZZ=")
+	const binary = "\x02\x06\x00\xff\r\n\nstart\n"
+	silent, writer := io.Pipe()
+	defer writer.Close() //nolint:errcheck
+	for name, tc := range map[string]struct {
+		command             []string
+		stdin               io.Reader
+		out                 io.Writer
+		delay               time.Duration
+		noShell             bool
+		env                 []string
+		wantOut, wantErrOut string
+		wantErr             error
+	}{
+		"separate streams":             {command: []string{"sh", "-c", `printf 'a\r\n'; printf b >&2`}, wantOut: "a\r\n", wantErrOut: "b"},
+		"output is connected late":     {command: []string{"sh", "-c", "printf a; printf b >&2"}, delay: 150 * time.Millisecond, wantOut: "a", wantErrOut: "b"},
+		"input looks like a handshake": {command: []string{"cat"}, stdin: strings.NewReader(binary), wantOut: binary},
+		"input is not read":            {command: []string{"sh", "-c", `printf 'a\003' >&2; exit 3`}, stdin: rand.Reader, wantErrOut: "a\x03"},
+		"input stays open":             {command: []string{"echo"}, stdin: silent, wantOut: "\n"},
+		"no input":                     {command: []string{"cat"}},
+		"arguments are not expanded":   {command: []string{"printf", "%s|", "", "$HOME", "a b", "*"}, wantOut: "|$HOME|a b|*|"},
+		"environment":                  {command: []string{"sort", "-z", "/proc/self/environ"}, env: env, wantOut: sortedEnvironment(env)},
+		"empty environment":            {command: []string{"sort", "-z", "/proc/self/environ"}, wantOut: sortedEnvironment(nil)},
+		"file descriptors":             {command: []string{"sh", "-c", "for fd in 2 3 4 5; do if [ -e /proc/$$$$/fd/$fd ]; then echo $fd; fi; done"}, wantOut: "2\n"},
+		"stdout is closed":             {command: []string{"echo"}, out: closedPipe{}, wantErr: syscall.EPIPE},
+		"stdin fails":                  {command: []string{"cat"}, stdin: iotest.ErrReader(os.ErrPermission), wantErr: os.ErrPermission},
+		"shell exits":                  {command: []string{"true"}, noShell: true, wantErr: ErrNotStarted},
+	} {
+		t.Run(name, func(t *testing.T) {
+			held, err := Hold(&v1.Container{Command: tc.command[:1], Args: tc.command[1:], Stdin: tc.stdin != nil})
+			if err != nil {
+				t.Fatal(err)
+			}
+			executor := localExecutor{container: held, shell: shell, env: tc.env, delay: tc.delay}
+			if tc.noShell {
+				executor.shell = []string{"true"}
+			}
+			var out, errOut bytes.Buffer
+			if tc.out == nil {
+				tc.out = &out
+			}
+			err = stream(t.Context(), executor, remotecommand.StreamOptions{Stdin: tc.stdin, Stdout: tc.out, Stderr: &errOut})
+			if !errors.Is(err, tc.wantErr) || out.String() != tc.wantOut || errOut.String() != tc.wantErrOut {
+				t.Errorf("got %q, %q and error %v, want %q, %q and %v", &out, &errOut, err, tc.wantOut, tc.wantErrOut, tc.wantErr)
+			}
+		})
+	}
+}
+
+// blockedExecutor fails to write output, and then cannot close its connection.
+type blockedExecutor struct {
+	remotecommand.Executor
+	unblock <-chan struct{}
+}
+
+func (e blockedExecutor) StreamWithContext(_ context.Context, options remotecommand.StreamOptions) error {
+	_, err := options.Stdout.Write([]byte{stx, 'a'})
+	<-e.unblock
+	return err
+}
+
+func TestStreamReturnsWhileInputIsBlocked(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		err := stream(t.Context(), blockedExecutor{unblock: t.Context().Done()}, remotecommand.StreamOptions{Stdout: closedPipe{}})
+		if !errors.Is(err, syscall.EPIPE) {
+			t.Errorf("got error %v, want EPIPE", err)
+		}
+	})
+}
+
+// lateEOF is an empty input that creates a file just before it ends.
+type lateEOF struct {
+	path string
+}
+
+func (r lateEOF) Read([]byte) (int, error) {
+	time.Sleep(300 * time.Millisecond)
+	return 0, cmp.Or(os.WriteFile(r.path, nil, 0o600), io.EOF)
+}
+
+// If the end of stdin arrives after the command has exited, the runtime resets the connection.
+func TestCommandWithoutInputStartsAfterEndOfStdin(t *testing.T) {
+	for _, shell := range []string{"dash", "bash --posix", "busybox sh"} {
+		t.Run(shell, func(t *testing.T) {
+			path := filepath.Join(t.TempDir(), "eof")
+			held, err := Hold(&v1.Container{Command: []string{"ls", path}})
+			if err != nil {
+				t.Fatal(err)
+			}
+			var out, errOut bytes.Buffer
+			executor := localExecutor{container: held, shell: strings.Fields(shell)}
+			err = stream(t.Context(), executor, remotecommand.StreamOptions{Stdin: lateEOF{path}, Stdout: &out, Stderr: &errOut})
+			if err != nil || out.String() != path+"\n" {
+				t.Errorf("got %q, %q and error %v, want the command to find %s", &out, &errOut, err, path)
+			}
+		})
+	}
+}
+
+func sortedEnvironment(env []string) string {
+	return strings.Join(slices.Sorted(slices.Values(append(env, "PATH=/usr/bin:/bin"))), "\x00") + "\x00"
+}
+
+// The main process forwards a stop signal, and exits with the command's exit code.
+func TestHoldForwardsSignals(t *testing.T) {
+	for _, shell := range []string{"dash", "bash --posix", "busybox sh"} {
+		t.Run(shell, func(t *testing.T) {
+			held, err := Hold(&v1.Container{Command: []string{"sh", "-c", "trap 'kill $!; exit 7' TERM; sleep 60 & sleep 0.5; echo; wait"}})
+			if err != nil {
+				t.Fatal(err)
+			}
+			cmd := localExecutor{container: held, shell: strings.Fields(shell)}.command(t.Context())
+			cmd.Stdin = strings.NewReader("start\n")
+			stdout, err := cmd.StdoutPipe()
+			if err := errors.Join(err, cmd.Start()); err != nil {
+				t.Fatal(err)
+			}
+			if _, err := bufio.NewReader(stdout).ReadString('\n'); err != nil {
+				t.Fatal(err)
+			}
+			if err := errors.Join(cmd.Process.Signal(syscall.SIGTERM), cmd.Wait()); cmd.ProcessState.ExitCode() != 7 {
+				t.Errorf("got %v, want exit code 7", err)
+			}
+		})
+	}
+}
+
+// The runtime can deliver the handshake and the command's first bytes in one frame.
+func TestHeldOutputKeepsBytesAfterHandshake(t *testing.T) {
+	var out bytes.Buffer
+	const frame = "\x06\x02a\x02"
+	if n, err := newHeldOutput(&out).Write([]byte(frame)); n != len(frame) || err != nil || out.String() != "a\x02" {
+		t.Errorf("got output %q, %d bytes written and error %v, want %q and %d bytes", &out, n, err, "a\x02", len(frame))
+	}
+}
+
+// fakeConnection creates streams that yield data and then end.
+type fakeConnection struct {
+	httpstream.Connection
+	data string
+}
+
+func (c fakeConnection) CreateStream(http.Header) (httpstream.Stream, error) {
+	return fakeStream{reader: strings.NewReader(c.data)}, nil
+}
+
+type fakeStream struct {
+	httpstream.Stream
+	reader io.Reader
+}
+
+func (s fakeStream) Read(buffer []byte) (int, error) { return s.reader.Read(buffer) }
+
+func TestConnectionRequiresFinalStatus(t *testing.T) {
+	for name, tc := range map[string]struct {
+		streamType, data string
+		wantErr          error
+	}{
+		"status":    {streamType: v1.StreamTypeError, data: `{"status":"Success"}`},
+		"no status": {streamType: v1.StreamTypeError, wantErr: errStreamClosed},
+		"no output": {streamType: v1.StreamTypeStdout},
+	} {
+		t.Run(name, func(t *testing.T) {
+			headers := http.Header{}
+			headers.Set(v1.StreamType, tc.streamType)
+			stream, err := confirmingConnection{fakeConnection{data: tc.data}}.CreateStream(headers)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if data, err := io.ReadAll(stream); string(data) != tc.data || !errors.Is(err, tc.wantErr) {
+				t.Errorf("got %q and error %v, want %q and %v", data, err, tc.data, tc.wantErr)
+			}
+		})
+	}
+}
