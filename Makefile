@@ -188,6 +188,11 @@ test-policy-engines: tree ## Test admission with real webhooks (ENGINES='gatekee
 	@hack/build.sh cluster $(or $(ENGINES),gatekeeper kyverno kyverno-1.18 istio)
 	@hack/test-policy-engines.sh $(ENGINES)
 
+.PHONY: test-mcp
+test-mcp: tree ## Test the MCP server with the official Python SDK on the local cluster
+	@hack/build.sh cluster
+	@hack/test-mcp.sh
+
 .PHONY: test-slurm
 test-slurm: tree ## Test the Slurm integration and its task page on the local cluster (FLAGS=<flags>)
 	@hack/build.sh cluster

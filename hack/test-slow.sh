@@ -45,6 +45,7 @@ suite() {
 }
 
 # The shortest suites are first, so that a run finds most failures early.
+suite mcp            "make test-mcp"
 suite slurm          "make test-slurm"
 suite controllers    "make test-controllers"
 suite kuberay        "make test-kuberay"

@@ -90,6 +90,7 @@ needs test-e2e-vm             vm-up
 needs test-skew               kind-up disk:16
 needs test-upstream           test-client check:root summary disk:16
 needs test-policy-engines     up check:root disk:20
+needs test-mcp                up check:root debian-image deb:python3-venv
 needs test-slurm              demo-slurm
 needs test-ray                demo-ray
 needs test-kuberay            demo-ray kind-up disk:20
