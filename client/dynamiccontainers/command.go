@@ -197,7 +197,7 @@ func (cmd *Command) container(pod *v1.Pod) (*v1.Container, error) {
 	}
 	c := cmd.Container.DeepCopy()
 	if c.Name == "" {
-		c.Name = GenerateName(pod, "run-")
+		c.Name = GenerateName(pod, namePrefix)
 	}
 	c.RestartPolicy = new(ptr.Deref(c.RestartPolicy, v1.ContainerRestartPolicyNever))
 	c.Stdin = cmd.Stdin != nil

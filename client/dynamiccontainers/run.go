@@ -34,6 +34,7 @@ import (
 )
 
 const (
+	namePrefix    = "run-"
 	defaultExpiry = 30 * time.Second
 	// minExpiry leaves time for a renewal, although an expiry has only whole seconds.
 	minExpiry = 10 * time.Second
@@ -169,7 +170,9 @@ func (r *run) releaseNames(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if FindStatus(r.pod, name) != nil {
+	if r.cmd.Container.Name == "" {
+		r.container.Name = GenerateName(r.pod, namePrefix)
+	} else if FindStatus(r.pod, name) != nil {
 		r.container.Name = GenerateName(r.pod, name+"-")
 		r.warn(fmt.Errorf("the name %s is no longer available, so the container is named %s", name, r.container.Name))
 	}

@@ -183,7 +183,7 @@ func TestMCPTools(t *testing.T) {
 	if r := a.call("run_command", with(shell(id, "dd if=/dev/zero of=/dev/null bs=200M count=1"), "memory", "300Mi")); r.ExitCode != 0 {
 		t.Errorf("got %+v, want success with a larger limit", r)
 	}
-	if r := a.call("run_command", shell(id, "echo first; seq 800000; echo FAILED")).Stdout; !r.Truncated || !regexp.MustCompile(`(?s)^first\n.* bytes omitted.*\nFAILED\n$`).MatchString(r.Text) {
+	if r := a.call("run_command", shell(id, "echo first; head -c 5000000 /dev/zero; echo; echo FAILED")).Stdout; !r.Truncated || !regexp.MustCompile(`(?s)^first\n.* bytes omitted.*\nFAILED\n$`).MatchString(r.Text) {
 		t.Errorf("got %d bytes, want the beginning and the end", len(r.Text))
 	}
 	if r := a.call("run_command", with(shell(id, "trap '' TERM; echo partial; sleep 601"), "timeoutSeconds", 5)); r.Reason != "TimedOut" || r.ExitCode != noExitCode || r.Stdout.Text != "partial\n" {
