@@ -117,6 +117,12 @@ func NewForConfigOrDie(config *rest.Config) Client {
 	return c
 }
 
+// Now returns the API server's time as of its last response, which is the clock of all expiries.
+// Unless the client comes from NewForConfig, it returns the local time.
+func (c Client) Now() time.Time {
+	return c.clock.Now()
+}
+
 // Apply uses server-side apply to set the containers that the field manager owns in the pod. It
 // adds new containers, updates mutable fields, and removes previously applied containers that are
 // no longer listed. Apply is idempotent, so you can retry a call whose outcome is unknown.

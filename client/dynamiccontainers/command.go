@@ -54,7 +54,7 @@ type Command struct {
 	// terminated, in case a writer blocks. Zero means no limit.
 	WaitDelay time.Duration
 	// Expiry is how long the container outlives a caller that was killed, until another Run or Prune
-	// removes it. It also limits the retries of the removal. The default is 30 seconds.
+	// removes it. It also limits the retries of requests. The default is 30 seconds.
 	Expiry time.Duration
 
 	// ExpandReferences lets the kubelet expand $(NAME) and $$ in the command, the arguments and the
@@ -122,6 +122,9 @@ func (e *ExitError) Error() string {
 
 // StartError means that the command has not started. Err can be an error of the API server, a
 // *Failure, a *DeletionRisk, or the cause of a timeout or cancellation.
+//
+// Only StreamsExact holds the command back until Run has seen its container start. Otherwise, the
+// command can have begun just before a timeout or cancellation.
 type StartError struct {
 	Err error
 }

@@ -39,7 +39,9 @@ var ExpiryMarker = v1.EnvVar{Name: "DYNAMIC_CONTAINER_EXPIRES", Value: "true"}
 // Renew, so that Prune can clean up if your process is killed. The container gets the environment
 // variable DYNAMIC_CONTAINER_EXPIRES.
 func (c Client) AddUntil(ctx context.Context, pod *v1.Pod, expiry time.Time, container v1.Container) (*v1.Pod, error) {
-	container.Env = append(slices.Clip(container.Env), ExpiryMarker)
+	if !slices.Contains(container.Env, ExpiryMarker) {
+		container.Env = append(slices.Clip(container.Env), ExpiryMarker)
+	}
 	return c.replace(ctx, pod, nil, []v1.Container{container}, &expiry)
 }
 
@@ -51,7 +53,8 @@ func (c Client) Renew(ctx context.Context, pod *v1.Pod, name string, expiry time
 }
 
 // Prune discards the containers that expired before now, and returns the pod and their names. It
-// makes no request if the given pod has no expiry in the past.
+// makes no request if the given pod has no expiry in the past. Pass the result of Now, because the
+// local clock can be ahead.
 func (c Client) Prune(ctx context.Context, pod *v1.Pod, now time.Time) (_ *v1.Pod, removed []string, err error) {
 	current := pod
 	err = retry.RetryOnConflict(replaceBackoff, func() (err error) {

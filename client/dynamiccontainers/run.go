@@ -52,7 +52,7 @@ const (
 //   - nil, after the exit code 0.
 //   - *ExitError, after any other exit code.
 //   - *StartError, if the command has not started.
-//   - *StreamError, if the connection was lost. Run terminates the command.
+//   - *StreamError, if the connection was lost or a stream failed. Run terminates the command.
 //   - *Failure or NotFound, if Kubernetes stopped the container or deleted the pod. The exit code
 //     then says nothing about the command, so there is no exit status.
 //   - An error that wraps the cause of the context. If the context is canceled while the command
@@ -70,9 +70,13 @@ func (c Client) Run(ctx context.Context, pod *v1.Pod, cmd Command) (*ExitStatus,
 	if cmd.Streams == StreamsLogs {
 		return r.attempt(ctx, r.container, r.streamLogs)
 	}
-	exit, err := r.attemptExactly(ctx)
-	if !errors.Is(err, ErrNotExact) || cmd.Streams != StreamsAuto || ctx.Err() != nil {
+	exit, obstacle, err := r.attemptExactly(ctx)
+	if obstacle == "" {
 		return exit, err
+	}
+	err = fmt.Errorf("%w: %s", ErrNotExact, obstacle)
+	if cmd.Streams != StreamsAuto {
+		return nil, &StartError{Err: err}
 	}
 	r.warn(fmt.Errorf("%w; using the container's logs, which merge stderr into stdout and can alter or lose output", err))
 	if err := r.releaseNames(ctx); err != nil {
@@ -100,6 +104,9 @@ func (c Client) prepareRun(ctx context.Context, pod *v1.Pod, cmd Command) (_ *ru
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
 	}
+	if pod.Namespace == "" || pod.Name == "" {
+		return nil, fmt.Errorf("pod %q: both a namespace and a name are required", pod.Name)
+	}
 	if pod.UID == "" {
 		pod, err = c.Pods.Pods(pod.Namespace).Get(ctx, pod.Name, metav1.GetOptions{})
 		if err != nil {
@@ -107,7 +114,7 @@ func (c Client) prepareRun(ctx context.Context, pod *v1.Pod, cmd Command) (_ *ru
 		}
 	}
 	c.ReadinessExempt = true
-	r := &run{client: c, cmd: cmd, logger: klog.FromContext(ctx), pod: pod}
+	r := &run{client: c, cmd: cmd, logger: klog.FromContext(ctx).WithValues("pod", klog.KObj(pod)), pod: pod}
 	r.container, err = cmd.container(pod)
 	if err != nil {
 		return nil, err
@@ -116,7 +123,7 @@ func (c Client) prepareRun(ctx context.Context, pod *v1.Pod, cmd Command) (_ *ru
 	if risk := FindDeletionRisk(pod, c.EffectsOfAdding(pod, r.container)); risk != nil && !cmd.AllowPodDeletion {
 		return nil, fmt.Errorf("pod %s was not updated: %w", pod.Name, risk)
 	}
-	pod, pruned, err := c.Prune(ctx, pod, c.clock.Now())
+	pod, pruned, err := c.Prune(ctx, pod, c.Now())
 	if err != nil {
 		r.warn(fmt.Errorf("failed to remove expired containers: %w", err))
 		return r, nil
@@ -133,25 +140,32 @@ func (r *run) warn(err error) {
 		r.cmd.Trace.Warning(err)
 		return
 	}
-	r.logger.Error(err, "Problem while running a command", "pod", klog.KObj(r.pod))
+	r.logger.Error(err, "Problem while running a command")
 }
 
 // attemptExactly runs the container with exact streams. If that is impossible, the command does not
-// start, and the error wraps ErrNotExact.
-func (r *run) attemptExactly(ctx context.Context) (*ExitStatus, error) {
-	notExact := func(err error) error { return &StartError{Err: fmt.Errorf("%w: %w", ErrNotExact, err)} }
+// start, and obstacle says why.
+func (r *run) attemptExactly(ctx context.Context) (_ *ExitStatus, obstacle string, _ error) {
 	held, err := stdio.Hold(r.container)
 	if err != nil {
-		return nil, notExact(err)
+		return nil, err.Error(), nil
 	}
 	exit, err := r.attempt(ctx, held, r.exactStreamer(held))
-	if start, ok := errors.AsType[*StartError](err); ok && start.ShellCode() != 0 {
-		return nil, notExact(fmt.Errorf("the image has no usable %s", stdio.Shell))
+	if ctx.Err() != nil {
+		return exit, "", err
 	}
-	if stream, ok := errors.AsType[*StreamError](err); ok && errors.Is(stream, stdio.ErrNotStarted) && ctx.Err() == nil {
-		return nil, notExact(stream.Err)
+	// Look only at the outermost error. A stream of the caller can fail with that of another Run.
+	switch err := err.(type) { //nolint:errorlint
+	case *StartError:
+		if err.ShellCode() != 0 {
+			return nil, "the image has no usable " + stdio.Shell, nil
+		}
+	case *StreamError:
+		if errors.Is(err, stdio.ErrNotStarted) {
+			return nil, err.Error(), nil
+		}
 	}
-	return exit, err
+	return exit, "", err
 }
 
 // releaseNames prepares the second attempt. A status reserves the name of a removed container or
@@ -231,13 +245,49 @@ func canRestart(c *v1.Container) bool {
 	return *c.RestartPolicy != v1.ContainerRestartPolicyNever || len(c.RestartPolicyRules) > 0
 }
 
-func (r *run) add(ctx context.Context, container *v1.Container) (*v1.Pod, error) {
+// add adds the container. If the response is lost, the command may already be running, so add
+// repeats the request with the same name until it knows the result.
+func (r *run) add(ctx context.Context, container *v1.Container) (pod *v1.Pod, err error) {
+	ctx, cancel := context.WithTimeout(ctx, r.cmd.Expiry)
+	defer cancel()
+	isNewName := FindContainer(r.pod.Spec.Containers, container.Name) == nil
+	pod, err = r.addOnce(ctx, container)
+	for isNewName && isResponseLost(err) {
+		select {
+		case <-ctx.Done():
+			return nil, err
+		case <-time.After(time.Second):
+		}
+		pod, err = r.addOnce(ctx, container)
+		if err == nil {
+			break
+		}
+		// The repetition fails if an earlier request has succeeded.
+		current, getErr := r.client.get(context.WithoutCancel(ctx), r.pod)
+		if getErr != nil {
+			err = getErr
+		} else if FindContainer(current.Spec.Containers, container.Name) != nil {
+			return current, nil
+		}
+	}
+	return pod, err
+}
+
+// isResponseLost returns true for a failed connection, and for a request that has timed out.
+func isResponseLost(err error) bool {
+	if err == nil || IsRejected(err) {
+		return false
+	}
+	return apierrors.IsTimeout(err) || !errors.As(err, new(apierrors.APIStatus))
+}
+
+func (r *run) addOnce(ctx context.Context, container *v1.Container) (*v1.Pod, error) {
 	// Do not cancel the request, because the removal could overtake it.
 	ctx = context.WithoutCancel(ctx)
 	if r.cmd.Keep {
 		return r.client.Add(ctx, r.pod, *container)
 	}
-	return r.client.AddUntil(ctx, r.pod, r.client.clock.Now().Add(r.cmd.Expiry), *container)
+	return r.client.AddUntil(ctx, r.pod, r.client.Now().Add(r.cmd.Expiry), *container)
 }
 
 // renewExpiry keeps the container from expiring until the context is done or stop is called.
@@ -257,7 +307,7 @@ func (r *run) renewExpiry(ctx context.Context, pod *v1.Pod, name string) (stop f
 			}
 			// Do not cancel the request, because it could overtake the removal, which deletes the expiry.
 			requestCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), defaultExpiry/3)
-			_, err := r.client.Renew(requestCtx, pod, name, r.client.clock.Now().Add(r.cmd.Expiry))
+			_, err := r.client.Renew(requestCtx, pod, name, r.client.Now().Add(r.cmd.Expiry))
 			cancel()
 			delay = period
 			if err != nil {
@@ -391,21 +441,30 @@ func (r *run) cleanUp(ctx context.Context, mayBeRunning bool) {
 }
 
 // remove removes the container, even if the context is canceled. It retries in case the API server
-// is restarting, and returns true if an update has succeeded.
+// is restarting, and returns true if r.pod no longer has the container.
 func (r *run) remove(ctx context.Context, discard bool) (removed bool) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), r.cmd.Expiry)
 	defer cancel()
 	err := Retry(ctx, func(ctx context.Context) error {
 		pod, err := r.removeOnce(ctx, discard)
 		if err == nil {
-			r.pod = pod
-			removed = true
+			r.pod, removed = pod, true
+			return nil
 		}
-		// If the addition has failed, the removal can fail for the same reason.
-		if err != nil && r.needsRemoval(ctx) {
+		// The response can have been lost, or the addition can have failed for the same reason.
+		current, getErr := r.client.get(ctx, r.pod)
+		switch {
+		case apierrors.IsNotFound(getErr):
+			return nil
+		case getErr != nil:
 			return err
+		case current.DeletionTimestamp != nil || isTerminal(current):
+			return nil
+		case FindContainer(current.Spec.Containers, r.container.Name) == nil:
+			r.pod, removed = current, true
+			return nil
 		}
-		return nil
+		return err
 	})
 	if err != nil {
 		r.warn(&RemovalError{Container: r.container.Name, Err: err})
@@ -421,15 +480,6 @@ func (r *run) removeOnce(ctx context.Context, discard bool) (*v1.Pod, error) {
 		}
 	}
 	return r.client.Remove(ctx, r.pod, r.container.Name)
-}
-
-// needsRemoval returns false if the container is known to be gone, or its pod to be terminating.
-func (r *run) needsRemoval(ctx context.Context) bool {
-	current, err := r.client.get(ctx, r.pod)
-	if err != nil {
-		return !apierrors.IsNotFound(err)
-	}
-	return FindContainer(current.Spec.Containers, r.container.Name) != nil && current.DeletionTimestamp == nil && !isTerminal(current)
 }
 
 // awaitTermination returns the pod after the removed container has terminated, or else nil.

@@ -168,7 +168,12 @@ func (r *run) streamLogs(ctx context.Context, pod *v1.Pod, name string, exited <
 	switch {
 	case apierrors.IsForbidden(err):
 		r.warn(fmt.Errorf("the output is not available: %w", err))
-		return false, nil
+		// Returning would end the input.
+		select {
+		case <-exited:
+		case <-ctx.Done():
+		}
+		return false, context.Cause(ctx)
 	case err != nil:
 		return false, cmp.Or(context.Cause(ctx), fmt.Errorf("failed to copy the logs of container %s: %w", name, err))
 	}

@@ -21,8 +21,11 @@ import (
 	"context"
 	"errors"
 	"io"
+	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"testing/iotest"
 	"time"
 
 	v1 "k8s.io/api/core/v1"
@@ -101,6 +104,60 @@ func TestLibraryRunIsCanceled(t *testing.T) {
 		t.Errorf("got %+v, the error %v and the output %q", exit, err, &stdout)
 	}
 	f.expectAllReady(pod)
+}
+
+// lossyTransport loses the response to the first update that contains the text.
+type lossyTransport struct {
+	next    http.RoundTripper
+	text    string
+	hasLost *atomic.Bool
+}
+
+func (l lossyTransport) RoundTrip(request *http.Request) (*http.Response, error) {
+	response, err := l.next.RoundTrip(request)
+	if err != nil || request.Method != http.MethodPatch {
+		return response, err
+	}
+	body, _ := request.GetBody()
+	if data, _ := io.ReadAll(body); !strings.Contains(string(data), l.text) || l.hasLost.Swap(true) {
+		return response, nil
+	}
+	return nil, errors.Join(errors.New("the response was lost"), response.Body.Close())
+}
+
+func TestLibraryRunLosesAResponse(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	pod := framework.NewPod("main")
+	pod.Spec.TerminationGracePeriodSeconds = new(int64(60))
+	pod = f.Start(pod)
+	for update, text := range map[string]string{"addition": `"op":"add"`, "removal": `"$patch":"delete"`} {
+		config, hasLost := rest.CopyConfig(f.Config), &atomic.Bool{}
+		config.Wrap(func(next http.RoundTripper) http.RoundTripper { return lossyTransport{next, text, hasLost} })
+		ctx, cancel := context.WithCancel(t.Context())
+		cmd := shellCommand("trap 'sleep 1; exit 9' TERM; echo started; sleep 3600 & wait")
+		cmd.Stdout = cancelingWriter{io.Discard, cancel}
+		if exit, err := dynamiccontainers.NewForConfigOrDie(config).Run(ctx, pod, cmd); exit == nil || exit.Code != 9 || !hasLost.Load() {
+			t.Errorf("%s: got %+v and the error %v", update, exit, err)
+		}
+		cancel()
+	}
+	f.expectContainers(pod, "main")
+}
+
+// In a pipeline, the input of one command can fail with the error of another.
+func TestLibraryRunIgnoresTheErrorsOfOtherRuns(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	pod := f.Start(framework.NewPod("main"))
+	client := dynamiccontainers.NewForConfigOrDie(f.Config)
+	_, notFound := client.Run(t.Context(), pod, dynamiccontainers.Command{Container: v1.Container{Image: framework.Busybox, Command: []string{"/missing"}}})
+	cmd := shellCommand("cat")
+	cmd.Stdin, cmd.Streams = iotest.ErrReader(notFound), dynamiccontainers.StreamsAuto
+	cmd.Trace.Warning = func(err error) { t.Error(err) }
+	if _, err := client.Run(t.Context(), pod, cmd); !isA[*dynamiccontainers.StreamError](err) {
+		t.Errorf("got the error %v", err)
+	}
 }
 
 func TestLibraryRunErrors(t *testing.T) {

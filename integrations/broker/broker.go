@@ -25,14 +25,12 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"net/url"
 	"os"
 	"strings"
 	"syscall"
 	"time"
 
 	v1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/rest"
 	"k8s.io/klog/v2"
@@ -68,10 +66,7 @@ func runBroker(ctx context.Context, namespace, name string, p *policy) error {
 	}
 	client.FieldManager = "broker"
 	b := &broker{policy: p, client: client}
-	err = dynamiccontainers.Retry(ctx, func(ctx context.Context) (err error) {
-		b.pod, err = client.Pods.Pods(namespace).Get(ctx, name, metav1.GetOptions{})
-		return err
-	})
+	b.pod, err = b.getPod(ctx, namespace, name)
 	if err != nil {
 		return err
 	}
@@ -187,41 +182,30 @@ func (b *broker) serve(ctx context.Context, conn *net.UnixConn, user *syscall.Uc
 // run runs the command until it has terminated, so that its client keeps the slot until then,
 // however it has ended the request.
 func (b *broker) run(ctx context.Context, cmd dynamiccontainers.Command) (api.Result, error) {
-	// Run gets the current pod.
-	pod := &v1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: b.pod.Namespace, Name: b.pod.Name}}
+	pod, err := b.getPod(ctx, b.pod.Namespace, b.pod.Name)
+	if err != nil {
+		return api.Result{}, err
+	}
 	// validate has checked the pod. A label that arrives later must not fail the clients.
 	cmd.AllowPodDeletion = true
-	prefix := cmd.Container.Name
-	var exit *dynamiccontainers.ExitStatus
-	var err error
-	// The result of Retry is also in err.
-	_ = dynamiccontainers.Retry(ctx, func(ctx context.Context) error {
-		// An earlier attempt can have used the name.
-		cmd.Container.Name = dynamiccontainers.GenerateName(pod, prefix)
-		exit, err = b.client.Run(ctx, pod, cmd)
-		if start, ok := errors.AsType[*dynamiccontainers.StartError](err); ok && isFromAPIServer(start.Err) {
-			return err
-		}
-		return nil
-	})
-	_, isStartError := errors.AsType[*dynamiccontainers.StartError](err)
-	_, isFailure := errors.AsType[*dynamiccontainers.Failure](err)
-	_, isStreamError := errors.AsType[*dynamiccontainers.StreamError](err)
-	switch {
-	case exit != nil && !isStreamError:
+	exit, err := b.client.Run(ctx, pod, cmd)
+	if exit != nil && !errors.As(err, new(*dynamiccontainers.StreamError)) {
 		return api.Result{ExitCode: exit.Code, Reason: exit.Reason}, nil
-	case isStartError && isFailure:
+	}
+	hasFailed := errors.As(err, new(*dynamiccontainers.Failure)) || errors.Is(err, dynamiccontainers.ErrNotExact)
+	if hasFailed && errors.As(err, new(*dynamiccontainers.StartError)) {
 		return api.Result{Reason: api.ReasonNotStarted}, err
 	}
 	return api.Result{}, err
 }
 
-// isFromAPIServer returns true for a response of the API server, and for a failure to reach it.
-func isFromAPIServer(err error) bool {
-	if errors.Is(err, dynamiccontainers.ErrNotExact) {
-		return false
-	}
-	return errors.As(err, new(apierrors.APIStatus)) || errors.As(err, new(*url.Error))
+// getPod waits for an API server that is restarting.
+func (b *broker) getPod(ctx context.Context, namespace, name string) (pod *v1.Pod, err error) {
+	err = dynamiccontainers.Retry(ctx, func(ctx context.Context) error {
+		pod, err = b.client.Pods.Pods(namespace).Get(ctx, name, metav1.GetOptions{})
+		return err
+	})
+	return pod, err
 }
 
 // peerCredentials returns the user that the kernel reports for the other end of the connection.

@@ -19,7 +19,6 @@ limitations under the License.
 package main
 
 import (
-	"errors"
 	"fmt"
 	"path"
 	"slices"
@@ -81,18 +80,15 @@ func (p *policy) newContainer(pod *v1.Pod, request *api.Request, user *syscall.U
 	if err != nil {
 		return nil, err
 	}
-	if len(request.Command) == 0 {
-		return nil, errors.New("the request has no command")
-	}
-	if len(request.Command[0]) > untrusted.MaxNameLength {
-		return nil, fmt.Errorf("the path of the command is too long: use at most %d bytes", untrusted.MaxNameLength)
+	if err := untrusted.ValidateCommand(request.Command); err != nil {
+		return nil, err
 	}
 	limits, err := untrusted.ParseLimits(request.CPU, request.Memory)
 	if err != nil {
 		return nil, err
 	}
 	container := &v1.Container{
-		Name:  fmt.Sprintf("%s%d-%s", p.namePrefix, user.Uid, rand.String(5)),
+		Name:  fmt.Sprintf("%s%d-%s", p.namePrefix, user.Uid, rand.String(10)),
 		Image: image,
 		// The runtime creates and enters the working directory as root, so a client cannot choose it.
 		WorkingDir: "/",

@@ -202,6 +202,8 @@ func TestMCPTools(t *testing.T) {
 		{"run_command", "memory: ", with(shell(id, "true"), "memory", "lots")},
 		{"run_command", "memory: ", with(shell(id, "true"), "memory", "1e-99999999")},
 		{"write_file", "NUL", arguments{"workspace": id, "path": "a\x00b", "text": ""}},
+		{"write_file", "newline", arguments{"workspace": id, "path": "a\n", "text": ""}},
+		{"run_command", "env: ", with(shell(id, "true"), "env", arguments{"a.b": "1"})},
 		{"write_file", "directory", arguments{"workspace": id, "path": "a dir", "text": ""}},
 		{"run_command", "pod limits", with(shell(id, "true"), "memory", "1Gi")},
 		{"run_command", "does not exist", shell(pod.Name, "true")},
@@ -236,6 +238,9 @@ func TestMCPFiles(t *testing.T) {
 	expectOutput(shell(id, "echo setting >~/.config; mkdir bin; touch bin/script; chmod 750 bin/script; ln -s bin/script link; seq 20000 >large"), "")
 	a.call("write_file", arguments{"workspace": id, "path": "/workspace/link", "text": "#!/bin/sh\necho \"$PWD $A\"; cat ~/.config\n"})
 	a.call("write_file", arguments{"workspace": id, "path": "new", "text": ""})
+	if r := a.call("read_file", arguments{"workspace": id, "path": "~/.config"}); r.Text != "setting\n" {
+		t.Errorf("read %+v from the home directory", r)
+	}
 	expectOutput(shell(id, "stat -c '%a %F' bin/script link new"), "750 regular file\n777 symbolic link\n644 regular empty file\n")
 	expectOutput(arguments{"workspace": id, "command": []string{"./script"}, "directory": "bin", "env": arguments{"A": "pa$$word"}}, "/workspace/bin pa$$word\nsetting\n")
 	if r := a.call("run_command", with(shell(id, "echo ran"), "directory", "missing")); r.ExitCode != 125 || !strings.Contains(r.Stderr.Text, "missing") {

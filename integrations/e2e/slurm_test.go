@@ -140,8 +140,8 @@ func (s *slurm) leftovers() []string {
 	pod := s.Get(s.pod)
 	left := framework.ContainerNames(pod)[2:]
 	for _, entry := range pod.ManagedFields {
-		if strings.HasPrefix(entry.Manager, "task-") {
-			left = append(left, "field manager "+entry.Manager)
+		if strings.Contains(entry.FieldsV1.GetRawString(), "task-") {
+			left = append(left, "fields of manager "+entry.Manager)
 		}
 	}
 	if pods := s.List(""); len(pods) != 1 {

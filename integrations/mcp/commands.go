@@ -27,6 +27,7 @@ import (
 	"time"
 
 	v1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/validation"
 
 	"dynamic-containers/client/dynamiccontainers"
 	"dynamic-containers/integrations/internal/untrusted"
@@ -55,15 +56,17 @@ var defaultEnv = map[string]string{
 	"GIT_CONFIG_COUNT": "1", "GIT_CONFIG_KEY_0": "safe.directory", "GIT_CONFIG_VALUE_0": "*",
 }
 
+const changeDirectory = `cd "$1" 2>/dev/null || { echo "directory: cannot enter $1" >&2; exit 125; }; shift; exec "$@"`
+
 var errTimedOut = errors.New("the command timed out")
 
 // containerInput describes the container of a command or a process.
 type containerInput struct {
 	workspaceRef
-	Command   []string          `json:"command" jsonschema:"the program and its arguments, which no shell interprets"`
+	Command   []string          `json:"command" jsonschema:"the program and its arguments, which no shell interprets; for a script, use sh, -c and the script"`
 	Image     string            `json:"image,omitempty"`
-	Directory string            `json:"directory,omitempty" jsonschema:"the working directory, which must exist; the default is /workspace"`
-	Env       map[string]string `json:"env,omitempty" jsonschema:"additional environment variables"`
+	Directory string            `json:"directory,omitempty" jsonschema:"the working directory, relative to /workspace; if it does not exist, the exit code is 125"`
+	Env       map[string]string `json:"env,omitempty" jsonschema:"additional environment variables; their values are literal, so extend PATH with sh -c"`
 	CPU       string            `json:"cpu,omitempty" jsonschema:"a CPU limit, such as 500m"`
 	Memory    string            `json:"memory,omitempty" jsonschema:"a memory limit, such as 128Mi"`
 }
@@ -86,17 +89,21 @@ func (s *server) newContainer(in containerInput) (*v1.Container, error) {
 	if !slices.Contains(s.images, image) {
 		return nil, fmt.Errorf("image: %q is not allowed; use one of %s", image, strings.Join(s.images, ", "))
 	}
-	if len(in.Command) == 0 || len(in.Command[0]) > untrusted.MaxNameLength {
-		return nil, fmt.Errorf("command: the first element is required, and can have %d bytes", untrusted.MaxNameLength)
+	if err := untrusted.ValidateCommand(in.Command); err != nil {
+		return nil, err
 	}
 	command := in.Command
+	if strings.ContainsRune(in.Directory, 0) {
+		return nil, errors.New("directory: must not contain a NUL character")
+	}
 	if in.Directory != "" {
 		// The runtime would create a missing working directory, as root.
-		command = slices.Concat([]string{"/bin/sh", "-c", `cd -- "$1" || exit 125; shift; exec "$@"`, "sh", in.Directory}, command)
+		command = slices.Concat([]string{"/bin/sh", "-c", changeDirectory, "sh", absolutePath(in.Directory)}, command)
 	}
-	for _, arg := range command {
-		if strings.ContainsRune(arg, 0) {
-			return nil, fmt.Errorf("%.100q must not contain a NUL character", arg)
+	for name := range in.Env {
+		// The shell of changeDirectory would drop the variable.
+		if len(validation.IsCIdentifier(name)) > 0 {
+			return nil, fmt.Errorf("env: the name %.40q must consist of letters, digits and underscores", name)
 		}
 	}
 	env := maps.Clone(defaultEnv)

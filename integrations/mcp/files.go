@@ -35,12 +35,12 @@ import (
 
 type fileInput struct {
 	workspaceRef
-	Path string `json:"path" jsonschema:"a path below /workspace, /tmp or HOME; a relative path starts at /workspace"`
+	Path string `json:"path" jsonschema:"a path below /workspace, /tmp or /home/agent, which is ~; a relative path starts at /workspace"`
 }
 
 type readInput struct {
 	fileInput
-	Offset int64 `json:"offset,omitempty" jsonschema:"the first byte to read; the default is 0"`
+	Offset int64 `json:"offset,omitempty" jsonschema:"the first byte to read; in text, use 0 or nextOffset, because a split character makes the result base64"`
 	Length int   `json:"length,omitempty" jsonschema:"the number of bytes to read; the default and the maximum is 65536"`
 }
 
@@ -105,10 +105,11 @@ func (s *server) writeFile(ctx context.Context, in writeInput) (struct{}, error)
 
 // accessFile runs a script with the file's absolute path as $0, and returns its stdout.
 func (s *server) accessFile(ctx context.Context, in fileInput, stdin io.Reader, script string, args ...string) ([]byte, error) {
-	file := path.Clean(in.Path)
-	if !path.IsAbs(file) {
-		file = path.Join(workspaceDir, file)
+	// The scripts would drop a trailing newline, and access another file.
+	if strings.Contains(in.Path, "\n") {
+		return nil, fmt.Errorf("path: %q must not contain a newline", in.Path)
 	}
+	file := absolutePath(in.Path)
 	if !slices.ContainsFunc(mounts, func(m v1.VolumeMount) bool { return strings.HasPrefix(file, m.MountPath+"/") }) {
 		return nil, fmt.Errorf("path: %q must be below %s, %s or /tmp", in.Path, workspaceDir, homeDir)
 	}
@@ -116,10 +117,23 @@ func (s *server) accessFile(ctx context.Context, in fileInput, stdin io.Reader, 
 	var stderr limitedBuffer
 	command := containerInput{workspaceRef: in.workspaceRef, Command: append([]string{"sh", "-c", script, file}, args...)}
 	exit, err := s.runIn(ctx, command, dynamiccontainers.Command{Stdin: stdin, Stdout: &stdout, Stderr: &stderr}, defaultTimeout)
-	if err == nil && exit.Code != 0 {
+	// The exit code of a pipeline hides the failure of its first command.
+	if err == nil && (exit.Code != 0 || stderr.size > 0) {
 		err = fmt.Errorf("cannot access %s: %s", in.Path, cmp.Or(strings.TrimSpace(stderr.output().Text), exit.Reason))
 	}
 	return stdout, err
+}
+
+// absolutePath resolves a path as a shell in /workspace would.
+func absolutePath(name string) string {
+	first, rest, _ := strings.Cut(name, "/")
+	switch first {
+	case "":
+		return path.Clean(name)
+	case "~", "$HOME":
+		return path.Join(homeDir, rest)
+	}
+	return path.Join(workspaceDir, name)
 }
 
 // firstBytes retains what readScript can print. Another command of the workspace can write to the

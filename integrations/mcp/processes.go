@@ -51,7 +51,7 @@ type processInput struct {
 type processResult struct {
 	Output   output `json:"output" jsonschema:"both stdout and stderr"`
 	ExitCode *int   `json:"exitCode,omitempty" jsonschema:"absent while the process runs"`
-	Reason   string `json:"reason" jsonschema:"Running, Completed, Error or OOMKilled"`
+	Reason   string `json:"reason" jsonschema:"Running, Stopped, Completed, Error or OOMKilled"`
 }
 
 func processNames(pod *v1.Pod) (names []string) {
@@ -103,7 +103,13 @@ func (s *server) addProcess(ctx context.Context, workspace string, container *v1
 	}
 	container.Name = dynamiccontainers.GenerateName(pod, processPrefix)
 	// Do not cancel the request, because the cleanup depends on its result.
-	return s.client.Add(context.WithoutCancel(ctx), pod, *container)
+	ctx = context.WithoutCancel(ctx)
+	added, err := s.client.Add(ctx, pod, *container)
+	if err != nil && !dynamiccontainers.IsRejected(err) {
+		// The response can have been lost, and the agent would not know the process.
+		_, _ = s.client.Discard(ctx, pod, container.Name)
+	}
+	return added, err
 }
 
 func (s *server) readProcess(ctx context.Context, in processInput) (processResult, error) {
@@ -125,6 +131,7 @@ func (s *server) stopProcess(ctx context.Context, in processInput) (processResul
 	if err != nil {
 		return processResult{}, err
 	}
+	hasExited, _ := dynamiccontainers.Exited(pod, in.Process)
 	pod, err = s.client.Remove(ctx, pod, in.Process)
 	if err != nil {
 		return processResult{}, err
@@ -134,6 +141,9 @@ func (s *server) stopProcess(ctx context.Context, in processInput) (processResul
 		return processResult{}, err
 	}
 	r, err := s.describeProcess(ctx, pod, in)
+	if !hasExited {
+		r.Reason = "Stopped"
+	}
 	_, discardErr := s.client.Discard(ctx, pod, in.Process)
 	return r, errors.Join(err, discardErr)
 }
@@ -148,7 +158,7 @@ func (s *server) findProcess(ctx context.Context, in processInput) (*v1.Pod, err
 		return nil, err
 	}
 	if names := processNames(pod); !slices.Contains(names, in.Process) {
-		return nil, fmt.Errorf("process: %q does not exist or was stopped; the workspace has the processes %q", in.Process, names)
+		return nil, fmt.Errorf("process: %q does not exist or was stopped; the workspace has %d processes: %s", in.Process, len(names), strings.Join(names, ", "))
 	}
 	return pod, nil
 }

@@ -54,7 +54,7 @@ type workspaceRef struct {
 func (s *server) newMCPServer(shutdown context.Context) *mcp.Server {
 	m := mcp.NewServer(&mcp.Implementation{Name: "dynamic-containers", Version: "v1"}, nil)
 	addTool(shutdown, m, s.createWorkspace, "create_workspace", fmt.Sprintf("Create a workspace with an empty directory /workspace. It expires after %v without use.", s.expireAfter))
-	addTool(shutdown, m, s.runCommand, "run_command", "Run a command in a new container, and wait until it exits. It can write only to /workspace, /tmp and HOME, which persist. "+
+	addTool(shutdown, m, s.runCommand, "run_command", "Run a command in a new container, and wait until it exits. It can write only to /workspace, /tmp and HOME (/home/agent), which persist. "+
 		"When the command exits, everything that it has started in the background is killed, so use start_process for a server. "+
 		"Of a long output, the result has the beginning and the end. The allowed images are "+strings.Join(s.images, ", ")+". The first is the default.")
 	addTool(shutdown, m, s.startProcess, "start_process", "Start a background process, such as a server or a database, in a new container. It has the same images and directories as run_command. "+

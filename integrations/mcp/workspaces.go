@@ -186,7 +186,7 @@ func (s *server) deleteExpiredWorkspaces(ctx context.Context) {
 		for i := range list.Items {
 			pod := &list.Items[i]
 			if time.Now().Before(expiry(pod)) {
-				_, _, err = s.client.Prune(ctx, pod, time.Now())
+				_, _, err = s.client.Prune(ctx, pod, s.client.Now())
 			} else {
 				// The resource version prevents the deletion of a workspace that was just renewed.
 				err = s.pods().Delete(ctx, pod.Name, *metav1.NewRVDeletionPrecondition(pod.ResourceVersion))

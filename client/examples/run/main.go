@@ -20,6 +20,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"log"
 	"os"
 
@@ -45,7 +46,7 @@ func main() {
 	container := v1.Container{Image: image, Command: command}
 	cmd := dynamiccontainers.Command{Container: container, Stdout: os.Stdout, Stderr: os.Stderr}
 	exit, err := client.Run(context.Background(), pod, cmd)
-	if exit == nil {
+	if err != nil && !errors.As(err, new(*dynamiccontainers.ExitError)) {
 		log.Fatal(err)
 	}
 	os.Exit(exit.Code)

@@ -137,7 +137,7 @@ func (o *AddOptions) Complete(f cmdutil.Factory, cmd *cobra.Command, args []stri
 	}
 	// As with "docker run", a word after the image is probably meant as the command.
 	if len(names) == 2 && o.argsBeforeImage == 1 && cmd.ArgsLenAtDash() < 0 {
-		return cmdutil.UsageErrorf(cmd, "to run the command %[1]q, use \"%[2]s CONTAINER --image=IMAGE -- %[1]s\"; to name the container %[1]q, put the name before --image", names[1], names[0])
+		return cmdutil.UsageErrorf(cmd, "the container's name must precede --image; to run the command %[1]q, use: kubectl dynamic add %[2]s NAME --image=IMAGE -- %[1]s", names[1], names[0])
 	}
 	if !slices.Contains([]string{"", "Always", "OnFailure", "Never"}, o.Restart) {
 		return cmdutil.UsageErrorf(cmd, "invalid --restart %q: must be Always, OnFailure or Never", o.Restart)

@@ -17,10 +17,12 @@ limitations under the License.
 package plugin
 
 import (
+	"errors"
 	"io"
 	"regexp"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/spf13/cobra"
 
@@ -32,8 +34,8 @@ import (
 	"dynamic-containers/client/dynamiccontainers"
 )
 
-// TestLostResponse validates that commands clean up if the connection is lost, whether or not the
-// API server persisted the update.
+// TestLostResponse validates that a command runs once if the connection is lost, whether or not the
+// API server persisted the update. It must not take another container for its own.
 func TestLostResponse(t *testing.T) {
 	run := func(t *testing.T, options updateOptions) error {
 		o := NewRunOptions(options.IOStreams)
@@ -43,39 +45,42 @@ func TestLostResponse(t *testing.T) {
 		return o.Run(t.Context())
 	}
 	for name, tc := range map[string]struct {
-		containers []string
-		command    func(*testing.T, updateOptions) error
-		persisted  bool
-		want       string // A regular expression.
+		containers           []string
+		command              func(*testing.T, updateOptions) error
+		persisted, wantError bool
+		want                 string // A regular expression.
 	}{
 		"run":                       {containers: []string{"main"}, command: run, persisted: true, want: "main"},
-		"run with an existing name": {containers: []string{"main", "new"}, command: run, want: "main new"},
+		"run, not persisted":        {containers: []string{"main"}, command: run, want: "main"},
+		"run with an existing name": {containers: []string{"main", "new"}, command: run, want: "main new", wantError: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			node := newFakeNode(t, newPod(tc.containers...))
-			first := true
-			node.PrependReactor("patch", "pods", func(action clienttesting.Action) (bool, runtime.Object, error) {
-				if !first {
-					return false, nil, nil
-				}
-				first = false
-				if tc.persisted {
-					if _, _, err := clienttesting.ObjectReaction(node.Tracker())(action); err != nil {
-						t.Error(err)
+			synctest.Test(t, func(t *testing.T) {
+				node := newFakeNode(t, newPod(tc.containers...), running, exited(0))
+				first := true
+				node.PrependReactor("patch", "pods", func(action clienttesting.Action) (bool, runtime.Object, error) {
+					if !first {
+						return false, nil, nil
 					}
+					first = false
+					if tc.persisted {
+						if _, _, err := clienttesting.ObjectReaction(node.Tracker())(action); err != nil {
+							t.Error(err)
+						}
+					}
+					return true, nil, io.ErrUnexpectedEOF
+				})
+				streams, _, _, errOut := genericiooptions.NewTestIOStreams()
+				if err := tc.command(t, node.options(streams)); errors.Is(err, io.ErrUnexpectedEOF) != tc.wantError || (err != nil) != tc.wantError {
+					t.Errorf("got error %v", err)
 				}
-				return true, nil, io.ErrUnexpectedEOF
+				if got := strings.Join(node.containers(), " "); !regexp.MustCompile("^" + tc.want + "$").MatchString(got) {
+					t.Errorf("the pod has containers %s, want %s", got, tc.want)
+				}
+				if errOut.String() != "" {
+					t.Errorf("got warnings %q", errOut)
+				}
 			})
-			streams, _, _, errOut := genericiooptions.NewTestIOStreams()
-			if err := tc.command(t, node.options(streams)); err == nil || !strings.Contains(err.Error(), "unexpected EOF") {
-				t.Errorf("got error %v", err)
-			}
-			if got := strings.Join(node.containers(), " "); !regexp.MustCompile("^" + tc.want + "$").MatchString(got) {
-				t.Errorf("the pod has containers %s, want %s", got, tc.want)
-			}
-			if errOut.String() != "" {
-				t.Errorf("got warnings %q", errOut)
-			}
 		})
 	}
 }

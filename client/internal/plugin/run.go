@@ -133,7 +133,9 @@ func checkRunErr(err error) {
 		code = exit.Code
 	}
 	cmdutil.BehaviorOnFatal(func(message string, _ int) {
-		fmt.Fprintln(os.Stderr, strings.TrimSuffix(message, "\n")) //nolint:errcheck
+		if message != "" {
+			fmt.Fprintln(os.Stderr, strings.TrimSuffix(message, "\n")) //nolint:errcheck
+		}
 		os.Exit(code)
 	})
 	cmdutil.CheckErr(err)
@@ -269,6 +271,10 @@ func (o *RunOptions) trace(progress *progress) dynamiccontainers.Trace {
 // withExitCode gives an error of the library the exit code that a shell would report.
 func (o *RunOptions) withExitCode(err error) error {
 	if exit, ok := errors.AsType[*dynamiccontainers.ExitError](err); ok {
+		// A script must get the command's stderr unchanged. OOMKilled is worth a message anyway.
+		if o.Quiet && exit.Reason == "Error" {
+			err = errors.New("")
+		}
 		return uexec.CodeExitError{Err: err, Code: exit.Code}
 	}
 	start, ok := errors.AsType[*dynamiccontainers.StartError](err)

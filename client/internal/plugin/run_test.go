@@ -265,13 +265,18 @@ type fakeAttach struct {
 	err   error
 }
 
-func (a *fakeAttach) attach(_ context.Context, _ *restclient.Config, url *url.URL, options remotecommand.StreamOptions) error {
+func (a *fakeAttach) attach(ctx context.Context, _ *restclient.Config, url *url.URL, options remotecommand.StreamOptions) error {
 	a.url = url.String()
 	if !a.tty && (options.Stdout != nil || options.Stderr != nil) {
 		return errors.New("stdout and stderr must not be attached without a TTY")
 	}
 	if a.err != nil {
 		return a.err
+	}
+	select {
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-time.After(time.Millisecond):
 	}
 	data, err := io.ReadAll(options.Stdin)
 	a.stdin = string(data)
@@ -282,11 +287,13 @@ func TestRunPassesStdin(t *testing.T) {
 	for name, tc := range map[string]struct {
 		statuses  []corev1.ContainerStatus
 		tty       bool
+		noLogs    bool
 		attachErr error
 		wantStdin string
 		wantError string // A substring of the error message.
 	}{
 		"container reads stdin":              {statuses: []corev1.ContainerStatus{running, exited(0)}, wantStdin: "input"},
+		"logs are forbidden":                 {noLogs: true, statuses: []corev1.ContainerStatus{running, exited(0)}, wantStdin: "input"},
 		"container exits before attach":      {statuses: []corev1.ContainerStatus{running, exited(0)}, attachErr: errors.New("not running")},
 		"attach forbidden":                   {statuses: []corev1.ContainerStatus{running}, attachErr: errors.New("forbidden"), wantError: "failed to attach to the container: forbidden"},
 		"TTY, container reads stdin":         {tty: true, statuses: []corev1.ContainerStatus{running, exited(0)}, wantStdin: "input"},
@@ -296,6 +303,9 @@ func TestRunPassesStdin(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				node := newFakeNode(t, newPod("main"), tc.statuses...)
+				node.PrependReactor("get", "pods", func(action clienttesting.Action) (bool, runtime.Object, error) {
+					return tc.noLogs && action.GetSubresource() == "log", nil, apierrors.NewForbidden(corev1.Resource("pods"), "p", errors.New("no logs"))
+				})
 				streams, in, _, _ := genericiooptions.NewTestIOStreams()
 				in.WriteString("input")
 				// The fake log stream closes immediately, which would race with the failure to attach.

@@ -19,6 +19,7 @@ limitations under the License.
 package untrusted
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"regexp"
@@ -58,10 +59,25 @@ func ParseLimits(cpu, memory string) (v1.ResourceList, error) {
 const (
 	// maxVariables protects the API server, which needs kilobytes of memory for each variable.
 	maxVariables = 1000
-	// MaxNameLength limits the values that runc repeats in its errors. An error that exceeds the 64 KiB
+	maxArguments = 10_000
+	// maxNameLength limits the values that runc repeats in its errors. An error that exceeds the 64 KiB
 	// of a pipe blocks runc for two minutes.
-	MaxNameLength = 1024
+	maxNameLength = 1024
 )
+
+// ValidateCommand returns an error if the command is empty, has more than 10,000 elements, or could
+// harm the node.
+func ValidateCommand(command []string) error {
+	switch {
+	case len(command) == 0 || len(command) > maxArguments:
+		return fmt.Errorf("command: must have between 1 and %d elements", maxArguments)
+	case len(command[0]) > maxNameLength:
+		return fmt.Errorf("command: the path is too long; use at most %d bytes", maxNameLength)
+	case strings.ContainsRune(strings.Join(command, ""), 0):
+		return errors.New("command: must not contain a NUL character")
+	}
+	return nil
+}
 
 // Variables returns the environment of a container, sorted by name. It returns an error if there
 // are more than 1,000 variables, or if one could harm the node.
@@ -70,8 +86,8 @@ func Variables(env map[string]string) (variables []v1.EnvVar, err error) {
 		return nil, fmt.Errorf("env: %d variables are too many; use at most %d", len(env), maxVariables)
 	}
 	for _, name := range slices.Sorted(maps.Keys(env)) {
-		if len(name) > MaxNameLength || strings.ContainsRune(name+env[name], 0) {
-			return nil, fmt.Errorf("env: the variable %.40q is invalid; use a name of at most %d bytes, and no NUL", name, MaxNameLength)
+		if len(name) > maxNameLength || strings.ContainsRune(name+env[name], 0) {
+			return nil, fmt.Errorf("env: the variable %.40q is invalid; use a name of at most %d bytes, and no NUL", name, maxNameLength)
 		}
 		variables = append(variables, v1.EnvVar{Name: name, Value: env[name]})
 	}
