@@ -33,6 +33,8 @@ load_image() (
   cd "${OUT}"
   if [[ ! -f $1.tar ]]; then
     image::debian debian.tar extract trixie "base-files,coreutils,dash,sed,$2"
+    # pip needs this file, which an install script would create.
+    tar --append --file=debian.tar --directory=/ ./etc/ssl/certs/ca-certificates.crt
     image::write "$1.tar" "localhost/$1:trixie" '{"Env": ["PATH=/usr/bin"]}' debian.tar
   fi
   cluster::ctr images import "$1.tar" >/dev/null
