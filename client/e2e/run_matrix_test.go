@@ -44,8 +44,8 @@ import (
 	"dynamic-containers/client/e2e/framework"
 )
 
-// runCase is a command that must behave the same through "kubectl dynamic run", through the library,
-// and as a plain process on the host. All use BusyBox.
+// runCase is a command that must behave the same through "kubectl dynamic run", through the
+// library, and as a plain process on the host. All use BusyBox.
 type runCase struct {
 	name    string
 	command []string

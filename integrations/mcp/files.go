@@ -61,8 +61,8 @@ const readScript = `
 if [ -e "$0" ] && [ ! -f "$0" ]; then echo "not a regular file" >&2; exit 1; fi
 head -c 0 "$0" && tail -c "+$1" "$0" | head -c "$2"`
 
-// writeScript replaces a file with $1 bytes from stdin. It follows links and preserves the mode. The
-// end of stdin does not show whether the transfer was complete, so the script checks the size.
+// writeScript replaces a file with $1 bytes from stdin. It follows links and preserves the mode.
+// The end of stdin does not show whether the transfer was complete, so the script checks the size.
 const writeScript = `
 set -e
 mkdir -p "$(dirname "$0")"

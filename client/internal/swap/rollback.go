@@ -149,8 +149,8 @@ func (u *upgrade) awaitReturn() *v1.Pod {
 	return nil
 }
 
-// cleanUp returns the update that reverts what another command has left in a waiting pod. It returns
-// nil if there is nothing, or if the rollback would take the pod out of service.
+// cleanUp returns the update that reverts what another command has left in a waiting pod. It
+// returns nil if there is nothing, or if the rollback would take the pod out of service.
 func (u *upgrade) cleanUp() *v1.Pod {
 	if u.request.DryRun {
 		return nil
@@ -174,8 +174,8 @@ func (u *upgrade) cleanUp() *v1.Pod {
 	return u.takeOver()
 }
 
-// takeOver makes an expired record that of this command, and reverts its upgrade. This command's own
-// upgrade begins afterward.
+// takeOver makes an expired record that of this command, and reverts its upgrade. This command's
+// own upgrade begins afterward.
 func (u *upgrade) takeOver() *v1.Pod {
 	e := u.edit()
 	e.record.Disruptive = e.record.Disruptive || u.record.State.canRollBack()
@@ -188,8 +188,9 @@ func (u *upgrade) takeOver() *v1.Pod {
 	return u.revert(e)
 }
 
-// rollbackDigest returns the digest for restoring the container, or "". With the pull policy Always,
-// the kubelet would pull the tag again, which may have moved to the version that has just failed.
+// rollbackDigest returns the digest for restoring the container, or "". With the pull policy
+// Always, the kubelet would pull the tag again, which may have moved to the version that has just
+// failed.
 func rollbackDigest(c *v1.Container, status *v1.ContainerStatus) string {
 	if c.ImagePullPolicy != v1.PullAlways || strings.Contains(c.Image, "@") {
 		return ""

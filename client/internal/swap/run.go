@@ -149,7 +149,8 @@ func (c *Cluster) Run(interrupt context.Context, request *Request, report func(S
 }
 
 // failedContainer returns the name of the new container if the step begins its withdrawal or
-// rollback after a failure, and if it has run. previous is true if it has restarted since it failed.
+// rollback after a failure, and if it has run. previous is true if it has restarted since it
+// failed.
 func failedContainer(next *step) (name string, previous bool) {
 	if next.updated == nil {
 		return "", false

@@ -60,8 +60,8 @@ const (
 	// maxVariables protects the API server, which needs kilobytes of memory for each variable.
 	maxVariables = 1000
 	maxArguments = 10_000
-	// maxNameLength limits the values that runc repeats in its errors. An error that exceeds the 64 KiB
-	// of a pipe blocks runc for two minutes.
+	// maxNameLength limits the values that runc repeats in its errors. An error that exceeds the 64
+	// KiB of a pipe blocks runc for two minutes.
 	maxNameLength = 1024
 )
 
