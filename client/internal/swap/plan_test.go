@@ -241,6 +241,10 @@ func (j *judge) wait() {
 		if isKilled && isDetectable && !j.wasKilled {
 			j.violate("U1: the application of pod %s is killed", n.pod.Name)
 		}
+		// No rollback can make the pod Ready again.
+		if isKilled && j.neverRestarts {
+			j.wasReady[n] = false
+		}
 		if isObserved(n.pod) && podutils.IsPodReady(n.pod) && len(placeholdersOf(n.pod)) == 0 {
 			delete(j.taken, n)
 		}
