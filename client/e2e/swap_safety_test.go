@@ -71,7 +71,7 @@ func TestSwapWatchesTheApplication(t *testing.T) {
 func TestSwapHonorsMinReadySeconds(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
-	pods := f.deploy(2, framework.NewPod("main", "old"), func(spec *appsv1.DeploymentSpec) { spec.MinReadySeconds = int32(shortened(15, 60)) })
+	pods := f.deploy(2, framework.NewPod("main", "old"), func(spec *appsv1.DeploymentSpec) { spec.MinReadySeconds = int32(shortened(22, 60)) })
 
 	f.expectPlugin(1, "container new did not stay ready", "swap", "deployment/web", "old", "new", "--in-place", "--image="+agnhost, "--", "sleep", fmt.Sprint(shortened(13, 40)))
 

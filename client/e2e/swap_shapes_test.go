@@ -18,6 +18,7 @@ package e2e
 
 import (
 	"fmt"
+	"net"
 	"testing"
 
 	v1 "k8s.io/api/core/v1"
@@ -119,12 +120,17 @@ func TestSwapPopularSidecars(t *testing.T) {
 			peer := framework.NewPod("main")
 			pod.Labels, peer.Labels = map[string]string{"app": "web"}, map[string]string{"app": "web"}
 			pod := f.Start(pod)
-			f.Start(peer)
-			f.kubectl("expose", "pod/"+pod.Name, "--name=web", "--port=80")
-			f.waitForEndpoints(2)
+			want := "container sidecar restarted"
+			// The local cluster's node has a loopback address, which cannot be an endpoint.
+			if !net.ParseIP(pod.Status.PodIP).IsLoopback() {
+				f.Start(peer)
+				f.kubectl("expose", "pod/"+pod.Name, "--name=web", "--port=80")
+				f.waitForEndpoints(2)
+				want += "(?s:.*)taking the pod out of its Services"
+			}
 			swap := []string{"swap", pod.Name, "sidecar", "--drain-delay=1s", "--min-ready=2s"}
 
-			f.expectPlugin(0, "container sidecar restarted(?s:.*)taking the pod out of its Services", append(swap, "--image="+agnhost)...)
+			f.expectPlugin(0, want, append(swap, "--image="+agnhost)...)
 			f.expectSwapped(pod, agnhost)
 			f.expectPlugin(1, "rolled back to container sidecar", append(swap, "--image="+framework.Pause)...)
 			f.expectSwapped(pod, agnhost)
