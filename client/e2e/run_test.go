@@ -132,6 +132,8 @@ func TestRunIsStoppedFromOutside(t *testing.T) {
 			f := newFixture(t)
 			pod := framework.NewPod("main")
 			pod.Spec.Containers[0].Resources.Limits = v1.ResourceList{v1.ResourceEphemeralStorage: resource.MustParse("2Mi")}
+			// Run detects the eviction only if the sandbox stops within the grace period.
+			pod.Spec.TerminationGracePeriodSeconds = new(int64(30))
 			pod = f.Start(pod)
 			wait, _ := f.startRun(pod, 3600)
 			f.Must(stop(f, pod))
