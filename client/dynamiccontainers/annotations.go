@@ -83,8 +83,15 @@ func annotationPatch(pod *v1.Pod, removed []string, added []v1.Container, set ma
 		prefix, name, _ := strings.Cut(key, "/")
 		isRemoved := slices.Contains(removed, name)
 		isAdded := isIn(added)(name)
-		// A container that is both removed and added is only moved, and keeps its expiry.
-		if prefix+"/" == ExpiryAnnotationPrefix && isRemoved != isAdded || prefix+"/" == ReadinessExemptAnnotationPrefix && (isRemoved || isAdded) {
+		isStale := false
+		switch prefix + "/" {
+		case ExpiryAnnotationPrefix:
+			// A container that is both removed and added is only moved, and keeps its expiry.
+			isStale = isRemoved != isAdded
+		case ReadinessExemptAnnotationPrefix:
+			isStale = isRemoved || isAdded
+		}
+		if isStale {
 			operations = append(operations, jsonPatchOperation{Op: "remove", Path: path(key)})
 		}
 	}

@@ -421,15 +421,22 @@ func replacementPatch(pod *v1.Pod, removed []string, added []v1.Container) []jso
 // Unlike a validation error, this Invalid error has no causes.
 func isStalePatch(err error) bool {
 	var status apierrors.APIStatus
-	return apierrors.IsInvalid(err) && errors.As(err, &status) && (status.Status().Details == nil || len(status.Status().Details.Causes) == 0)
+	if !apierrors.IsInvalid(err) || !errors.As(err, &status) {
+		return false
+	}
+	details := status.Status().Details
+	return details == nil || len(details.Causes) == 0
 }
 
 // IsRejected returns true if the error means that the API server definitely did not persist the
 // update. After any other error, such as a lost connection or a 5xx response, the outcome is
 // unknown.
 func IsRejected(err error) bool {
+	if errors.Is(err, ErrNotServed) {
+		return true
+	}
 	var status apierrors.APIStatus
-	return errors.As(err, &status) && status.Status().Code < http.StatusInternalServerError || errors.Is(err, ErrNotServed)
+	return errors.As(err, &status) && status.Status().Code < http.StatusInternalServerError
 }
 
 // unsafeInYAML matches the characters that JSON allows unescaped, but that YAML rejects or changes.

@@ -36,7 +36,7 @@ const minGracePeriod = 2 * time.Second
 // stop because of the container's own probes, or because of an update of its image or resources.
 func Exited(pod *v1.Pod, name string) (bool, error) {
 	status := FindStatus(pod, name)
-	if status == nil || !hasRun(status) && status.State.Running == nil {
+	if !hasStarted(status) {
 		return false, startFailure(pod, name, status)
 	}
 	fail := func(explanation string) (bool, error) {
@@ -52,7 +52,7 @@ func Exited(pod *v1.Pod, name string) (bool, error) {
 	if deletion := pod.DeletionTimestamp; deletion != nil && ranAt(deletion.Add(-seconds(pod.DeletionGracePeriodSeconds))) {
 		return fail("the pod was deleted before the container exited")
 	}
-	if deadline := pod.Spec.ActiveDeadlineSeconds; exited && deadline != nil && pod.Status.StartTime != nil && ranAt(pod.Status.StartTime.Add(seconds(deadline))) {
+	if deadline, ok := activeDeadline(pod); ok && exited && ranAt(deadline) {
 		return fail("the pod exceeded its activeDeadlineSeconds before the container exited")
 	}
 	if c := findCondition(pod, v1.DisruptionTarget, v1.ConditionTrue); c != nil && ranAt(c.LastTransitionTime.Time) {
@@ -78,6 +78,20 @@ func Exited(pod *v1.Pod, name string) (bool, error) {
 	// The pod may have completed. If the kubelet has stopped it instead, it reports the reason
 	// together with the terminal phase.
 	return isTerminal(pod), nil
+}
+
+// hasStarted returns true if the container is running or has run. status can be nil.
+func hasStarted(status *v1.ContainerStatus) bool {
+	return status != nil && (status.State.Running != nil || hasRun(status))
+}
+
+// activeDeadline returns the time at which the kubelet stops the pod because of its
+// activeDeadlineSeconds, or false if there is none.
+func activeDeadline(pod *v1.Pod) (time.Time, bool) {
+	if pod.Spec.ActiveDeadlineSeconds == nil || pod.Status.StartTime == nil {
+		return time.Time{}, false
+	}
+	return pod.Status.StartTime.Add(seconds(pod.Spec.ActiveDeadlineSeconds)), true
 }
 
 // canComplete returns true if the pod terminates after its containers have exited.

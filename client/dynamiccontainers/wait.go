@@ -121,7 +121,7 @@ func (f *Failure) Error() string {
 // Started is the milestone for a container that is running or has run.
 func Started(pod *v1.Pod, name string) (bool, error) {
 	status := FindStatus(pod, name)
-	if status != nil && (status.State.Running != nil || hasRun(status)) {
+	if hasStarted(status) {
 		return true, nil
 	}
 	return false, startFailure(pod, name, status)
@@ -183,9 +183,12 @@ func LastExit(status *v1.ContainerStatus) *v1.ContainerStateTerminated {
 // start the container.
 func hasRun(status *v1.ContainerStatus) bool {
 	exit := LastExit(status)
+	if exit == nil || exit.Reason == "StartError" {
+		return false
+	}
 	// StartedAt is the Unix epoch if the container never started, and unset if the kubelet can no
 	// longer find the runtime container. In Kubernetes 1.38, it is unset in both cases.
-	return exit != nil && exit.Reason != "StartError" && (exit.StartedAt.IsZero() || exit.StartedAt.Unix() > 0)
+	return exit.StartedAt.IsZero() || exit.StartedAt.Unix() > 0
 }
 
 // startFailureReasons are the waiting reasons that mean that a container failed to start. The
@@ -199,14 +202,20 @@ var startFailureReasons = []string{
 // without intervention.
 func startFailure(pod *v1.Pod, name string, status *v1.ContainerStatus) error {
 	pending := PendingUpdate(pod)
+	isInfeasible := pending != nil && pending.Reason == v1.PodReasonInfeasible
 	switch {
 	case FindContainer(pod.Spec.Containers, name) == nil:
 		return &Failure{Container: name, Explanation: "the container is no longer in the pod spec"}
 	case pod.DeletionTimestamp != nil && (status == nil || status.State.Running == nil):
 		return &Failure{Container: name, Explanation: "the pod is being deleted"}
-	case status == nil || status.State.Waiting == nil && LastExit(status) == nil:
+	case status == nil:
 		return nil
-	case LastExit(status) != nil, isUnallocated(status) && pending != nil && pending.Reason == v1.PodReasonInfeasible:
+	case LastExit(status) != nil:
+		// The container has not run, so the runtime failed to start it.
+		return &Failure{Container: name, Explanation: Explain(pod, name)}
+	case status.State.Waiting == nil:
+		return nil
+	case isUnallocated(status) && isInfeasible:
 		return &Failure{Container: name, Explanation: Explain(pod, name)}
 	case slices.Contains(startFailureReasons, status.State.Waiting.Reason):
 		return &Failure{Container: name, Explanation: Explain(pod, name), Retryable: true}

@@ -48,7 +48,8 @@ func main() {
 	flag.DurationVar(&s.expireAfter, "expire-after", 15*time.Minute, "how long an unused workspace lasts")
 	flag.IntVar(&s.maxWorkspaces, "max-workspaces", 10, "maximum number of workspaces in the namespace")
 	flag.Parse()
-	if len(s.images) == 0 || flag.NArg() > 0 || s.expireAfter < 3*time.Second || s.maxWorkspaces < 1 {
+	hasValidLimits := s.expireAfter >= 3*time.Second && s.maxWorkspaces > 0
+	if len(s.images) == 0 || flag.NArg() > 0 || !hasValidLimits {
 		fmt.Fprintln(os.Stderr, "at least one --image is required, --expire-after must be at least 3s, and --max-workspaces must be positive")
 		flag.Usage()
 		os.Exit(2)

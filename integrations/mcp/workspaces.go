@@ -133,13 +133,20 @@ func (s *server) getWorkspace(ctx context.Context, id string) (*v1.Pod, error) {
 		return nil, notFound
 	}
 	pod, err := s.pods().Get(ctx, name, metav1.GetOptions{})
-	if apierrors.IsNotFound(err) || err == nil && (string(pod.UID) != uid || pod.Labels[label] != claimed || pod.DeletionTimestamp != nil) {
+	switch {
+	case apierrors.IsNotFound(err):
 		return nil, notFound
-	}
-	if err == nil && pod.Status.Phase == v1.PodFailed {
+	case err != nil:
+		return nil, err
+	case string(pod.UID) != uid || pod.Labels[label] != claimed:
+		// The name belongs to another pod, or to one that is not a workspace.
+		return nil, notFound
+	case pod.DeletionTimestamp != nil:
+		return nil, notFound
+	case pod.Status.Phase == v1.PodFailed:
 		return nil, fmt.Errorf("workspace: %q has failed; call create_workspace: %s", id, pod.Status.Message)
 	}
-	return pod, err
+	return pod, nil
 }
 
 // useWorkspace returns the pod of a workspace, which does not expire until ctx is done.

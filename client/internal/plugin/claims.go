@@ -34,7 +34,7 @@ func setClaims(container *corev1.Container, values []string) error {
 	var claims []corev1.ResourceClaim
 	for _, value := range values {
 		name, request, hasRequest := strings.Cut(value, "/")
-		if name == "" || hasRequest && request == "" {
+		if name == "" || (hasRequest && request == "") {
 			return fmt.Errorf("invalid --claim %q: expected NAME or NAME/REQUEST", value)
 		}
 		if strings.Contains(value, ",") {

@@ -179,10 +179,11 @@ func (f *containerFlags) applyTo(container *corev1.Container, command []string) 
 	}
 	for _, mount := range f.VolumeMounts {
 		parts := strings.Split(mount, ":")
-		if len(parts) < 2 || len(parts) > 3 || len(parts) == 3 && parts[2] != "ro" {
+		readOnly := len(parts) == 3 && parts[2] == "ro"
+		if len(parts) != 2 && !readOnly {
 			return fmt.Errorf("invalid --volume-mount %q: expected VOLUME:PATH or VOLUME:PATH:ro", mount)
 		}
-		container.VolumeMounts = append(container.VolumeMounts, corev1.VolumeMount{Name: parts[0], MountPath: parts[1], ReadOnly: len(parts) == 3})
+		container.VolumeMounts = append(container.VolumeMounts, corev1.VolumeMount{Name: parts[0], MountPath: parts[1], ReadOnly: readOnly})
 	}
 	if err := setClaims(container, f.Claims); err != nil {
 		return err

@@ -116,10 +116,12 @@ func NewCmdList(f cmdutil.Factory, streams genericiooptions.IOStreams) *cobra.Co
 
 // Complete parses the arguments, and gets the pod if one is specified.
 func (o *ListOptions) Complete(f cmdutil.Factory, cmd *cobra.Command, args []string) (err error) {
-	if len(args) > 1 || len(args) == 1 && o.AllNamespaces {
+	if len(args) > 1 || (len(args) == 1 && o.AllNamespaces) {
 		return cmdutil.UsageErrorf(cmd, "expected at most one pod, or --all-namespaces")
 	}
-	if format := *o.PrintFlags.OutputFormat; format != "" && format != "wide" || cmd.Flags().Changed("template") {
+	format := *o.PrintFlags.OutputFormat
+	isTable := format == "" || format == "wide"
+	if !isTable || cmd.Flags().Changed("template") {
 		if o.Printer, err = o.PrintFlags.ToPrinter(); err != nil {
 			return err
 		}

@@ -268,15 +268,23 @@ func (o *updateOptions) wait(ctx context.Context, pod *corev1.Pod, name string, 
 	defer progress.stop()
 	return o.Client.Wait(ctx, pod, name, func(pod *corev1.Pod, name string) (bool, error) {
 		reached, err := milestone(pod, name)
-		explanation := dynamiccontainers.Explain(pod, name)
-		// The exit reason of a removed container does not explain why the command is waiting.
-		status := dynamiccontainers.FindStatus(pod, name)
-		if o.Quiet || reached || err != nil || status != nil && dynamiccontainers.StateOf(pod, status) == dynamiccontainers.StateRemoved {
-			explanation = ""
+		explanation := ""
+		if isWaiting := !reached && err == nil; isWaiting && !o.Quiet {
+			explanation = explainWait(pod, name)
 		}
 		progress.report(name, explanation)
 		return reached, err
 	})
+}
+
+// explainWait returns why a command is waiting for the container, or "" if the pod does not say.
+func explainWait(pod *corev1.Pod, name string) string {
+	// The exit reason of a removed container does not explain why the command is waiting.
+	status := dynamiccontainers.FindStatus(pod, name)
+	if status != nil && dynamiccontainers.StateOf(pod, status) == dynamiccontainers.StateRemoved {
+		return ""
+	}
+	return dynamiccontainers.Explain(pod, name)
 }
 
 // print prints the pod in the requested output format. The default is the pod name followed by the

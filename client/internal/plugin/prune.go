@@ -94,7 +94,7 @@ func NewCmdPrune(f cmdutil.Factory, streams genericiooptions.IOStreams) *cobra.C
 // Complete parses the arguments, and gets the pod if one is specified.
 func (o *PruneOptions) Complete(f cmdutil.Factory, cmd *cobra.Command, args []string) (err error) {
 	switch {
-	case len(args) > 1 || len(args) == 1 && o.AllNamespaces:
+	case len(args) > 1 || (len(args) == 1 && o.AllNamespaces):
 		return cmdutil.UsageErrorf(cmd, "expected at most one pod, or --all-namespaces")
 	case len(args) == 1:
 		return o.complete(f, args[0])

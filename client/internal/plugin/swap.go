@@ -120,20 +120,23 @@ func NewCmdSwap(f cmdutil.Factory, streams genericiooptions.IOStreams) *cobra.Co
 // Complete parses the arguments, and gets the pod or the workload.
 func (o *SwapOptions) Complete(f cmdutil.Factory, cmd *cobra.Command, args []string) error {
 	names, command := splitCommand(cmd, args)
-	if o.Cluster.Selector.LabelSelector != "" {
-		names = slices.Insert(names, 0, "")
+	// The first argument names the pod or the workload, unless a selector replaces it.
+	target, hasSelector := "", o.Cluster.Selector.LabelSelector != ""
+	if !hasSelector && len(names) > 0 {
+		target, names = names[0], names[1:]
 	}
-	if len(names) != 2 && len(names) != 3 || names[0] == "" && o.Cluster.Selector.LabelSelector == "" {
+	hasTarget := hasSelector || target != ""
+	if !hasTarget || len(names) < 1 || len(names) > 2 {
 		return cmdutil.UsageErrorf(cmd, "expected either a pod, a workload or --selector, followed by one container name, or by the old and the new name")
 	}
-	if err := o.completeRequest(names[1:], command); err != nil {
+	if err := o.completeRequest(names, command); err != nil {
 		return cmdutil.UsageErrorf(cmd, "%v", err)
 	}
 	if err := o.completeOutput(cmd); err != nil {
 		return err
 	}
 	o.Request.Timeout, o.Request.DryRun = o.Timeout, o.DryRunStrategy != cmdutil.DryRunNone
-	return o.completeCluster(f, names[0])
+	return o.completeCluster(f, target)
 }
 
 func (o *SwapOptions) completeRequest(names, command []string) error {

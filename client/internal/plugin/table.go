@@ -137,7 +137,9 @@ func exemptionOf(pod *corev1.Pod, status *corev1.ContainerStatus, getAllocated f
 	// An exemption lasts until the kubelet allocates the removal, or the deletion of the annotation.
 	isAllocated := dynamiccontainers.PendingUpdate(pod) == nil
 	switch state := dynamiccontainers.StateOf(pod, status); {
-	case state == dynamiccontainers.StateRemoved || state == dynamiccontainers.StateRemoving && isAllocated:
+	case state == dynamiccontainers.StateRemoved:
+		return ""
+	case state == dynamiccontainers.StateRemoving && isAllocated:
 		return ""
 	case !annotated && isAllocated:
 		return "false"

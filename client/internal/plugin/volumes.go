@@ -165,14 +165,24 @@ func (o *updateOptions) warnAboutRetainedSecrets(removed []string) {
 	containers := slices.Concat(o.Pod.Spec.InitContainers, o.Pod.Spec.Containers)
 	remaining := slices.DeleteFunc(slices.Clone(containers), func(c corev1.Container) bool { return slices.Contains(removed, c.Name) })
 	for _, volume := range o.Pod.Spec.Volumes {
-		hasSecret := volume.Secret != nil ||
-			volume.Projected != nil && slices.ContainsFunc(volume.Projected.Sources, func(s corev1.VolumeProjection) bool { return s.Secret != nil })
+		losesLastMount := len(mountsOf(containers, volume.Name)) > 0 && len(mountsOf(remaining, volume.Name)) == 0
+		if !losesLastMount || !hasSecret(&volume) {
+			continue
+		}
 		mounts := mountsOf(ephemeralContainers(o.Pod), volume.Name)
-		if hasSecret && len(mounts) > 0 && len(mountsOf(containers, volume.Name)) > 0 && len(mountsOf(remaining, volume.Name)) == 0 {
+		if len(mounts) > 0 {
 			o.warn("volume %s (%s) stays mounted, because an ephemeral container uses it (%s); later containers can read the Secret until you delete pod %s",
 				volume.Name, describeSource(&volume.VolumeSource), strings.Join(mounts, ", "), o.Pod.Name)
 		}
 	}
+}
+
+// hasSecret returns true if the volume has the content of a Secret.
+func hasSecret(volume *corev1.Volume) bool {
+	if volume.Projected != nil {
+		return slices.ContainsFunc(volume.Projected.Sources, func(s corev1.VolumeProjection) bool { return s.Secret != nil })
+	}
+	return volume.Secret != nil
 }
 
 // describeSource returns the source in the format of --volume, or "" if a volume of that type

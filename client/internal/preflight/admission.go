@@ -214,20 +214,34 @@ func (i interceptor) matches(r request, pod string) bool {
 
 // matches ignores the selectors, which have the same result for every type of request.
 func (m matcher) matches(r request, pod string) bool {
-	matchesResource := func(pattern string) bool {
-		resource, subresource, _ := strings.Cut(pattern, "/")
-		return (resource == "*" || resource == "pods") && (subresource == "*" || subresource == r.subresource)
-	}
-	matchesRule := func(rule v1.NamedRuleWithOperations) bool {
-		return (rule.Scope == nil || *rule.Scope != v1.ClusterScope) &&
-			containsAny(rule.Operations, v1.OperationAll, r.operation) &&
-			containsAny(rule.APIGroups, "*", "") &&
-			containsAny(rule.APIVersions, "*", "v1") &&
-			slices.ContainsFunc(rule.Resources, matchesResource) &&
-			(len(rule.ResourceNames) == 0 || slices.Contains(rule.ResourceNames, pod))
-	}
+	matchesRule := func(rule v1.NamedRuleWithOperations) bool { return ruleMatches(rule, r, pod) }
 	return !slices.ContainsFunc(m.ExcludeResourceRules, matchesRule) &&
 		(len(m.ResourceRules) == 0 || slices.ContainsFunc(m.ResourceRules, matchesRule))
+}
+
+// ruleMatches returns true if the rule matches the request for the named pod.
+func ruleMatches(rule v1.NamedRuleWithOperations, r request, pod string) bool {
+	// Pods are namespaced, and belong to the core group.
+	if rule.Scope != nil && *rule.Scope == v1.ClusterScope {
+		return false
+	}
+	if !containsAny(rule.APIGroups, "*", "") || !containsAny(rule.APIVersions, "*", "v1") {
+		return false
+	}
+	if !containsAny(rule.Operations, v1.OperationAll, r.operation) {
+		return false
+	}
+	// A rule without names matches every pod.
+	if len(rule.ResourceNames) > 0 && !slices.Contains(rule.ResourceNames, pod) {
+		return false
+	}
+	return slices.ContainsFunc(rule.Resources, func(pattern string) bool {
+		resource, subresource, _ := strings.Cut(pattern, "/")
+		if resource != "*" && resource != "pods" {
+			return false
+		}
+		return subresource == "*" || subresource == r.subresource
+	})
 }
 
 // selectors describes the selectors that are not empty.

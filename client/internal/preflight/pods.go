@@ -86,8 +86,10 @@ func unallocatedContainers(pod *corev1.Pod) []string {
 	var names []string
 	for _, container := range pod.Spec.Containers {
 		status := dynamiccontainers.FindStatus(pod, container.Name)
-		if status == nil && pod.Status.Phase == corev1.PodRunning ||
-			status != nil && dynamiccontainers.StateOf(pod, status) == dynamiccontainers.StateUnallocated {
+		switch {
+		case status == nil && pod.Status.Phase == corev1.PodRunning:
+			names = append(names, container.Name)
+		case status != nil && dynamiccontainers.StateOf(pod, status) == dynamiccontainers.StateUnallocated:
 			names = append(names, container.Name)
 		}
 	}
@@ -95,12 +97,13 @@ func unallocatedContainers(pod *corev1.Pod) []string {
 }
 
 func unfinishedRemovals(pod *corev1.Pod) []string {
-	// While an update is pending, a terminated container can still be allocated and restart. Its
-	// status looks the same as a retained status.
 	pending := slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool { return c.Type == corev1.PodResizePending })
 	var names []string
 	for _, status := range removedStatuses(pod) {
-		if dynamiccontainers.StateOf(pod, &status) == dynamiccontainers.StateRemoving || pending && status.State.Terminated != nil {
+		// While an update is pending, a terminated container can still be allocated and restart. Its
+		// status looks the same as a retained status.
+		mayRestart := pending && status.State.Terminated != nil
+		if mayRestart || dynamiccontainers.StateOf(pod, &status) == dynamiccontainers.StateRemoving {
 			names = append(names, status.Name)
 		}
 	}

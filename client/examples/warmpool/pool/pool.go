@@ -184,13 +184,16 @@ func (p *Pool) Release(ctx context.Context, pod *v1.Pod, container string) error
 	defer cancel()
 	return dynamiccontainers.Retry(ctx, func(ctx context.Context) error {
 		current, err := p.client.CoreV1().Pods(pod.Namespace).Get(ctx, pod.Name, metav1.GetOptions{})
-		// If an earlier attempt succeeded but its response was lost, another client might have claimed
-		// the pod since. Do not label the pod as Idle again.
-		if apierrors.IsNotFound(err) || err == nil && !hasWorkload(current, container) {
+		if apierrors.IsNotFound(err) {
 			return nil
 		}
 		if err != nil {
 			return err
+		}
+		// If an earlier attempt succeeded but its response was lost, another client might have claimed
+		// the pod since. Do not label the pod as Idle again.
+		if !hasWorkload(current, container) {
+			return nil
 		}
 		patch, err := releasePatch(current, pod.UID, container)
 		if err != nil {
@@ -231,17 +234,24 @@ func hasWorkload(pod *v1.Pod, container string) bool {
 	return pod.DeletionTimestamp == nil && dynamiccontainers.FindContainer(pod.Spec.Containers, container) != nil
 }
 
-// isIdle returns true if the pod can be claimed: it is labeled Idle and ready, the kubelet has
-// observed the latest update, and the previous workload has terminated.
+// isIdle returns true if the pod can be claimed.
 func isIdle(pod *v1.Pod) bool {
-	return pod.Labels[Label] == Idle && pod.DeletionTimestamp == nil &&
-		pod.Status.ObservedGeneration >= pod.Generation &&
-		!slices.ContainsFunc(pod.Status.ContainerStatuses, func(status v1.ContainerStatus) bool {
-			return dynamiccontainers.StateOf(pod, &status) == dynamiccontainers.StateRemoving
-		}) &&
-		slices.ContainsFunc(pod.Status.Conditions, func(condition v1.PodCondition) bool {
-			return condition.Type == v1.PodReady && condition.Status == v1.ConditionTrue
-		})
+	if pod.Labels[Label] != Idle || pod.DeletionTimestamp != nil {
+		return false
+	}
+	// Until the kubelet observes the latest update, the status is stale.
+	if pod.Status.ObservedGeneration < pod.Generation {
+		return false
+	}
+	// The previous workload holds its resources until it has terminated.
+	for _, status := range pod.Status.ContainerStatuses {
+		if dynamiccontainers.StateOf(pod, &status) == dynamiccontainers.StateRemoving {
+			return false
+		}
+	}
+	return slices.ContainsFunc(pod.Status.Conditions, func(condition v1.PodCondition) bool {
+		return condition.Type == v1.PodReady && condition.Status == v1.ConditionTrue
+	})
 }
 
 func (p *Pool) get(ctx context.Context, pod *v1.Pod) (current *v1.Pod, err error) {
