@@ -123,7 +123,11 @@ func TestHighestOrdinalIsFirst(t *testing.T) {
 	j := newTestJudge(t, scenario{method: Restart, replicas: 11, interruptAt: warmUpSeconds + 25})
 	j.run()
 	for i, n := range j.nodes {
-		if j.hasNew(n.pod) && i < 9 || !j.hasNew(n.pod) && i == 10 {
+		// The interruption leaves time for web-10, and maybe for web-9.
+		if i == 9 {
+			continue
+		}
+		if wantNew := i == 10; j.hasNew(n.pod) != wantNew {
 			t.Errorf("pod %s has %s", n.pod.Name, proxiesOf(n.pod)[0].Image)
 		}
 	}
@@ -134,7 +138,8 @@ func TestPrimaryIsLast(t *testing.T) {
 	j.nodes[0].isPrimary, j.nodes[1].isPrimary = false, true
 	j.wait()
 	j.image = crashImage
-	if j.run(); j.nodes[0].pod.Generation == 1 || j.nodes[1].pod.Generation > 1 {
+	j.run()
+	if j.nodes[0].pod.Generation == 1 || j.nodes[1].pod.Generation > 1 {
 		t.Error("the bad version has reached the primary, or not the replica")
 	}
 }
@@ -243,7 +248,8 @@ func TestConcurrentCommands(t *testing.T) {
 			})
 		}
 		for i, next := range steps {
-			if results[i] = nil; next != nil {
+			results[i] = nil
+			if next != nil {
 				j.shortage = j.describeShortage()
 				results[i] = j.perform(next, false)
 			}
@@ -271,8 +277,11 @@ func TestNextCommandBegins(t *testing.T) {
 func TestAliases(t *testing.T) {
 	for _, name := range []string{"proxy", "proxy-swap-12345", strings.Repeat("a", 63)} {
 		alias := generateName(&v1.Pod{}, aliasPrefix(name))
-		if !isNamed(alias, name) || len(alias) > 63 || strings.Count(alias, "-swap-") != 1 || isNamed("proxy-https", name) {
+		if !isNamed(alias, name) || len(alias) > 63 || strings.Count(alias, "-swap-") != 1 {
 			t.Errorf("got the alias %s for %s", alias, name)
+		}
+		if isNamed("proxy-https", name) {
+			t.Errorf("proxy-https counts as an alias of %s", name)
 		}
 	}
 }
@@ -399,7 +408,8 @@ func TestTakeoverProtectsAvailability(t *testing.T) {
 			var next *step
 			observed.now, observed.pods = j.now(), []*v1.Pod{n.pod}
 			status, next = plan(j.request(), status, observed)
-			if observed.result = nil; next != nil {
+			observed.result = nil
+			if next != nil {
 				observed.result = j.perform(next, false)
 			}
 			j.wait()

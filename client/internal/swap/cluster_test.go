@@ -39,6 +39,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"k8s.io/kubectl/pkg/util/podutils"
 	"k8s.io/kubectl/pkg/util/qos"
+	"k8s.io/utils/ptr"
 
 	"dynamic-containers/client/dynamiccontainers"
 )
@@ -241,7 +242,9 @@ func (c *cluster) admit(pod, updated *v1.Pod) error {
 		}
 	}
 	for _, container := range pod.Spec.Containers {
-		if c.upstream && dynamiccontainers.FindContainer(updated.Spec.Containers, container.Name) == nil && dynamiccontainers.FindStatus(pod, container.Name) == nil {
+		// Kubernetes 1.38 rejects the removal of a container that has no status yet.
+		isRemoved := dynamiccontainers.FindContainer(updated.Spec.Containers, container.Name) == nil
+		if c.upstream && isRemoved && dynamiccontainers.FindStatus(pod, container.Name) == nil {
 			return fmt.Errorf("container %s has no status", container.Name)
 		}
 	}
@@ -348,16 +351,26 @@ func (c *cluster) publishService(name string, publishNotReady bool, nodes []*nod
 }
 
 func (c *cluster) allocate(n *node) {
-	if n.observed = n.pod.Generation; n.allocated == n.observed || c.fullNode && cpuOf(n.pod) > n.allocatedCPU {
+	n.observed = n.pod.Generation
+	if n.allocated == n.observed {
+		return
+	}
+	// A full node defers an update that increases the requests.
+	if c.fullNode && cpuOf(n.pod) > n.allocatedCPU {
 		return
 	}
 	n.allocated = n.observed
 	containers := containersOf(n.pod)
 	for _, container := range containers {
 		exempt := !c.upstream && dynamiccontainers.HasReadinessExemption(n.pod, container.Name)
-		if p := n.process(container.Name); p == nil {
+		p := n.process(container.Name)
+		if p == nil {
 			n.processes = append(n.processes, &process{spec: container, exempt: exempt, waiting: "ContainerCreating"})
-		} else if p.exempt = p.exempt && exempt; p.spec.Image != container.Image {
+			continue
+		}
+		// An allocated container can lose its exemption, but cannot gain one.
+		p.exempt = p.exempt && exempt
+		if p.spec.Image != container.Image {
 			p.spec, p.startsAt = container, 0
 			c.terminate(n, p)
 		}
@@ -381,7 +394,8 @@ func (c *cluster) terminate(n *node, p *process) {
 	if !p.running || p.stopsAt > 0 {
 		return
 	}
-	if p.stopsAt = c.seconds; isProxy(p.spec) {
+	p.stopsAt = c.seconds
+	if isProxy(p.spec) {
 		p.stopsAt += c.stopSeconds
 		c.checkStop(n, p)
 	}
@@ -454,10 +468,13 @@ func (c *cluster) start(n *node, p *process) {
 	switch {
 	case c.seconds < p.startsAt:
 		p.waiting = "CrashLoopBackOff"
-	case c.seconds < n.images[image] || p.attempts == 0 && c.slowStarts && c.rand.IntN(2) == 0:
-	case image == missingImage || (image == oldImage && n.lacksOldImage):
+	case c.seconds < n.images[image]:
+		// The pull is in progress.
+	case p.attempts == 0 && c.slowStarts && c.rand.IntN(2) == 0:
+		// The runtime needs another second to create the container.
+	case image == missingImage, image == oldImage && n.lacksOldImage:
 		p.waiting = "ErrImagePull"
-	case image == configImage || image == oldImage && c.oldNeverStarts:
+	case image == configImage, image == oldImage && c.oldNeverStarts:
 		p.waiting = "CreateContainerConfigError"
 	case len(p.spec.Command) > 0:
 		p.attempts, p.image, p.exitCode, p.waiting = p.attempts+1, image, 128, ""
@@ -477,28 +494,40 @@ func (n *node) serves() bool {
 	})
 }
 
+// containerStatusOf returns the status that the kubelet reports for the container.
+func (c *cluster) containerStatusOf(p *process) v1.ContainerStatus {
+	s := v1.ContainerStatus{Name: p.spec.Name, Ready: p.ready, RestartCount: int32(max(p.attempts-1, 0))}
+	// A sync that began before the first successful probe can overwrite its result.
+	if c.flaps && p.spec.ReadinessProbe != nil && c.seconds == p.startedAt+2 {
+		s.Ready = false
+	}
+	exit := &v1.ContainerStateTerminated{ExitCode: p.exitCode, Reason: map[int32]string{0: "Completed", 1: "Error", 128: "StartError"}[p.exitCode]}
+	if p.attempts > 0 {
+		s.ContainerID, s.ImageID = fmt.Sprint(p.spec.Name, "/", p.attempts), strings.Replace(p.image, retagImage, oldImage, 1)
+	}
+	switch {
+	case p.running:
+		s.State.Running = &v1.ContainerStateRunning{StartedAt: metav1.NewTime(epoch.Add(time.Duration(p.startedAt) * time.Second))}
+	case p.waiting != "" && !p.removed:
+		s.State.Waiting = &v1.ContainerStateWaiting{Reason: p.waiting}
+	default:
+		s.State.Terminated = exit
+	}
+	exitedAttempts := p.attempts
+	if p.running {
+		exitedAttempts--
+	}
+	if s.State.Terminated == nil && exitedAttempts > 0 {
+		s.LastTerminationState.Terminated = exit
+	}
+	return s
+}
+
 func (c *cluster) statusOf(n *node) v1.PodStatus {
 	status := v1.PodStatus{Phase: v1.PodFailed, QOSClass: n.pod.Status.QOSClass, ObservedGeneration: n.observed}
 	ready, counted := true, false
 	for _, p := range n.processes {
-		s := v1.ContainerStatus{Name: p.spec.Name, Ready: p.ready, RestartCount: int32(max(p.attempts-1, 0))}
-		// A sync that began before the first successful probe can overwrite its result.
-		s.Ready = s.Ready && !(c.flaps && p.spec.ReadinessProbe != nil && c.seconds == p.startedAt+2)
-		exit := &v1.ContainerStateTerminated{ExitCode: p.exitCode, Reason: map[int32]string{0: "Completed", 1: "Error", 128: "StartError"}[p.exitCode]}
-		if p.attempts > 0 {
-			s.ContainerID, s.ImageID = fmt.Sprint(p.spec.Name, "/", p.attempts), strings.Replace(p.image, retagImage, oldImage, 1)
-		}
-		switch {
-		case p.running:
-			s.State.Running = &v1.ContainerStateRunning{StartedAt: metav1.NewTime(epoch.Add(time.Duration(p.startedAt) * time.Second))}
-		case p.waiting != "" && !p.removed:
-			s.State.Waiting = &v1.ContainerStateWaiting{Reason: p.waiting}
-		default:
-			s.State.Terminated = exit
-		}
-		if s.State.Terminated == nil && (p.attempts > 1 || p.attempts == 1 && !p.running) {
-			s.LastTerminationState.Terminated = exit
-		}
+		s := c.containerStatusOf(p)
 		if !p.removed && !p.exempt {
 			ready, counted = ready && s.Ready, true
 		}
@@ -531,20 +560,28 @@ func (c *cluster) publish(n *node, status v1.PodStatus) {
 	if before := n.pod.Status.Conditions; len(before) > 0 && before[0].Status == status.Conditions[0].Status {
 		status.Conditions[0].LastTransitionTime = before[0].LastTransitionTime
 	}
-	if before := &n.pod.Status; status.Phase != before.Phase || status.ObservedGeneration != before.ObservedGeneration || !slices.Equal(status.Conditions, before.Conditions) || !sameStatuses(&status, before) {
-		pod := *n.pod
-		pod.Status = status
-		c.store(n, &pod)
+	if samePodStatus(&status, &n.pod.Status) {
+		return
 	}
+	pod := *n.pod
+	pod.Status = status
+	c.store(n, &pod)
 }
 
-// sameStatuses is much faster than a deep comparison, which would dominate the test's duration.
-func sameStatuses(a, b *v1.PodStatus) bool {
-	same := func(a, b v1.ContainerStatus) bool {
-		return a.Name == b.Name && a.Ready == b.Ready && a.ContainerID == b.ContainerID && (a.State.Running == nil) == (b.State.Running == nil) &&
-			(a.State.Waiting == nil) == (b.State.Waiting == nil) && (a.State.Waiting == nil || *a.State.Waiting == *b.State.Waiting)
+// samePodStatus is much faster than a deep comparison, which would dominate the test's duration.
+func samePodStatus(a, b *v1.PodStatus) bool {
+	if a.Phase != b.Phase || a.ObservedGeneration != b.ObservedGeneration {
+		return false
 	}
-	return slices.EqualFunc(a.ContainerStatuses, b.ContainerStatuses, same) && slices.EqualFunc(a.InitContainerStatuses, b.InitContainerStatuses, same)
+	return slices.Equal(a.Conditions, b.Conditions) &&
+		slices.EqualFunc(a.ContainerStatuses, b.ContainerStatuses, sameContainerStatus) &&
+		slices.EqualFunc(a.InitContainerStatuses, b.InitContainerStatuses, sameContainerStatus)
+}
+
+func sameContainerStatus(a, b v1.ContainerStatus) bool {
+	sameAttempt := a.Name == b.Name && a.ContainerID == b.ContainerID
+	sameState := (a.State.Running == nil) == (b.State.Running == nil) && ptr.Equal(a.State.Waiting, b.State.Waiting)
+	return sameAttempt && sameState && a.Ready == b.Ready
 }
 
 // prune does what the documentation of "kubectl dynamic prune" says.

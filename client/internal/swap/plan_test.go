@@ -100,7 +100,9 @@ func generate(r *rand.Rand) *scenario {
 	s.native = s.method == Restart && oneIn(2)
 	s.alone = !s.native && oneIn(5)
 	s.neverRestarts = (s.native || s.method != Restart) && oneIn(5)
-	s.oldCrashes = !s.neverRestarts && s.image != retagImage && oneIn(15)
+	// Another tag of a broken image would be broken too.
+	oldMayFail := s.image != retagImage
+	s.oldCrashes = oldMayFail && !s.neverRestarts && oneIn(15)
 	s.sharedProbe = s.method == Overlap && oneIn(2)
 	s.fullNode = s.guaranteed && oneIn(6)
 	s.hasProbe = s.hasProbe || s.image == unreadyImage
@@ -116,21 +118,25 @@ func generate(r *rand.Rand) *scenario {
 	for range r.IntN(3) {
 		s.kills = append(s.kills, r.IntN(12*s.replicas))
 	}
-	s.oldNeverStarts = !s.native && !s.oldCrashes && s.image != retagImage && oneIn(15)
+	if oldMayFail && !s.oldCrashes {
+		// A native sidecar that never starts would block the application, which the model omits.
+		s.oldNeverStarts = !s.native && oneIn(15)
+	}
 	s.slowStarts, s.flaps = oneIn(2), oneIn(4)
 	s.graceSeconds = []int{0, 0, 30, 600}[r.IntN(4)]
 	s.minReadyFlag = []int{0, 0, 0, 4, 40}[r.IntN(5)]
 	s.hasPrimaryService, s.hasPeerServices = s.hasService && oneIn(3), oneIn(4)
 	s.hasLimitRange = s.guaranteed && !s.lacksContainer && oneIn(3)
-	oldWorks := !s.oldCrashes && !s.oldNeverStarts
 	// A Pending pod cannot have a placeholder, so no dry run shows that its rollback is denied.
-	mayBeGone := s.image != retagImage && s.deniedImage != oldImage && !s.lacksContainer
-	s.oldImageIsGone = oldWorks && mayBeGone && oneIn(12)
+	mayBeGone := oldMayFail && s.deniedImage != oldImage && !s.lacksContainer
+	s.oldImageIsGone = s.oldWorks() && mayBeGone && oneIn(12)
 	if s.oldImageIsGone && oneIn(2) {
 		s.pullSeconds = 15
 	}
 	s.hasLiveness = !s.alone && oneIn(5)
-	s.livenessThroughProxy = s.hasLiveness && oldWorks && !s.oldImageIsGone && oneIn(2)
+	// Unless the old version serves, such a probe would kill the application without any upgrade.
+	oldServes := s.oldWorks() && !s.oldImageIsGone
+	s.livenessThroughProxy = s.hasLiveness && oldServes && oneIn(2)
 	if s.livenessThroughProxy {
 		// As with the defaults, the probe fails long before the timeout.
 		s.timeoutSeconds = 2 * livenessSeconds
@@ -256,7 +262,8 @@ func (j *judge) wait() {
 				healthy, ids = healthy && status.Ready, ids+status.ContainerID
 			}
 		}
-		if j.healthySeconds[n]++; !healthy || ids != j.attempts[n] {
+		j.healthySeconds[n]++
+		if !healthy || ids != j.attempts[n] {
 			j.healthySeconds[n], j.attempts[n] = 0, ids
 		}
 		j.servingSeconds[n]++
@@ -324,7 +331,10 @@ func (j *judge) run() (status Status) {
 		}
 		for _, n := range j.nodes {
 			observed.pods = append(observed.pods, n.pod)
-			halted = halted || done[n] && j.healthySeconds[n] == 0 && n.pod.DeletionTimestamp == nil
+			// If a pod that is done fails, the command must not begin another pod (U3).
+			if done[n] && j.healthySeconds[n] == 0 && n.pod.DeletionTimestamp == nil {
+				halted = true
+			}
 		}
 		last := status
 		var next *step
@@ -339,7 +349,8 @@ func (j *judge) run() (status Status) {
 				j.checkDone(n)
 			}
 		}
-		if observed.result = nil; status.Done {
+		observed.result = nil
+		if status.Done {
 			j.checkExit(status)
 			return status
 		}
@@ -351,7 +362,7 @@ func (j *judge) run() (status Status) {
 			j.checkDrains()
 			continue
 		}
-		if j.isKilled() {
+		if j.killIfDue() {
 			return status
 		}
 		j.shortage = j.describeShortage()
@@ -360,7 +371,7 @@ func (j *judge) run() (status Status) {
 			j.wait()
 		}
 		observed.result = j.perform(next, halted)
-		if j.isKilled() {
+		if j.killIfDue() {
 			return status
 		}
 	}
@@ -370,7 +381,9 @@ func (j *judge) run() (status Status) {
 	return status
 }
 
-func (j *judge) isKilled() bool {
+// killIfDue counts a point before or after a request, and returns true if the scenario kills the
+// command there.
+func (j *judge) killIfDue() bool {
 	j.requests++
 	if !slices.Contains(j.kills, j.requests-1) {
 		return false
@@ -435,7 +448,8 @@ func (j *judge) describeShortage() string {
 			unavailable++
 		}
 	}
-	if unavailable >= j.maxConcurrency || j.minAvailable > 0 && healthy <= j.minAvailable {
+	budgetForbids := j.minAvailable > 0 && healthy <= j.minAvailable
+	if unavailable >= j.maxConcurrency || budgetForbids {
 		return fmt.Sprintf("%d healthy and %d unavailable pods", healthy, unavailable)
 	}
 	return ""
@@ -455,7 +469,12 @@ func leftovers(pod *v1.Pod) (keys []string) {
 func (j *judge) checkUpdate(n *node, updated *v1.Pod, halted bool) {
 	pod := n.pod
 	for _, c := range containersOf(pod) {
-		if after := dynamiccontainers.FindContainer(containersOf(updated), c.Name); !isProxy(c) && !strings.HasPrefix(c.Name, "swap-") && (after == nil || !equality.Semantic.DeepEqual(c, *after)) {
+		// The proxy and the placeholders belong to the upgrade.
+		if isProxy(c) || strings.HasPrefix(c.Name, "swap-") {
+			continue
+		}
+		after := dynamiccontainers.FindContainer(containersOf(updated), c.Name)
+		if after == nil || !equality.Semantic.DeepEqual(c, *after) {
 			j.violate("U1: an update changes container %s", c.Name)
 		}
 	}
@@ -463,7 +482,8 @@ func (j *judge) checkUpdate(n *node, updated *v1.Pod, halted bool) {
 	if isFirst {
 		j.readyBefore[n], j.wasReady[n] = nil, podutils.IsPodReady(pod)
 	}
-	if slices.ContainsFunc(proxiesOf(pod), func(c v1.Container) bool { return c.Image == oldImage }) && statusOf(pod, "app").Ready {
+	hasOld := slices.ContainsFunc(proxiesOf(pod), func(c v1.Container) bool { return c.Image == oldImage })
+	if hasOld && statusOf(pod, "app").Ready {
 		j.readyBefore[n] = []string{"app"}
 	}
 	if isFirst && halted {
@@ -479,8 +499,10 @@ func (j *judge) checkUpdate(n *node, updated *v1.Pod, halted bool) {
 		}
 		return j.upstream || !dynamiccontainers.HasReadinessExemption(updated, c.Name)
 	})
-	isRollback := !slices.ContainsFunc(proxiesOf(pod), func(c v1.Container) bool { return c.Image == oldImage }) && !isFirst
-	if disrupts && !j.taken[n] && podutils.IsPodReady(pod) && !isRollback && j.shortage != "" {
+	takesOutOfService := disrupts && !j.taken[n] && podutils.IsPodReady(pod)
+	// A rollback never waits for other pods.
+	isRollback := !hasOld && !isFirst
+	if takesOutOfService && !isRollback && j.shortage != "" {
 		j.violate("U2: pod %s is taken out of service with %s", pod.Name, j.shortage)
 	}
 	j.taken[n] = j.taken[n] || disrupts
@@ -491,7 +513,10 @@ func (c *cluster) checkStop(n *node, p *process) {
 	if p.image != oldImage || c.oldCrashes {
 		return
 	}
-	if pulledAt, ok := n.images[c.image]; !c.changesMind && (!ok || pulledAt > c.seconds || c.image == missingImage) {
+	pulledAt, hasBegunPull := n.images[c.image]
+	hasNewImage := hasBegunPull && pulledAt <= c.seconds && c.image != missingImage
+	// If the requested image changes, the pod can be stopping for the earlier one.
+	if !hasNewImage && !c.changesMind {
 		c.violate("pod %s stops the old version before it has the new image", n.pod.Name)
 	}
 	// prune ends a drain, and a new replica can come too late for one.
@@ -526,7 +551,9 @@ func (j *judge) checkDone(n *node) {
 	if slices.ContainsFunc(n.processes, func(p *process) bool { return p.running && p.image == oldImage }) {
 		j.violate("U3: pod %s is done while the old version runs", n.pod.Name)
 	}
-	if j.image == unreadyImage || j.image == silentImage && len(j.readyBefore[n]) > 0 {
+	// Only an application that was ready can show that the silent version does not serve.
+	isVisiblySilent := j.image == silentImage && len(j.readyBefore[n]) > 0
+	if j.image == unreadyImage || isVisiblySilent {
 		j.violate("U3: pod %s is done with a version that does not serve", n.pod.Name)
 	}
 }
@@ -535,25 +562,55 @@ func (j *judge) checkDone(n *node) {
 func (j *judge) checkExit(status Status) {
 	j.logf("exit: %v", status.Err)
 	for _, p := range status.Pods {
-		pod := p.Pod
-		if status.Err == nil && !j.hasNew(pod) && (dynamiccontainers.AcceptsUpdates(pod) || p.State != Skipped || p.Message == "") {
-			j.violate("U4: the command succeeds, but pod %s is %s and has %v", pod.Name, p.State, describeContainers(pod))
+		if status.Err == nil {
+			j.checkSuccess(p)
 		}
-		// Another command is in charge of a pod that is still waiting.
-		isForeign := j.changesMind && p.State == Waiting
-		if !dynamiccontainers.AcceptsUpdates(pod) || pod.Spec.Containers[0].Name == "other" || isForeign {
-			continue
-		}
-		proxies := proxiesOf(pod)
-		if len(placeholdersOf(pod)) > 0 || len(proxies) != 1 || len(leftovers(pod)) > 0 {
-			j.violate("U5: pod %s is left with the containers %v and the annotations %v", pod.Name, describeContainers(pod), leftovers(pod))
-		} else if name := proxies[0].Name; pod.Annotations[defaultContainer] != name || containersOf(pod)[0].Name != name {
-			j.violate("container %s of pod %s is no longer the first and the default container", name, pod.Name)
-		} else if isRolledBack := p.State == Failed && proxies[0].Image == oldImage; isRolledBack && j.wasReady[j.nodeOf(pod)] && j.isHealthy() && !podutils.IsPodReady(pod) {
-			j.violate("U3: the command exits before pod %s is restored", pod.Name)
-		} else if j.mustBeRolledBack() && j.hasNew(pod) && !j.disturbed {
-			j.violate("U3: pod %s keeps a version that fails", pod.Name)
-		}
+		j.checkFinalPod(p)
+	}
+}
+
+// checkSuccess checks U4 for a pod of a command that has succeeded.
+func (j *judge) checkSuccess(p Progress) {
+	pod := p.Pod
+	if j.hasNew(pod) {
+		return
+	}
+	// The command may skip a pod that is not running, if it reports the reason.
+	if !dynamiccontainers.AcceptsUpdates(pod) && p.State == Skipped && p.Message != "" {
+		return
+	}
+	j.violate("U4: the command succeeds, but pod %s is %s and has %v", pod.Name, p.State, describeContainers(pod))
+}
+
+// checkFinalPod checks that the command has completed the upgrade or the rollback of the pod.
+func (j *judge) checkFinalPod(p Progress) {
+	pod := p.Pod
+	// The command cannot clean up a pod that is not running, and skips one that never had a proxy.
+	if !dynamiccontainers.AcceptsUpdates(pod) || pod.Spec.Containers[0].Name == "other" {
+		return
+	}
+	// Another command is in charge of a pod that is still waiting.
+	if j.changesMind && p.State == Waiting {
+		return
+	}
+	proxies := proxiesOf(pod)
+	if len(placeholdersOf(pod)) > 0 || len(proxies) != 1 || len(leftovers(pod)) > 0 {
+		j.violate("U5: pod %s is left with the containers %v and the annotations %v", pod.Name, describeContainers(pod), leftovers(pod))
+		return
+	}
+	proxy := proxies[0]
+	if pod.Annotations[defaultContainer] != proxy.Name || containersOf(pod)[0].Name != proxy.Name {
+		j.violate("container %s of pod %s is no longer the first and the default container", proxy.Name, pod.Name)
+		return
+	}
+	isRolledBack := p.State == Failed && proxy.Image == oldImage
+	canRecover := j.wasReady[j.nodeOf(pod)] && j.isHealthy()
+	if isRolledBack && canRecover && !podutils.IsPodReady(pod) {
+		j.violate("U3: the command exits before pod %s is restored", pod.Name)
+		return
+	}
+	if j.mustBeRolledBack() && j.hasNew(pod) && !j.disturbed {
+		j.violate("U3: pod %s keeps a version that fails", pod.Name)
 	}
 }
 
@@ -564,7 +621,18 @@ func isRejected(status Status) bool {
 
 // isHealthy returns true if only the new version can make a pod unready.
 func (s *scenario) isHealthy() bool {
-	return !s.oldCrashes && !s.oldNeverStarts && !s.broken && s.breakAt == 0
+	appWorks := !s.broken && s.breakAt == 0
+	return s.oldWorks() && appWorks
+}
+
+// oldWorks returns true if the old version starts and keeps running.
+func (s *scenario) oldWorks() bool {
+	return !s.oldCrashes && !s.oldNeverStarts
+}
+
+// leaseExpires returns true if the lease of a killed command expires before the next run.
+func (s *scenario) leaseExpires() bool {
+	return s.downtime > 31
 }
 
 // requiredSeconds returns for how long a pod without a liveness probe must serve (U3).
@@ -590,16 +658,34 @@ func (s *scenario) mustBeRolledBack() bool {
 
 // mustSucceed returns true if nothing justifies a failure of the last run.
 func (s *scenario) mustSucceed(replicas int) bool {
+	// A version that fails is rolled back.
+	if s.image != goodImage && s.image != retagImage {
+		return false
+	}
+	// The command cannot tell other failures from those of the new version.
+	if !s.isHealthy() {
+		return false
+	}
+	// The command can find in advance that it cannot upgrade a pod.
+	if s.lacksContainer || s.fullNode || s.deniedImage != "" {
+		return false
+	}
+	// Only Restart can fix a pod that is Pending because its image is gone.
+	if s.oldImageIsGone && s.method != Restart {
+		return false
+	}
+	// U2 can block until the timeout, unless the upgrade keeps the pod in service.
+	isBlocked := s.pending || s.minAvailable >= replicas
+	staysInService := s.method == Overlap && !s.upstream
+	if isBlocked && !staysInService {
+		return false
+	}
+	// The command needs a running pod to upgrade.
 	runningPods := replicas - min(s.deleteAt, 1)
 	if s.pending {
 		runningPods--
 	}
-	if s.oldImageIsGone && s.method != Restart {
-		return false
-	}
-	isBlocked := s.pending || s.minAvailable >= replicas
-	return (s.image == goodImage || s.image == retagImage) && s.isHealthy() && !s.lacksContainer && !s.fullNode && s.deniedImage == "" &&
-		(!isBlocked || s.method == Overlap && !s.upstream) && runningPods > 0
+	return runningPods > 0
 }
 
 // complete runs the command until a run is neither killed nor interrupted, and returns its status.
@@ -608,7 +694,7 @@ func (j *judge) complete() Status {
 	for len(j.violations) == 0 {
 		status := j.run()
 		if isRejected(status) && status.Done {
-			if !j.changesMind || j.downtime > 31 {
+			if !j.changesMind || j.leaseExpires() {
 				j.violate("U5: the command is rejected without a cause")
 			}
 			for range lease / time.Second {
@@ -702,11 +788,16 @@ func (j *judge) checkPrune(n *node) {
 	before := len(placeholdersOf(n.pod))
 	j.prune(n)
 	after, hasProxy := len(placeholdersOf(n.pod)), len(proxiesOf(n.pod)) > 0
-	if hasProxy && after > 0 && j.downtime > 31 || !hasProxy && after != before {
+	keepsExpired := hasProxy && after > 0 && j.leaseExpires()
+	// A pod without a proxy needs its placeholders, one of which has the copy of the record.
+	removesNeeded := !hasProxy && after != before
+	if keepsExpired || removesNeeded {
 		j.violate("U5: prune leaves %d of %d placeholders in pod %s", after, before, n.pod.Name)
 	}
 	// Without its placeholder, a pod whose only container fails is not protected.
-	j.disturbed = j.disturbed || j.neverRestarts && after < before
+	if j.neverRestarts && after < before {
+		j.disturbed = true
+	}
 }
 
 // TestGeneratedCases checks the guarantees on random cases. To debug one, pass -seed and -v.
