@@ -90,7 +90,10 @@ func TestApply(t *testing.T) {
 		client := Client{Pods: clientset.CoreV1(), FieldManager: step.fieldManager}
 		// Always pass the original pod, to simulate a stale informer cache.
 		_, err := client.Apply(t.Context(), pod, step.containers...)
-		if apierrors.IsConflict(err) != step.wantConflict || err != nil && !step.wantConflict {
+		if step.wantConflict && !apierrors.IsConflict(err) {
+			t.Fatalf("%s: got error %v, want a conflict", step.name, err)
+		}
+		if !step.wantConflict && err != nil {
 			t.Fatalf("%s: unexpected error %v", step.name, err)
 		}
 		got, err := clientset.CoreV1().Pods("ns").Get(t.Context(), "p", metav1.GetOptions{})
@@ -153,7 +156,10 @@ func TestReplace(t *testing.T) {
 			})
 			client := Client{Pods: clientset.CoreV1()}
 			_, err := client.Replace(t.Context(), newPod("a", "b", "c"), tc.removed, tc.added...)
-			if tc.wantError == nil && err != nil || tc.wantError != nil && !tc.wantError(err) {
+			if tc.wantError == nil && err != nil {
+				t.Errorf("got error %v, want none", err)
+			}
+			if tc.wantError != nil && !tc.wantError(err) {
 				t.Errorf("unexpected error %v", err)
 			}
 			got, err := clientset.CoreV1().Pods("ns").Get(t.Context(), "p", metav1.GetOptions{})

@@ -79,10 +79,16 @@ func TestExitedDetectsStopsFromOutside(t *testing.T) {
 			}
 			exited, err := Exited(pod, "w")
 			got := map[bool]string{true: "exited", false: "waiting"}[exited]
-			if err != nil && !exited && tc.want != "exited" && strings.Contains(err.Error(), tc.want) || err == nil && got == tc.want {
+			if err == nil {
+				if got != tc.want {
+					t.Errorf("got %s, want %s", got, tc.want)
+				}
 				return
 			}
-			t.Errorf("got %s and error %v, want %s", got, err, tc.want)
+			// The text of an error can contain "exited", which must not count as a match.
+			if exited || tc.want == "exited" || !strings.Contains(err.Error(), tc.want) {
+				t.Errorf("got %s and error %v, want %s", got, err, tc.want)
+			}
 		})
 	}
 }

@@ -158,7 +158,11 @@ func TestMilestones(t *testing.T) {
 				t.Errorf("%s: %s: got reached %t, want %t", name, milestone, reached, want)
 			}
 			var failure *Failure
-			if failed, want := errors.As(err, &failure), strings.Contains(tc.failed, milestone); failed != want || err != nil && !failed {
+			failed := errors.As(err, &failure)
+			if err != nil && !failed {
+				t.Errorf("%s: %s: got error %v, which is not a Failure", name, milestone, err)
+			}
+			if want := strings.Contains(tc.failed, milestone); failed != want {
 				t.Errorf("%s: %s: got error %v, want a failure: %t", name, milestone, err, want)
 			}
 		}
@@ -230,7 +234,10 @@ func TestWait(t *testing.T) {
 				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 				defer cancel()
 				got, err := Client{Pods: clientset.CoreV1()}.Wait(ctx, tc.pod, "w", Started)
-				if tc.wantError == "" && err != nil || tc.wantError != "" && (err == nil || err.Error() != tc.wantError) {
+				if tc.wantError == "" && err != nil {
+					t.Errorf("got error %v, want none", err)
+				}
+				if tc.wantError != "" && (err == nil || err.Error() != tc.wantError) {
 					t.Errorf("got error %v, want %q", err, tc.wantError)
 				}
 				if got.ResourceVersion != tc.want {

@@ -271,8 +271,8 @@ func TestCheckAgreesWithAdmission(t *testing.T) {
 				type verdict struct{ ServerBlocks, ReportedAsBlocking, ReportedAsBypassed bool }
 				reported := func(prefix string) bool {
 					return slices.ContainsFunc(results, func(r preflight.Result) bool {
-						return r.Object == objects[name] && r.Status == preflight.Warning && strings.HasPrefix(r.Message, prefix) &&
-							slices.Contains(r.Scope, "objectSelector case="+name)
+						isAboutCase := r.Object == objects[name] && slices.Contains(r.Scope, "objectSelector case="+name)
+						return isAboutCase && r.Status == preflight.Warning && strings.HasPrefix(r.Message, prefix)
 					})
 				}
 				err := update(name)

@@ -194,7 +194,10 @@ func TestControllerKueuePolicies(t *testing.T) {
 			pod := &f.readyPods(1)[0]
 			for patch, want := range test.denials {
 				_, err := f.Pods.Patch(t.Context(), pod.Name, types.StrategicMergePatchType, []byte(patch), metav1.PatchOptions{DryRun: []string{metav1.DryRunAll}}, "dynamic")
-				if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+				if want == "" && err != nil {
+					t.Errorf("%s: got error %v, want none", patch, err)
+				}
+				if want != "" && (err == nil || !strings.Contains(err.Error(), want)) {
 					t.Errorf("%s: got error %v, want %q", patch, err, want)
 				}
 			}

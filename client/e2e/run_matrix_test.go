@@ -129,12 +129,14 @@ func processCases() (cases []runCase) {
 
 func environmentCases() (cases []runCase) {
 	for _, name := range strings.Fields("A log.level a-b 1st PWD OLDPWD SHLVL _ _line _fifo IFS PS1 PPID RANDOM LC_ALL") {
+		// Short runs cover a name that a shell cannot have, and one that a shell sets.
+		isSampledName := name == "log.level" || name == "PWD"
 		for kind, value := range map[string]string{"empty": "", "hostile": "a 'b' \"c\" #\\ $(id) $$ `id` * é\n\n", "large": strings.Repeat("a'#\n", 20e3)} {
 			for _, envFrom := range []bool{false, true} {
 				cases = append(cases, runCase{name: fmt.Sprintf("environment/%s %s, envFrom=%t", kind, name, envFrom), env: map[string]string{name: value}, envFrom: envFrom,
 					// kubectl rejects this name in --env.
 					mayFail: name == "1st" && !envFrom,
-					command: []string{"cat", "/proc/self/environ"}, always: envFrom && kind == "hostile" && (name == "log.level" || name == "PWD")})
+					command: []string{"cat", "/proc/self/environ"}, always: envFrom && kind == "hostile" && isSampledName})
 			}
 		}
 	}
@@ -362,7 +364,10 @@ func TestRunMatrix(t *testing.T) {
 		}{{"plugin", c.throughRun}, {"library", c.throughLibrary}} {
 			// In a short run, the two ways share the sample.
 			isSampled := i%22 == 11*offset || (c.always && offset == 0)
-			if (testing.Short() && !isSampled) || (way.name == "library" && c.needsPlugin()) {
+			if testing.Short() && !isSampled {
+				continue
+			}
+			if way.name == "library" && c.needsPlugin() {
 				continue
 			}
 			t.Run(way.name+"/"+c.name, func(t *testing.T) {

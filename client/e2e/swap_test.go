@@ -167,7 +167,8 @@ func TestSwapIsKilled(t *testing.T) {
 					exitCode = max(exitCode, 0)
 				}
 			}
-			if kills < 2 || tc.wantImage != framework.Busybox && exitCode != 0 {
+			mustSucceed := tc.wantImage != framework.Busybox
+			if kills < 2 || (mustSucceed && exitCode != 0) {
 				t.Errorf("got exit code %d after %d kills", exitCode, kills)
 			}
 			for _, pod := range pods {

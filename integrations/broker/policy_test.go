@@ -67,7 +67,10 @@ func TestNewContainer(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			test.request.Command = append(test.request.Command, "true")
 			_, err := p.newContainer(testPod, &test.request, &syscall.Ucred{Uid: 1})
-			if (err == nil) != (test.wantErr == "") || err != nil && !strings.Contains(err.Error(), test.wantErr) {
+			if test.wantErr == "" && err != nil {
+				t.Errorf("got error %v, want none", err)
+			}
+			if test.wantErr != "" && (err == nil || !strings.Contains(err.Error(), test.wantErr)) {
 				t.Errorf("got error %v, want %q", err, test.wantErr)
 			}
 		})

@@ -76,7 +76,7 @@ func TestAddWaitFailsIfCommandFailsAtOnce(t *testing.T) {
 				streams, _, _, errOut := genericiooptions.NewTestIOStreams()
 				o := &AddOptions{updateOptions: node.options(streams), Wait: true, Container: &corev1.Container{Name: "new", Image: "new:1"}}
 				err := o.Run(t.Context())
-				if (err != nil) != (tc.wantErr != "") || err != nil && !strings.Contains(err.Error(), tc.wantErr) || !strings.Contains(errOut.String(), tc.wantErrOut) {
+				if !matchesError(err, tc.wantErr) || !strings.Contains(errOut.String(), tc.wantErrOut) {
 					t.Errorf("got error %v and stderr %q, want %q and %q", err, errOut, tc.wantErr, tc.wantErrOut)
 				}
 			})

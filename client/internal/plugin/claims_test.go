@@ -66,8 +66,11 @@ func TestAddValidatesClaims(t *testing.T) {
 			if err == nil {
 				err = o.Run(t.Context())
 			}
-			if added := len(node.containers()) == 2; added != (want.err == "") || err != nil && !strings.Contains(err.Error(), want.err) {
+			if added := len(node.containers()) == 2; added != (want.err == "") {
 				t.Errorf("got containers %v and error %v, want error %q", node.containers(), err, want.err)
+			}
+			if err != nil && !strings.Contains(err.Error(), want.err) {
+				t.Errorf("got error %v, want %q", err, want.err)
 			}
 			if (errOut.Len() == 0) != (want.warning == "") || !strings.Contains(errOut.String(), want.warning) {
 				t.Errorf("got stderr %q, want %q", errOut, want.warning)

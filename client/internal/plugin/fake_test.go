@@ -18,6 +18,7 @@ package plugin
 
 import (
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -45,6 +46,14 @@ func failing(reason, message string) corev1.ContainerStatus {
 
 func exited(code int32) corev1.ContainerStatus {
 	return corev1.ContainerStatus{State: corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{ExitCode: code, Reason: "Error"}}}
+}
+
+// matchesError returns true if err contains want. An empty want matches only the absence of errors.
+func matchesError(err error, want string) bool {
+	if want == "" {
+		return err == nil
+	}
+	return err != nil && strings.Contains(err.Error(), want)
 }
 
 func newPod(containers ...string) *corev1.Pod {

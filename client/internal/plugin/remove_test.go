@@ -19,7 +19,6 @@ package plugin
 import (
 	"errors"
 	"strconv"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -92,7 +91,7 @@ func TestRemoveIgnoreNotFound(t *testing.T) {
 			streams, _, out, _ := genericiooptions.NewTestIOStreams()
 			o := &RemoveOptions{updateOptions: newFakeNode(t, pod).options(streams), IgnoreNotFound: true, Names: tc.names}
 			err := o.Run(t.Context())
-			if (err != nil) != (tc.wantErr != "") || err != nil && !strings.Contains(err.Error(), tc.wantErr) || out.String() != tc.wantOut {
+			if !matchesError(err, tc.wantErr) || out.String() != tc.wantOut {
 				t.Errorf("got %q and error %v, want %q and %q", out, err, tc.wantOut, tc.wantErr)
 			}
 		})

@@ -86,8 +86,15 @@ func TestRunFallsBackToLogs(t *testing.T) {
 					o.Container = &tc.container
 					tc.container.Name = "w"
 					err := o.Run(t.Context())
-					if mode == dynamiccontainers.StreamsAuto && (err != nil || out.String() != "hello\n" || !strings.Contains(errOut.String(), tc.want)) ||
-						mode == dynamiccontainers.StreamsExact && (err == nil || out.Len() > 0 || !strings.Contains(err.Error(), tc.want)) {
+					var ok bool
+					if mode == dynamiccontainers.StreamsAuto {
+						// The command runs, and the reason is a warning.
+						ok = err == nil && out.String() == "hello\n" && strings.Contains(errOut.String(), tc.want)
+					} else {
+						// The command does not run, and the reason is the error.
+						ok = matchesError(err, tc.want) && out.Len() == 0
+					}
+					if !ok {
 						t.Errorf("got output %q, warnings %q and error %v, want the reason %q", out, errOut, err, tc.want)
 					}
 				})
@@ -237,7 +244,10 @@ func TestRun(t *testing.T) {
 				if errors.As(err, &exit); exit.Code != tc.wantExitCode {
 					t.Errorf("got exit code %d, want %d", exit.Code, tc.wantExitCode)
 				}
-				if (err != nil) != (tc.wantError != "" || tc.wantExitCode != 0) || err != nil && !strings.Contains(err.Error(), tc.wantError) {
+				if wantFailure := tc.wantError != "" || tc.wantExitCode != 0; (err != nil) != wantFailure {
+					t.Errorf("got error %v, want an error: %t", err, wantFailure)
+				}
+				if err != nil && !strings.Contains(err.Error(), tc.wantError) {
 					t.Errorf("got error %v, want %q", err, tc.wantError)
 				}
 				if out.String() != tc.wantOutput {
@@ -322,7 +332,7 @@ func TestRunPassesStdin(t *testing.T) {
 				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 				defer cancel()
 				err := o.Run(ctx)
-				if (err != nil) != (tc.wantError != "") || err != nil && !strings.Contains(err.Error(), tc.wantError) {
+				if !matchesError(err, tc.wantError) {
 					t.Errorf("got error %v, want %q", err, tc.wantError)
 				}
 				if attach.stdin != tc.wantStdin {

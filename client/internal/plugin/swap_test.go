@@ -54,7 +54,7 @@ func TestSwapRequest(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			o := &SwapOptions{containerFlags: tc.flags, InPlace: tc.inPlace, Request: swap.Request{MaxConcurrency: 1}}
 			err := o.completeRequest(strings.Fields(tc.names), strings.Fields(tc.command))
-			if (err != nil) != (tc.wantError != "") || err != nil && !strings.Contains(err.Error(), tc.wantError) {
+			if !matchesError(err, tc.wantError) {
 				t.Fatalf("got error %v, want %q", err, tc.wantError)
 			} else if err != nil {
 				return

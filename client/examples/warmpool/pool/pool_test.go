@@ -99,7 +99,11 @@ func TestRejectedClaims(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if _, err := pool.Claim(ctx, v1.Container{Name: "work"}); tc.wantError == nil && err != nil || tc.wantError != nil && !tc.wantError(err) {
+			_, err = pool.Claim(ctx, v1.Container{Name: "work"})
+			if tc.wantError == nil && err != nil {
+				t.Errorf("got error %v, want none", err)
+			}
+			if tc.wantError != nil && !tc.wantError(err) {
 				t.Errorf("unexpected error %v", err)
 			}
 		})
