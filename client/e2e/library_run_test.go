@@ -86,9 +86,7 @@ func (w cancelingWriter) Write(data []byte) (int, error) {
 func TestLibraryRunIsCanceled(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
-	pod := framework.NewPod("main")
-	pod.Spec.TerminationGracePeriodSeconds = new(int64(60))
-	pod = f.Start(pod)
+	pod := f.startPodWithLongGracePeriod()
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	cmd := shellCommand("trap 'sleep 2; echo last; exit 9' TERM; echo started; sleep 3600 & wait")
@@ -128,9 +126,7 @@ func (l lossyTransport) RoundTrip(request *http.Request) (*http.Response, error)
 func TestLibraryRunLosesAResponse(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
-	pod := framework.NewPod("main")
-	pod.Spec.TerminationGracePeriodSeconds = new(int64(60))
-	pod = f.Start(pod)
+	pod := f.startPodWithLongGracePeriod()
 	for update, text := range map[string]string{"addition": `"op":"add"`, "removal": `"$patch":"delete"`} {
 		config, hasLost := rest.CopyConfig(f.Config), &atomic.Bool{}
 		config.Wrap(func(next http.RoundTripper) http.RoundTripper { return lossyTransport{next, text, hasLost} })

@@ -87,6 +87,14 @@ func (w replacingWriter) Write(data []byte) (int, error) {
 	return w.Writer.Write(bytes.ReplaceAll(data, []byte("a"), []byte("b")))
 }
 
+// startPodWithLongGracePeriod starts a pod in which a command has time to handle SIGTERM.
+func (f *fixture) startPodWithLongGracePeriod() *v1.Pod {
+	f.T.Helper()
+	pod := framework.NewPod("main")
+	pod.Spec.TerminationGracePeriodSeconds = new(int64(60))
+	return f.Start(pod)
+}
+
 // startRun runs a container named w that exits with 0 on SIGTERM or after the given time. It
 // returns after the command has started.
 func (f *fixture) startRun(pod *v1.Pod, seconds int) (wait func() (exitCode int, stderr string), kill func() error) {
@@ -148,9 +156,7 @@ func TestRunIsStoppedFromOutside(t *testing.T) {
 func TestTerminatedRunWaitsForItsCommand(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
-	pod := framework.NewPod("main")
-	pod.Spec.TerminationGracePeriodSeconds = new(int64(60))
-	pod = f.Start(pod)
+	pod := f.startPodWithLongGracePeriod()
 	command := f.Command("kubectl-dynamic", "run", pod.Name, imageFlag, "--", "sh", "-c", "trap 'sleep 3; echo last >/dev/shm/file; exit' TERM; echo started; sleep 3600 & wait")
 	stdout, err := command.StdoutPipe()
 	f.Must(err)
