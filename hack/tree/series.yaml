@@ -470,15 +470,6 @@
   - pkg/controller/
 
 - message: |
-    controllers: test that the writes for other pods are unchanged
-
-    Pods without additions or removals must be unaffected. Compare the API writes of the controllers
-    with a golden file that was generated from the unpatched controllers.
-  files:
-  - pkg/controller/testdata/
-  - pkg/controller/writes_test.go
-
-- message: |
     kubectl: handle added and removed containers
 
     kubectl and the table printer assume that the spec and the status list the same containers. Let

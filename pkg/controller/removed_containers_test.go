@@ -20,14 +20,35 @@ import (
 	"testing"
 
 	v1 "k8s.io/api/core/v1"
+	"k8s.io/utils/ptr"
 )
 
 func TestMaxContainerRestartsIgnoresRemovedContainers(t *testing.T) {
-	pod := &v1.Pod{
-		Spec:   v1.PodSpec{Containers: []v1.Container{{Name: "main"}}},
-		Status: v1.PodStatus{ContainerStatuses: []v1.ContainerStatus{{Name: "main", RestartCount: 1}, {Name: "removed", RestartCount: 5}}},
-	}
-	if regular, _ := maxContainerRestarts(pod); regular != 1 {
-		t.Errorf("got %d restarts, want 1", regular)
+	for name, tc := range map[string]struct {
+		containers  []v1.Container
+		wantRegular int
+	}{
+		"ordinary pod":      {[]v1.Container{{Name: "main"}, {Name: "w"}}, 5},
+		"container removed": {[]v1.Container{{Name: "main"}}, 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			pod := &v1.Pod{
+				Spec: v1.PodSpec{
+					InitContainers: []v1.Container{{Name: "sidecar", RestartPolicy: ptr.To(v1.ContainerRestartPolicyAlways)}},
+					Containers:     tc.containers,
+				},
+				Status: v1.PodStatus{
+					InitContainerStatuses: []v1.ContainerStatus{{Name: "sidecar", RestartCount: 3}},
+					ContainerStatuses:     []v1.ContainerStatus{{Name: "main", RestartCount: 1}, {Name: "w", RestartCount: 5}},
+				},
+			}
+			regular, sidecar := maxContainerRestarts(pod)
+			if regular != tc.wantRegular {
+				t.Errorf("restarts of regular containers: got %d, want %d", regular, tc.wantRegular)
+			}
+			if sidecar != 3 {
+				t.Errorf("restarts of sidecars: got %d, want 3", sidecar)
+			}
+		})
 	}
 }

@@ -47,9 +47,9 @@ func TestJobIgnoresRemovedContainers(t *testing.T) {
 		wantJobFails bool
 		wantFinished time.Duration
 	}{
-		"container removed":     {[]string{"main"}, false, time.Second},
-		"container in the spec": {[]string{"main", "w"}, true, time.Minute},
-		"container replaced":    {[]string{"main", "new"}, false, time.Second},
+		"container removed":  {[]string{"main"}, false, time.Second},
+		"ordinary pod":       {[]string{"main", "w"}, true, time.Minute},
+		"container replaced": {[]string{"main", "new"}, false, time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
 			pod := &v1.Pod{Status: v1.PodStatus{

@@ -33,6 +33,7 @@ import (
 	"k8s.io/kubernetes/test/utils/ktesting"
 	metricsapi "k8s.io/metrics/pkg/apis/metrics/v1beta1"
 	metricsfake "k8s.io/metrics/pkg/client/clientset/versioned/fake"
+	"k8s.io/utils/ptr"
 )
 
 // The metrics predate the addition or removal of a container. Container main requests 100m of CPU
@@ -58,6 +59,7 @@ func TestReplicasWithAddedAndRemovedContainers(t *testing.T) {
 	for name, tc := range map[string]struct {
 		generation int64
 		containers []string
+		sidecar    string
 		statuses   []v1.ContainerStatus
 		measured   []string
 		// container is the target of a ContainerResource metric.
@@ -104,6 +106,18 @@ func TestReplicasWithAddedAndRemovedContainers(t *testing.T) {
 			generation: 2, containers: []string{"main", "w"}, statuses: []v1.ContainerStatus{creating}, measured: []string{"main"},
 			want: result{Replicas: 1, Utilization: 96, Usage: 96},
 		},
+		"resized pod, all usage and requests count": {
+			generation: 2, containers: []string{"main", "w"}, statuses: []v1.ContainerStatus{running}, measured: []string{"main", "w"},
+			want: result{Replicas: 1, Utilization: 99, Usage: 1096},
+		},
+		"resized pod, the usage and requests of a sidecar count": {
+			generation: 2, containers: []string{"main"}, sidecar: "w", measured: []string{"main", "w"},
+			want: result{Replicas: 1, Utilization: 99, Usage: 1096},
+		},
+		"resized pod, container metric": {
+			generation: 2, containers: []string{"main", "w"}, statuses: []v1.ContainerStatus{running}, measured: []string{"main", "w"}, container: "main",
+			want: result{Replicas: 1, Utilization: 96, Usage: 96},
+		},
 		"resized pod with a container that never started, request counts": {
 			generation: 2, containers: []string{"main", "w"}, statuses: []v1.ContainerStatus{failing}, measured: []string{"main"},
 			want: result{Replicas: 1, Utilization: 8, Usage: 96},
@@ -139,6 +153,13 @@ func TestReplicasWithAddedAndRemovedContainers(t *testing.T) {
 				pod.Spec.Containers = append(pod.Spec.Containers, v1.Container{
 					Name: name, Resources: v1.ResourceRequirements{Requests: v1.ResourceList{v1.ResourceCPU: request}},
 				})
+			}
+			if tc.sidecar != "" {
+				pod.Spec.InitContainers = []v1.Container{{
+					Name:          tc.sidecar,
+					RestartPolicy: ptr.To(v1.ContainerRestartPolicyAlways),
+					Resources:     v1.ResourceRequirements{Requests: v1.ResourceList{v1.ResourceCPU: resource.MustParse("1")}},
+				}}
 			}
 			metrics := metricsapi.PodMetrics{ObjectMeta: metav1.ObjectMeta{Name: pod.Name, Namespace: pod.Namespace}, Timestamp: metav1.NewTime(time.Now().Add(-time.Minute))}
 			for _, name := range tc.measured {
