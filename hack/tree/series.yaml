@@ -41,7 +41,7 @@
   files:
   - test/e2e/common/
   - test/e2e/node/pod_resize
-  - test/e2e/node/serial_specs
+  - test/e2e/node/terminating_namespaces
 
 # API
 

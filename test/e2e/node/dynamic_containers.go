@@ -320,6 +320,8 @@ var _ = SIGDescribe("Dynamic Containers", framework.WithFeatureGate(features.Dyn
 	// These specs are serial because the requests of a deferred update prevent the scheduler from
 	// placing other pods on the node.
 	f.It("should allocate an update atomically", f.WithSerial(), func(ctx context.Context) {
+		waitForTerminatingNamespaces(ctx, f)
+
 		pod := createPodWithDeferredUpdate(ctx, f, podClient)
 		expectDeferred(ctx, f, pod, 0)
 
@@ -347,6 +349,8 @@ var _ = SIGDescribe("Dynamic Containers", framework.WithFeatureGate(features.Dyn
 	})
 
 	f.It("should restart containers from the allocated spec and discard a reverted update", f.WithSerial(), func(ctx context.Context) {
+		waitForTerminatingNamespaces(ctx, f)
+
 		// Keep "old" in the spec. A pending removal cannot be reverted, because the container's name
 		// stays in use until the removal completes.
 		pod := createPodWithDeferredUpdate(ctx, f, podClient, "old")

@@ -37,6 +37,7 @@ import (
 var _ = SIGDescribe("Dynamic Containers with many terminating containers", framework.WithFeatureGate(features.DynamicContainers), framework.WithSerial(), func() {
 	f := framework.NewDefaultFramework("dynamic-containers-bulk-removal")
 	f.NamespacePodSecurityLevel = admissionapi.LevelBaseline
+	ginkgo.BeforeEach(func(ctx context.Context) { waitForTerminatingNamespaces(ctx, f) })
 
 	// Neither command uses CPU while it is running.
 	exitOnSIGTERM := []string{"sh", "-c", "trap 'exit 0' TERM; sleep 3600 & wait"}

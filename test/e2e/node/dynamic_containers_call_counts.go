@@ -46,6 +46,7 @@ import (
 var _ = SIGDescribe("Dynamic Containers call counts", framework.WithFeatureGate(features.DynamicContainers), framework.WithSerial(), func() {
 	f := framework.NewDefaultFramework("dynamic-containers-call-counts")
 	f.NamespacePodSecurityLevel = admissionapi.LevelBaseline
+	ginkgo.BeforeEach(func(ctx context.Context) { waitForTerminatingNamespaces(ctx, f) })
 
 	ginkgo.It("should add and remove a container with a bounded number of calls", func(ctx context.Context) {
 		var others []string

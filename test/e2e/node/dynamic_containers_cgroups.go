@@ -188,6 +188,7 @@ var _ = SIGDescribe("Dynamic Containers with cgroup v2", framework.WithFeatureGa
 var _ = SIGDescribe("Dynamic Containers with non-default kubelet memory settings", framework.WithFeatureGate(features.DynamicContainers), framework.WithDisruptive(), framework.WithSerial(), func() {
 	f := framework.NewDefaultFramework("dynamic-containers-memory")
 	f.NamespacePodSecurityLevel = admissionapi.LevelPrivileged
+	ginkgo.BeforeEach(func(ctx context.Context) { waitForTerminatingNamespaces(ctx, f) })
 
 	var kubelet *localDaemon
 	ginkgo.BeforeEach(func(ctx context.Context) {

@@ -40,6 +40,7 @@ import (
 var _ = SIGDescribe("Dynamic Containers with a ResourceClaim", framework.WithFeatureGate(features.DynamicContainers), framework.WithDisruptive(), framework.WithSerial(), func() {
 	f := framework.NewDefaultFramework("dynamic-containers-claims")
 	f.NamespacePodSecurityLevel = admissionapi.LevelBaseline
+	ginkgo.BeforeEach(func(ctx context.Context) { waitForTerminatingNamespaces(ctx, f) })
 
 	ginkgo.It("should expose the claimed device to added containers", func(ctx context.Context) {
 		kubelet := newLocalDaemon("kubelet")

@@ -37,6 +37,7 @@ import (
 var _ = SIGDescribe("Dynamic Containers with the static CPU manager policy", framework.WithFeatureGate(features.DynamicContainers), framework.WithDisruptive(), framework.WithSerial(), func() {
 	f := framework.NewDefaultFramework("dynamic-containers-cpus")
 	f.NamespacePodSecurityLevel = admissionapi.LevelBaseline
+	ginkgo.BeforeEach(func(ctx context.Context) { waitForTerminatingNamespaces(ctx, f) })
 
 	ginkgo.It("should assign an exclusive CPU to an added container and release it on removal", func(ctx context.Context) {
 		kubelet := newLocalDaemon("kubelet")

@@ -39,6 +39,7 @@ import (
 var _ = SIGDescribe("Dynamic Containers under disk pressure", framework.WithFeatureGate(features.DynamicContainers), framework.WithDisruptive(), framework.WithSerial(), func() {
 	f := framework.NewDefaultFramework("dynamic-containers-disk-pressure")
 	f.NamespacePodSecurityLevel = admissionapi.LevelBaseline
+	ginkgo.BeforeEach(func(ctx context.Context) { waitForTerminatingNamespaces(ctx, f) })
 
 	for _, tc := range []struct {
 		resource, signal string

@@ -40,6 +40,7 @@ import (
 var _ = SIGDescribe("Dynamic Containers when the kubelet restarts", framework.WithFeatureGate(features.DynamicContainers), framework.WithDisruptive(), framework.WithSerial(), func() {
 	f := framework.NewDefaultFramework("dynamic-containers-disruptive")
 	f.NamespacePodSecurityLevel = admissionapi.LevelBaseline
+	ginkgo.BeforeEach(func(ctx context.Context) { waitForTerminatingNamespaces(ctx, f) })
 
 	var podClient *e2epod.PodClient
 	var kubelet, containerd *localDaemon

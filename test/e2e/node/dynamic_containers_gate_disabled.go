@@ -35,6 +35,7 @@ import (
 var _ = SIGDescribe("Dynamic Containers with the feature gate disabled", framework.WithFeatureGate(features.DynamicContainers), framework.WithDisruptive(), framework.WithSerial(), func() {
 	f := framework.NewDefaultFramework("dynamic-containers-disabled")
 	f.NamespacePodSecurityLevel = admissionapi.LevelBaseline
+	ginkgo.BeforeEach(func(ctx context.Context) { waitForTerminatingNamespaces(ctx, f) })
 
 	ginkgo.It("should reject updates until the gate is enabled again", func(ctx context.Context) {
 		const disabled = "FEATURE_GATES=DynamicContainers=false,DynamicNodeLocalEphemeralVolumes=false"

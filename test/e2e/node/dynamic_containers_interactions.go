@@ -197,6 +197,7 @@ var _ = SIGDescribe("Dynamic Containers with other pod features", framework.With
 var _ = SIGDescribe("Dynamic Containers when node daemons crash", framework.WithFeatureGate(features.DynamicContainers), framework.WithDisruptive(), framework.WithSerial(), func() {
 	f := framework.NewDefaultFramework("dynamic-containers-daemon-crash")
 	f.NamespacePodSecurityLevel = admissionapi.LevelBaseline
+	ginkgo.BeforeEach(func(ctx context.Context) { waitForTerminatingNamespaces(ctx, f) })
 
 	var podClient *e2epod.PodClient
 	var kubelet, containerd *localDaemon

@@ -40,6 +40,7 @@ import (
 var _ = SIGDescribe("Dynamic Containers with kubectl", framework.WithFeatureGate(features.DynamicContainers), framework.WithSerial(), func() {
 	f := framework.NewDefaultFramework("dynamic-containers-kubectl")
 	f.NamespacePodSecurityLevel = admissionapi.LevelBaseline
+	ginkgo.BeforeEach(func(ctx context.Context) { waitForTerminatingNamespaces(ctx, f) })
 
 	// loggingContainer returns a container that ignores SIGTERM and logs its name until /tmp/stop
 	// exists.

@@ -42,6 +42,7 @@ import (
 var _ = SIGDescribe("Dynamic Containers soak test", framework.WithFeatureGate(features.DynamicContainers), framework.WithSlow(), framework.WithSerial(), func() {
 	f := framework.NewDefaultFramework("dynamic-containers-soak")
 	f.NamespacePodSecurityLevel = admissionapi.LevelBaseline
+	ginkgo.BeforeEach(func(ctx context.Context) { waitForTerminatingNamespaces(ctx, f) })
 
 	ginkgo.It("should not leak node resources after thousands of containers are added and removed", func(ctx context.Context) {
 		const warmUp, rounds, perRound = 10, 200, 10

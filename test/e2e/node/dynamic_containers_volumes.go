@@ -142,6 +142,8 @@ var _ = SIGDescribe("Dynamic Containers with dynamic volumes", framework.WithFea
 	})
 
 	f.It("should keep the data of volumes that are in the spec or in use while the kubelet restarts", f.WithDisruptive(), f.WithSerial(), func(ctx context.Context) {
+		waitForTerminatingNamespaces(ctx, f)
+
 		kubelet := newLocalDaemon("kubelet")
 		ginkgo.DeferCleanup(kubelet.start)
 		pod := createPodWithLongGracePeriod(ctx)
@@ -171,6 +173,8 @@ var _ = SIGDescribe("Dynamic Containers with dynamic volumes", framework.WithFea
 	})
 
 	f.It("should leave no mount, directory or watch behind after 500 cycles", f.WithSlow(), f.WithSerial(), func(ctx context.Context) {
+		waitForTerminatingNamespaces(ctx, f)
+
 		kubelet := newLocalDaemon("kubelet")
 		pod := podClient.CreateSync(ctx, dynamicPod("main"))
 		watches := func() (count int) {
