@@ -181,8 +181,14 @@ var _ = SIGDescribe("Dynamic Containers with dynamic volumes", framework.WithFea
 			metrics, err := f.ClientSet.CoreV1().RESTClient().Get().AbsPath("/metrics").DoRaw(ctx)
 			framework.ExpectNoError(err)
 			for line := range strings.Lines(string(metrics)) {
-				if strings.HasPrefix(line, "apiserver_longrunning_requests{") && strings.Contains(line, `scope="resource"`) &&
-					(strings.Contains(line, `resource="secrets"`) || strings.Contains(line, `resource="configmaps"`)) {
+				if !strings.HasPrefix(line, "apiserver_longrunning_requests{") {
+					continue
+				}
+				// The kubelet watches each object by name. Wider watches belong to controllers.
+				if !strings.Contains(line, `scope="resource"`) {
+					continue
+				}
+				if strings.Contains(line, `resource="secrets"`) || strings.Contains(line, `resource="configmaps"`) {
 					var value int
 					_, err := fmt.Sscan(line[strings.LastIndex(line, " "):], &value)
 					framework.ExpectNoError(err)
