@@ -266,10 +266,16 @@ clean: ## Delete the binaries and images, but not the tree, which can have unsav
 	@rm -rf _output/bin _output/images
 
 .DEFAULT:
-	$(error There is no target '$@'. To build one binary, run 'make WHAT=cmd/kubelet'. See 'make help')
+	$(error There is no target '$@'. To build one binary, run 'make WHAT=cmd/kubelet'. See 'make help-all')
 
-.PHONY: help
-help: ## Print this help
-	@awk 'BEGIN { FS = ":.*## " } \
-		/^##@ / { printf "\n\033[1m%s\033[0m\n", substr($$0, 5) } \
-		/^[a-z0-9-]+:.*## / { printf "  \033[36mmake %-26s\033[0m %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+# help is help-all, limited to the targets that a newcomer needs.
+.PHONY: help help-all
+help: HELP_TARGETS := tree save build up down demo demo-sim kind-up kind-down test-quick test verify help-all
+help: help-all ## List the most common targets
+
+help-all: ## List all targets, including the other test suites, benchmarks and releases
+	@awk -v only='$(HELP_TARGETS)' 'BEGIN { FS = ":.*## " } \
+		/^##@ / { heading = sprintf("\n\033[1m%s\033[0m\n", substr($$0, 5)) } \
+		only != "" && !index(" " only " ", " " $$1 " ") { next } \
+		/^[a-z0-9-]+:.*## / { printf "%s  \033[36mmake %-20s\033[0m %s\n", heading, $$1, $$2; heading = "" }' \
+		$(MAKEFILE_LIST)

@@ -30,7 +30,7 @@ read -ra what <<<"${WHAT:-}"
 rows=()
 for target in "$@"; do
   [[ -v REQUIREMENTS[${target}] ]] ||
-    log::die "'${target}' is not a target in hack/lib/requirements.sh; see: make help"
+    log::die "'${target}' is not a target in hack/lib/requirements.sh; see: make help-all"
   if (( ${#what[@]} == 0 )); then
     rows+=("${target}")
     continue

@@ -106,6 +106,7 @@ needs release                 build check:clone deb:{jq,pigz,iptables,nftables,i
 needs publish                 release kind-image deb:gh
 needs clean
 needs help
+needs help-all
 
 # Needs that depend on the environment.
 if [[ ${RUNTIME:-} == crun ]]; then
