@@ -81,7 +81,7 @@ func FindDeletionRisk(pod *v1.Pod, effects Effects) *DeletionRisk {
 	case effects.Restart && pod.Labels["leaderworkerset.sigs.k8s.io/name"] != "":
 		return &DeletionRisk{
 			Reason: "LeaderWorkerSet recreates all pods of the group after any container restarts, unless its restartPolicy is None",
-			Fix:    "change the template instead, or add only containers with restartPolicy Never, through run or add -f",
+			Fix:    "change the template instead, or add only containers with restartPolicy Never, through run or add --restart=Never",
 		}
 	case effects.Unready && pod.Labels["agents.x-k8s.io/warm-pool-sandbox"] != "":
 		return &DeletionRisk{
