@@ -108,8 +108,18 @@
     status lists removed containers. The next commit has the remaining test cases.
   files:
   - pkg/apis/core/validation/dynamic.go
+  - pkg/apis/core/validation/dynamic_added.go
   - pkg/apis/core/validation/dynamic_builders_test.go
+  - pkg/apis/core/validation/dynamic_errors.go
+  - pkg/apis/core/validation/dynamic_existing.go
+  - pkg/apis/core/validation/dynamic_names.go
+  - pkg/apis/core/validation/dynamic_other_endpoints.go
   - pkg/apis/core/validation/dynamic_other_endpoints_test.go
+  - pkg/apis/core/validation/dynamic_pod_fields.go
+  - pkg/apis/core/validation/dynamic_pod_state.go
+  - pkg/apis/core/validation/dynamic_removed.go
+  - pkg/apis/core/validation/dynamic_resources.go
+  - pkg/apis/core/validation/dynamic_status.go
   - pkg/apis/core/validation/dynamic_status_test.go
   - pkg/apis/core/validation/dynamic_test.go
   - pkg/apis/core/validation/dynamic_volumes.go

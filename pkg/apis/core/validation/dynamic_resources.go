@@ -1,0 +1,177 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package validation
+
+import (
+	"fmt"
+	"iter"
+	"slices"
+
+	apiequality "k8s.io/apimachinery/pkg/api/equality"
+	"k8s.io/apimachinery/pkg/util/sets"
+	"k8s.io/apimachinery/pkg/util/validation/field"
+	"k8s.io/kubernetes/pkg/apis/core"
+	"k8s.io/kubernetes/pkg/apis/core/helper/qos"
+)
+
+// validateDynamicResources validates the effect of an update on the pod's overall resources against
+// the rules of pods/resize.
+func validateDynamicResources(newPod, oldPod *core.Pod, changes ContainerChanges, specPath *field.Path, opts PodValidationOptions) field.ErrorList {
+	var allErrs field.ErrorList
+	resized := resourcesChanged(newPod, oldPod, changes)
+	if !resized && !changes.Any() {
+		return nil
+	}
+
+	if resized {
+		if !isPodResizeRequestSupported(withoutRemovedStatuses(oldPod)) {
+			allErrs = append(allErrs, field.Forbidden(specPath, "resources cannot be changed: the node of this pod does not support in-place resize"))
+		}
+	}
+
+	allErrs = append(allErrs, validateQOSUnchanged(newPod, oldPod, changes.Added, specPath)...)
+
+	isSet := func(r *core.ResourceRequirements) bool {
+		return r != nil && (len(r.Requests) > 0 || len(r.Limits) > 0)
+	}
+	path := specPath.Child("resources")
+	if !isSet(newPod.Spec.Resources) && !isSet(oldPod.Spec.Resources) && !apiequality.Semantic.DeepEqual(newPod.Spec.Resources, oldPod.Spec.Resources) {
+		return append(allErrs, field.Forbidden(path, "an empty resources field (no requests or limits) cannot be added to or removed from a pod"))
+	}
+	if isSet(newPod.Spec.Resources) || isSet(oldPod.Spec.Resources) {
+		if !opts.InPlacePodLevelResourcesVerticalScalingEnabled {
+			return append(allErrs, field.Forbidden(path,
+				"a pod with pod-level resources cannot be resized or have containers added or removed: the InPlacePodLevelResourcesVerticalScaling feature gate is disabled"))
+		}
+		if newPod.Spec.Resources != nil {
+			oldResources := oldPod.Spec.Resources
+			if oldResources == nil {
+				oldResources = &core.ResourceRequirements{}
+			}
+			if errs := validateOnlyResizableChanges(newPod.Spec.Resources, oldResources, path); len(errs) > 0 {
+				return append(allErrs, errs...)
+			}
+		}
+		allErrs = append(allErrs, validatePodLevelResourcesResize(newPod, oldPod, newPod.Spec.DeepCopy(), specPath, opts)...)
+	}
+	return allErrs
+}
+
+// resourcesChanged returns true if the update changes the pod-level resources or the resources of
+// an existing regular or init container.
+func resourcesChanged(newPod, oldPod *core.Pod, changes ContainerChanges) bool {
+	if !apiequality.Semantic.DeepEqual(newPod.Spec.Resources, oldPod.Spec.Resources) {
+		return true
+	}
+	for _, i := range changes.Existing {
+		if !apiequality.Semantic.DeepEqual(changes.New[i].Resources, changes.Old[i].Resources) {
+			return true
+		}
+	}
+	return !slices.EqualFunc(newPod.Spec.InitContainers, oldPod.Spec.InitContainers, func(a, b core.Container) bool {
+		return apiequality.Semantic.DeepEqual(a.Resources, b.Resources)
+	})
+}
+
+// validateQOSUnchanged validates that the QoS class does not change. If possible, the errors point
+// to the added containers that cause the change.
+func validateQOSUnchanged(newPod, oldPod *core.Pod, added []int, specPath *field.Path) field.ErrorList {
+	oldClass := qos.GetPodQOS(oldPod)
+	newClass := qos.ComputePodQOS(newPod)
+	if oldClass == newClass {
+		return nil
+	}
+	var hint string
+	switch oldClass {
+	case core.PodQOSBestEffort:
+		hint = "a BestEffort pod and its containers cannot have cpu or memory requests or limits; " +
+			"to override the defaults of a LimitRange, set the limits to 0"
+	case core.PodQOSGuaranteed:
+		hint = "all containers of a Guaranteed pod must have cpu and memory limits, and requests equal to them"
+	default:
+		hint = "a Burstable pod must have at least one cpu or memory request or limit, and at least one container that does not meet the Guaranteed criteria"
+	}
+	msg := fmt.Sprintf("the QoS class of the pod cannot change from %s to %s: %s", oldClass, newClass, hint)
+
+	var allErrs field.ErrorList
+	if oldClass != core.PodQOSBurstable {
+		for _, i := range added {
+			singleContainerPod := &core.Pod{Spec: core.PodSpec{Containers: newPod.Spec.Containers[i : i+1]}}
+			if qos.ComputePodQOS(singleContainerPod) != oldClass {
+				allErrs = append(allErrs, field.Invalid(specPath.Child("containers").Index(i).Child("resources"), newClass, msg))
+			}
+		}
+	}
+	if len(allErrs) > 0 {
+		return allErrs
+	}
+	path := specPath.Child("containers")
+	if !apiequality.Semantic.DeepEqual(newPod.Spec.Resources, oldPod.Spec.Resources) {
+		path = specPath.Child("resources")
+	}
+	return field.ErrorList{field.Invalid(path, newClass, msg)}
+}
+
+// validateOnlyResizableChanges validates that no resources other than cpu and memory change.
+func validateOnlyResizableChanges(newResources, oldResources *core.ResourceRequirements, path *field.Path) field.ErrorList {
+	var allErrs field.ErrorList
+	for _, list := range []struct {
+		name     string
+		new, old core.ResourceList
+	}{
+		{"limits", newResources.Limits, oldResources.Limits},
+		{"requests", newResources.Requests, oldResources.Requests},
+	} {
+		for _, name := range sortedResourceNames(list.new, list.old) {
+			newQuantity, inNew := list.new[name]
+			oldQuantity, inOld := list.old[name]
+			if !supportedResizeResources.Has(name) && (inNew != inOld || newQuantity.Cmp(oldQuantity) != 0) {
+				allErrs = append(allErrs, field.Forbidden(path.Child(list.name).Key(string(name)), "only cpu and memory can be changed while the pod runs"))
+			}
+		}
+	}
+	if !apiequality.Semantic.DeepEqual(newResources.Claims, oldResources.Claims) {
+		allErrs = append(allErrs, field.Forbidden(path.Child("claims"), "resource claims cannot be changed while the pod runs"))
+	}
+	return allErrs
+}
+
+// unresizableResources yields the path and the name of each request and limit other than cpu and
+// memory. Claims are ignored because they belong to the pod, so referencing a claim requires
+// nothing new from the node.
+func unresizableResources(resources *core.ResourceRequirements, path *field.Path) iter.Seq2[*field.Path, core.ResourceName] {
+	return func(yield func(*field.Path, core.ResourceName) bool) {
+		for _, list := range []struct {
+			name string
+			core.ResourceList
+		}{{"limits", resources.Limits}, {"requests", resources.Requests}} {
+			for _, name := range sortedResourceNames(list.ResourceList) {
+				if !supportedResizeResources.Has(name) && !yield(path.Child(list.name).Key(string(name)), name) {
+					return
+				}
+			}
+		}
+	}
+}
+
+func sortedResourceNames(lists ...core.ResourceList) []core.ResourceName {
+	names := sets.New[core.ResourceName]()
+	for _, list := range lists {
+		names = names.Union(sets.KeySet(list))
+	}
+	return sets.List(names)
+}

@@ -1,0 +1,79 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package validation
+
+import (
+	"slices"
+
+	"k8s.io/apimachinery/pkg/util/validation/field"
+	utilfeature "k8s.io/apiserver/pkg/util/feature"
+	"k8s.io/kubernetes/pkg/apis/core"
+	podshelper "k8s.io/kubernetes/pkg/apis/core/pods"
+	"k8s.io/kubernetes/pkg/features"
+)
+
+// validateContainerStateTransitions validates that regular and init containers leave the terminated
+// state only if they are allowed to restart. Contrary to the upstream comment at the call site, the
+// kubelet can report containers that are not in the spec: removed containers.
+func validateContainerStateTransitions(newPod, oldPod *core.Pod, statusPath *field.Path, opts PodValidationOptions) field.ErrorList {
+	if restartAllMayBeInProgress(newPod, oldPod, opts) {
+		return nil
+	}
+	oldStatuses := statusesForTransition(newPod.Status.ContainerStatuses, oldPod.Status.ContainerStatuses, oldPod.Spec.Containers)
+	allErrs := ValidateContainerStateTransition(newPod.Status.ContainerStatuses, oldStatuses, statusPath.Child("containerStatuses"), oldPod.Spec, opts)
+	return append(allErrs, ValidateInitContainerStateTransition(newPod.Status.InitContainerStatuses, oldPod.Status.InitContainerStatuses, statusPath.Child("initContainerStatuses"), oldPod.Spec, opts)...)
+}
+
+// restartAllMayBeInProgress returns true if a removed container's RestartAllContainers rule may be
+// restarting all containers of the pod. The rule itself is no longer in the spec. The function
+// returns false if the feature gate is disabled.
+func restartAllMayBeInProgress(newPod, oldPod *core.Pod, opts PodValidationOptions) bool {
+	if !utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) || !opts.AllowContainerRestartPolicyRules || !opts.AllowRestartAllContainers {
+		return false
+	}
+	for _, pod := range []*core.Pod{newPod, oldPod} {
+		for i := range pod.Status.Conditions {
+			if c := &pod.Status.Conditions[i]; c.Type == core.AllContainersRestarting && c.Status == core.ConditionTrue {
+				return true
+			}
+		}
+	}
+	return slices.ContainsFunc(oldPod.Status.ContainerStatuses, func(s core.ContainerStatus) bool {
+		return !podshelper.StateOf(oldPod, &s).InSpec()
+	})
+}
+
+// statusesForTransition returns a copy of oldStatuses with the state cleared for each container
+// whose state transition cannot be validated against the spec:
+//   - A removed container can restart under its own restart policy until the kubelet allocates the
+//     removal, and the spec no longer has that policy.
+//   - An added container that reuses the name of a removed container starts with a new state.
+func statusesForTransition(newStatuses, oldStatuses []core.ContainerStatus, containers []core.Container) []core.ContainerStatus {
+	// Removed containers are exempt even if the feature gate is disabled. They may have been removed
+	// while it was enabled, and validating them could reject every status update for the pod.
+	enabled := utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers)
+	result := slices.Clone(oldStatuses)
+	for i := range result {
+		if !podshelper.HasContainer(containers, result[i].Name) || enabled && slices.ContainsFunc(newStatuses, func(s core.ContainerStatus) bool {
+			return s.Name == result[i].Name && s.RestartCount == 0 && s.ContainerID != result[i].ContainerID
+		}) {
+			// Clear the entry instead of deleting it, because error messages include the index.
+			result[i].State = core.ContainerState{}
+		}
+	}
+	return result
+}
