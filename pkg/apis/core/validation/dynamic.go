@@ -44,54 +44,59 @@ func DiffContainers(newSpec, oldSpec *core.PodSpec) ContainerChanges {
 // creation. Added containers are validated with addedOpts, so they cannot use values that are
 // tolerated only because oldPod already has them.
 //
+// Each group of rules has its own file:
+//   - dynamic_pod_state.go: which pods accept additions and removals, and when.
+//   - dynamic_names.go: which names an added container can have.
+//   - dynamic_added.go, dynamic_removed.go, dynamic_existing.go: the rules for one container.
+//   - dynamic_volumes.go: the rules for one volume.
+//   - dynamic_resources.go: resizes, pod-level resources and the QoS class.
+//   - dynamic_pod_fields.go: all other fields of the spec, which are immutable by default.
+//
 // See KEP-5972, "Dynamic Subresource" and "Limitations".
 func ValidatePodDynamicUpdate(newPod, oldPod *core.Pod, opts, addedOpts PodValidationOptions) field.ErrorList {
-	metaPath := field.NewPath("metadata")
 	specPath := field.NewPath("spec")
 	containersPath := specPath.Child("containers")
+	changes := DiffContainers(&newPod.Spec, &oldPod.Spec)
 
+	// Part 1: Return early if further errors would not help the user.
 	if len(newPod.Spec.Containers) == 0 {
 		return field.ErrorList{field.Required(containersPath,
 			"a pod must have at least one regular container; to stop all containers, delete the pod")}
 	}
-
-	changes := DiffContainers(&newPod.Spec, &oldPod.Spec)
+	// The remaining checks match containers by name, so they require unique names.
 	if errs := validateRegularContainerNames(&newPod.Spec, changes.Added, containersPath); len(errs) > 0 {
-		// The remaining checks match containers by name, so they require unique names.
 		return errs
 	}
 	if errs := validateStaticOrWindowsPodUpdate(newPod, oldPod, changes); len(errs) > 0 {
 		return errs
 	}
+	// The subresource is also served if only the feature gate for volumes is enabled.
+	if changes.Any() && !utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) {
+		return field.ErrorList{field.Forbidden(containersPath, "containers cannot be added or removed: the DynamicContainers feature gate is disabled")}
+	}
 
-	// Validate the resulting pod against the rules for every pod update.
-	allErrs := ValidateObjectMetaUpdate(&newPod.ObjectMeta, &oldPod.ObjectMeta, metaPath)
-	allErrs = append(allErrs, validateAnnotationsAfterRemoval(newPod, oldPod, changes.Removed, metaPath.Child("annotations"), opts)...)
-	allErrs = append(allErrs, dropMissingTargetErrors(validatePodMetadataAndSpec(newPod, opts), newPod, missingTargets(&oldPod.Spec, &newPod.Spec))...)
+	// Part 2: Validate the pod against the rules that also apply to the main resource.
+	allErrs := validateResultingPod(newPod, oldPod, changes.Removed, opts)
 	allErrs = append(allErrs, validateDynamicPodFields(newPod, oldPod, specPath, opts)...)
+	// A pod that is invalid under the current rules must still be able to remove containers.
 	if len(changes.Removed) > 0 && len(changes.Added) == 0 {
 		allErrs = dropPreexistingErrors(allErrs, newPod, oldPod, opts)
 	}
 
-	// Validate the individual changes.
-	switch {
-	case changes.Any() && !utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers):
-		return field.ErrorList{field.Forbidden(containersPath, "containers cannot be added or removed: the DynamicContainers feature gate is disabled")}
-	case changes.Any():
+	// Part 3: Validate that the pod is in a state that allows additions and removals.
+	if changes.Any() {
 		allErrs = append(allErrs, validatePodAcceptsChanges(oldPod, "containers")...)
-	case podshelper.DiffVolumes(newPod.Spec.Volumes, oldPod.Spec.Volumes).Any():
+	} else if podshelper.DiffVolumes(newPod.Spec.Volumes, oldPod.Spec.Volumes).Any() {
 		allErrs = append(allErrs, validatePodAcceptsChanges(oldPod, "volumes")...)
 	}
+
+	// Part 4: Validate the changes to the fields that validateDynamicPodFields ignores. Each field
+	// that withOnlyPodFields clears must have a check here.
 	for _, i := range changes.Added {
 		allErrs = append(allErrs, validateAddedContainer(i, newPod, oldPod, containersPath.Index(i))...)
 	}
 	allErrs = append(allErrs, validateAddedContainersAsOnCreate(newPod, changes.Added, specPath, addedOpts)...)
-	if len(changes.Removed) > 0 {
-		references := resourceFieldReferences(newPod, &oldPod.Status)
-		for _, removed := range changes.Removed {
-			allErrs = append(allErrs, validateRemovedContainer(removed, references[removed.Name], oldPod, containersPath.Key(removed.Name))...)
-		}
-	}
+	allErrs = append(allErrs, validateRemovedContainers(changes.Removed, newPod, oldPod, containersPath)...)
 	for _, i := range changes.Existing {
 		allErrs = append(allErrs, validateExistingContainer(&newPod.Spec.Containers[i], changes.Old[i], containersPath.Index(i))...)
 	}
@@ -103,5 +108,22 @@ func ValidatePodDynamicUpdate(newPod, oldPod *core.Pod, opts, addedOpts PodValid
 	allErrs = append(allErrs, validateDynamicVolumes(newPod, oldPod, specPath.Child("volumes"), opts, addedOpts)...)
 	allErrs = append(allErrs, validateDynamicResources(newPod, oldPod, changes, specPath, opts)...)
 
-	return explainAddedReferences(dedupeErrors(allErrs), changes.Added)
+	// The remaining steps improve the message. They cannot make a rejected update valid.
+	allErrs = dedupeErrors(allErrs)
+	addMissingReferenceHints(allErrs, changes.Added)
+	return allErrs
+}
+
+// validateResultingPod validates the update of the metadata, and that newPod is a valid pod. These
+// are the first steps of ValidatePodUpdate, with exceptions for what a removed container leaves
+// behind: its AppArmor annotation can be deleted, and an ephemeral container can still target it.
+func validateResultingPod(newPod, oldPod *core.Pod, removed []*core.Container, opts PodValidationOptions) field.ErrorList {
+	metaPath := field.NewPath("metadata")
+	allErrs := ValidateObjectMetaUpdate(&newPod.ObjectMeta, &oldPod.ObjectMeta, metaPath)
+	allErrs = append(allErrs, validateAnnotationsAfterRemoval(newPod, oldPod, removed, metaPath.Child("annotations"), opts)...)
+
+	// The target may have been removed by this update or by an earlier one.
+	removedTargets := missingTargets(oldPod.Spec.EphemeralContainers, &newPod.Spec)
+	podErrs := validatePodMetadataAndSpec(newPod, opts)
+	return append(allErrs, dropMissingTargetErrors(podErrs, newPod, removedTargets)...)
 }

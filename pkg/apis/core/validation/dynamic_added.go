@@ -26,6 +26,7 @@ import (
 	utilfeature "k8s.io/apiserver/pkg/util/feature"
 	"k8s.io/kubernetes/pkg/apis/core"
 	"k8s.io/kubernetes/pkg/features"
+	"k8s.io/utils/ptr"
 )
 
 // validateAddedContainer validates the additional restrictions that apply only to added containers.
@@ -37,6 +38,7 @@ func validateAddedContainer(index int, newPod, oldPod *core.Pod, path *field.Pat
 		allErrs = append(allErrs, nameInUseError(path.Child("name"), ctr.Name, statusField, oldPod))
 	}
 
+	// An ephemeral container that has not started would join the added container by mistake.
 	for _, ephemeral := range newPod.Spec.EphemeralContainers {
 		if ephemeral.TargetContainerName == ctr.Name && !hasStarted(oldPod.Status.EphemeralContainerStatuses, ephemeral.Name) {
 			allErrs = append(allErrs, field.Invalid(path.Child("name"), ctr.Name,
@@ -44,7 +46,7 @@ func validateAddedContainer(index int, newPod, oldPod *core.Pod, path *field.Pat
 		}
 	}
 
-	if ctr.SecurityContext != nil && ctr.SecurityContext.Privileged != nil && *ctr.SecurityContext.Privileged {
+	if ctr.SecurityContext != nil && ptr.Deref(ctr.SecurityContext.Privileged, false) {
 		allErrs = append(allErrs, field.Forbidden(path.Child("securityContext", "privileged"),
 			"privileged containers cannot be added to a running pod; create a new pod instead"))
 	}
@@ -70,7 +72,10 @@ func validateAddedContainer(index int, newPod, oldPod *core.Pod, path *field.Pat
 }
 
 // validateAddedContainersAsOnCreate validates the added containers against the rules for pod
-// creation. It returns only the errors in those containers.
+// creation, which are stricter than those for an update. added has their indices in the spec.
+//
+// The function validates a copy of the spec that has no other containers, and returns only the
+// errors in the added containers. The rest of the pod need not be valid for creation.
 func validateAddedContainersAsOnCreate(newPod *core.Pod, added []int, specPath *field.Path, opts PodValidationOptions) field.ErrorList {
 	if len(added) == 0 {
 		return nil
@@ -83,6 +88,7 @@ func validateAddedContainersAsOnCreate(newPod *core.Pod, added []int, specPath *
 		spec.Containers = append(spec.Containers, newPod.Spec.Containers[i])
 	}
 
+	// These are the steps of ValidatePodCreate that can report an error in a regular container.
 	errs := ValidatePodSpec(&spec, &newPod.ObjectMeta, specPath, opts)
 	errs = append(errs, validateContainersOnlyForPod(spec.Containers, specPath.Child("containers"))...)
 	errs = append(errs, validateSeccompAnnotationsAndFields(newPod.ObjectMeta, &spec, specPath)...)
@@ -90,33 +96,38 @@ func validateAddedContainersAsOnCreate(newPod *core.Pod, added []int, specPath *
 
 	var allErrs field.ErrorList
 	for _, err := range errs {
-		// The caller validates the rest of the pod.
-		index, rest, ok := splitContainerPath(err.Field)
-		if !ok || index >= len(added) {
+		location, ok := containerFieldOf(err)
+		if !ok || location.index >= len(added) {
+			// validateResultingPod validates the rest of the pod.
 			continue
 		}
-		err.Field = specPath.Child("containers").Index(added[index]).String() + rest
+		// Report the container's index in the request, not its index in the copy.
+		err.Field = specPath.Child("containers").Index(added[location.index]).String() + location.subpath
 		allErrs = append(allErrs, err)
 	}
 	return allErrs
 }
 
-// explainAddedReferences adds a hint to the errors for added containers that reference a volume or
-// a resource claim that the pod does not have.
-func explainAddedReferences(errs field.ErrorList, added []int) field.ErrorList {
+// addMissingReferenceHints sets the detail of each error for an added container that references a
+// volume or a resource claim that the pod does not have.
+func addMissingReferenceHints(errs field.ErrorList, added []int) {
+	volumeHint := "an added container can only use volumes in spec.volumes, which cannot be changed on an existing pod"
+	if utilfeature.DefaultFeatureGate.Enabled(features.DynamicNodeLocalEphemeralVolumes) {
+		volumeHint = "an added container can only use volumes in spec.volumes; add a valid volume with this name in the same update"
+	}
 	for _, err := range errs {
-		index, rest, ok := splitContainerPath(err.Field)
-		if !ok || err.Type != field.ErrorTypeNotFound || !slices.Contains(added, index) {
+		if err.Type != field.ErrorTypeNotFound {
 			continue
 		}
-		switch {
-		case strings.HasPrefix(rest, ".resources.claims"):
+		location, ok := containerFieldOf(err)
+		if !ok || !slices.Contains(added, location.index) {
+			continue
+		}
+		// A container can fail to find only a claim or a volume.
+		if strings.HasPrefix(location.subpath, ".resources.claims") {
 			err.Detail = "an added container can only reference resource claims in spec.resourceClaims, which cannot be changed on an existing pod"
-		case err.Detail == "" && utilfeature.DefaultFeatureGate.Enabled(features.DynamicNodeLocalEphemeralVolumes):
-			err.Detail = "an added container can only use volumes in spec.volumes; add a valid volume with this name in the same update"
-		case err.Detail == "":
-			err.Detail = "an added container can only use volumes in spec.volumes, which cannot be changed on an existing pod"
+		} else if err.Detail == "" {
+			err.Detail = volumeHint
 		}
 	}
-	return errs
 }

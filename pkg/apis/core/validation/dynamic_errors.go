@@ -27,19 +27,38 @@ import (
 	"k8s.io/kubernetes/pkg/apis/core"
 )
 
-// splitContainerPath splits a field path such as "spec.containers[1].image" into the container
-// index and the remaining path. ok is false if the field is not in a regular container.
-func splitContainerPath(path string) (index int, rest string, ok bool) {
-	path, ok = strings.CutPrefix(path, "spec.containers[")
+// pods/dynamic reuses the validation of a whole pod, so that every current and future rule for pods
+// applies. That validation knows nothing about added and removed containers. The functions in this
+// file adapt its errors, based on their type and their field.
+
+// containerField is the location of an error in a regular container.
+type containerField struct {
+	// index is the position of the container in the spec that was validated.
+	index int
+	// subpath is the rest of the field path, such as ".ports[0].name". It can be empty.
+	subpath string
+}
+
+// containerFieldOf returns the location of the error. ok is false unless the error is in a regular
+// container, as "spec.containers[1].image" is.
+//
+// This is the only function that parses a field path. field.Error has its path only as a string,
+// and the rules for a container cannot be called for one container at a time: they are spread over
+// ValidatePodSpec, and many depend on other fields of the pod.
+func containerFieldOf(err *field.Error) (location containerField, ok bool) {
+	rest, ok := strings.CutPrefix(err.Field, "spec.containers[")
 	if !ok {
-		return 0, "", false
+		return containerField{}, false
 	}
-	number, rest, ok := strings.Cut(path, "]")
+	number, subpath, ok := strings.Cut(rest, "]")
 	if !ok {
-		return 0, "", false
+		return containerField{}, false
 	}
-	index, err := strconv.Atoi(number)
-	return index, rest, err == nil
+	index, parseErr := strconv.Atoi(number)
+	if parseErr != nil {
+		return containerField{}, false
+	}
+	return containerField{index: index, subpath: subpath}, true
 }
 
 // dedupeErrors drops duplicate errors, which occur because the validation rules overlap.
@@ -55,31 +74,38 @@ func dedupeErrors(errs field.ErrorList) field.ErrorList {
 	return result
 }
 
-// dropPreexistingErrors drops the errors that the old pod already has, so that containers can still
-// be removed from a pod that is invalid under the current rules.
+// dropPreexistingErrors drops the errors in newPod that oldPod already has. A stored pod can have
+// errors if it was created under other rules, such as before privileged containers were disallowed.
 func dropPreexistingErrors(errs field.ErrorList, newPod, oldPod *core.Pod, opts PodValidationOptions) field.ErrorList {
 	if len(errs) == 0 {
 		return errs
 	}
-	// Compare errors by container name, because a removal can shift the indices.
-	key := func(err *field.Error, spec *core.PodSpec) string {
-		named := *err
-		if index, rest, ok := splitContainerPath(err.Field); ok && index < len(spec.Containers) {
-			named.Field = fmt.Sprintf("spec.containers[%q]%s", spec.Containers[index].Name, rest)
-		}
-		return named.Error()
-	}
-	old := sets.New[string]()
+	preexisting := sets.New[string]()
 	for _, err := range validatePodMetadataAndSpec(oldPod, opts) {
-		old.Insert(key(err, &oldPod.Spec))
+		preexisting.Insert(errorIdentity(err, oldPod.Spec.Containers))
 	}
-	return slices.DeleteFunc(errs, func(err *field.Error) bool { return old.Has(key(err, &newPod.Spec)) })
+	return slices.DeleteFunc(errs, func(err *field.Error) bool {
+		return preexisting.Has(errorIdentity(err, newPod.Spec.Containers))
+	})
 }
 
-// missingTargets returns the ephemeral containers in oldSpec whose target does not exist in spec,
-// as a map from container name to targetContainerName.
-func missingTargets(oldSpec, spec *core.PodSpec) map[string]string {
-	if len(oldSpec.EphemeralContainers) == 0 {
+// errorIdentity returns a key that is equal for the same error in two versions of a pod. The key
+// has the name of a container instead of its index, because a removal shifts the indices.
+func errorIdentity(err *field.Error, containers []core.Container) string {
+	location, ok := containerFieldOf(err)
+	if !ok || location.index >= len(containers) {
+		return err.Error()
+	}
+	named := *err
+	named.Field = fmt.Sprintf("spec.containers[%q]%s", containers[location.index].Name, location.subpath)
+	return named.Error()
+}
+
+// missingTargets returns the ephemeral containers whose target does not exist in spec, as a map
+// from container name to targetContainerName. Pass the ephemeral containers of the stored pod: each
+// had a valid target when it was added, so a missing target is a removed container.
+func missingTargets(ephemeralContainers []core.EphemeralContainer, spec *core.PodSpec) map[string]string {
+	if len(ephemeralContainers) == 0 {
 		return nil
 	}
 	names := sets.New[string]()
@@ -90,8 +116,8 @@ func missingTargets(oldSpec, spec *core.PodSpec) map[string]string {
 		names.Insert(spec.InitContainers[i].Name)
 	}
 	missing := make(map[string]string)
-	for i := range oldSpec.EphemeralContainers {
-		if ec := &oldSpec.EphemeralContainers[i]; ec.TargetContainerName != "" && !names.Has(ec.TargetContainerName) {
+	for i := range ephemeralContainers {
+		if ec := &ephemeralContainers[i]; ec.TargetContainerName != "" && !names.Has(ec.TargetContainerName) {
 			missing[ec.Name] = ec.TargetContainerName
 		}
 	}

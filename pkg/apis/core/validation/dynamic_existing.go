@@ -50,7 +50,10 @@ func validateDynamicInitContainers(newCtrs, oldCtrs []core.Container, path *fiel
 			continue
 		}
 		allErrs = append(allErrs, validateExistingResources(newCtr, oldCtr, ctrPath.Child("resources"))...)
-		if !isRestartableInitContainer(newCtr) && slices.ContainsFunc(newCtr.ResizePolicy, func(p core.ContainerResizePolicy) bool { return p.RestartPolicy == core.RestartContainer }) {
+		restartsOnResize := slices.ContainsFunc(newCtr.ResizePolicy, func(p core.ContainerResizePolicy) bool {
+			return p.RestartPolicy == core.RestartContainer
+		})
+		if restartsOnResize && !isRestartableInitContainer(newCtr) {
 			allErrs = append(allErrs, field.Forbidden(ctrPath.Child("resources"), "non-sidecar init containers with a resize policy of RestartContainer cannot be resized"))
 		}
 	}
@@ -58,20 +61,21 @@ func validateDynamicInitContainers(newCtrs, oldCtrs []core.Container, path *fiel
 }
 
 // validateContainerUnchanged validates that only the image and the resources of an existing
-// container change. The caller validates the change to the resources.
+// container change. A field that is added to Container later is therefore immutable.
+// validateResultingPod validates the new image, and validateExistingResources the new resources.
 func validateContainerUnchanged(newCtr, oldCtr *core.Container, path *field.Path) field.ErrorList {
 	var allErrs field.ErrorList
 	for _, name := range changedFields(newCtr, oldCtr) {
-		switch name {
-		case "Image", "Resources":
-		default:
-			allErrs = append(allErrs, field.Forbidden(path.Child(jsonName(v1.Container{}, name)), fmt.Sprintf(
-				"only the image and the cpu and memory resources of existing container %q can be changed; to change other fields, remove the container and add one with another name", newCtr.Name)))
+		if name == "Image" || name == "Resources" {
+			continue
 		}
+		allErrs = append(allErrs, field.Forbidden(path.Child(jsonName[v1.Container](name)), fmt.Sprintf(
+			"only the image and the cpu and memory resources of existing container %q can be changed; to change other fields, remove the container and add one with another name", newCtr.Name)))
 	}
 	return allErrs
 }
 
+// validateExistingResources validates the resize of a container against the rules of pods/resize.
 func validateExistingResources(newCtr, oldCtr *core.Container, path *field.Path) field.ErrorList {
 	if apiequality.Semantic.DeepEqual(newCtr.Resources, oldCtr.Resources) {
 		return nil

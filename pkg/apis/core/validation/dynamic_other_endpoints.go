@@ -29,6 +29,9 @@ import (
 	"k8s.io/kubernetes/pkg/features"
 )
 
+// This file has the changes to the validation of the main resource, pods/resize and
+// pods/ephemeralcontainers. For pods/status, see dynamic_status.go.
+
 // validateNoDynamicChanges validates that an update to the main resource does not add or remove
 // regular containers or volumes. The error directs the user to pods/dynamic. If the feature gate
 // for a change is disabled, the function returns nil and the caller rejects the update instead.
@@ -65,7 +68,8 @@ func useDynamicError[T any](specPath *field.Path, list string, removed []*T, nam
 // an ephemeral container whose target was removed. Ephemeral containers cannot be removed, so the
 // missing target would otherwise invalidate every later update.
 func validateExistingPodMetadataAndSpec(newPod, oldPod *core.Pod, opts PodValidationOptions) field.ErrorList {
-	return dropMissingTargetErrors(validatePodMetadataAndSpec(newPod, opts), newPod, missingTargets(&oldPod.Spec, &oldPod.Spec))
+	removedTargets := missingTargets(oldPod.Spec.EphemeralContainers, &oldPod.Spec)
+	return dropMissingTargetErrors(validatePodMetadataAndSpec(newPod, opts), newPod, removedTargets)
 }
 
 // validateAddedEphemeralContainers validates that a new ephemeral container does not reuse the name

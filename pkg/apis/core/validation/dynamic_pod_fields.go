@@ -25,69 +25,83 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 	"k8s.io/kubernetes/pkg/apis/core"
+	"k8s.io/utils/ptr"
 )
 
-// validateDynamicPodFields validates that the spec fields other than containers, volumes and
-// resources change only as ValidatePodUpdate allows.
+// validateDynamicPodFields validates the changes to the pod fields, which are all fields of the
+// spec other than the containers, the volumes and the pod-level resources.
+//
+// A pod field is immutable unless withMutableFields copies it, so a field that is added to PodSpec
+// later is immutable too. The mutable fields can change as ValidatePodUpdate allows.
 func validateDynamicPodFields(newPod, oldPod *core.Pod, specPath *field.Path, opts PodValidationOptions) field.ErrorList {
+	current := withOnlyPodFields(oldPod)
+	requested := withOnlyPodFields(newPod)
+
+	// permitted is the requested pod without its changes to immutable fields.
+	permitted := *requested
+	permitted.Spec = withMutableFields(current.Spec, &requested.Spec)
+
+	// ValidatePodUpdate would also reject these changes, but with one error that names no field and
+	// wrongly claims that containers cannot change.
 	var allErrs field.ErrorList
-	newSpec := newPod.Spec
-	oldSpec := oldPod.Spec
-	for _, name := range changedFields(&newSpec, &oldSpec) {
-		switch name {
-		case "Containers", "InitContainers", "EphemeralContainers", "Volumes", "Resources":
-			// These fields are validated separately.
-			continue
-		case "ActiveDeadlineSeconds", "Tolerations", "SchedulingGates":
-			// ValidatePodUpdate reports field-specific errors for these fields.
-			continue
-		case "NodeSelector", "Affinity":
-			if len(oldSpec.SchedulingGates) > 0 {
-				continue
-			}
-		case "TerminationGracePeriodSeconds":
-			if oldSpec.TerminationGracePeriodSeconds != nil && *oldSpec.TerminationGracePeriodSeconds < 0 &&
-				newSpec.TerminationGracePeriodSeconds != nil && *newSpec.TerminationGracePeriodSeconds == 1 {
-				continue
-			}
-		}
-		allErrs = append(allErrs, field.Forbidden(specPath.Child(jsonName(v1.PodSpec{}, name)),
+	for _, name := range changedFields(&requested.Spec, &permitted.Spec) {
+		allErrs = append(allErrs, field.Forbidden(specPath.Child(jsonName[v1.PodSpec](name)),
 			"cannot be changed on an existing pod; create a new pod instead"))
-		// Revert the field in the copy so that ValidatePodUpdate does not report it again.
-		reflect.ValueOf(&newSpec).Elem().FieldByName(name).Set(reflect.ValueOf(&oldSpec).Elem().FieldByName(name))
 	}
 
-	// Use identical placeholders so that ValidatePodUpdate ignores the separately validated fields.
-	for _, spec := range []*core.PodSpec{&newSpec, &oldSpec} {
-		setPlaceholders(spec)
+	// Call ValidatePodUpdate instead of repeating its rules, such as that a deadline can only
+	// decrease, so that pods/dynamic never allows more than the main resource does.
+	for _, err := range ValidatePodUpdate(&permitted, current, opts) {
+		// The copies have no containers, so this error says nothing about the request.
+		if err.Type == field.ErrorTypeRequired && err.Field == specPath.Child("containers").String() {
+			continue
+		}
+		allErrs = append(allErrs, err)
 	}
-	return append(allErrs, ValidatePodUpdate(placeholderPod(newPod, newSpec), placeholderPod(oldPod, oldSpec), opts)...)
+	return allErrs
 }
 
-// setPlaceholders replaces the containers, volumes and resources of the spec with fixed values.
-func setPlaceholders(spec *core.PodSpec) {
-	spec.Containers = []core.Container{{
-		Name:                     "placeholder",
-		Image:                    "placeholder",
-		ImagePullPolicy:          core.PullIfNotPresent,
-		TerminationMessagePolicy: core.TerminationMessageReadFile,
-	}}
+// withOnlyPodFields returns a shallow copy of the pod without the parts that have their own rules
+// in ValidatePodDynamicUpdate. The copy has only the metadata that a valid update requires.
+func withOnlyPodFields(pod *core.Pod) *core.Pod {
+	spec := pod.Spec
+	spec.Containers = nil
 	spec.InitContainers = nil
 	spec.EphemeralContainers = nil
 	spec.Volumes = nil
 	spec.Resources = nil
-}
-
-func placeholderPod(pod *core.Pod, spec core.PodSpec) *core.Pod {
 	return &core.Pod{
 		ObjectMeta: metav1.ObjectMeta{Name: pod.Name, Namespace: pod.Namespace, ResourceVersion: "1"},
 		Spec:       spec,
 	}
 }
 
-// changedFields returns the names of the fields that differ between a and b, which must be pointers
-// to structs of the same type.
-func changedFields(a, b any) []string {
+// withMutableFields returns current with the requested values of the pod fields that the main
+// resource can change. It does not validate those values.
+func withMutableFields(current core.PodSpec, requested *core.PodSpec) core.PodSpec {
+	result := current
+	result.ActiveDeadlineSeconds = requested.ActiveDeadlineSeconds
+	result.Tolerations = requested.Tolerations
+	result.SchedulingGates = requested.SchedulingGates
+
+	// The scheduler has not considered a gated pod yet, so its choice of nodes can still be narrowed.
+	if len(current.SchedulingGates) > 0 {
+		result.NodeSelector = requested.NodeSelector
+		result.Affinity = requested.Affinity
+	}
+
+	// Older releases accepted a negative grace period, which can be corrected to 1.
+	hasNegativeGracePeriod := ptr.Deref(current.TerminationGracePeriodSeconds, 0) < 0
+	if hasNegativeGracePeriod && ptr.Deref(requested.TerminationGracePeriodSeconds, 0) == 1 {
+		result.TerminationGracePeriodSeconds = requested.TerminationGracePeriodSeconds
+	}
+	return result
+}
+
+// changedFields returns the Go names of the fields that differ between two structs. It uses
+// reflection, because a handwritten comparison would ignore a field that is added to T later, and
+// updates could then change that field.
+func changedFields[T any](a, b *T) []string {
 	var names []string
 	aValue := reflect.ValueOf(a).Elem()
 	bValue := reflect.ValueOf(b).Elem()
@@ -99,9 +113,10 @@ func changedFields(a, b any) []string {
 	return names
 }
 
-// jsonName returns the JSON name that the v1 type uses for the named Go field.
-func jsonName(v1Type any, name string) string {
-	if f, found := reflect.TypeOf(v1Type).FieldByName(name); found {
+// jsonName returns the name by which users know a Go field of an internal type. Internal types have
+// no JSON tags, so V1 is the corresponding v1 type.
+func jsonName[V1 any](name string) string {
+	if f, found := reflect.TypeFor[V1]().FieldByName(name); found {
 		if tag, _, _ := strings.Cut(f.Tag.Get("json"), ","); tag != "" {
 			return tag
 		}

@@ -33,8 +33,10 @@ func validateStaticOrWindowsPodUpdate(newPod, oldPod *core.Pod, changes Containe
 	if !isMirror && !isWindows {
 		return nil
 	}
-	if slices.EqualFunc(newPod.Spec.Containers, oldPod.Spec.Containers, sameName) && !resourcesChanged(newPod, oldPod, changes) &&
-		apiequality.Semantic.DeepEqual(newPod.Spec.Volumes, oldPod.Spec.Volumes) {
+	sameContainers := slices.EqualFunc(newPod.Spec.Containers, oldPod.Spec.Containers, sameName)
+	sameResources := !resourcesChanged(newPod, oldPod, changes)
+	sameVolumes := apiequality.Semantic.DeepEqual(newPod.Spec.Volumes, oldPod.Spec.Volumes)
+	if sameContainers && sameResources && sameVolumes {
 		return nil
 	}
 	const detail = "cannot be resized, have volumes changed, or have containers added, removed or reordered"

@@ -23,11 +23,24 @@ import (
 	"strings"
 
 	v1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 	"k8s.io/kubernetes/pkg/apis/core"
 	podshelper "k8s.io/kubernetes/pkg/apis/core/pods"
 )
+
+// validateRemovedContainers validates that the containers can be removed. They have no index in the
+// request, so the errors name them as in "spec.containers[name]".
+func validateRemovedContainers(removed []*core.Container, newPod, oldPod *core.Pod, path *field.Path) field.ErrorList {
+	if len(removed) == 0 {
+		return nil
+	}
+	var allErrs field.ErrorList
+	references := resourceFieldReferences(newPod, &oldPod.Status)
+	for _, ctr := range removed {
+		allErrs = append(allErrs, validateRemovedContainer(ctr, references[ctr.Name], oldPod, path.Key(ctr.Name))...)
+	}
+	return allErrs
+}
 
 // validateRemovedContainer validates that a container can be removed. refs are the paths of the
 // downward API fields that reference the container's resources.
@@ -87,15 +100,9 @@ func resourceFieldReferences(pod *core.Pod, status *core.PodStatus) map[string][
 			}
 		}
 	}
-	// An ephemeral container never restarts, so its references do not matter after it has started.
-	started := sets.New[string]()
-	for i := range status.EphemeralContainerStatuses {
-		if s := &status.EphemeralContainerStatuses[i]; s.State.Running != nil || s.State.Terminated != nil {
-			started.Insert(s.Name)
-		}
-	}
 	podshelper.VisitContainersWithPath(&pod.Spec, specPath, func(c *core.Container, path *field.Path) bool {
-		if started.Has(c.Name) {
+		// An ephemeral container never restarts, so its references do not matter after it has started.
+		if hasStarted(status.EphemeralContainerStatuses, c.Name) {
 			return true
 		}
 		for i := range c.Env {

@@ -26,49 +26,61 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation/field"
 	"k8s.io/kubernetes/pkg/apis/core"
 	"k8s.io/kubernetes/pkg/apis/core/helper/qos"
+	"k8s.io/utils/ptr"
 )
 
 // validateDynamicResources validates the effect of an update on the pod's overall resources against
 // the rules of pods/resize.
 func validateDynamicResources(newPod, oldPod *core.Pod, changes ContainerChanges, specPath *field.Path, opts PodValidationOptions) field.ErrorList {
-	var allErrs field.ErrorList
 	resized := resourcesChanged(newPod, oldPod, changes)
 	if !resized && !changes.Any() {
 		return nil
 	}
 
-	if resized {
-		if !isPodResizeRequestSupported(withoutRemovedStatuses(oldPod)) {
-			allErrs = append(allErrs, field.Forbidden(specPath, "resources cannot be changed: the node of this pod does not support in-place resize"))
-		}
+	var allErrs field.ErrorList
+	if resized && !isPodResizeRequestSupported(withoutRemovedStatuses(oldPod)) {
+		allErrs = append(allErrs, field.Forbidden(specPath, "resources cannot be changed: the node of this pod does not support in-place resize"))
 	}
-
 	allErrs = append(allErrs, validateQOSUnchanged(newPod, oldPod, changes.Added, specPath)...)
+	return append(allErrs, validateDynamicPodLevelResources(newPod, oldPod, specPath, opts)...)
+}
 
-	isSet := func(r *core.ResourceRequirements) bool {
-		return r != nil && (len(r.Requests) > 0 || len(r.Limits) > 0)
-	}
+// validateDynamicPodLevelResources validates spec.resources in an update that resizes the pod, or
+// that adds or removes containers.
+func validateDynamicPodLevelResources(newPod, oldPod *core.Pod, specPath *field.Path, opts PodValidationOptions) field.ErrorList {
 	path := specPath.Child("resources")
-	if !isSet(newPod.Spec.Resources) && !isSet(oldPod.Spec.Resources) && !apiequality.Semantic.DeepEqual(newPod.Spec.Resources, oldPod.Spec.Resources) {
-		return append(allErrs, field.Forbidden(path, "an empty resources field (no requests or limits) cannot be added to or removed from a pod"))
-	}
-	if isSet(newPod.Spec.Resources) || isSet(oldPod.Spec.Resources) {
-		if !opts.InPlacePodLevelResourcesVerticalScalingEnabled {
-			return append(allErrs, field.Forbidden(path,
-				"a pod with pod-level resources cannot be resized or have containers added or removed: the InPlacePodLevelResourcesVerticalScaling feature gate is disabled"))
+	newResources, oldResources := newPod.Spec.Resources, oldPod.Spec.Resources
+
+	// If neither pod has pod-level resources, there is nothing to resize, so the field is immutable.
+	if !hasRequestsOrLimits(newResources) && !hasRequestsOrLimits(oldResources) {
+		if apiequality.Semantic.DeepEqual(newResources, oldResources) {
+			return nil
 		}
-		if newPod.Spec.Resources != nil {
-			oldResources := oldPod.Spec.Resources
-			if oldResources == nil {
-				oldResources = &core.ResourceRequirements{}
-			}
-			if errs := validateOnlyResizableChanges(newPod.Spec.Resources, oldResources, path); len(errs) > 0 {
-				return append(allErrs, errs...)
-			}
-		}
-		allErrs = append(allErrs, validatePodLevelResourcesResize(newPod, oldPod, newPod.Spec.DeepCopy(), specPath, opts)...)
+		return field.ErrorList{field.Forbidden(path, "an empty resources field (no requests or limits) cannot be added to or removed from a pod")}
 	}
-	return allErrs
+
+	// As in pods/resize, the feature gate is required even if spec.resources does not change.
+	if !opts.InPlacePodLevelResourcesVerticalScalingEnabled {
+		return field.ErrorList{field.Forbidden(path,
+			"a pod with pod-level resources cannot be resized or have containers added or removed: the InPlacePodLevelResourcesVerticalScaling feature gate is disabled")}
+	}
+
+	// validatePodLevelResourcesResize would report these changes without naming the resource.
+	if newResources != nil {
+		previous := ptr.Deref(oldResources, core.ResourceRequirements{})
+		if errs := validateOnlyResizableChanges(newResources, &previous, path); len(errs) > 0 {
+			return errs
+		}
+	}
+	specToMutate := newPod.Spec.DeepCopy()
+	return validatePodLevelResourcesResize(newPod, oldPod, specToMutate, specPath, opts)
+}
+
+func hasRequestsOrLimits(resources *core.ResourceRequirements) bool {
+	if resources == nil {
+		return false
+	}
+	return len(resources.Requests) > 0 || len(resources.Limits) > 0
 }
 
 // resourcesChanged returns true if the update changes the pod-level resources or the resources of
@@ -108,6 +120,7 @@ func validateQOSUnchanged(newPod, oldPod *core.Pod, added []int, specPath *field
 	msg := fmt.Sprintf("the QoS class of the pod cannot change from %s to %s: %s", oldClass, newClass, hint)
 
 	var allErrs field.ErrorList
+	// A Burstable pod can have containers of any class, so no single container is the cause.
 	if oldClass != core.PodQOSBurstable {
 		for _, i := range added {
 			singleContainerPod := &core.Pod{Spec: core.PodSpec{Containers: newPod.Spec.Containers[i : i+1]}}
@@ -137,9 +150,12 @@ func validateOnlyResizableChanges(newResources, oldResources *core.ResourceRequi
 		{"requests", newResources.Requests, oldResources.Requests},
 	} {
 		for _, name := range sortedResourceNames(list.new, list.old) {
+			if supportedResizeResources.Has(name) {
+				continue
+			}
 			newQuantity, inNew := list.new[name]
 			oldQuantity, inOld := list.old[name]
-			if !supportedResizeResources.Has(name) && (inNew != inOld || newQuantity.Cmp(oldQuantity) != 0) {
+			if inNew != inOld || newQuantity.Cmp(oldQuantity) != 0 {
 				allErrs = append(allErrs, field.Forbidden(path.Child(list.name).Key(string(name)), "only cpu and memory can be changed while the pod runs"))
 			}
 		}
@@ -160,7 +176,10 @@ func unresizableResources(resources *core.ResourceRequirements, path *field.Path
 			core.ResourceList
 		}{{"limits", resources.Limits}, {"requests", resources.Requests}} {
 			for _, name := range sortedResourceNames(list.ResourceList) {
-				if !supportedResizeResources.Has(name) && !yield(path.Child(list.name).Key(string(name)), name) {
+				if supportedResizeResources.Has(name) {
+					continue
+				}
+				if !yield(path.Child(list.name).Key(string(name)), name) {
 					return
 				}
 			}

@@ -42,7 +42,10 @@ func validateContainerStateTransitions(newPod, oldPod *core.Pod, statusPath *fie
 // restarting all containers of the pod. The rule itself is no longer in the spec. The function
 // returns false if the feature gate is disabled.
 func restartAllMayBeInProgress(newPod, oldPod *core.Pod, opts PodValidationOptions) bool {
-	if !utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) || !opts.AllowContainerRestartPolicyRules || !opts.AllowRestartAllContainers {
+	if !utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) {
+		return false
+	}
+	if !opts.AllowContainerRestartPolicyRules || !opts.AllowRestartAllContainers {
 		return false
 	}
 	for _, pod := range []*core.Pod{newPod, oldPod} {
@@ -63,17 +66,27 @@ func restartAllMayBeInProgress(newPod, oldPod *core.Pod, opts PodValidationOptio
 //     removal, and the spec no longer has that policy.
 //   - An added container that reuses the name of a removed container starts with a new state.
 func statusesForTransition(newStatuses, oldStatuses []core.ContainerStatus, containers []core.Container) []core.ContainerStatus {
-	// Removed containers are exempt even if the feature gate is disabled. They may have been removed
-	// while it was enabled, and validating them could reject every status update for the pod.
-	enabled := utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers)
+	// Clear a state instead of deleting its entry, because error messages include the index.
 	result := slices.Clone(oldStatuses)
 	for i := range result {
-		if !podshelper.HasContainer(containers, result[i].Name) || enabled && slices.ContainsFunc(newStatuses, func(s core.ContainerStatus) bool {
-			return s.Name == result[i].Name && s.RestartCount == 0 && s.ContainerID != result[i].ContainerID
-		}) {
-			// Clear the entry instead of deleting it, because error messages include the index.
-			result[i].State = core.ContainerState{}
+		old := &result[i]
+		// Removed containers are exempt even if the feature gate is disabled. They may have been
+		// removed while it was enabled, and validating them could reject every status update.
+		if !podshelper.HasContainer(containers, old.Name) {
+			old.State = core.ContainerState{}
+			continue
+		}
+		if utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) && isNameReused(old, newStatuses) {
+			old.State = core.ContainerState{}
 		}
 	}
 	return result
+}
+
+// isNameReused returns true if newStatuses reports another container under the name of old. A
+// restart of the same container also changes the ID, but increments the restart count.
+func isNameReused(old *core.ContainerStatus, newStatuses []core.ContainerStatus) bool {
+	return slices.ContainsFunc(newStatuses, func(s core.ContainerStatus) bool {
+		return s.Name == old.Name && s.RestartCount == 0 && s.ContainerID != old.ContainerID
+	})
 }

@@ -77,18 +77,13 @@ func validateRemovedVolumes(removed []*core.Volume, newPod *core.Pod, path *fiel
 		return nil
 	}
 	users := map[string][]string{}
-	// permanent has the volumes of containers that cannot be removed.
-	permanent := sets.New[string]()
-	podshelper.VisitContainersWithPath(&newPod.Spec, nil, func(c *core.Container, containerPath *field.Path) bool {
-		isRegular := containerPath.Root().String() == "containers"
+	podshelper.VisitContainersWithPath(&newPod.Spec, nil, func(c *core.Container, _ *field.Path) bool {
 		for name := range podshelper.MountedVolumes(c) {
 			users[name] = append(users[name], c.Name)
-			if !isRegular {
-				permanent.Insert(name)
-			}
 		}
 		return true
 	})
+	permanent := permanentlyMountedVolumes(&newPod.Spec)
 	for _, volume := range removed {
 		fix := "remove them in the same update"
 		if permanent.Has(volume.Name) {
@@ -103,12 +98,22 @@ func validateRemovedVolumes(removed []*core.Volume, newPod *core.Pod, path *fiel
 	return allErrs
 }
 
+// permanentlyMountedVolumes returns the names of the volumes that init and ephemeral containers
+// mount. Those containers cannot be removed.
+func permanentlyMountedVolumes(spec *core.PodSpec) sets.Set[string] {
+	var containers []*core.Container
+	for i := range spec.InitContainers {
+		containers = append(containers, &spec.InitContainers[i])
+	}
+	for i := range spec.EphemeralContainers {
+		containers = append(containers, (*core.Container)(&spec.EphemeralContainers[i].EphemeralContainerCommon))
+	}
+	return podshelper.MountedVolumes(containers...)
+}
+
 // validateExistingVolume validates that a volume changes only as pods/resize allows.
 func validateExistingVolume(newVolume, oldVolume *core.Volume, path *field.Path, opts PodValidationOptions) field.ErrorList {
-	isResizable := func(v *core.Volume) bool {
-		return v.EmptyDir != nil && v.EmptyDir.Medium == core.StorageMediumMemory && v.EmptyDir.SizeLimit != nil && !v.EmptyDir.SizeLimit.IsZero()
-	}
-	if opts.InPlacePodVerticalScalingMemoryBackedVolumesEnabled && isResizable(newVolume) && isResizable(oldVolume) {
+	if opts.InPlacePodVerticalScalingMemoryBackedVolumesEnabled && isResizableVolume(newVolume) && isResizableVolume(oldVolume) {
 		newVolume = newVolume.DeepCopy()
 		newVolume.EmptyDir.SizeLimit = oldVolume.EmptyDir.SizeLimit // +k8s:verify-mutation:reason=clone
 	}
@@ -116,6 +121,15 @@ func validateExistingVolume(newVolume, oldVolume *core.Volume, path *field.Path,
 		return nil
 	}
 	return field.ErrorList{field.Forbidden(path, fmt.Sprintf("existing volume %q cannot be changed; use a volume with another name", newVolume.Name))}
+}
+
+// isResizableVolume returns true for a memory-backed emptyDir that has a size limit.
+func isResizableVolume(volume *core.Volume) bool {
+	emptyDir := volume.EmptyDir
+	if emptyDir == nil || emptyDir.Medium != core.StorageMediumMemory {
+		return false
+	}
+	return emptyDir.SizeLimit != nil && !emptyDir.SizeLimit.IsZero()
 }
 
 var supportedVolumeHostPhases = []core.VolumeHostPhase{core.VolumeHostPhasePending, core.VolumeHostPhaseHostMounted, core.VolumeHostPhaseUnmounting}
