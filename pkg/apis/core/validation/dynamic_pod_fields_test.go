@@ -17,12 +17,17 @@ limitations under the License.
 package validation
 
 import (
+	"reflect"
+	"slices"
 	"testing"
 
+	v1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
+	"k8s.io/apimachinery/pkg/util/validation/field"
 	podtest "k8s.io/kubernetes/pkg/api/pod/testing"
 	"k8s.io/kubernetes/pkg/apis/core"
 	"k8s.io/utils/ptr"
+	"sigs.k8s.io/randfill"
 )
 
 // These cases cover the pod's fields other than containers.
@@ -98,6 +103,33 @@ func TestValidatePodDynamicUpdatePodFields(t *testing.T) {
 			wantErrs: []string{`metadata.annotations[kubernetes.io/config.mirror]: Forbidden: may not add mirror pod annotation`},
 		},
 	})
+}
+
+// This test also covers each field that is added to PodSpec later.
+func TestValidatePodDynamicUpdateFieldsAreImmutableByDefault(t *testing.T) {
+	hasOwnRules := []string{
+		"Containers", "InitContainers", "EphemeralContainers", "Volumes", "Resources",
+		"ActiveDeadlineSeconds", "Tolerations", "SchedulingGates",
+	}
+	for _, specField := range reflect.VisibleFields(reflect.TypeFor[core.PodSpec]()) {
+		if slices.Contains(hasOwnRules, specField.Name) {
+			continue
+		}
+		t.Run(specField.Name, func(t *testing.T) {
+			oldPod, newPod := runningPod(), runningPod()
+			filler := randfill.NewWithSeed(1).NilChance(0).NumElements(1, 1)
+			for reflect.DeepEqual(newPod, oldPod) {
+				filler.Fill(reflect.ValueOf(&newPod.Spec).Elem().FieldByName(specField.Name).Addr().Interface())
+			}
+
+			errs := ValidatePodDynamicUpdate(newPod, oldPod, PodValidationOptions{}, PodValidationOptions{})
+			want := field.Forbidden(field.NewPath("spec", jsonName[v1.PodSpec](specField.Name)),
+				"cannot be changed on an existing pod; create a new pod instead")
+			if !slices.ContainsFunc(errs, func(err *field.Error) bool { return err.Error() == want.Error() }) {
+				t.Errorf("got errors %v, want %v among them", errs, want)
+			}
+		})
+	}
 }
 
 func memoryVolume(limit string) core.Volume {
