@@ -64,7 +64,9 @@ func (w *AtomicWriter) ensureReadable(payload map[string]FileProjection) error {
 		if info, err = os.Lstat(link); err != nil {
 			return err
 		}
-		if user := owner(info); user != int64(os.Getuid()) && (file.FsUser == nil || user != *file.FsUser) {
+		ownedByKubelet := owner(info) == int64(os.Getuid())
+		ownedByReader := file.FsUser != nil && owner(info) == *file.FsUser
+		if !ownedByKubelet && !ownedByReader {
 			if err := w.lchown(link, os.Getuid(), -1); err != nil {
 				return err
 			}
@@ -80,8 +82,13 @@ func (w *AtomicWriter) ensureReadable(payload map[string]FileProjection) error {
 func (w *AtomicWriter) KeepOwners(payload map[string]FileProjection, setPerms func(subPath string) error) func(string) error {
 	return func(subPath string) error {
 		for name, file := range payload {
+			// The next version has its own owner, or every user can read it.
+			if file.FsUser != nil || file.Mode&0004 != 0 {
+				continue
+			}
+			// A new file, or one that belongs to the kubelet, has no owner to keep.
 			previous, err := os.Lstat(filepath.Join(w.targetDir, dataDirName, name))
-			if err != nil || file.FsUser != nil || file.Mode&0004 != 0 || owner(previous) == int64(os.Getuid()) {
+			if err != nil || owner(previous) == int64(os.Getuid()) {
 				continue
 			}
 			path := filepath.Join(w.targetDir, subPath, name)

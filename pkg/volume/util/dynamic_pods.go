@@ -63,8 +63,12 @@ func MakeOriginalMountpoints(host volume.VolumeHost, name, baseDir string, pod v
 // must tear down the volume. After a teardown, running containers see an empty directory until
 // they restart.
 func RollBackRefresh(host volume.VolumeHost, podUID types.UID, dir string, args volume.MounterArgs) bool {
-	// In both cases, the volume is in the actual state of world, so the reconciler will unmount it.
-	if !args.IsRemount && !args.ReconstructedVolume || !IsDynamicPod(host, podUID) {
+	// A remounted or reconstructed volume is in the actual state of world, so the reconciler will
+	// unmount it. After a failed first mount, only the caller can clean up.
+	if !args.IsRemount && !args.ReconstructedVolume {
+		return false
+	}
+	if !IsDynamicPod(host, podUID) {
 		return false
 	}
 	current, _ := os.Readlink(filepath.Join(dir, dataDirName))
@@ -72,7 +76,9 @@ func RollBackRefresh(host volume.VolumeHost, podUID types.UID, dir string, args 
 	for _, entry := range entries {
 		// See newTimestampDir.
 		isTimestampDir, _ := filepath.Match("..????_??_??_??_??_??.*", entry.Name())
-		if isTimestampDir && entry.Name() != current || entry.Name() == newDataDirName {
+		isUnpublishedDir := isTimestampDir && entry.Name() != current
+		isTemporaryLink := entry.Name() == newDataDirName
+		if isUnpublishedDir || isTemporaryLink {
 			if err := os.RemoveAll(filepath.Join(dir, entry.Name())); err != nil {
 				klog.Background().Error(err, "Failed to clean up after a failed refresh of a volume", "path", dir)
 			}

@@ -145,7 +145,8 @@ func (m mutator) Admit(ctx context.Context, a admission.Attributes, o admission.
 
 // unpack returns the pods and the state of an update of pods/dynamic.
 func unpack(ctx context.Context, a admission.Attributes) (pod, oldPod *api.Pod, state *registrypod.AdmissionState, err error) {
-	if state = registrypod.AdmissionStateFrom(ctx); state == nil {
+	state = registrypod.AdmissionStateFrom(ctx)
+	if state == nil {
 		return nil, nil, nil, apierrors.NewInternalError(errors.New("the request has no admission state"))
 	}
 	pod, oldPod, err = podadmission.PodsOf(a)

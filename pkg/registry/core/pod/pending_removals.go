@@ -36,14 +36,21 @@ import (
 func reportPendingRemovals(newPod, oldPod *api.Pod) {
 	statuses := slices.Clone(newPod.Status.ContainerStatuses)
 	for _, c := range pods.DiffContainers(newPod.Spec.Containers, oldPod.Spec.Containers).Removed {
-		if status := findStatus(statuses, c.Name); status == nil || isUnallocated(status) && !isInfeasible(oldPod) {
-			statuses = setStatus(statuses, api.ContainerStatus{
-				Name:    c.Name,
-				Image:   c.Image,
-				State:   api.ContainerState{Waiting: &api.ContainerStateWaiting{Reason: podcontainers.ReasonRemovalPending}},
-				Started: new(false),
-			})
+		status := findStatus(statuses, c.Name)
+		// The kubelet has reported the container as allocated, so clients already know it.
+		if status != nil && !isUnallocated(status) {
+			continue
 		}
+		// The kubelet has reported that it will not allocate the container, so it cannot have started.
+		if status != nil && isInfeasible(oldPod) {
+			continue
+		}
+		statuses = setStatus(statuses, api.ContainerStatus{
+			Name:    c.Name,
+			Image:   c.Image,
+			State:   api.ContainerState{Waiting: &api.ContainerStateWaiting{Reason: podcontainers.ReasonRemovalPending}},
+			Started: new(false),
+		})
 	}
 	newPod.Status.ContainerStatuses = statuses
 }
@@ -51,6 +58,9 @@ func reportPendingRemovals(newPod, oldPod *api.Pod) {
 // preservePendingRemovals prevents a stale status update from dropping what reportPendingRemovals
 // has written, while the container can still start.
 func preservePendingRemovals(newPod, oldPod *api.Pod) {
+	if !utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) {
+		return
+	}
 	if !mayPrecedeAllocation(newPod, oldPod) {
 		return
 	}
@@ -64,11 +74,14 @@ func preservePendingRemovals(newPod, oldPod *api.Pod) {
 	}
 }
 
-// mayPrecedeAllocation returns true if the feature gate is enabled, and the kubelet can still
-// allocate a spec that the new status does not account for.
+// mayPrecedeAllocation returns true if the kubelet can still allocate a spec that the new status
+// does not account for.
 func mayPrecedeAllocation(newPod, oldPod *api.Pod) bool {
-	return utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) && isStaleStatus(newPod, oldPod) &&
-		newPod.Status.Phase != api.PodSucceeded && newPod.Status.Phase != api.PodFailed
+	// The kubelet allocates nothing for a terminal pod.
+	if newPod.Status.Phase == api.PodSucceeded || newPod.Status.Phase == api.PodFailed {
+		return false
+	}
+	return isStaleStatus(newPod, oldPod)
 }
 
 // isStaleStatus returns true if the kubelet generated the new status before it saw the stored spec.

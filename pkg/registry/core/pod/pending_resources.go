@@ -53,10 +53,14 @@ func reportPendingResources(newPod, oldPod *api.Pod) {
 // of an added container before its first status. Any other resize is left as it is without the
 // feature.
 func reportPendingAdditions(newPod, oldPod *api.Pod) {
-	if utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) && slices.ContainsFunc(oldPod.Spec.Containers, func(c api.Container) bool {
+	if !utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) {
+		return
+	}
+	hasUnreportedAddition := slices.ContainsFunc(oldPod.Spec.Containers, func(c api.Container) bool {
 		status := findStatus(oldPod.Status.ContainerStatuses, c.Name)
 		return status == nil || isUnallocated(status)
-	}) {
+	})
+	if hasUnreportedAddition {
 		reportPendingResources(newPod, oldPod)
 	}
 }
@@ -64,6 +68,9 @@ func reportPendingAdditions(newPod, oldPod *api.Pod) {
 // preservePendingResources prevents a stale status update from lowering what
 // reportPendingResources has written.
 func preservePendingResources(newPod, oldPod *api.Pod) {
+	if !utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) {
+		return
+	}
 	if mayPrecedeAllocation(newPod, oldPod) && oldPod.Status.Resources != nil && newPod.Status.Resources != nil {
 		raiseResources(&newPod.Status, oldPod.Status.AllocatedResources, oldPod.Status.Resources.Limits)
 	}

@@ -78,12 +78,26 @@ func preserveOmittedVolumeStatuses(ctx context.Context, newPod, oldPod *api.Pod)
 	if newPod.Status.VolumeStatuses != nil || !hasUser || !hasInfo {
 		return
 	}
-	dropsMountedVolume := newPod.Status.Phase == api.PodRunning && slices.ContainsFunc(oldPod.Spec.Volumes, func(v api.Volume) bool {
-		return slices.Contains(oldPod.Status.VolumeStatuses, api.PodVolumeStatus{Name: v.Name, HostPhase: api.VolumeHostPhaseHostMounted})
-	})
-	if info.Verb != "patch" || dropsMountedVolume && !slices.Contains(requester.GetGroups(), user.NodesGroup) {
+	// The kubelet only patches the status, so this client has dropped the field.
+	if info.Verb != "patch" {
+		newPod.Status.VolumeStatuses = oldPod.Status.VolumeStatuses
+		return
+	}
+	// A node clears the field on purpose.
+	if slices.Contains(requester.GetGroups(), user.NodesGroup) {
+		return
+	}
+	// No kubelet would drop a volume that a running pod still needs.
+	if newPod.Status.Phase == api.PodRunning && hasMountedVolume(oldPod) {
 		newPod.Status.VolumeStatuses = oldPod.Status.VolumeStatuses
 	}
+}
+
+// hasMountedVolume returns true if the status reports a volume of the spec as mounted.
+func hasMountedVolume(pod *api.Pod) bool {
+	return slices.ContainsFunc(pod.Spec.Volumes, func(v api.Volume) bool {
+		return slices.Contains(pod.Status.VolumeStatuses, api.PodVolumeStatus{Name: v.Name, HostPhase: api.VolumeHostPhaseHostMounted})
+	})
 }
 
 // ensureVolumeStatuses lists each named volume as pending, unless it has a status. It modifies

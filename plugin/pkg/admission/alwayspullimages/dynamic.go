@@ -45,7 +45,13 @@ func admitDynamic(attributes admission.Attributes) error {
 		return true
 	})
 	for i, old := range pods.DiffVolumes(pod.Spec.Volumes, oldPod.Spec.Volumes).Old {
-		if image := pod.Spec.Volumes[i].Image; image != nil && (old == nil || old.Image != nil && old.Image.PullPolicy == api.PullAlways) {
+		image := pod.Spec.Volumes[i].Image
+		if image == nil {
+			continue
+		}
+		isAdded := old == nil
+		wasAlways := !isAdded && old.Image != nil && old.Image.PullPolicy == api.PullAlways
+		if isAdded || wasAlways {
 			image.PullPolicy = api.PullAlways
 		}
 	}
@@ -68,7 +74,9 @@ func validateDynamic(attributes admission.Attributes) error {
 	})
 	var allErrs []error
 	pods.VisitContainersWithPath(&pod.Spec, field.NewPath("spec"), func(c *api.Container, p *field.Path) bool {
-		if oldImage, found := oldImages[c.Name]; (!found || oldImage != c.Image) && c.ImagePullPolicy != api.PullAlways {
+		oldImage, found := oldImages[c.Name]
+		hasNewImage := !found || oldImage != c.Image
+		if hasNewImage && c.ImagePullPolicy != api.PullAlways {
 			allErrs = append(allErrs, admission.NewForbidden(attributes,
 				field.NotSupported(p.Child("imagePullPolicy"), c.ImagePullPolicy, []string{string(api.PullAlways)})))
 		}

@@ -127,7 +127,16 @@ func validateChanged(a admission.Attributes, validate limitFunc) limitFunc {
 			}
 		}
 		grows := func(name api.ResourceName) bool { return resourceIncreases(name, pod, oldPod) }
-		overcommits := func(name api.ResourceName) bool { return grows(name) || !removesOnly && ratioGrows(name, pod, oldPod) }
+		overcommits := func(name api.ResourceName) bool {
+			if grows(name) {
+				return true
+			}
+			// A removal can raise the ratio of the remaining containers, but must not be blocked.
+			if removesOnly {
+				return false
+			}
+			return ratioGrows(name, pod, oldPod)
+		}
 		errs = append(errs, validate(filterLimits(limitRange, corev1.LimitTypePod, grows, grows, overcommits), kind, obj))
 		return utilerrors.NewAggregate(errs)
 	}
@@ -152,7 +161,14 @@ func singleContainerPod(container *api.Container) *api.Pod {
 func resourceIncreases(name api.ResourceName, pod, oldPod *api.Pod) bool {
 	request, limit, unlimited := usageOf(name, pod)
 	oldRequest, oldLimit, oldUnlimited := usageOf(name, oldPod)
-	return request.Cmp(oldRequest) > 0 || unlimited > oldUnlimited || unlimited == oldUnlimited && limit.Cmp(oldLimit) > 0
+	if request.Cmp(oldRequest) > 0 {
+		return true
+	}
+	// The totals omit containers without a limit, so compare the number of those containers first.
+	if unlimited != oldUnlimited {
+		return unlimited > oldUnlimited
+	}
+	return limit.Cmp(oldLimit) > 0
 }
 
 // ratioGrows returns true if pod has a higher limit-to-request ratio for the resource than oldPod.

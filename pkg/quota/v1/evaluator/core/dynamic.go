@@ -37,14 +37,23 @@ import (
 // An update that only removes containers needs no quota, and must not be denied because an existing
 // container lacks a request that a newer quota requires.
 func handlesDynamic(a admission.Attributes) bool {
-	pod, err := toExternalPodOrError(a.GetObject())
-	oldPod, oldErr := toExternalPodOrError(a.GetOldObject())
-	if a.GetOperation() != admission.Update || err != nil || oldErr != nil {
+	if a.GetOperation() != admission.Update {
 		return false
 	}
-	return IsTerminating(oldPod) != IsTerminating(pod) ||
-		!equality.Semantic.DeepEqual(pod.Spec.Resources, oldPod.Spec.Resources) ||
-		len(addedOrResized(pod.Spec.Containers, oldPod.Spec.Containers)) > 0 ||
+	pod, err := toExternalPodOrError(a.GetObject())
+	oldPod, oldErr := toExternalPodOrError(a.GetOldObject())
+	if err != nil || oldErr != nil {
+		return false
+	}
+	// Setting a deadline moves the pod from the scope NotTerminating to the scope Terminating.
+	if IsTerminating(oldPod) != IsTerminating(pod) {
+		return true
+	}
+	// Quota charges pod-level resources instead of those of the containers.
+	if !equality.Semantic.DeepEqual(pod.Spec.Resources, oldPod.Spec.Resources) {
+		return true
+	}
+	return len(addedOrResized(pod.Spec.Containers, oldPod.Spec.Containers)) > 0 ||
 		len(addedOrResized(pod.Spec.InitContainers, oldPod.Spec.InitContainers)) > 0
 }
 
@@ -172,22 +181,35 @@ func withOnlyRunningContainers(pod *corev1.Pod) *corev1.Pod {
 	return &running
 }
 
-// isUpdating returns true unless the pod cgroup is expected to match the spec (G5). The kubelet
-// does not complete an update of a deleted pod.
+// isUpdating returns true unless the pod cgroup is expected to match the spec (G5).
 func isUpdating(pod *corev1.Pod) bool {
-	return pod.Status.ObservedGeneration < pod.Generation || pod.DeletionTimestamp != nil || podcontainers.HasChanges(pod) ||
-		slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
-			return c.Type == corev1.PodResizePending || c.Type == corev1.PodResizeInProgress
-		})
+	// The kubelet has not seen the spec yet.
+	if pod.Status.ObservedGeneration < pod.Generation {
+		return true
+	}
+	// The kubelet does not complete an update of a deleted pod.
+	if pod.DeletionTimestamp != nil {
+		return true
+	}
+	// The status shows added or removed containers.
+	if podcontainers.HasChanges(pod) {
+		return true
+	}
+	return slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
+		return c.Type == corev1.PodResizePending || c.Type == corev1.PodResizeInProgress
+	})
 }
 
 // podCgroupLimit returns the limit in the pod-level status. It returns zero if a container without
 // a limit keeps the pod cgroup from having one, because the status can then retain an old value.
 func podCgroupLimit(pod *corev1.Pod, name corev1.ResourceName) resource.Quantity {
 	lacksLimit := func(r *corev1.ResourceRequirements) bool { return r.Limits.Name(name, resource.DecimalSI).IsZero() }
+	// A pod-level limit applies whatever the containers have.
+	if pod.Spec.Resources != nil && !lacksLimit(pod.Spec.Resources) {
+		return pod.Status.Resources.Limits[name]
+	}
 	isUnlimited := func(s corev1.ContainerStatus) bool { return s.Resources != nil && lacksLimit(s.Resources) }
-	if (pod.Spec.Resources == nil || lacksLimit(pod.Spec.Resources)) &&
-		(slices.ContainsFunc(pod.Status.InitContainerStatuses, isUnlimited) || slices.ContainsFunc(pod.Status.ContainerStatuses, isUnlimited)) {
+	if slices.ContainsFunc(pod.Status.InitContainerStatuses, isUnlimited) || slices.ContainsFunc(pod.Status.ContainerStatuses, isUnlimited) {
 		return resource.Quantity{}
 	}
 	return pod.Status.Resources.Limits[name]

@@ -124,12 +124,21 @@ func containerIsGone(name string, oldPod *corev1.Pod, generation int64) func(*co
 		if status == nil || podcontainers.IsUnallocated(status) || podutil.IsPodTerminal(pod) {
 			return true
 		}
-		if _, pending := podutil.GetPodCondition(&pod.Status, corev1.PodResizePending); pending != nil || pod.Status.ObservedGeneration < generation {
+		// Until the kubelet allocates the removal, it can restart the container.
+		_, pending := podutil.GetPodCondition(&pod.Status, corev1.PodResizePending)
+		if pending != nil || pod.Status.ObservedGeneration < generation {
 			return false
 		}
-		// The status may belong to a newer container with the same name.
-		hasSuccessor := podcontainers.Find(pod.Spec.Containers, name) != nil
-		return status.State.Terminated != nil || hasSuccessor && (status.State.Running == nil || status.ContainerID != containerID)
+		if status.State.Terminated != nil {
+			return true
+		}
+		// Unless the name was reused, the status belongs to the removed container.
+		if podcontainers.Find(pod.Spec.Containers, name) == nil {
+			return false
+		}
+		// The status belongs to the newer container, unless it shows the removed one as running.
+		isStillRunning := status.State.Running != nil && status.ContainerID == containerID
+		return !isStillRunning
 	}
 }
 
