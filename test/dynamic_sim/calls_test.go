@@ -98,6 +98,10 @@ func (c *call) isMutating() bool {
 	return slices.Contains(mutatingCalls, c.method)
 }
 
+func (c *call) isStop() bool {
+	return c.method == preStop || c.method == "StopContainer"
+}
+
 // fault makes all calls of one method misbehave for some time.
 type fault struct {
 	// op is "fail", "loseResponse" or "stall".
@@ -189,9 +193,12 @@ func (w *world) serve(ctx context.Context, c *call, effect func() error) (err er
 
 // inspectsTerminalPod returns true for a status request about a terminal pod.
 func (w *world) inspectsTerminalPod(c *call) bool {
+	if c.method != "PodSandboxStatus" && c.method != "ContainerStatus" {
+		return false
+	}
 	name, _, _ := strings.Cut(c.subject, ".")
 	pod := w.api.pods[name]
-	return (c.method == "PodSandboxStatus" || c.method == "ContainerStatus") && pod != nil && podutil.IsPodTerminal(pod)
+	return pod != nil && podutil.IsPodTerminal(pod)
 }
 
 // sleep releases w.mu until the duration has passed or done is closed. It returns an error if the

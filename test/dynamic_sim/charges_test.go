@@ -116,33 +116,45 @@ func (p *podHistory) runningAmounts(cgroup limits) (total amounts) {
 
 // isCharged returns true if quota and the scheduler must count the pod.
 func (k *checker) isCharged(p *podHistory) bool {
-	// A plain pod loses its resize conditions after its deletion has stopped its sandbox. The pod can
-	// then run nothing.
-	if p.pod.DeletionTimestamp != nil && !p.isDynamic() && k.w.runtime.readySandbox(p.name) == nil && p.runningLimits() == (limits{}) {
+	// The pod has no resources on the node.
+	if p.gone || p.allocated() == nil || k.w.cgroups[p.pod.UID] == nil {
 		return false
 	}
-	return !p.gone && p.allocated() != nil && k.w.cgroups[p.pod.UID] != nil && quotacore.QuotaV1Pod(p.pod, clock.RealClock{})
+	// A plain pod loses its resize conditions after its deletion has stopped its sandbox. The pod can
+	// then run nothing.
+	hasTerminated := k.w.runtime.readySandbox(p.name) == nil && p.runningLimits() == (limits{})
+	if !p.isDynamic() && p.pod.DeletionTimestamp != nil && hasTerminated {
+		return false
+	}
+	return quotacore.QuotaV1Pod(p.pod, clock.RealClock{})
 }
 
 // observeUpdate records an update of the spec, through k.subresource.
 func (k *checker) observeUpdate(p *podHistory, old *v1.Pod) {
 	p.usedSubresource = p.usedSubresource || k.subresource == "dynamic"
 	isReported := old.Status.ObservedGeneration == old.Generation && !resourcehelper.IsPodResizeDeferred(old)
-	hasUnreportedContainer := false
-	for _, c := range old.Spec.Containers {
-		status := podcontainers.FindStatus(old, c.Name)
-		hasUnreportedContainer = hasUnreportedContainer || status == nil || podcontainers.IsUnallocated(status)
+	if k.subresource != "resize" || isReported {
+		return
 	}
+	hasUnreportedContainer := slices.ContainsFunc(old.Spec.Containers, func(c v1.Container) bool {
+		status := podcontainers.FindStatus(old, c.Name)
+		return status == nil || podcontainers.IsUnallocated(status)
+	})
 	// A pod without any status is charged for its spec, as in Kubernetes 1.37.
 	hasNoStatus := len(old.Status.ContainerStatuses) == 0 && !p.isDynamic()
-	if k.subresource == "resize" && !isReported && (!hasUnreportedContainer || hasNoStatus) {
+	if !hasUnreportedContainer || hasNoStatus {
 		p.overtakingResize = p.pod.Generation
 	}
 }
 
 // observeStatusGaps records what the status cannot show, in Kubernetes 1.37 too.
 func (p *podHistory) observeStatusGaps() {
-	isStale := p.pod.Status.ObservedGeneration < p.pod.Generation
+	// Each gap lasts until the status is current.
+	if p.pod.Status.ObservedGeneration >= p.pod.Generation {
+		clear(p.lacksLimit[:])
+		p.inPlainResize = false
+		p.hasPlainStatus = false
+	}
 	reported := amountsOf(p.pod.Status.Resources)
 	statuses := slices.Concat(p.pod.Status.InitContainerStatuses, p.pod.Status.ContainerStatuses)
 	for _, i := range []int{limitsCPU, limitsMemory} {
@@ -150,11 +162,18 @@ func (p *podHistory) observeStatusGaps() {
 		hasUnlimitedContainer := amountsOf(p.pod.Spec.Resources)[i] == 0 && slices.ContainsFunc(statuses, func(s v1.ContainerStatus) bool {
 			return s.Resources != nil && amountsOf(s.Resources)[i] == 0
 		})
-		p.lacksLimit[i] = reported[i] == 0 || reported[i] == unlimitedMemory || hasUnlimitedContainer || p.lacksLimit[i] && isStale
+		if reported[i] == 0 || reported[i] == unlimitedMemory || hasUnlimitedContainer {
+			p.lacksLimit[i] = true
+		}
 	}
-	_, resizing := podutil.GetPodCondition(&p.pod.Status, v1.PodResizeInProgress)
-	p.inPlainResize = resizing != nil && (!p.isDynamic() || p.inPlainResize && isStale)
-	p.hasPlainStatus = !p.isDynamic() || p.hasPlainStatus && isStale
+	if !p.isDynamic() {
+		p.hasPlainStatus = true
+	}
+	if _, resizing := podutil.GetPodCondition(&p.pod.Status, v1.PodResizeInProgress); resizing == nil {
+		p.inPlainResize = false
+	} else if !p.isDynamic() {
+		p.inPlainResize = true
+	}
 }
 
 // checkCharge checks that the pod is charged for what it can use. It runs after every write to the

@@ -257,6 +257,16 @@ func (s *specHistory) isSidecar() bool {
 	return s.kind == podutil.InitContainers && s.RestartPolicy != nil
 }
 
+// isRegularInit returns true for an init container that runs to completion.
+func (s *specHistory) isRegularInit() bool {
+	return s.kind == podutil.InitContainers && !s.isSidecar()
+}
+
+// isOriginal returns true if the container was not added, and is still allocated.
+func (s *specHistory) isOriginal() bool {
+	return !s.added && !s.removed
+}
+
 // last returns the newest attempt, or nil.
 func (s *specHistory) last() *attempt {
 	if len(s.attempts) == 0 {
@@ -270,35 +280,64 @@ func (s *specHistory) running() *attempt {
 	return find(s.attempts, func(a *attempt) bool { return a.isRunning() })
 }
 
+// wasStopped returns true if the kubelet has begun to stop the attempt, even if that was too late.
+func (a *attempt) wasStopped() bool {
+	return !a.stopBeganAt.IsZero() || a.stoppedAfterExit
+}
+
 // isStale returns true if the attempt needs a restart to match the spec.
 func (a *attempt) isStale(spec *v1.Container) bool {
-	return spec.Image != a.image() ||
-		len(spec.ResizePolicy) > 0 && limitsOfSpec(&spec.Resources).memoryLimit != limitsOf(a.resources).memoryLimit
+	if spec.Image != a.image() {
+		return true
+	}
+	// The only resize policy in a trace is RestartContainer for memory.
+	restartsOnResize := len(spec.ResizePolicy) > 0
+	return restartsOnResize && limitsOfSpec(&spec.Resources).memoryLimit != limitsOf(a.resources).memoryLimit
 }
 
 // wasStale returns true if any allocation since createdAt and keptAt required a restart.
 func (p *podHistory) wasStale(a *attempt) bool {
+	since := latest(a.createdAt, a.keptAt)
 	return slices.ContainsFunc(p.allocations, func(allocation allocation) bool {
+		hasApplied := allocation.replacedAt.IsZero() || allocation.replacedAt.After(since)
 		spec := findSpec(allocation.pod, a.script.name)
-		return spec != nil && a.isStale(spec) && (allocation.replacedAt.IsZero() || allocation.replacedAt.After(latest(a.createdAt, a.keptAt)))
+		return hasApplied && spec != nil && a.isStale(spec)
 	})
 }
 
 // needsStart returns true if the container is not running, but its restart policy requires it to.
 func (p *podHistory) needsStart(s *specHistory) bool {
-	last := s.last()
 	if s.removed || s.running() != nil {
 		return false
 	}
-	if s.kind == podutil.EphemeralContainers {
-		return last == nil || last.reset
+	last := s.last()
+	if last == nil || last.reset {
+		return true
 	}
-	return last == nil || last.reset || !last.hasExited() || p.restarts(s, last.exitCode)
+	// An ephemeral container has only one attempt.
+	if s.kind == podutil.EphemeralContainers {
+		return false
+	}
+	// The attempt was created, but has not started.
+	if !last.hasExited() {
+		return true
+	}
+	return p.restarts(s, last.exitCode)
 }
 
 func (p *podHistory) restarts(s *specHistory, exitCode int32) bool {
-	policy := p.restartPolicy(s)
-	return policy == v1.RestartPolicyAlways || policy == v1.RestartPolicyOnFailure && exitCode != 0 || s.restartsAll(exitCode)
+	// A restart rule takes precedence over the policy.
+	if s.restartsAll(exitCode) {
+		return true
+	}
+	switch p.restartPolicy(s) {
+	case v1.RestartPolicyAlways:
+		return true
+	case v1.RestartPolicyOnFailure:
+		return exitCode != 0
+	default:
+		return false
+	}
 }
 
 func (s *specHistory) restartsAll(exitCode int32) bool {
@@ -317,8 +356,15 @@ func (p *podHistory) isComplete() bool {
 		if s.kind != podutil.Containers || s.removed {
 			continue
 		}
+		if p.needsStart(s) {
+			return false
+		}
+		a := s.running()
+		if a == nil {
+			continue
+		}
 		// The kubelet does not wait for a container that it will kill and not restart.
-		if a := s.running(); p.needsStart(s) || a != nil && (!a.failedLiveness || p.restarts(s, exitCodeKilled)) {
+		if !a.failedLiveness || p.restarts(s, exitCodeKilled) {
 			return false
 		}
 	}
@@ -327,8 +373,11 @@ func (p *podHistory) isComplete() bool {
 
 // mayBeTerminating returns true if the kubelet may have a reason to stop all containers of the pod.
 func (k *checker) mayBeTerminating(p *podHistory) bool {
-	return !p.deletedAt.IsZero() || p.mayBeTerminal || p.pod.Spec.ActiveDeadlineSeconds != nil ||
-		podutil.IsPodTerminal(p.pod) || k.mayBeEvicted(p)
+	return !p.deletedAt.IsZero() ||
+		p.mayBeTerminal ||
+		p.pod.Spec.ActiveDeadlineSeconds != nil ||
+		podutil.IsPodTerminal(p.pod) ||
+		k.mayBeEvicted(p)
 }
 
 // mayBeEvicted returns true during memory pressure. Which pods the kubelet evicts becomes visible
@@ -414,8 +463,13 @@ func (k *checker) podChanged(name string, pod *v1.Pod) {
 	old := p.pod
 	p.pod = pod
 	p.changedAt = time.Now()
+	if pod.Status.Reason == "Evicted" {
+		p.evicted = true
+	}
 	// An evicted pod succeeds if its containers exit with 0.
-	p.evicted = p.evicted || pod.Status.Reason == "Evicted" || podutil.IsPodTerminal(pod) && k.mayBeEvicted(p)
+	if podutil.IsPodTerminal(pod) && k.mayBeEvicted(p) {
+		p.evicted = true
+	}
 	p.observeStatusGaps()
 	k.recordStatus(pod, old)
 	defer k.checkCharge(p)
@@ -446,8 +500,9 @@ func (k *checker) podChanged(name string, pod *v1.Pod) {
 // describeStatus summarizes the parts of a pod's status that the rules check.
 func describeStatus(pod *v1.Pod) string {
 	parts := []string{string(pod.Status.Phase) + pod.Status.Reason, fmt.Sprintf("generation=%d/%d", pod.Status.ObservedGeneration, pod.Generation)}
+	checkedConditions := []v1.PodConditionType{v1.PodReady, v1.PodResizePending, v1.PodResizeInProgress}
 	for _, c := range pod.Status.Conditions {
-		if c.Status == v1.ConditionTrue && (c.Type == v1.PodReady || c.Type == v1.PodResizePending || c.Type == v1.PodResizeInProgress) {
+		if c.Status == v1.ConditionTrue && slices.Contains(checkedConditions, c.Type) {
 			parts = append(parts, strings.TrimSuffix(string(c.Type)+"/"+c.Reason, "/"))
 		}
 	}
@@ -509,7 +564,7 @@ func (k *checker) callBegan(c *call) {
 			k.containerReset(c.container)
 		}
 	}
-	if a := k.attempts[c.container]; a != nil && (c.method == preStop || c.method == "StopContainer") {
+	if a := k.attempts[c.container]; a != nil && c.isStop() {
 		p.recentStops = append(p.recentStops[max(len(p.recentStops)-stopSlots+1, 0):], time.Now())
 		if !a.isRunning() {
 			a.stoppedAfterExit = k.allows(exitBeforeStop)
@@ -584,12 +639,15 @@ func (k *checker) containerCreated(c *container) {
 	s := p.specs[c.script.name]
 	if s == nil {
 		id := c.script.name
-		if !p.gone && (p.deferred.Has(id) || !slices.ContainsFunc(p.skipped, func(pod *v1.Pod) bool { return findSpec(pod, id) != nil })) {
+		isInSkipped := slices.ContainsFunc(p.skipped, func(pod *v1.Pod) bool { return findSpec(pod, id) != nil })
+		mayHaveBeenAllocated := isInSkipped && !p.deferred.Has(id)
+		if !p.gone && !mayHaveBeenAllocated {
 			k.report(p.name, "Allocation/CreatedUnallocated", "%s was created, but pods/allocated never had it", c.id)
 		}
 		return
 	}
-	if len(s.attempts) == 0 && s.added && c.config.Metadata.Attempt > 0 && !k.mayMistakeForRestart(p, s) {
+	isNew := s.added && len(s.attempts) == 0
+	if isNew && c.config.Metadata.Attempt > 0 && !k.mayMistakeForRestart(p, s) {
 		k.report(p.name, "Lifecycle/InheritedRestartCount", "%s is a new container, but has restart count %d", c.id, c.config.Metadata.Attempt)
 	}
 	a := &attempt{container: c, spec: s, postStartReturned: !hasHook(s.Container, postStart)}
@@ -601,7 +659,11 @@ func (k *checker) containerCreated(c *container) {
 // kubelet was down. Only the API status is left of it, which does not identify the container.
 func (k *checker) mayMistakeForRestart(p *podHistory, s *specHistory) bool {
 	for _, a := range k.attempts {
-		if a.pod() == p.name && a.name() == s.Name && a.deletedExternally && a.finishedAt.Before(k.kubeletStartedAt) && p.status(a) != nil {
+		if a.pod() != p.name || a.name() != s.Name {
+			continue
+		}
+		hasVanished := a.deletedExternally && a.finishedAt.Before(k.kubeletStartedAt)
+		if hasVanished && p.status(a) != nil {
 			return true
 		}
 	}
@@ -657,10 +719,16 @@ func (k *checker) containerExited(c *container) {
 	}
 	p.mayBeTerminal = p.mayBeTerminal || p.isComplete()
 	p.changedAt = time.Now()
-	if a := k.attempts[c]; a != nil && !a.spec.removed && a.spec.restartsAll(c.exitCode) {
+	a := k.attempts[c]
+	if a == nil {
+		return
+	}
+	if !a.spec.removed && a.spec.restartsAll(c.exitCode) {
 		p.restartAllUntil = time.Now().Add(recoveryBound)
 	}
-	if a := k.attempts[c]; a != nil && a.stopBeganAt.IsZero() && (!a.sandbox.isReady() || a.failedLiveness) && p.stopDelay() > 0 {
+	needsStop := !a.sandbox.isReady() || a.failedLiveness
+	mayWaitForStopSlot := a.stopBeganAt.IsZero() && p.stopDelay() > 0
+	if needsStop && mayWaitForStopSlot {
 		// See "Exceptions to G6". If the kubelet crashes, the runtime never sees the delayed stop.
 		a.stoppedAfterExit = true
 	}
@@ -671,7 +739,8 @@ func (k *checker) probeFailed(c *container, probe string) {
 	if a == nil || probe != liveness {
 		return
 	}
-	if a.livenessIsCached = true; !a.failedLiveness {
+	a.livenessIsCached = true
+	if !a.failedLiveness {
 		k.w.log(c.pod(), "cri", "%s probe of %s failed", probe, c.id)
 		a.failedLiveness = true
 		k.causeAt = time.Now()

@@ -45,7 +45,7 @@ func (g *generator) addDiscards() {
 	removed := map[string][]string{}
 	g.trace.Steps = nil
 	for _, s := range steps {
-		if s.Op == "remove" || s.Op == "swap" {
+		if s.isRemoval() {
 			removed[s.Pod] = append(removed[s.Pod], s.Names...)
 			s.Discard = slices.DeleteFunc(slices.Clone(s.Names), func(string) bool { return g.IntN(2) == 0 })
 		}

@@ -93,7 +93,11 @@ func (o observation) String() string {
 
 // isAdditionOrRemoval returns true for the steps that the baseline of a neighbor trace omits.
 func (s step) isAdditionOrRemoval() bool {
-	return s.Op == "add" || s.Op == "remove" || s.Op == "swap"
+	return s.Op == "add" || s.isRemoval()
+}
+
+func (s step) isRemoval() bool {
+	return s.Op == "remove" || s.Op == "swap"
 }
 
 // runNeighborStep applies a step of a neighbor trace.
@@ -146,23 +150,27 @@ func (k *checker) observeNeighbor(c *call) {
 	if isRejected && podcontainers.Find(k.pods[c.pod].pod.Spec.InitContainers, name) != nil {
 		k.renumbered = append(k.renumbered, name)
 	}
-	// See "Exceptions to G7". Stopping a container that has died with its sandbox has no effect.
-	isStop := c.method == preStop || c.method == "StopContainer"
-	if isStop && c.container != nil && c.container.hasExited() && !c.container.sandbox.isReady() {
+	if k.observed == nil || !isOriginal {
 		return
 	}
-	if k.observed != nil && isOriginal && c.method != "RemoveContainer" && !isRejected {
-		o := observation{Detail: fmt.Sprintf("%s %s %s", c.method, c.subject, c.argument), After: time.Since(k.causeAt), IsRenumbered: slices.Contains(k.renumbered, name)}
-		o.HasExitedAttempt = c.method == "StopContainer" && slices.ContainsFunc(k.w.runtime.containers, func(other *container) bool {
-			return other != c.container && other.name() == name && !other.isRunning()
-		})
-		if c.method == "StopContainer" && podcontainers.Find(k.pods[c.pod].pod.Spec.InitContainers, name) != nil {
-			o.Detail = c.method + " " + c.subject
-			_, err := fmt.Sscanf(c.argument, "timeout=%ds", &o.SidecarTimeout)
-			must(err)
-		}
-		k.observed[name] = append(k.observed[name], o)
+	if isRejected || c.method == "RemoveContainer" {
+		return
 	}
+	// See "Exceptions to G7". Stopping a container that has died with its sandbox has no effect.
+	diedWithSandbox := c.container != nil && c.container.hasExited() && !c.container.sandbox.isReady()
+	if c.isStop() && diedWithSandbox {
+		return
+	}
+	o := observation{Detail: fmt.Sprintf("%s %s %s", c.method, c.subject, c.argument), After: time.Since(k.causeAt), IsRenumbered: slices.Contains(k.renumbered, name)}
+	o.HasExitedAttempt = c.method == "StopContainer" && slices.ContainsFunc(k.w.runtime.containers, func(other *container) bool {
+		return other != c.container && other.name() == name && !other.isRunning()
+	})
+	if c.method == "StopContainer" && podcontainers.Find(k.pods[c.pod].pod.Spec.InitContainers, name) != nil {
+		o.Detail = c.method + " " + c.subject
+		_, err := fmt.Sscanf(c.argument, "timeout=%ds", &o.SidecarTimeout)
+		must(err)
+	}
+	k.observed[name] = append(k.observed[name], o)
 }
 
 // compareNeighbors returns the first difference between the runs of a neighbor trace.
@@ -185,9 +193,10 @@ func compareNeighbors(t trace, disturbed, baseline []map[string][]observation) [
 				}
 				rule := "G7/NeighborDiffers"
 				if got[j].matches(want[j]) {
-					if rule = "G7/NeighborLate"; got[j].After <= want[j].deadline(doublings) {
+					if got[j].After <= want[j].deadline(doublings) {
 						continue
 					}
+					rule = "G7/NeighborLate"
 				}
 				message := fmt.Sprintf("after step %v, %s has [%s] after %v with additions and removals, and [%s] after %v without", steps[i], name,
 					got[j], got[j].After.Round(time.Millisecond), want[j], want[j].After.Round(time.Millisecond))
@@ -217,16 +226,24 @@ func (k *checker) podSynced(name string) bool {
 
 // isIdle returns true if the kubelet has nothing to retry for the pod.
 func (k *checker) isIdle(p *podHistory) bool {
-	_, resizing := podutil.GetPodCondition(&p.pod.Status, v1.PodResizeInProgress)
+	if p.gone || k.isRecovering() {
+		return false
+	}
+	if _, resizing := podutil.GetPodCondition(&p.pod.Status, v1.PodResizeInProgress); resizing != nil {
+		return false
+	}
 	// Each retry of a deferred resize causes a sync, and an update of any pod causes a retry.
-	_, pending := podutil.GetPodCondition(&p.pod.Status, v1.PodResizePending)
-	deferred := pending != nil && pending.Reason == v1.PodReasonDeferred
+	if pending := p.resizePending(); pending != nil && pending.Reason == v1.PodReasonDeferred {
+		return false
+	}
 	// A sidecar that has exited with code 0 stays terminated in the status while its restart fails.
-	restarting := p.pod.Status.Phase == v1.PodRunning && slices.ContainsFunc(p.pod.Status.InitContainerStatuses, func(s v1.ContainerStatus) bool {
+	isExitedSidecar := func(s v1.ContainerStatus) bool {
 		return s.State.Terminated != nil && podutil.IsRestartableInitContainer(podcontainers.Find(p.pod.Spec.InitContainers, s.Name))
-	})
-	return !p.gone && resizing == nil && !deferred && !restarting && !k.isRecovering() &&
-		!slices.ContainsFunc(containerStatuses(p.pod), func(s v1.ContainerStatus) bool { return s.State.Waiting != nil })
+	}
+	if p.pod.Status.Phase == v1.PodRunning && slices.ContainsFunc(p.pod.Status.InitContainerStatuses, isExitedSidecar) {
+		return false
+	}
+	return !slices.ContainsFunc(containerStatuses(p.pod), func(s v1.ContainerStatus) bool { return s.State.Waiting != nil })
 }
 
 // countSlowProbes counts the probes whose first results, which cause a sync, can come late. A slow

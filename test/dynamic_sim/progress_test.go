@@ -135,8 +135,10 @@ func (k *checker) expectPromptly(p *podHistory, rule, subject string, delay time
 		message += fmt.Sprintf(", behind %s %s", o.blocker.method, o.blocker.subject)
 	}
 	// These situations have their own rules, because their causes differ.
+	isFirstUpdate := o.since.Before(p.dynamicAt.Add(checkPeriod))
+	isBehindPlainCall := o.blocker != nil && o.blocker.began.Before(p.dynamicAt)
 	switch {
-	case o.since.Before(p.dynamicAt.Add(checkPeriod)) || o.blocker != nil && o.blocker.began.Before(p.dynamicAt):
+	case isFirstUpdate || isBehindPlainCall:
 		rule = "G2/BlockedAtFirstUpdate"
 	case p.sandboxes > 1:
 		rule = "G2/BlockedAfterNewSandbox"
@@ -159,21 +161,28 @@ func (k *checker) callIn(p *podHistory, matches func(*call) bool) *call {
 // isBusy returns true if the runtime is working on the container or pulling its image.
 func (k *checker) isBusy(p *podHistory, s *specHistory) bool {
 	return k.callIn(p, func(c *call) bool {
-		return c.subject == s.Image || c.subject == specID(s.Container) || c.container != nil && c.container.name() == s.Name
+		// The pull and the creation precede the runtime container.
+		if c.subject == s.Image || c.subject == specID(s.Container) {
+			return true
+		}
+		return c.container != nil && c.container.name() == s.Name
 	}) != nil
 }
 
 // mayWaitForOrder returns true if the container may wait for the ordered restart of the pod's
 // original containers.
 func (k *checker) mayWaitForOrder(p *podHistory, s *specHistory) bool {
+	if s.added {
+		return false
+	}
 	for _, other := range p.specs {
-		if !s.added && !other.added && !other.removed && k.isBusy(p, other) {
+		if other.isOriginal() && k.isBusy(p, other) {
 			return true
 		}
 	}
 	// The image of a pull in progress may have been updated since.
-	return !s.added && k.callIn(p, func(c *call) bool {
-		return c.method == "PullImage" && p.hadImage(c.subject, func(other *specHistory) bool { return !other.added && !other.removed })
+	return k.callIn(p, func(c *call) bool {
+		return c.method == "PullImage" && p.hadImage(c.subject, (*specHistory).isOriginal)
 	}) != nil
 }
 
@@ -208,9 +217,14 @@ func (k *checker) mayWaitForResources(p *podHistory, s *specHistory, current lim
 		return false
 	}
 	for _, other := range p.specs {
-		a := other.running()
-		if other.removed && (a != nil || k.isBusy(p, other)) && limitsOfSpec(&other.Resources) != (limits{}) ||
-			a != nil && other != s && exceeds(a.assumedLimits(), limitsOfSpec(&other.Resources)) {
+		a, allocated := other.running(), limitsOfSpec(&other.Resources)
+		// A removed container holds its resources until it has terminated.
+		isTerminating := other.removed && (a != nil || k.isBusy(p, other))
+		if isTerminating && allocated != (limits{}) {
+			return true
+		}
+		// Another container holds its old resources until the runtime has confirmed their decrease.
+		if a != nil && other != s && exceeds(a.assumedLimits(), allocated) {
 			return true
 		}
 	}
@@ -249,35 +263,24 @@ func (k *checker) checkProgress(p *podHistory) {
 	for _, s := range specs {
 		if s.removed {
 			k.expectRemoval(p, s)
-		} else if last := s.last(); last != nil && last.reset && !k.mayBeTerminating(p) && k.callIn(p, func(*call) bool { return true }) == nil {
-			if status := p.status(last); status != nil && status.State.Running != nil {
-				k.expect(p, runningButDeleted, "a status that does not show the deleted container "+last.id+" as running", promptBound)
-			}
+		} else {
+			k.expectResetStatus(p, s)
 		}
 	}
 	k.expectRetentionLimit(p)
-	// In a dynamic pod, a container that the kubelet has stopped may restart regardless of its policy.
-	// The kubelet cannot tell whether the container exited just before the stop.
-	awaitsRestart := func(s *specHistory) bool {
-		last := s.last()
-		return p.isDynamic() && !s.removed && last != nil && last.hasExited() && (!last.stopBeganAt.IsZero() || last.stoppedAfterExit) &&
-			!last.terminalStatusSeen && k.mayDelayStart(p, s)
+	if p.mayBeTerminal && slices.ContainsFunc(specs, k.outlivesCompletion) {
+		p.mayBeTerminal = false
 	}
-	// If the kubelet had seen the pod complete, it would have stopped a container that it has started
-	// since then.
-	outlivesCompletion := func(s *specHistory) bool {
-		a := s.running()
-		return a != nil && s.kind == podutil.Containers && !s.removed && !a.failedLiveness && a.stopBeganAt.IsZero() &&
-			a.sandbox.isReady() && time.Since(a.startedAt) > time.Minute && !k.isRecovering()
-	}
-	p.mayBeTerminal = p.mayBeTerminal && !slices.ContainsFunc(specs, outlivesCompletion)
 	switch {
 	case !p.deletedAt.IsZero():
 		k.expectEventually(p, "Progress/DeletionLate", "the deletion of the pod")
 	case podutil.IsPodTerminal(p.pod) || k.mayBeEvicted(p):
 	case p.allocated() == nil:
 		k.expect(p, "Progress/AdmissionLate", "the admission of the pod", recoveryBound)
-	case p.isComplete() && !slices.ContainsFunc(specs, awaitsRestart) || p.pod.Spec.ActiveDeadlineSeconds != nil:
+	case p.pod.Spec.ActiveDeadlineSeconds != nil:
+		// A trace sets only deadlines that have passed.
+		k.expectEventually(p, "Progress/TerminalPhaseLate", "a terminal phase")
+	case p.isComplete() && !slices.ContainsFunc(specs, func(s *specHistory) bool { return k.awaitsRestart(p, s) }):
 		k.expectEventually(p, "Progress/TerminalPhaseLate", "a terminal phase")
 	case !k.isInitialized(p):
 		if !slices.ContainsFunc(specs, func(s *specHistory) bool { return p.inImageBackoff(s.Image) }) && time.Since(p.lastCallAt) > checkPeriod {
@@ -286,15 +289,74 @@ func (k *checker) checkProgress(p *podHistory) {
 	case !p.mayBeTerminal:
 		k.expectAllocation(p)
 		for _, s := range specs {
-			if !s.removed && (s.kind != podutil.InitContainers || s.isSidecar()) {
+			if !s.removed && !s.isRegularInit() {
 				k.observeOutlivedStop(p, s)
 				k.expectContainer(p, s)
 			}
 		}
 		k.expectPodState(p, specs)
 		k.expectCharge(p)
-	case !slices.ContainsFunc(specs, func(s *specHistory) bool { return p.needsStart(s) && k.mayDelayStart(p, s) || awaitsRestart(s) }):
+	case !slices.ContainsFunc(specs, func(s *specHistory) bool { return k.awaitsStart(p, s) }):
 		k.expectEventually(p, "Progress/TerminalPhaseLate", "a terminal phase or a start")
+	}
+}
+
+// outlivesCompletion returns true if the container shows that the kubelet has not seen the pod
+// complete. Otherwise, the kubelet would have stopped a container that it has started since then.
+func (k *checker) outlivesCompletion(s *specHistory) bool {
+	a := s.running()
+	if a == nil || s.kind != podutil.Containers {
+		return false
+	}
+	// The kubelet has another reason to stop the container.
+	if s.removed || a.failedLiveness || !a.sandbox.isReady() {
+		return false
+	}
+	// The stop has begun, or a failed call may have delayed it.
+	if !a.stopBeganAt.IsZero() || k.isRecovering() {
+		return false
+	}
+	return time.Since(a.startedAt) > time.Minute
+}
+
+// awaitsStart returns true if the kubelet may start the container, but has a reason to wait.
+func (k *checker) awaitsStart(p *podHistory, s *specHistory) bool {
+	if p.needsStart(s) {
+		return k.mayDelayStart(p, s)
+	}
+	return k.awaitsRestart(p, s)
+}
+
+// awaitsRestart is awaitsStart for a container that the kubelet has stopped. In a dynamic pod, such
+// a container may restart regardless of its policy. The kubelet cannot tell whether the container
+// exited just before the stop.
+func (k *checker) awaitsRestart(p *podHistory, s *specHistory) bool {
+	if !p.isDynamic() || s.removed {
+		return false
+	}
+	last := s.last()
+	if last == nil || !last.hasExited() || !last.wasStopped() {
+		return false
+	}
+	// The kubelet has reported the container as terminated instead of waiting.
+	if last.terminalStatusSeen {
+		return false
+	}
+	return k.mayDelayStart(p, s)
+}
+
+// expectResetStatus checks the status of a container that was deleted in order to start again.
+func (k *checker) expectResetStatus(p *podHistory, s *specHistory) {
+	last := s.last()
+	if last == nil || !last.reset {
+		return
+	}
+	// The status may wait for the termination of the pod, or for any call.
+	if k.mayBeTerminating(p) || k.callIn(p, func(*call) bool { return true }) != nil {
+		return
+	}
+	if status := p.status(last); status != nil && status.State.Running != nil {
+		k.expect(p, runningButDeleted, "a status that does not show the deleted container "+last.id+" as running", promptBound)
 	}
 }
 
@@ -330,13 +392,21 @@ func (k *checker) expectCleanup(p *podHistory) {
 func (k *checker) expectRetentionLimit(p *podHistory) {
 	var left []string
 	for _, c := range k.w.runtime.containers {
-		if a := k.attempts[c]; a != nil && c.pod() == p.name && a.spec.removed && !c.isRunning() {
+		a := k.attempts[c]
+		if a == nil || c.pod() != p.name {
+			continue
+		}
+		if a.spec.removed && !c.isRunning() {
 			left = append(left, c.id)
 		}
 	}
 	retained := 0
 	for _, status := range p.pod.Status.ContainerStatuses {
-		if status.State.Terminated != nil && !hasContainer(p.pod, status.Name) && p.allocated() != nil && !hasContainer(p.allocated(), status.Name) {
+		if status.State.Terminated == nil || hasContainer(p.pod, status.Name) {
+			continue
+		}
+		// A removal takes effect with its allocation.
+		if allocated := p.allocated(); allocated != nil && !hasContainer(allocated, status.Name) {
 			retained++
 		}
 	}
@@ -366,7 +436,8 @@ func (k *checker) expectAllocation(p *podHistory) {
 func (k *checker) fits(p *podHistory) bool {
 	total := cpuRequest(p.pod)
 	for _, other := range k.pods {
-		if other == p || other.gone || other.allocated() == nil || podutil.IsPodTerminal(other.pod) {
+		holdsResources := !other.gone && other.allocated() != nil && !podutil.IsPodTerminal(other.pod)
+		if other == p || !holdsResources {
 			continue
 		}
 		total += max(cpuRequest(other.pod), cpuRequest(other.allocated()))
@@ -394,7 +465,11 @@ func (k *checker) expectRemoval(p *podHistory, s *specHistory) {
 		if time.Since(latest(a.stopBeganAt, s.removedAt)) > p.gracePeriod()+2*time.Second {
 			k.expect(p, "G4/GracePeriodExtended", "the kill of "+a.id+" at the end of its grace period", promptBound+p.stopDelay())
 		}
-	case !a.terminalStatusSeen && !a.stopBeganAt.IsZero() && k.mustRetain(p, a) && !podutil.IsPodTerminal(p.pod):
+	case a.stopBeganAt.IsZero():
+		// The container has exited on its own.
+	case podutil.IsPodTerminal(p.pod):
+		// The status of a terminal pod is final.
+	case !a.terminalStatusSeen && k.mustRetain(p, a):
 		k.expectEventually(p, "G4/TerminalStatusMissing", "the terminal status of "+a.id)
 	}
 }
@@ -441,8 +516,7 @@ func (k *checker) expectStart(p *podHistory, s *specHistory) {
 func (k *checker) expectTerminalStatus(p *podHistory, a *attempt) {
 	// Kubernetes 1.37 reports the error of an ephemeral container's start forever.
 	keepsError := a.startFailed && a.spec.kind == podutil.EphemeralContainers && !p.isDynamic()
-	wasStopped := !a.stopBeganAt.IsZero() || a.stoppedAfterExit
-	if keepsError || wasStopped || a.startedAt.IsZero() {
+	if keepsError || a.wasStopped() || a.startedAt.IsZero() {
 		return
 	}
 	if status := p.status(a); status == nil || status.State.Terminated == nil {
@@ -452,8 +526,15 @@ func (k *checker) expectTerminalStatus(p *podHistory, a *attempt) {
 
 // isUnhealthy returns true if the kubelet has seen the liveness probe fail, or must see that soon.
 func (a *attempt) isUnhealthy() bool {
+	if a.livenessIsCached {
+		return true
+	}
 	s := a.spec
-	return a.livenessIsCached || s.LivenessProbe != nil && a.failingProbes.Has(liveness) && !isSlow(s.LivenessProbe) && !isSlow(s.StartupProbe)
+	if s.LivenessProbe == nil || !a.failingProbes.Has(liveness) {
+		return false
+	}
+	// A slow startup probe also delays the liveness probe.
+	return !isSlow(s.LivenessProbe) && !isSlow(s.StartupProbe)
 }
 
 func (a *attempt) needsRestart() bool {
@@ -510,7 +591,15 @@ func (k *checker) expectRunningStatus(p *podHistory, a *attempt) {
 // next stop is a new one.
 func (k *checker) observeOutlivedStop(p *podHistory, s *specHistory) {
 	a := s.running()
-	if a == nil || a.stopBeganAt.IsZero() || a.postStartFailed || a.needsRestart() || k.isBusy(p, s) || k.mayBeTerminating(p) {
+	if a == nil || a.stopBeganAt.IsZero() {
+		return
+	}
+	// The stop is still needed.
+	if a.postStartFailed || a.needsRestart() || k.mayBeTerminating(p) {
+		return
+	}
+	// The stop may still be in progress.
+	if k.isBusy(p, s) {
 		return
 	}
 	if k.track(p, "OutlivedStop", a.id, promptBound) != nil {
@@ -555,6 +644,14 @@ func (p *podHistory) expectedLimits(a *attempt) limits {
 // have prevented it from starting the container again, regardless of the restart policy.
 func (k *checker) lostRestart(p *podHistory, s *specHistory) bool {
 	last := s.last()
+	// The stop was not for an update, or the update was reverted.
+	if !last.staleAtStop || !last.isStale(s.Container) {
+		return false
+	}
+	// In these cases, the kubelet stops the container regardless of the update.
+	if !last.sandbox.isReady() || last.postStartFailed || last.failedLiveness {
+		return false
+	}
 	interruptedAt := p.sandboxLostAt
 	// Kubernetes 1.37 gives up on such a restart after any failure.
 	if !p.isDynamic() || last.stopBeganAt.Before(p.dynamicAt) {
@@ -563,8 +660,7 @@ func (k *checker) lostRestart(p *podHistory, s *specHistory) bool {
 			interruptedAt = latest(interruptedAt, failures.last.Add(maxImageBackoff))
 		}
 	}
-	// In a dead sandbox, the kubelet stops the container regardless of the update.
-	return last.staleAtStop && last.sandbox.isReady() && last.isStale(s.Container) && !last.postStartFailed && !last.failedLiveness && interruptedAt.Before(last.stopBeganAt)
+	return interruptedAt.Before(last.stopBeganAt)
 }
 
 // mayDelayStart returns true if the kubelet has a reason not to start the container yet.
@@ -578,17 +674,29 @@ func (k *checker) mayDelayStart(p *podHistory, s *specHistory) bool {
 	// worker waits up to a minute for the end of a backoff, plus up to half of that as jitter.
 	backoff := k.w.trace.maxRestartBackoff()
 	backoff += max(syncBackoff, min(backoff, time.Minute)/2)
-	if last := s.last(); last != nil && (len(s.attempts) > 1 || last.reset) && time.Since(last.finishedAt) < backoff {
+	last := s.last()
+	mayHaveBackoff := last != nil && (len(s.attempts) > 1 || last.reset)
+	if mayHaveBackoff && time.Since(last.finishedAt) < backoff {
 		return true
 	}
 	if time.Since(s.createFailedAt) < backoff {
 		return true
 	}
-	// CRI-O deletes a container whose start failed, so the next start is a first start again.
-	isFirstStart := s.last() == nil || k.w.trace.CRIO && s.last().startFailed
-	return len(s.VolumeMounts) > 0 && strings.HasPrefix(s.VolumeMounts[0].Name, missingVolume) ||
-		p.inImageBackoff(s.Image) || k.mayWaitForOrder(p, s) || k.mayWaitForStartSlot(p) ||
-		isFirstStart && k.mayWaitForResources(p, s, limits{})
+	// The container's ConfigMap does not exist.
+	if len(s.VolumeMounts) > 0 && strings.HasPrefix(s.VolumeMounts[0].Name, missingVolume) {
+		return true
+	}
+	if p.inImageBackoff(s.Image) {
+		return true
+	}
+	// The container waits for the start or restart of another one.
+	if k.mayWaitForOrder(p, s) || k.mayWaitForStartSlot(p) {
+		return true
+	}
+	// Only a first start waits for resources. CRI-O deletes a container whose start failed, so the
+	// next start is a first start again.
+	isFirstStart := last == nil || (k.w.trace.CRIO && last.startFailed)
+	return isFirstStart && k.mayWaitForResources(p, s, limits{})
 }
 
 // expectPodState checks the pod's readiness, and G5 for cgroups.
@@ -597,11 +705,8 @@ func (k *checker) expectPodState(p *podHistory, specs []*specHistory) {
 	claimsResized := p.pod.Status.ObservedGeneration == p.pod.Generation && inProgress == nil && p.resizePending() == nil
 	ready := true
 	anyCounts := false
-	stable := true
 	for _, s := range specs {
-		a := s.running()
-		if s.removed || s.kind == podutil.EphemeralContainers || s.kind == podutil.InitContainers && !s.isSidecar() {
-			stable = stable && (!s.removed || a == nil)
+		if s.removed || s.kind == podutil.EphemeralContainers || s.isRegularInit() {
 			continue
 		}
 		status, _ := podutil.GetContainerStatus(containerStatuses(p.pod), s.Name)
@@ -612,26 +717,22 @@ func (k *checker) expectPodState(p *podHistory, specs []*specHistory) {
 		if status.Ready && status.State.Running == nil {
 			k.expect(p, "G5/ReadyButNotRunning", "ready=false in the status of "+s.Name+", which is not running,", recoveryBound)
 		}
-		// Kubernetes 1.37 ignores the resize of a container that has completed.
-		stable = stable && !k.isBusy(p, s) && (a != nil || !p.needsStart(s) && limitsOf(s.last().resources) == p.expectedLimits(s.last()))
 		if status.State.Waiting != nil && status.State.Waiting.Reason == v1.ContainerReasonUnallocated {
 			k.expectPromptly(p, "G2/StatusLate", "a status other than Unallocated for "+s.Name, 0)
 		}
-		stable = stable && (a == nil || a.assumedLimits() == p.expectedLimits(a))
-		if a == nil || !claimsResized || !a.stopBeganAt.IsZero() || a.isStale(s.Container) {
-			continue
-		}
-		if current, desired := a.assumedLimits(), p.expectedLimits(a); current != desired && k.track(p, "G5/ContainerCgroupMismatch", a.id, checkPeriod) != nil {
-			k.report(p.name, "G5/ContainerCgroupMismatch", "the status is current and has no resize condition, but %s has %v instead of %v", a.id, current, desired)
+		if claimsResized {
+			k.expectContainerCgroup(p, s)
 		}
 	}
-	if ready = ready && anyCounts; podutil.IsPodReady(p.pod) != ready {
+	ready = ready && anyCounts
+	if podutil.IsPodReady(p.pod) != ready {
 		k.expectPromptly(p, "G2/StatusLate", fmt.Sprintf("the pod condition Ready=%t", ready), 0)
 	}
 	if p.pod.Status.ObservedGeneration != p.pod.Generation {
 		k.expectPromptly(p, "G2/StatusLate", fmt.Sprintf("observedGeneration %d", p.pod.Generation), 0)
 	}
-	if !stable || k.usesTooMuchMemory(p) {
+	isUnstable := slices.ContainsFunc(specs, func(s *specHistory) bool { return !k.isStable(p, s) })
+	if isUnstable || k.usesTooMuchMemory(p) {
 		return
 	}
 	if inProgress != nil && p.isDynamic() {
@@ -644,6 +745,47 @@ func (k *checker) expectPodState(p *podHistory, specs []*specHistory) {
 			k.expectSettledCharge(p)
 		}
 	}
+}
+
+// expectContainerCgroup checks a container of a pod whose status says that no resize is left.
+func (k *checker) expectContainerCgroup(p *podHistory, s *specHistory) {
+	a := s.running()
+	if a == nil {
+		return
+	}
+	// Only the next attempt gets the new limits.
+	if !a.stopBeganAt.IsZero() || a.isStale(s.Container) {
+		return
+	}
+	current, desired := a.assumedLimits(), p.expectedLimits(a)
+	if current == desired {
+		return
+	}
+	if k.track(p, "G5/ContainerCgroupMismatch", a.id, checkPeriod) != nil {
+		k.report(p.name, "G5/ContainerCgroupMismatch", "the status is current and has no resize condition, but %s has %v instead of %v", a.id, current, desired)
+	}
+}
+
+// isStable returns true if the container gives the kubelet no reason to delay the end of a resize.
+func (k *checker) isStable(p *podHistory, s *specHistory) bool {
+	a := s.running()
+	// A removed container holds its resources until it has terminated.
+	if s.removed {
+		return a == nil
+	}
+	// A trace never resizes these containers.
+	if s.kind == podutil.EphemeralContainers || s.isRegularInit() {
+		return true
+	}
+	if k.isBusy(p, s) || p.needsStart(s) {
+		return false
+	}
+	if a != nil {
+		return a.assumedLimits() == p.expectedLimits(a)
+	}
+	// Kubernetes 1.37 ignores the resize of a container that has completed.
+	last := s.last()
+	return limitsOf(last.resources) == p.expectedLimits(last)
 }
 
 // hasUnconfirmedResize returns true if a resize took effect although its call failed. The status

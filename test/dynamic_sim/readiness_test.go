@@ -47,7 +47,7 @@ func (g *generator) addExemptions() {
 	names := map[string][]string{}
 	g.trace.Steps = nil
 	for _, s := range steps {
-		if s.Op == "remove" || s.Op == "swap" {
+		if s.isRemoval() {
 			s.Unexempt = g.some(names[s.Pod])
 		}
 		for _, c := range s.Containers {
@@ -79,7 +79,9 @@ func (k *checker) checkExemptions(p *podHistory, old *v1.Pod) {
 	for i := range allocated.Spec.Containers {
 		id := specID(&allocated.Spec.Containers[i])
 		s := p.specs[id]
-		mayBeExempt := s.exempt || old != nil && findSpec(old, id) == nil
+		// A container can get an exemption only with its addition.
+		isAddition := old != nil && findSpec(old, id) == nil
+		mayBeExempt := s.exempt || isAddition
 		s.exempt = isAnnotated(allocated, s.Name)
 		wasRequested := slices.ContainsFunc(versions, func(v *v1.Pod) bool { return findSpec(v, id) != nil && isAnnotated(v, s.Name) == s.exempt })
 		switch {
@@ -113,8 +115,15 @@ func (k *checker) checkReadiness(p *podHistory) {
 			}
 		}
 	}
+	if !p.isDynamic() {
+		return
+	}
 	for _, s := range p.specs {
-		if a := s.last(); a != nil && a.knownUnready && p.isDynamic() && p.status(a) != nil && p.status(a).Ready {
+		a := s.last()
+		if a == nil || !a.knownUnready {
+			continue
+		}
+		if status := p.status(a); status != nil && status.Ready {
 			k.report(p.name, "Readiness/ReadyAfterKubeletRestart", "%s is ready, but its readiness probe has failed since before the kubelet started", a.id)
 		}
 	}

@@ -106,7 +106,9 @@ func (k *checker) checkCallRate(c *call) {
 		// Each sync may look up the same image for many containers.
 		limit *= 10
 	}
-	if k.callCounts[c.method+c.subject]++; k.callCounts[c.method+c.subject] > limit {
+	key := c.method + c.subject
+	k.callCounts[key]++
+	if k.callCounts[key] > limit {
 		k.report(c.pod, hotLoop, "the kubelet called %s %s more than %d times in %v", c.method, c.subject, limit, callRateWindow)
 	}
 }
@@ -117,15 +119,18 @@ func (k *checker) checkSubscription() {
 	if !k.w.usedSubresource {
 		k.report("", "G1/SubscribedToEvents", "the kubelet subscribed to container events, but no pod is dynamic")
 	}
-	if k.subscriptions++; k.subscriptions > 1 && k.w.trace.CRIO {
+	k.subscriptions++
+	if k.subscriptions > 1 && k.w.trace.CRIO {
 		k.report("", "Runtime/SubscribedAgain", "the kubelet subscribed to container events again, although the runtime sends none")
 	}
 }
 
 func (k *checker) checkStart(p *podHistory, a *attempt) {
-	if other := find(k.w.runtime.containers, func(c *container) bool {
-		return c != a.container && c.isRunning() && c.pod() == p.name && c.name() == a.name()
-	}); other != nil {
+	other := find(k.w.runtime.containers, func(c *container) bool {
+		hasSameName := c.pod() == p.name && c.name() == a.name()
+		return hasSameName && c != a.container && c.isRunning()
+	})
+	if other != nil {
 		k.report(p.name, "Lifecycle/TwoRunning", "%s started while %s is running", a.id, other.id)
 	}
 
@@ -146,28 +151,54 @@ func (k *checker) checkStart(p *podHistory, a *attempt) {
 		// The restart is a resize. The container can hold its new resources during its backoff.
 		k.checkWithinAllocation(p, a, limitsOf(previous.resources), previous.finishedAt)
 	}
-	policy := p.restartPolicy(a.spec)
-	completed := policy == v1.RestartPolicyNever ||
-		policy == v1.RestartPolicyOnFailure && previous.exitCode == 0 && previous.stopBeganAt.IsZero() && !previous.stoppedAfterExit
+	if a.spec.kind == podutil.Containers && !p.mayRunAgain(previous) {
+		k.report(p.name, "Lifecycle/RanTwice", "%s started after %s, although its restart policy is %s", a.id, previous.id, p.restartPolicy(a.spec))
+	}
+}
+
+// mayRunAgain returns true if the kubelet may start the container again after the attempt has run.
+func (p *podHistory) mayRunAgain(previous *attempt) bool {
+	// An update restarts the container regardless of its policy.
+	if p.wasStale(previous) {
+		return true
+	}
 	// The kubelet may allocate an update after a force deletion, when pods/allocated no longer shows
 	// it.
-	if completed && !p.gone && !previous.deletedInEviction && !previous.reset && !p.wasStale(previous) && a.spec.kind == podutil.Containers {
-		k.report(p.name, "Lifecycle/RanTwice", "%s started after %s, although its restart policy is %s", a.id, previous.id, policy)
+	if p.gone {
+		return true
+	}
+	// The runtime no longer shows that the container has run.
+	if previous.deletedInEviction || previous.reset {
+		return true
+	}
+	switch p.restartPolicy(previous.spec) {
+	case v1.RestartPolicyNever:
+		return false
+	case v1.RestartPolicyOnFailure:
+		return previous.exitCode != 0 || previous.wasStopped()
+	default:
+		return true
 	}
 }
 
 // checkWithinAllocation checks G3 after the attempt's limits have changed from old. The kubelet
 // decided on the change at decidedAt or later.
 func (k *checker) checkWithinAllocation(p *podHistory, a *attempt, old limits, decidedAt time.Time) {
-	if p.isDynamic() && limitsOf(a.resources).cpuRequest > old.cpuRequest {
+	if !p.isDynamic() {
+		return
+	}
+	if limitsOf(a.resources).cpuRequest > old.cpuRequest {
 		k.checkWithinNode(p, a)
 	}
-	if !p.isDynamic() || p.gone || p.allocated().Spec.Resources != nil || a.spec.kind == podutil.InitContainers && !a.spec.isSidecar() {
+	// After a force deletion, pods/allocated no longer shows the allocation.
+	if p.gone {
+		return
+	}
+	// totalLimits counts neither pod-level resources nor regular init containers.
+	if p.allocated().Spec.Resources != nil || a.spec.isRegularInit() {
 		return
 	}
 	running := p.runningLimits()
-	// The kubelet may have acted on a recent allocation that has these limits for the container, and
-	// then on later allocations for other containers.
 	// Memory requests do not cross the CRI. G9 covers them.
 	current := limitsOf(a.resources)
 	if pull := p.lastPulls[a.image()]; time.Since(pull.last) < promptBound && pull.first.Before(decidedAt) {
@@ -176,11 +207,15 @@ func (k *checker) checkWithinAllocation(p *podHistory, a *attempt, old limits, d
 	}
 	for i, value := range current.values() {
 		allowed := totalLimits(p.allocated()).values()[i]
-		actedOn := false
-		for _, allocation := range p.allocations {
+		// The kubelet may have acted on a recent allocation that has this limit for the container, and
+		// then on later allocations for other containers.
+		actedOn := slices.IndexFunc(p.allocations, func(allocation allocation) bool {
+			isRecent := decidedAt.Sub(allocation.replacedAt) < promptBound || k.isRecovering()
 			spec := findSpec(allocation.pod, a.script.name)
-			recent := decidedAt.Sub(allocation.replacedAt) < promptBound || k.isRecovering()
-			if actedOn = actedOn || recent && spec != nil && limitsOfSpec(&spec.Resources).values()[i] == value; actedOn {
+			return isRecent && spec != nil && limitsOfSpec(&spec.Resources).values()[i] == value
+		})
+		if actedOn >= 0 {
+			for _, allocation := range p.allocations[actedOn:] {
 				allowed = max(allowed, totalLimits(allocation.pod).values()[i])
 			}
 		}
@@ -242,28 +277,63 @@ func totalLimits(pod *v1.Pod) (total limits) {
 
 // checkReasonToStop checks that the kubelet stops a container only for a reason.
 func (k *checker) checkReasonToStop(p *podHistory, a *attempt) {
-	if !a.spec.removed && !p.wasStale(a) && !a.failedLiveness && !a.postStartFailed && a.sandbox.isReady() && !k.mayBeTerminating(p) && !p.mayRestartAll() {
-		k.report(p.name, "Lifecycle/StoppedWithoutReason", "the kubelet stops %s, which is allocated, up to date and healthy", a.id)
+	if a.spec.removed || p.hasReasonToRestart(a) {
+		return
 	}
+	// The kubelet stops all containers of the pod.
+	if !a.sandbox.isReady() || k.mayBeTerminating(p) || p.mayRestartAll() {
+		return
+	}
+	k.report(p.name, "Lifecycle/StoppedWithoutReason", "the kubelet stops %s, which is allocated, up to date and healthy", a.id)
+}
+
+// hasReasonToRestart returns true if the attempt was updated, or its probe or hook has failed.
+func (p *podHistory) hasReasonToRestart(a *attempt) bool {
+	return p.wasStale(a) || a.failedLiveness || a.postStartFailed
 }
 
 // mustStopGracefully returns true if the attempt must get its hook, signal and grace period. G4
 // requires them for removed containers. The rules also apply to the pod's other containers.
 func (k *checker) mustStopGracefully(p *podHistory, a *attempt) bool {
+	if !p.isDynamic() {
+		return false
+	}
+	// The rules do not cover a force deletion, a hard eviction or a restart of all containers.
+	if p.gone || k.mayBeEvicted(p) || p.mayRestartAll() {
+		return false
+	}
 	// If a call fails while the kubelet stops a whole pod, it stops the sandbox regardless.
-	stopsSandbox := k.isRecovering() && (k.mayBeTerminating(p) || !a.sandbox.isReady())
-	return p.isDynamic() && !p.gone && !k.mayBeEvicted(p) && !stopsSandbox && !p.mayRestartAll()
+	stopsWholePod := k.mayBeTerminating(p) || !a.sandbox.isReady()
+	mayStopSandbox := stopsWholePod && k.isRecovering()
+	return !mayStopSandbox
 }
 
 func (k *checker) checkPreStopOnce(p *podHistory, a *attempt) {
-	// If a stop failed before the removal, the kubelet may have given up on that stop in between.
-	mayBeNewStop := a.stopBeganAt.Before(a.spec.removedAt) && k.disruptedUntil.After(a.stopBeganAt)
-	// A force deletion while the kubelet is down leaves no allocation to identify a dynamic pod.
-	isForced := p.isDynamic() && p.gone && k.kubeletStartedAt.Before(a.stopBeganAt) && p.dynamicAt.Before(a.stopBeganAt) && !k.isRecovering()
-	if a.preStopCalls > 0 && !a.preStopInterrupted && !mayBeNewStop && (a.spec.removed && k.mustStopGracefully(p, a) || isForced) {
+	if a.preStopCalls > 0 && !k.mayRepeatPreStop(p, a) {
 		k.report(p.name, "G4/PreStopRepeated", "the preStop hook of %s runs again", a.id)
 	}
 	a.preStopInterrupted = false
+}
+
+// mayRepeatPreStop returns true if G4 allows the attempt's preStop hook to run again.
+func (k *checker) mayRepeatPreStop(p *podHistory, a *attempt) bool {
+	if a.preStopInterrupted {
+		return true
+	}
+	// If a stop failed before the removal, the kubelet may have given up on that stop in between.
+	if a.stopBeganAt.Before(a.spec.removedAt) && k.disruptedUntil.After(a.stopBeganAt) {
+		return true
+	}
+	// Until a force deletion, the rule covers only removed containers.
+	if !p.gone {
+		return !a.spec.removed || !k.mustStopGracefully(p, a)
+	}
+	// A force deletion while the kubelet is down leaves no allocation to identify a dynamic pod.
+	if !k.kubeletStartedAt.Before(a.stopBeganAt) {
+		return true
+	}
+	wasDynamicAtStop := p.isDynamic() && p.dynamicAt.Before(a.stopBeganAt)
+	return !wasDynamicAtStop || k.isRecovering()
 }
 
 func (k *checker) checkPreStopRan(p *podHistory, a *attempt) {
@@ -291,8 +361,7 @@ func (k *checker) checkSidecarOrder(p *podHistory, a *attempt) {
 	if !a.spec.isSidecar() || p.mayRestartAll() || k.mayBeEvicted(p) {
 		return
 	}
-	isRestart := p.wasStale(a) || a.failedLiveness || a.postStartFailed
-	if isRestart && k.allows(sidecarRestart) {
+	if p.hasReasonToRestart(a) && k.allows(sidecarRestart) {
 		return
 	}
 	for _, s := range p.specs {
@@ -340,10 +409,11 @@ func (k *checker) checkKill(p *podHistory, a *attempt) {
 		return
 	}
 	k.checkPreStopRan(p, a)
+	deadline := p.killDeadline(a)
 	// The grace period of a sidecar includes its wait for the other containers. Only a deletion shows
 	// when that wait began.
-	deadline := p.killDeadline(a)
-	waitedForOthers := a.spec.isSidecar() && (!a.sandbox.isReady() || p.deletedAt.IsZero() && k.mayBeTerminating(p))
+	terminatesWithoutDeletion := p.deletedAt.IsZero() && k.mayBeTerminating(p)
+	waitedForOthers := a.spec.isSidecar() && (!a.sandbox.isReady() || terminatesWithoutDeletion)
 	if a.sigtermAt.IsZero() {
 		k.report(p.name, "G4/StopSignalSkipped", "%s was killed without its stop signal", a.id)
 	} else if time.Until(deadline) > graceRounding && !waitedForOthers {
@@ -355,32 +425,7 @@ func (k *checker) checkKill(p *podHistory, a *attempt) {
 func (k *checker) checkStatus(p *podHistory, old *v1.Pod) {
 	for _, s := range p.specs {
 		for _, a := range s.attempts {
-			status := p.status(a)
-			if status == nil {
-				// A restart may have been canceled too late.
-				if a.terminalStatusSeen && s.removed && !a.startedAt.IsZero() && k.mustRetain(p, a) && p.waitingReason(s) != "ContainerCreating" {
-					k.report(p.name, "Retention/StatusLost", "the status of %s is gone, although it is one of the last %d", a.id, maxRetained)
-				}
-				continue
-			}
-			if status.Ready && !a.postStartReturned && !a.startInterrupted {
-				k.report(p.name, "G5/ReadyBeforePostStart", "%s is ready, but its postStart hook has not returned", a.id)
-			}
-			terminated := status.State.Terminated
-			if terminated == nil {
-				continue
-			}
-			if a.isRunning() {
-				k.report(p.name, "G5/TerminatedWhileRunning", "%s is reported as terminated (%s), but it is running", a.id, terminated.Reason)
-			} else if terminated.ExitCode != a.exitCode && terminated.Reason != "ContainerStatusUnknown" {
-				k.report(p.name, "G5/WrongExitCode", "%s exited with %d, but is reported with %d", a.id, a.exitCode, terminated.ExitCode)
-			}
-			if s.removed && findSpec(p.pod, a.script.name) == nil && !a.startedAt.IsZero() && k.mustRetain(p, a) {
-				if _, err := os.Stat(a.logPath()); err != nil {
-					k.report(p.name, "G4/LogsLost", "%s has a terminal status, but no logs", a.id)
-				}
-			}
-			a.terminalStatusSeen = a.terminalStatusSeen || terminated.ExitCode == a.exitCode
+			k.checkContainerStatus(p, a)
 		}
 	}
 	if p.pod.Status.ObservedGeneration < old.Status.ObservedGeneration {
@@ -400,6 +445,36 @@ func (k *checker) checkStatus(p *podHistory, old *v1.Pod) {
 	case phase == v1.PodPending && p.isDynamic():
 		k.report(p.name, "G5/PendingAgain", "the pod went from %s back to Pending", old.Status.Phase)
 	}
+}
+
+// checkContainerStatus checks the attempt's entry in a status that the API server has just stored.
+func (k *checker) checkContainerStatus(p *podHistory, a *attempt) {
+	status := p.status(a)
+	if status == nil {
+		// A restart may have been canceled too late.
+		if a.terminalStatusSeen && k.mustRetain(p, a) && p.waitingReason(a.spec) != "ContainerCreating" {
+			k.report(p.name, "Retention/StatusLost", "the status of %s is gone, although it is one of the last %d", a.id, maxRetained)
+		}
+		return
+	}
+	if status.Ready && !a.postStartReturned && !a.startInterrupted {
+		k.report(p.name, "G5/ReadyBeforePostStart", "%s is ready, but its postStart hook has not returned", a.id)
+	}
+	terminated := status.State.Terminated
+	if terminated == nil {
+		return
+	}
+	if a.isRunning() {
+		k.report(p.name, "G5/TerminatedWhileRunning", "%s is reported as terminated (%s), but it is running", a.id, terminated.Reason)
+	} else if terminated.ExitCode != a.exitCode && terminated.Reason != "ContainerStatusUnknown" {
+		k.report(p.name, "G5/WrongExitCode", "%s exited with %d, but is reported with %d", a.id, a.exitCode, terminated.ExitCode)
+	}
+	if findSpec(p.pod, a.script.name) == nil && k.mustRetain(p, a) {
+		if _, err := os.Stat(a.logPath()); err != nil {
+			k.report(p.name, "G4/LogsLost", "%s has a terminal status, but no logs", a.id)
+		}
+	}
+	a.terminalStatusSeen = a.terminalStatusSeen || terminated.ExitCode == a.exitCode
 }
 
 // mayReinitialize returns true if the pod has init containers, and they may have to run again.
@@ -425,16 +500,29 @@ func (k *checker) checkSucceeded(p *podHistory) {
 
 // checkFailed checks that a pod does not fail if all of its containers have succeeded.
 func (k *checker) checkFailed(p *podHistory) {
-	if p.pod.Status.Reason != "" || !p.deletedAt.IsZero() || !p.sandboxLostAt.IsZero() || p.allocated() == nil {
+	// The kubelet has rejected or evicted the pod, or the pod's deadline has passed.
+	if p.allocated() == nil || p.pod.Status.Reason != "" {
+		return
+	}
+	// A deletion or the loss of the sandbox can also make the pod fail.
+	if !p.deletedAt.IsZero() || !p.sandboxLostAt.IsZero() {
 		return
 	}
 	for _, c := range slices.Concat(p.pod.Spec.Containers, p.allocated().Spec.Containers) {
-		s := p.specs[specID(&c)]
-		if s == nil || s.last() == nil || !s.last().hasExited() || s.last().exitCode != 0 || !s.last().stopBeganAt.IsZero() {
+		if s := p.specs[specID(&c)]; s == nil || !s.hasSucceeded() {
 			return
 		}
 	}
 	k.report(p.name, "G5/FailedWithoutCause", "the pod failed, but all of its containers exited with 0")
+}
+
+// hasSucceeded returns true if the last attempt has exited with 0 on its own.
+func (s *specHistory) hasSucceeded() bool {
+	last := s.last()
+	if last == nil || !last.hasExited() {
+		return false
+	}
+	return last.exitCode == 0 && last.stopBeganAt.IsZero()
 }
 
 // resizePending returns the PodResizePending condition, or nil.
@@ -443,24 +531,38 @@ func (p *podHistory) resizePending() *v1.PodCondition {
 	return condition
 }
 
-// mustRetain returns true if the kubelet has no reason to delete the status and logs of a removed
-// container.
+// mustRetain returns true if the attempt belongs to a removed container, has run, and the kubelet
+// has no reason to delete its status and logs.
 func (k *checker) mustRetain(p *podHistory, a *attempt) bool {
-	if p.isDiscarded(a.spec) {
+	if !a.spec.removed || a.startedAt.IsZero() {
 		return false
 	}
-	others := 0
+	// The user has discarded the container, or has put its name into the spec again.
+	if p.isDiscarded(a.spec) || hasContainer(p.pod, a.name()) {
+		return false
+	}
+	// The runtime container was deleted for another reason.
+	if a.deletedExternally || a.deletedInEviction || a.reset {
+		return false
+	}
+	// The kubelet deletes all containers of a deleted or evicted pod.
+	if !p.deletedAt.IsZero() || k.mayBeEvicted(p) {
+		return false
+	}
+	// Finish times in the API are whole seconds.
+	mayBeNewer := func(other *attempt) bool { return other.finishedAt.After(a.finishedAt.Add(-time.Second)) }
+	newer := 0
 	for _, s := range p.specs {
-		if s.Name == a.name() && s.last() != a && (!s.removed || !s.removedAt.Before(a.spec.removedAt)) {
+		wasRemovedEarlier := s.removed && s.removedAt.Before(a.spec.removedAt)
+		if s.Name == a.name() && s.last() != a && !wasRemovedEarlier {
 			// The name was reused, or the container was restarted.
 			return false
 		}
-		// Finish times in the API are whole seconds.
-		if s != a.spec && s.removed && slices.ContainsFunc(s.attempts, func(other *attempt) bool { return other.finishedAt.After(a.finishedAt.Add(-time.Second)) }) {
-			others++
+		if s != a.spec && s.removed && slices.ContainsFunc(s.attempts, mayBeNewer) {
+			newer++
 		}
 	}
-	return others < maxRetained && !a.deletedExternally && !a.deletedInEviction && !a.reset && p.deletedAt.IsZero() && !k.mayBeEvicted(p) && !hasContainer(p.pod, a.name())
+	return newer < maxRetained
 }
 
 func hasContainer(pod *v1.Pod, name string) bool {

@@ -83,7 +83,10 @@ func (p *podHistory) observeVolumes(old *v1.Pod) {
 		p.volumes = append(p.volumes, &volumeHistory{Volume: changes.New[i], id: strconv.Itoa(len(p.volumes))})
 	}
 	for _, v := range p.volumes {
-		if v.removed = v.removed || podcontainers.FindVolume(p.pod.Spec.Volumes, v.Name) == nil; v.removed {
+		if podcontainers.FindVolume(p.pod.Spec.Volumes, v.Name) == nil {
+			v.removed = true
+		}
+		if v.removed {
 			continue
 		}
 		for c := range podutil.ContainerIter(&p.pod.Spec, podutil.AllContainers) {
@@ -152,7 +155,9 @@ func (k *checker) checkVolumes(p *podHistory) {
 				busy = busy || k.isBusy(p, s)
 			}
 		}
-		switch mustExist := running || v.used && !v.removed && !k.mayBeTerminating(p); {
+		// A volume in the spec retains its data for later containers.
+		isRetained := v.used && !v.removed && !k.mayBeTerminating(p)
+		switch mustExist := running || isRetained; {
 		case mustExist && !k.isIntact(p, v):
 			k.report(p.name, "Volumes/DataLost", "volume %s is unmounted or has lost its data, but is in the spec or in use", v.Name)
 		case k.mayBeTerminating(p) || p.allocated() == nil || !k.isInitialized(p):
