@@ -238,7 +238,8 @@ func (s *simulator) compareWithUpstream(t trace, first result) (violations []vio
 			} else {
 				patched = append(patched, s.patched.run(mode, options{Jitter: i}))
 			}
-			if differences = compareRuns(mode, patched, upstream); len(differences) == 0 {
+			differences = compareRuns(mode, patched, upstream)
+			if len(differences) == 0 {
 				break
 			}
 		}

@@ -97,6 +97,9 @@ var operations = []operation{
 	{name: "stall", weight: 10},
 }
 
+// callFailures are the operations that make calls fail or block.
+var callFailures = []string{"fail", "loseResponse", "stall", "crashRuntime"}
+
 // generate returns the trace of a seed.
 func generate(seed uint64) trace {
 	g := &generator{Rand: rand.New(rand.NewPCG(seed, 0)), features: map[string]bool{}}
@@ -121,15 +124,13 @@ func generate(seed uint64) trace {
 	}
 	var choices []string
 	for _, op := range operations {
-		if g.trace.Differential && op.comparable || !g.trace.Differential && (op.always || g.uses(op.name)) {
+		if g.usesOperation(op) {
 			choices = append(choices, slices.Repeat([]string{op.name}, op.weight)...)
 		}
 	}
 	// Failed calls suspend the time limits, so most traces have none.
 	if g.IntN(3) > 0 {
-		choices = slices.DeleteFunc(choices, func(op string) bool {
-			return op == "fail" || op == "loseResponse" || op == "stall" || op == "crashRuntime"
-		})
+		choices = slices.DeleteFunc(choices, func(op string) bool { return slices.Contains(callFailures, op) })
 	}
 	if !g.trace.Differential && g.sometimes("fullNode", 2) {
 		// Updates are deferred until another pod shrinks.
@@ -148,15 +149,17 @@ func generate(seed uint64) trace {
 		op := oneOf(g, choices...)
 		s := g.step(op, p)
 		g.append(s)
-		if op == "addInfeasible" {
+		addsRegularContainers := len(s.Containers) > 0 && s.Op != "debug"
+		switch {
+		case op == "addInfeasible":
 			g.removeInfeasible(p, s)
-		} else if op == "shareMemory" && len(p.containers) > 1 && g.IntN(2) == 0 {
+		case op == "shareMemory" && len(p.containers) > 1 && g.IntN(2) == 0:
 			// The memory outlasts its writers.
 			g.append(step{Op: "remove", Pod: p.name, Names: slices.Clone(p.containers[1:])})
 			p.containers = p.containers[:1]
-		} else if !g.trace.Differential && len(s.Containers) > 0 && s.Op != "debug" && g.sometimes("shortLived", 2) {
+		case !g.trace.Differential && addsRegularContainers && g.sometimes("shortLived", 2):
 			g.removeWhileStarting(p, s.Containers)
-		} else if len(s.Containers) > 0 && s.Containers[0].RestartAll && g.IntN(2) == 0 {
+		case len(s.Containers) > 0 && s.Containers[0].RestartAll && g.IntN(2) == 0:
 			// The removal races with the rule.
 			g.now += g.between(time.Second, 5*time.Second)
 			g.append(step{Op: "exit", Pod: p.name, Names: []string{s.Containers[0].Name}, ExitCode: exitCodeRestartAll})
@@ -285,6 +288,14 @@ func (g *generator) uses(feature string) bool {
 		g.features[feature] = g.IntN(2) == 0
 	}
 	return g.features[feature]
+}
+
+// usesOperation returns true if the trace may have steps of that kind.
+func (g *generator) usesOperation(op operation) bool {
+	if g.trace.Differential {
+		return op.comparable
+	}
+	return op.always || g.uses(op.name)
 }
 
 // sometimes returns true once in n times, if the trace uses the feature.

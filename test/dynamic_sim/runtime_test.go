@@ -182,7 +182,8 @@ type runtimeClient struct {
 func (r *runtimeClient) serve(ctx context.Context, c *call, effect func() error) error {
 	r.w.mu.Lock()
 	defer r.w.mu.Unlock()
-	if c.container = r.w.runtime.container(c.subject); c.container != nil {
+	c.container = r.w.runtime.container(c.subject)
+	if c.container != nil {
 		c.pod = c.container.pod()
 	} else if s := r.w.runtime.sandbox(c.subject); s != nil {
 		c.pod = s.config.Metadata.Name
@@ -335,7 +336,8 @@ func (r *runtimeClient) PodSandboxStatus(ctx context.Context, id string, _ bool)
 func (r *runtimeClient) ListPodSandbox(ctx context.Context, filter *runtimeapi.PodSandboxFilter) (list []*runtimeapi.PodSandbox, err error) {
 	err = r.serve(ctx, &call{method: "ListPodSandbox", subject: selectorString(filter.GetLabelSelector())}, func() error {
 		for _, s := range r.w.runtime.sandboxes {
-			if matchesID(filter.GetId(), s.id) && (filter.GetState() == nil || filter.State.State == s.state) && matchesLabels(filter.GetLabelSelector(), s.config.Labels) {
+			matchesState := filter.GetState() == nil || filter.State.State == s.state
+			if matchesID(filter.GetId(), s.id) && matchesState && matchesLabels(filter.GetLabelSelector(), s.config.Labels) {
 				list = append(list, &runtimeapi.PodSandbox{
 					Id: s.id, Metadata: s.config.Metadata, State: s.state, CreatedAt: s.createdAt.UnixNano(),
 					Labels: s.config.Labels, Annotations: s.config.Annotations,
@@ -587,8 +589,9 @@ func unixNano(t time.Time) int64 {
 func (r *runtimeClient) ListContainers(ctx context.Context, filter *runtimeapi.ContainerFilter) (list []*runtimeapi.Container, err error) {
 	err = r.serve(ctx, &call{method: "ListContainers", subject: selectorString(filter.GetLabelSelector())}, func() error {
 		for _, c := range r.w.runtime.containers {
-			if matchesID(filter.GetId(), c.id) && matchesID(filter.GetPodSandboxId(), c.sandbox.id) &&
-				(filter.GetState() == nil || filter.State.State == c.state) && matchesLabels(filter.GetLabelSelector(), c.config.Labels) {
+			matchesIDs := matchesID(filter.GetId(), c.id) && matchesID(filter.GetPodSandboxId(), c.sandbox.id)
+			matchesState := filter.GetState() == nil || filter.State.State == c.state
+			if matchesIDs && matchesState && matchesLabels(filter.GetLabelSelector(), c.config.Labels) {
 				list = append(list, &runtimeapi.Container{
 					Id: c.id, PodSandboxId: c.sandbox.id, Metadata: c.config.Metadata, State: c.state, CreatedAt: c.createdAt.UnixNano(),
 					Image: c.config.Image, ImageRef: c.config.Image.Image, Labels: c.config.Labels, Annotations: c.config.Annotations,

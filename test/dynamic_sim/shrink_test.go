@@ -71,7 +71,8 @@ func shrink(t trace, fails func(trace) bool) trace {
 // try adopts the result of the change if it differs and fails.
 func (s *shrinker) try(change func(*trace)) {
 	candidate := s.best.clone()
-	if change(&candidate); reflect.DeepEqual(candidate, s.best.clone()) || time.Now().After(s.deadline) {
+	change(&candidate)
+	if reflect.DeepEqual(candidate, s.best.clone()) || time.Now().After(s.deadline) {
 		return
 	}
 	if s.fails(candidate) {

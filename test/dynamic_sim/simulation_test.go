@@ -118,10 +118,16 @@ func search(t *testing.T) map[string]*finding {
 		findings          = map[string]*finding{}
 		loggedAt          = began
 	)
+	isDone := func() bool {
+		if *duration == 0 {
+			return seeds == fixedSeeds
+		}
+		return time.Since(began) > *duration
+	}
 	next := func() (seed uint64, ok bool) {
 		mu.Lock()
 		defer mu.Unlock()
-		if *duration == 0 && seeds == fixedSeeds || *duration != 0 && time.Since(began) > *duration {
+		if isDone() {
 			return 0, false
 		}
 		if time.Since(loggedAt) > 20*time.Second {
@@ -139,7 +145,8 @@ func search(t *testing.T) map[string]*finding {
 			if findings[v.Rule] == nil {
 				findings[v.Rule] = &finding{firstSeed: seed, message: v.Message, foundIn: time.Since(began)}
 			}
-			if findings[v.Rule].seeds++; findings[v.Rule].seeds <= loggedSeeds {
+			findings[v.Rule].seeds++
+			if findings[v.Rule].seeds <= loggedSeeds {
 				t.Logf("seed %d violates %s: %s", seed, v.Rule, v.Message)
 			}
 		}
@@ -211,11 +218,12 @@ func replayTrace(t *testing.T, path string) {
 func describe(r result, rule string) string {
 	var out strings.Builder
 	v, violated := r.violation(rule)
-	if slices.ContainsFunc(r.Timeline, func(e event) bool { return v.Pod != "" && e.Pod != "" && e.Pod != v.Pod }) {
+	isOfOtherPod := func(e event) bool { return v.Pod != "" && e.Pod != "" && e.Pod != v.Pod }
+	if slices.ContainsFunc(r.Timeline, isOfOtherPod) {
 		fmt.Fprintf(&out, "Of pods other than %s, only user operations are shown.\n", v.Pod)
 	}
 	for _, e := range r.Timeline {
-		if v.Pod == "" || e.Pod == "" || e.Pod == v.Pod || e.Source == "user" {
+		if !isOfOtherPod(e) || e.Source == "user" {
 			fmt.Fprintf(&out, "%9.3fs  %-9s %s\n", e.At.Seconds(), e.Source, strings.TrimSpace(e.Detail))
 		}
 		if e.Source == violationSource && strings.HasPrefix(e.Detail, rule+":") {

@@ -132,7 +132,8 @@ var nodeEvents = map[string]func(*world, step){
 	"deleteRemoved": func(w *world, s step) {
 		w.runtime.containers = slices.DeleteFunc(w.runtime.containers, func(c *container) bool {
 			a := w.checker.attempts[c]
-			if c.pod() != s.Pod || c.starting || a == nil || !a.spec.removed {
+			isRemoved := a != nil && a.spec.removed
+			if c.pod() != s.Pod || !isRemoved || c.starting {
 				return false
 			}
 			a.deletedExternally = true

@@ -118,7 +118,8 @@ func (w *worker) run(t trace, o options) (r result) {
 	if err == nil {
 		err = w.results.Decode(&r)
 	}
-	if w.runs++; err != nil || w.runs == runsPerWorker {
+	w.runs++
+	if err != nil || w.runs == runsPerWorker {
 		w.stop()
 	}
 	if err != nil {

@@ -165,7 +165,17 @@ func hook(name string, duration time.Duration, fails bool) *v1.LifecycleHandler 
 }
 
 func hasHook(c *v1.Container, name string) bool {
-	return c.Lifecycle != nil && (name == postStart && c.Lifecycle.PostStart != nil || name == preStop && c.Lifecycle.PreStop != nil)
+	if c.Lifecycle == nil {
+		return false
+	}
+	switch name {
+	case postStart:
+		return c.Lifecycle.PostStart != nil
+	case preStop:
+		return c.Lifecycle.PreStop != nil
+	default:
+		return false
+	}
 }
 
 // setResources sets the values that are not zero. See containerSpec for their meaning. A request of

@@ -265,7 +265,8 @@ func (w *world) waitFor(condition func() bool) {
 		if w.isDone() {
 			return
 		}
-		if w.advance(checkPeriod); condition() {
+		w.advance(checkPeriod)
+		if condition() {
 			return
 		}
 	}
