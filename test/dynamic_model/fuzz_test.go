@@ -70,9 +70,14 @@ func (p *pod) generateBatch(r *rand.Rand, prefix string) (b batch, err error) {
 	for i := 0; len(b.Containers) < batchSize; i++ {
 		c, volumes, _ := generate(r, fmt.Sprint(prefix, i), b.Volumes)
 		next := batch{Containers: append(b.Containers, c), Volumes: append(b.Volumes, volumes...)}
-		if err := p.add(next, metav1.DryRunAll); err == nil {
+		err := p.add(next, metav1.DryRunAll)
+		if err == nil {
 			b = next
-		} else if !apierrors.IsInvalid(err) && !apierrors.IsForbidden(err) || i > 100*batchSize {
+			continue
+		}
+		// Many random containers are invalid, but the API server must accept some.
+		isRejected := apierrors.IsInvalid(err) || apierrors.IsForbidden(err)
+		if !isRejected || i > 100*batchSize {
 			return b, err
 		}
 	}
@@ -127,9 +132,10 @@ func TestFuzz(t *testing.T) {
 		data, readErr := os.ReadFile(*replay)
 		require.NoError(t, errors.Join(readErr, yaml.UnmarshalStrict(data, &b)))
 		err = c.runAlone(b, *timeout, "")
-	}
-	for ; *replay == "" && err == nil && (pods == 0 || time.Since(start) < *duration); pods++ {
-		b, err = c.runSeed(*seed + pods)
+	} else {
+		for ; err == nil && (pods == 0 || time.Since(start) < *duration); pods++ {
+			b, err = c.runSeed(*seed + pods)
+		}
 	}
 	t.Logf("%d pods, %d containers accepted, %d running in %v", pods, c.accepted.Load(), c.running.Load(), time.Since(start).Round(time.Second))
 	var found *violation

@@ -244,7 +244,8 @@ func (g *generator) fill(v reflect.Value) {
 	for field, value := range v.Fields() {
 		name := v.Type().Name() + "." + field.Name
 		r, hasRule := rulesByField[name]
-		isSet := !hasRule && field.Type.Kind() == reflect.Struct || g.IntN(100) < cmp.Or(r.percent, defaultPercent)
+		isAlwaysSet := !hasRule && field.Type.Kind() == reflect.Struct
+		isSet := isAlwaysSet || g.IntN(100) < cmp.Or(r.percent, defaultPercent)
 		if members := unionsByField[name]; members != nil {
 			chosen = cmp.Or(chosen, members[g.IntN(len(members))])
 			isSet = name == chosen

@@ -174,7 +174,8 @@ func (p *pod) waitForStarts(containers []v1.Container) {
 			if s.State.Running != nil {
 				running.Insert(c.Name)
 			}
-			if ok && !created.Has(c.Name) && (s.State.Waiting == nil || s.State.Waiting.Reason != "ContainerCreating") {
+			isCreating := s.State.Waiting != nil && s.State.Waiting.Reason == "ContainerCreating"
+			if ok && !isCreating && !created.Has(c.Name) {
 				created.Insert(c.Name)
 				progress = time.Now()
 			}

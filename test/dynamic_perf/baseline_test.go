@@ -23,7 +23,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -121,7 +120,7 @@ func TestBaselineLeavesNoSandbox(t *testing.T) {
 			b := newFakeRuntimeBenchmark(t, &tc.runtime)
 			err := b.baseline(t.Context(), "plain", 1)
 			got := b.report.rows()
-			if tc.wantErr == "" && err != nil || tc.wantErr != "" && (err == nil || !strings.Contains(err.Error(), tc.wantErr)) {
+			if !matchesError(err, tc.wantErr) {
 				t.Fatalf("got sample %v and error %v, want error %q", got, err, tc.wantErr)
 			}
 			if tc.wantErr == "" && len(got) != len(milestonesOf[opBaseline]) {

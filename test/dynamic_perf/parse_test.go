@@ -31,6 +31,14 @@ import (
 	"k8s.io/apimachinery/pkg/watch"
 )
 
+// matchesError returns true if the error contains want. If want is empty, the error must be nil.
+func matchesError(err error, want string) bool {
+	if want == "" {
+		return err == nil
+	}
+	return err != nil && strings.Contains(err.Error(), want)
+}
+
 func TestFirstInstruction(t *testing.T) {
 	for name, tc := range map[string]struct {
 		log     string
@@ -231,7 +239,7 @@ func TestParseOptions(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			o, err := parseOptions(tc.args)
-			if tc.wantErr == "" && err != nil || tc.wantErr != "" && (err == nil || !strings.Contains(err.Error(), tc.wantErr)) {
+			if !matchesError(err, tc.wantErr) {
 				t.Fatalf("got error %v, want %q", err, tc.wantErr)
 			}
 			if name == "processes" {

@@ -111,7 +111,8 @@ func (b *benchmark) tryPod(ctx context.Context, cpu resource.Quantity) (isBound,
 		isBound = seen.latest.Spec.NodeName != ""
 		isRejected = seen.latest.Status.Phase == v1.PodFailed
 		_, scheduled := podutil.GetPodCondition(&seen.latest.Status, v1.PodScheduled)
-		return isRejected || seen.latest.Status.Phase == v1.PodRunning || scheduled != nil && scheduled.Reason == v1.PodReasonUnschedulable
+		isUnschedulable := scheduled != nil && scheduled.Reason == v1.PodReasonUnschedulable
+		return isRejected || isUnschedulable || seen.latest.Status.Phase == v1.PodRunning
 	})
 	if err != nil {
 		return false, false, fmt.Errorf("wait for pod %s: %w", pod.Name, err)

@@ -89,6 +89,10 @@ func (r *report) note(note string) {
 // instruction or, for removals, until the container exits. It prefers a baseline from the same
 // scenario over the one from the plain scenario, because the speed of the machine varies over time.
 func (r *report) baseline(scenario string, op operation) (float64, bool) {
+	// The runtime has no equivalent of these operations.
+	if op == opExit || op == opLabel || op == opStatus {
+		return 0, false
+	}
 	baseline := opBaseline
 	until := milestoneFirstInstruction
 	if op == opRemove || op == opStopBaseline {
@@ -99,7 +103,7 @@ func (r *report) baseline(scenario string, op operation) (float64, bool) {
 		until = milestoneStopReturned
 	}
 	res := cmp.Or(r.find(scenario, baseline), r.find("plain", baseline))
-	if res == nil || op == opExit || op == opLabel || op == opStatus {
+	if res == nil {
 		return 0, false
 	}
 	return milliseconds(percentile(durations(res.samples, until), 50)), true
