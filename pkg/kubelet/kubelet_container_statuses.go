@@ -218,7 +218,7 @@ func (kl *Kubelet) removedContainerStatuses(ctx context.Context, pod *v1.Pod, po
 func withCanceledStarts(pod *v1.Pod, podStatus *kubecontainer.PodStatus, removed []v1.ContainerStatus) []v1.ContainerStatus {
 	for _, op := range podStatus.Operations.InProgress() {
 		start := op.Value
-		if start.Resources == nil || op.IsRevoked() || kubecontainer.GetContainerSpec(pod, start.Name) != nil {
+		if start.Resources == nil || op.WillNotCommit() || kubecontainer.GetContainerSpec(pod, start.Name) != nil {
 			continue
 		}
 		if s, _ := podutil.GetContainerStatus(removed, start.Name); s.State.Running != nil {

@@ -179,7 +179,7 @@ func (kl *Kubelet) killPodAndOperations(ctx context.Context, pod *v1.Pod, podSta
 	if err := kl.killPod(ctx, pod, kl.dynamicRuntime.CancelStarts(ctx, podStatus), gracePeriod); err != nil {
 		return err
 	}
-	podStatus.Operations.AbortAndWait(kubecontainer.ErrPodStopping)
+	podStatus.Operations.CancelAllAndWait(kubecontainer.ErrPodStopping)
 	return nil
 }
 

@@ -28,7 +28,7 @@ import (
 func TestVolumesOfPendingStarts(t *testing.T) {
 	ops := operations.NewTracker[*ContainerOperation](func() {})
 	ops.Detach()
-	defer ops.AbortAndWait(ErrPodStopping)
+	defer ops.CancelAllAndWait(ErrPodStopping)
 	for _, name := range []string{"allocated", "removed", "replaced"} {
 		start := &ContainerOperation{Action: StartContainer, Name: name, Generation: 2, Container: &v1.Container{VolumeMounts: []v1.VolumeMount{{Name: name}}}}
 		ops.Run(t.Context(), name, start, func(ctx context.Context, _ *Operation) { <-ctx.Done() })

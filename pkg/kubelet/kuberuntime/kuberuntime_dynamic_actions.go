@@ -26,6 +26,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/component-helpers/podcontainers"
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
+	"k8s.io/kubernetes/pkg/kubelet/operations"
 )
 
 const (
@@ -113,7 +114,7 @@ func scheduleOperations(pod *v1.Pod, podStatus *kubecontainer.PodStatus, restart
 	case restartAllContainers:
 		// This is immediate for terminating containers too.
 		for _, op := range inProgress {
-			op.Abort(kubecontainer.ErrPodStopping)
+			op.Cancel(kubecontainer.ErrPodStopping, operations.IncludingCleanup)
 		}
 		if len(inProgress) > 0 {
 			// Until the reset, a canceled start must keep its container from being reported as ready.

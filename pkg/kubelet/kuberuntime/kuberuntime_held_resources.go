@@ -86,7 +86,7 @@ func (m *kubeGenericRuntimeManager) updateHeldResources(logger klog.Logger, pod 
 	}
 	for _, op := range podStatus.Operations.InProgress() {
 		// The start writes the same value, so it does not matter which write comes first.
-		if op.Value.Resources != nil && !op.IsRevoked() {
+		if op.Value.Resources != nil && !op.WillNotCommit() {
 			held[op.Value.Name] = *op.Value.Resources
 		}
 	}

@@ -40,6 +40,17 @@ import (
 // Every start, stop and deletion of a single container runs as an operation of the pod worker. The
 // sync of a dynamic pod does not wait for its operations. The sync of any other pod waits for each
 // operation, until the pod's first addition or removal interrupts the wait.
+//
+// Only a start uses all the states of an operations.Operation:
+//
+//	State      The start                                      If the start is canceled
+//	Preparing  pulls its images                               nothing remains
+//	Prepared   waits for its volumes, then for a start slot   nothing remains
+//	Committed  creates and starts the container, and then     the container still starts, but its
+//	           runs the postStart hook                        hook is interrupted
+//
+// If its hook is interrupted, the start stops the container as its cleanup (killAfterPostStart). A
+// later sync stops any other container that should not run.
 
 const (
 	// containerGenerationAnnotation holds the generation of a regular container. See
@@ -63,6 +74,7 @@ var (
 	// These are the reasons for canceling a start.
 	errContainerRemoved = errors.New("the container was removed from the pod")
 	errImageUpdated     = errors.New("the image of the container was updated")
+	errResourcesReduced = errors.New("the resources of the container were reduced")
 	errNotAllocated     = errors.New("the resources of the container are no longer allocated")
 )
 
@@ -81,29 +93,43 @@ func (m *kubeGenericRuntimeManager) PreparePodSync(ctx context.Context, pod *v1.
 // cancelStaleStarts cancels the starts that no longer match the allocation.
 func cancelStaleStarts(pod *v1.Pod, podStatus *kubecontainer.PodStatus) {
 	for _, op := range podStatus.Operations.InProgress() {
-		start := op.Value
-		if start.Action != kubecontainer.StartContainer {
+		if op.Value.Action != kubecontainer.StartContainer {
 			continue
 		}
-		switch c := kubecontainer.GetContainerSpec(pod, start.Name); {
-		case c == nil && isStartingImage(pod, podStatus, start.Container.Image):
-			// Let the pull continue, because the other start may share it.
-			if op.Revoke(); !op.IsRevoked() {
-				op.Cancel(errContainerRemoved)
-			}
-		case start.Generation != podStatus.AddedContainers[start.Name] || !kubecontainer.IsSameContainer(start.Container, c):
-			op.Cancel(errContainerRemoved)
-		case start.Container.Image != c.Image:
-			// A container that already exists stays in the pod, so it must get its postStart hook. A
-			// later sync restarts it.
-			if op.Revoke(); op.IsRevoked() {
-				op.Cancel(errImageUpdated)
-			}
-		case start.Resources != nil && valuesOf(start.Resources).exceeds(valuesOf(effectiveResources(pod, c))):
-			// Let the pull continue. If the container already exists, a later sync resizes it.
-			op.Revoke()
+		if options, reason := checkStartIsCurrent(pod, podStatus, op.Value); reason != nil {
+			op.Cancel(reason, options...)
 		}
 	}
+}
+
+// checkStartIsCurrent returns a nil reason if the start matches the allocation. Otherwise, it
+// returns how and why to cancel the start.
+func checkStartIsCurrent(pod *v1.Pod, podStatus *kubecontainer.PodStatus, start *kubecontainer.ContainerOperation) (_ []operations.CancelOption, reason error) {
+	allocated := kubecontainer.GetContainerSpec(pod, start.Name)
+	if allocated == nil && isStartingImage(pod, podStatus, start.Container.Image) {
+		// Let the pull continue, because the other start may share it.
+		return []operations.CancelOption{operations.AfterPreparation}, errContainerRemoved
+	}
+	if start.Generation != podStatus.AddedContainers[start.Name] || !kubecontainer.IsSameContainer(start.Container, allocated) {
+		// The container was removed, or replaced by another one with the same name.
+		return nil, errContainerRemoved
+	}
+	if start.Container.Image != allocated.Image {
+		// A container that already exists stays in the pod, so it must get its postStart hook. A later
+		// sync restarts it.
+		return []operations.CancelOption{operations.UnlessCommitted}, errImageUpdated
+	}
+	if start.Resources != nil && exceedsAllocation(start, pod, allocated) {
+		// The next start needs the same image. If the container already exists, a later sync resizes it.
+		return []operations.CancelOption{operations.AfterPreparation, operations.UnlessCommitted}, errResourcesReduced
+	}
+	return nil, nil
+}
+
+// exceedsAllocation returns true if the start gives its container more of any resource than the
+// allocated spec does.
+func exceedsAllocation(start *kubecontainer.ContainerOperation, pod *v1.Pod, allocated *v1.Container) bool {
+	return valuesOf(start.Resources).exceeds(valuesOf(effectiveResources(pod, allocated)))
 }
 
 // isStartingImage returns true if a regular container with the image has an operation in progress.
@@ -347,7 +373,7 @@ func (m *kubeGenericRuntimeManager) confirmAllocation(ctx context.Context, pod *
 		return nil
 	}
 	pod = m.runtimeHelper.GetAllocatedPod(pod)
-	if c := kubecontainer.GetContainerSpec(pod, op.Value.Name); c != nil && !valuesOf(op.Value.Resources).exceeds(valuesOf(effectiveResources(pod, c))) {
+	if c := kubecontainer.GetContainerSpec(pod, op.Value.Name); c != nil && !exceedsAllocation(op.Value, pod, c) {
 		return nil
 	}
 	op.Cancel(errNotAllocated)

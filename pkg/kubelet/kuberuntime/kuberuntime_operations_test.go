@@ -90,7 +90,7 @@ func TestPodTerminationInterruptsStopAfterPostStart(t *testing.T) {
 		time.Sleep(time.Second)
 		require.Zero(t, ops.LastEnd(), "the removal must not interrupt the preStop hook")
 
-		ops.AbortAndWait(kubecontainer.ErrPodStopping)
+		ops.CancelAllAndWait(kubecontainer.ErrPodStopping)
 
 		assert.Equal(t, time.Second, time.Since(began))
 	})

@@ -24,6 +24,7 @@ import (
 	"fmt"
 	"iter"
 	"maps"
+	"slices"
 	"time"
 
 	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
@@ -44,8 +45,13 @@ func IsCanceled(ctx context.Context) bool {
 // returned true for it, or Collect was called with a time after its end. The owner therefore never
 // acts on an observation that predates the end of an operation.
 //
-// A new tracker is attached, and its owner calls Wait after each Run. After Detach, the owner no
-// longer waits, and the tracker notifies the owner whenever an operation ends.
+// A tracker is in one of two modes. As with a thread, "detached" means that nobody waits:
+//
+//   - Attached: the initial mode. The owner calls Wait after each Run, so operations run one at a
+//     time, like function calls.
+//   - Detached: the mode after Detach, which is permanent. The owner no longer waits, so operations
+//     run concurrently. The tracker notifies the owner whenever an operation ends, and the owner
+//     calls Collect. Detaching does not affect the operations themselves.
 //
 // Only the owner's goroutine may use a Tracker, except for Detach and IsDetached. A nil Tracker has
 // no operations and is never detached.
@@ -94,14 +100,14 @@ func (t *Tracker[T]) Run(ctx context.Context, key string, value T, run func(cont
 		panic(fmt.Sprintf("an operation for %q is already in progress", key))
 	}
 	op := &Operation[T]{Value: value, key: key, done: make(chan struct{})}
-	op.cleanupCtx, op.abort = context.WithCancelCause(context.WithoutCancel(ctx))
-	op.ctx, op.cancel = context.WithCancelCause(op.cleanupCtx)
+	op.cleanupCtx, op.cancelCleanupCtx = context.WithCancelCause(context.WithoutCancel(ctx))
+	op.ctx, op.cancelCtx = context.WithCancelCause(op.cleanupCtx)
 	op.decision, op.decide = context.WithCancelCause(context.Background())
 	t.operations[key] = op
 	go func() {
 		defer utilruntime.HandleCrashWithContext(ctx)
 		defer func() {
-			op.abort(nil)
+			op.cancelCleanupCtx(nil)
 			op.endedAt = time.Now()
 			close(op.done)
 			if t.IsDetached() {
@@ -148,10 +154,11 @@ func (t *Tracker[T]) Collect(observedAt time.Time) (collected []*Operation[T]) {
 	return collected
 }
 
-// AbortAndWait aborts all operations, waits until they end, and deletes them.
-func (t *Tracker[T]) AbortAndWait(reason error) {
+// CancelAllAndWait cancels all operations including their cleanup, waits until they end, and
+// deletes them.
+func (t *Tracker[T]) CancelAllAndWait(reason error) {
 	for _, op := range t.All() {
-		op.Abort(reason)
+		op.Cancel(reason, IncludingCleanup)
 	}
 	for key, op := range t.All() {
 		<-op.done
@@ -192,7 +199,31 @@ func (t *Tracker[T]) InProgress() (ops []*Operation[T]) {
 	return ops
 }
 
-// Operation is one call to Tracker.Run.
+// Operation is one call to Tracker.Run. An operation moves through these states, in this order:
+//
+//  1. Preparing: the initial state. The operation does work that is useful even if the operation
+//     goes no further, such as filling a cache.
+//  2. Prepared: the operation has called MarkPrepared. Its work is now useful only if it commits,
+//     but still has no lasting effect.
+//  3. Committed: the operation has called Commit, which returned true. It can have lasting effects.
+//     If it is canceled now, it must revert them, using CleanupContext.
+//  4. Ended: the function passed to Run has returned, from any of the states above. The operation
+//     is still in progress, because the owner's observations may predate its effects.
+//  5. Collected: Tracker.Wait or Tracker.Collect has returned for the ended operation. It is no
+//     longer in progress, and the owner can read its result.
+//
+// An operation that needs no such distinction stays in the first state until it ends.
+//
+// Cancel is the only way to interrupt an operation. Cancel and Commit race, and the first call
+// wins: an operation that is canceled before Commit never commits. The state and the options decide
+// when Cancel cancels the operation's context:
+//
+//	Option            Preparing        Prepared  Committed
+//	(none)            now              now       now
+//	AfterPreparation  at MarkPrepared  now       now
+//	UnlessCommitted   now              now       never
+//
+// The options can be combined. Once an operation has ended, its context keeps its cause.
 type Operation[T any] struct {
 	// Value describes the operation. If the operation stores a result in Value, the owner must not
 	// read that result while the operation is in progress.
@@ -200,11 +231,14 @@ type Operation[T any] struct {
 
 	key string
 	// cleanupCtx is the parent of ctx.
-	ctx, cleanupCtx context.Context
-	// decision is done after the first Commit or Revoke. Only Revoke sets its cause to ErrCanceled.
-	decision              context.Context
-	cancel, abort, decide context.CancelCauseFunc
-	done                  chan struct{}
+	ctx, cleanupCtx             context.Context
+	cancelCtx, cancelCleanupCtx context.CancelCauseFunc
+	// decision settles the race between Commit and Cancel, because only the first call to decide has
+	// an effect. The cause of decision wraps ErrCanceled if Cancel was first.
+	decision context.Context
+	decide   context.CancelCauseFunc
+	// done is closed when the operation ends.
+	done chan struct{}
 	// endedAt is set before done is closed.
 	endedAt   time.Time
 	collected bool
@@ -221,55 +255,77 @@ func (op *Operation[T]) EndedAt() time.Time {
 	return op.endedAt
 }
 
-// Cancel revokes the operation and cancels its context. The context's cause wraps ErrCanceled and
-// reason. The operation stays in progress until its end is collected.
-func (op *Operation[T]) Cancel(reason error) {
-	op.cancel(fmt.Errorf("%w: %w", ErrCanceled, reason))
-	op.Revoke()
+// CancelOption modifies Cancel. See Operation for the effect in each state.
+type CancelOption int
+
+const (
+	// AfterPreparation lets an operation that is preparing continue until it calls MarkPrepared or
+	// Commit.
+	AfterPreparation CancelOption = iota
+	// UnlessCommitted lets an operation that has committed run to its end.
+	UnlessCommitted
+	// IncludingCleanup cancels CleanupContext too, if Cancel cancels the operation's context.
+	IncludingCleanup
+)
+
+// Cancel prevents the operation from committing, if it has not committed yet, and cancels its
+// context with a cause that wraps ErrCanceled and reason. The operation stays in progress until it
+// is collected. Any goroutine may call Cancel.
+func (op *Operation[T]) Cancel(reason error, options ...CancelOption) {
+	cause := fmt.Errorf("%w: %w", ErrCanceled, reason)
+	op.decide(cause)
+	isCommitted := !op.WillNotCommit()
+	if isCommitted && slices.Contains(options, UnlessCommitted) {
+		return
+	}
+	if !isCommitted && slices.Contains(options, AfterPreparation) {
+		// MarkPrepared applies the decision, or has already arranged to.
+		return
+	}
+	op.cancelCtx(cause)
+	if slices.Contains(options, IncludingCleanup) {
+		op.cancelCleanupCtx(ErrCanceled)
+	}
 }
 
-// CleanupContext returns the context for work that must be done even after Cancel.
+// MarkPrepared ends the operation's preparation. From now on, a Cancel with AfterPreparation takes
+// effect, even an earlier one. MarkPrepared does nothing for a nil Operation.
+func (op *Operation[T]) MarkPrepared() {
+	if op != nil {
+		context.AfterFunc(op.decision, op.applyDecision)
+	}
+}
+
+// Commit returns true if the operation may have lasting effects. The operation calls Commit before
+// its first such effect. If Cancel was called first, Commit returns false, and the operation's
+// context is canceled.
+func (op *Operation[T]) Commit() bool {
+	op.decide(nil)
+	op.applyDecision()
+	return !op.WillNotCommit()
+}
+
+// applyDecision cancels the operation's context if Cancel was called before Commit.
+func (op *Operation[T]) applyDecision() {
+	if op.WillNotCommit() {
+		op.cancelCtx(context.Cause(op.decision))
+	}
+}
+
+// CleanupContext returns the context in which a canceled operation reverts its effects. Only
+// IncludingCleanup cancels that context before the operation ends.
 func (op *Operation[T]) CleanupContext() context.Context {
 	return op.cleanupCtx
 }
 
-// Abort is Cancel, but also cancels CleanupContext.
-func (op *Operation[T]) Abort(reason error) {
-	op.Cancel(reason)
-	op.abort(ErrCanceled)
-}
-
-// IsCanceled returns true if the operation was canceled before its end.
+// IsCanceled returns true if Cancel has canceled the operation's context before its end.
 func (op *Operation[T]) IsCanceled() bool {
 	return IsCanceled(op.ctx)
 }
 
-// Commit marks the end of the operation's preparation. The operation calls it before its first
-// lasting effect. If the operation was revoked, Commit cancels it and returns false.
-func (op *Operation[T]) Commit() bool {
-	if op.decide(nil); op.IsRevoked() {
-		op.cancel(ErrCanceled)
-		return false
-	}
-	return true
-}
-
-// Revoke makes Commit fail, but lets the preparation continue. It has no effect after Commit.
-func (op *Operation[T]) Revoke() {
-	op.decide(ErrCanceled)
-}
-
-// CancelOnRevoke makes an earlier or later Revoke cancel the operation. The operation calls it once
-// the rest of its preparation is useless without a commitment. It does nothing for a nil Operation.
-func (op *Operation[T]) CancelOnRevoke() {
-	if op != nil {
-		// Once the decision is made, Commit only cancels a revoked operation.
-		context.AfterFunc(op.decision, func() { op.Commit() })
-	}
-}
-
-// IsRevoked returns true if the operation can no longer commit.
-func (op *Operation[T]) IsRevoked() bool {
+// WillNotCommit returns true if Cancel was called before Commit. The operation may still be
+// preparing, but it will have no lasting effect.
+func (op *Operation[T]) WillNotCommit() bool {
 	return IsCanceled(op.decision)
 }
 

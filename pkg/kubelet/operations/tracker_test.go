@@ -95,7 +95,7 @@ func TestWaitAndDetach(t *testing.T) {
 	})
 }
 
-func TestAbortAndWait(t *testing.T) {
+func TestCancelAllAndWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		tracker := NewTracker[int](nil)
 		began := time.Now()
@@ -110,7 +110,7 @@ func TestAbortAndWait(t *testing.T) {
 		}
 		// Operations outlive the context of their caller.
 		endSync()
-		tracker.AbortAndWait(errTest)
+		tracker.CancelAllAndWait(errTest)
 		assert.Equal(t, time.Second, time.Since(began), "operations should end concurrently")
 		assert.Empty(t, maps.Collect(tracker.All()))
 		for range 2 {
@@ -123,7 +123,9 @@ func TestAbortAndWait(t *testing.T) {
 
 func TestCommit(t *testing.T) {
 	nothing := func(*Operation[int]) {}
-	revoke := (*Operation[int]).Revoke
+	lenient := func(op *Operation[int]) { op.Cancel(errTest, AfterPreparation, UnlessCommitted) }
+	afterPreparation := func(op *Operation[int]) { op.Cancel(errTest, AfterPreparation) }
+	unlessCommitted := func(op *Operation[int]) { op.Cancel(errTest, UnlessCommitted) }
 	cancel := func(op *Operation[int]) { op.Cancel(errTest) }
 	for name, tc := range map[string]struct {
 		call func(*Operation[int])
@@ -131,12 +133,17 @@ func TestCommit(t *testing.T) {
 		at                                        time.Duration
 		wantInterrupted, wantCommit, wantCanceled bool
 	}{
-		"undisturbed":          {call: nothing, wantCommit: true},
-		"revoke before Commit": {call: revoke, at: time.Second, wantCanceled: true},
-		"cancel before Commit": {call: cancel, at: time.Second, wantInterrupted: true, wantCanceled: true},
-		"revoke after Commit":  {call: revoke, at: 3 * time.Second, wantCommit: true},
-		"cancel after Commit":  {call: cancel, at: 3 * time.Second, wantCommit: true, wantCanceled: true},
-		"cancel after the end": {call: cancel, at: 5 * time.Second, wantCommit: true},
+		"undisturbed":                {call: nothing, wantCommit: true},
+		"both options before Commit": {call: lenient, at: time.Second, wantCanceled: true},
+		"cancel before Commit":       {call: cancel, at: time.Second, wantInterrupted: true, wantCanceled: true},
+		"both options after Commit":  {call: lenient, at: 3 * time.Second, wantCommit: true},
+		"cancel after Commit":        {call: cancel, at: 3 * time.Second, wantCommit: true, wantCanceled: true},
+		"cancel after the end":       {call: cancel, at: 5 * time.Second, wantCommit: true},
+
+		"AfterPreparation before Commit": {call: afterPreparation, at: time.Second, wantCanceled: true},
+		"AfterPreparation after Commit":  {call: afterPreparation, at: 3 * time.Second, wantCommit: true, wantCanceled: true},
+		"UnlessCommitted before Commit":  {call: unlessCommitted, at: time.Second, wantInterrupted: true, wantCanceled: true},
+		"UnlessCommitted after Commit":   {call: unlessCommitted, at: 3 * time.Second, wantCommit: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -151,20 +158,20 @@ func TestCommit(t *testing.T) {
 				tc.call(op)
 				tracker.Wait(op)
 				assert.Equal(t, tc.wantCanceled, op.IsCanceled())
-				assert.Equal(t, !tc.wantCommit, op.IsRevoked())
+				assert.Equal(t, !tc.wantCommit, op.WillNotCommit())
 			})
 		})
 	}
 }
 
-func TestCancelOnRevoke(t *testing.T) {
+func TestMarkPrepared(t *testing.T) {
 	for name, tc := range map[string]struct {
-		// The operation calls CancelOnRevoke after 2 seconds, commits after 4 and ends after 6.
-		revokeAt, wantEnd time.Duration
+		// The operation calls MarkPrepared after 2 seconds, commits after 4 and ends after 6.
+		cancelAt, wantEnd time.Duration
 	}{
-		"before CancelOnRevoke": {revokeAt: time.Second, wantEnd: 2 * time.Second},
-		"after CancelOnRevoke":  {revokeAt: 3 * time.Second, wantEnd: 3 * time.Second},
-		"after Commit":          {revokeAt: 5 * time.Second, wantEnd: 6 * time.Second},
+		"before MarkPrepared": {cancelAt: time.Second, wantEnd: 2 * time.Second},
+		"after MarkPrepared":  {cancelAt: 3 * time.Second, wantEnd: 3 * time.Second},
+		"after Commit":        {cancelAt: 5 * time.Second, wantEnd: 6 * time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -178,13 +185,13 @@ func TestCancelOnRevoke(t *testing.T) {
 						}
 					}
 					sleep()
-					op.CancelOnRevoke()
+					op.MarkPrepared()
 					sleep()
 					op.Commit()
 					sleep()
 				})
-				time.Sleep(tc.revokeAt)
-				op.Revoke()
+				time.Sleep(tc.cancelAt)
+				op.Cancel(errTest, AfterPreparation, UnlessCommitted)
 				tracker.Wait(op)
 				assert.Equal(t, tc.wantEnd, op.EndedAt().Sub(began))
 			})
@@ -195,7 +202,7 @@ func TestCancelOnRevoke(t *testing.T) {
 func TestNilTracker(t *testing.T) {
 	var tracker *Tracker[int]
 	tracker.Collect(time.Now())
-	tracker.AbortAndWait(errTest)
+	tracker.CancelAllAndWait(errTest)
 	assert.False(t, tracker.IsDetached())
 	assert.False(t, tracker.Get("a").InProgress())
 	ctx, release := tracker.UntilDetached(t.Context())
@@ -203,11 +210,11 @@ func TestNilTracker(t *testing.T) {
 	assert.NoError(t, ctx.Err())
 }
 
-func TestOnlyAbortCancelsCleanup(t *testing.T) {
+func TestCancelSparesCleanupByDefault(t *testing.T) {
 	tracker := NewTracker[int](nil)
 	op := tracker.Run(t.Context(), "a", 0, func(_ context.Context, op *Operation[int]) { <-op.CleanupContext().Done() })
 	op.Cancel(errTest)
 	require.NoError(t, op.CleanupContext().Err())
-	op.Abort(errTest)
+	op.Cancel(errTest, IncludingCleanup)
 	assert.True(t, IsCanceled(op.CleanupContext()))
 }
