@@ -74,9 +74,9 @@ func (kl *Kubelet) needsSync(event *pleg.PodLifecycleEvent) bool {
 }
 
 // prepareDynamicPodSync runs the steps of a dynamic pod's sync that precede its status.
-func (kl *Kubelet) prepareDynamicPodSync(ctx context.Context, pod *v1.Pod, podStatus *kubecontainer.PodStatus) {
+func (kl *Kubelet) prepareDynamicPodSync(ctx context.Context, pod *v1.Pod, podStatus *kubecontainer.PodStatus) kubecontainer.SyncPlan {
 	if !podStatus.Dynamic {
-		return
+		return kubecontainer.SyncPlan{PodToActuate: pod}
 	}
 	kl.eventedPlegWatcher.Subscribe()
 	// After a kubelet restart, only the API server has a status.
@@ -85,9 +85,10 @@ func (kl *Kubelet) prepareDynamicPodSync(ctx context.Context, pod *v1.Pod, podSt
 		reported = &cached
 	}
 	kl.collectOperationResults(pod, podStatus, reported)
-	kl.dynamicRuntime.PreparePodSync(ctx, pod, podStatus, reported)
+	plan := kl.dynamicRuntime.PreparePodSync(ctx, pod, podStatus, reported)
 	kl.removeOrphanedContainerDirs(klog.FromContext(ctx), pod, podStatus)
 	kl.removeUnusedMountpoints(klog.FromContext(ctx), pod, podStatus.VolumesOfRemovedContainers(pod))
+	return plan
 }
 
 // collectOperationResults makes the results of completed starts available for the pod's status. It

@@ -89,7 +89,8 @@ func (r *fakeDynamicRuntime) setHeld(held []v1.Container) {
 	r.held = held
 }
 
-func (r *fakeDynamicRuntime) PreparePodSync(context.Context, *v1.Pod, *kubecontainer.PodStatus, *v1.PodStatus) {
+func (r *fakeDynamicRuntime) PreparePodSync(_ context.Context, pod *v1.Pod, _ *kubecontainer.PodStatus, _ *v1.PodStatus) kubecontainer.SyncPlan {
+	return kubecontainer.SyncPlan{PodToActuate: pod}
 }
 
 func (r *fakeDynamicRuntime) GetHeldResources(*v1.Pod) v1.PodSpec {

@@ -19,8 +19,10 @@ package container
 import (
 	"context"
 	"errors"
+	"slices"
 
 	v1 "k8s.io/api/core/v1"
+	"k8s.io/kubernetes/pkg/kubelet/util/format"
 )
 
 // ErrPodStopping is the reason for canceling the operations of a pod whose containers are all about
@@ -31,9 +33,10 @@ var ErrPodStopping = errors.New("all containers of the pod are being stopped")
 // running pods.
 type DynamicRuntime interface {
 	// PreparePodSync applies a dynamic pod's allocation to everything that the pod's status depends
-	// on. It cancels stale starts, updates the held resources and the pod cgroup, and stores its
-	// results in podStatus. reported is the pod's last API status.
-	PreparePodSync(ctx context.Context, pod *v1.Pod, podStatus *PodStatus, reported *v1.PodStatus)
+	// on, so a sync calls it before it generates that status. It cancels stale starts, updates the
+	// held resources and the pod cgroup, and sets PendingRestarts and ResourceWaits in podStatus.
+	// reported is the pod's last API status.
+	PreparePodSync(ctx context.Context, pod *v1.Pod, podStatus *PodStatus, reported *v1.PodStatus) SyncPlan
 	// CancelStarts cancels the pod's starts, and blocks until none of them can start a container
 	// anymore. It returns the running containers and the sandboxes, for the caller to kill.
 	CancelStarts(ctx context.Context, podStatus *PodStatus) Pod
@@ -42,4 +45,25 @@ type DynamicRuntime interface {
 	// it completes, or until it is removed and has stopped. Each container has only Name and Resources
 	// set.
 	GetHeldResources(pod *v1.Pod) v1.PodSpec
+}
+
+// SyncPlan is the result of PreparePodSync, for the rest of the same sync.
+type SyncPlan struct {
+	// PodToActuate is the pod to pass to Runtime.SyncPod: the allocated pod, without the upward
+	// resizes that must wait until other containers release resources or the pod cgroup has grown.
+	PodToActuate *v1.Pod
+	// PodCgroupError is the error from updating the pod cgroup. It does not end the sync, because
+	// stopping containers may be what lets the next update succeed. It counts as a failed resize.
+	PodCgroupError error
+}
+
+// AddPodCgroupError adds PodCgroupError, if any, to the result of Runtime.SyncPod. The error comes
+// first, because results are in the order of their actions.
+func (p SyncPlan) AddPodCgroupError(result *PodSyncResult) {
+	if p.PodCgroupError == nil {
+		return
+	}
+	resize := NewSyncResult(ResizePodInPlace, format.Pod(p.PodToActuate))
+	resize.Fail(ErrResizePodInPlace, p.PodCgroupError.Error())
+	result.SyncResults = slices.Insert(result.SyncResults, 0, resize)
 }

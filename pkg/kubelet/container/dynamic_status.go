@@ -35,8 +35,9 @@ import (
 // after they exit, each with its status, runtime container and logs.
 const MaxRemovedContainerStatuses = 10
 
-// DynamicStatus is the part of a PodStatus that does not come from the container runtime. It is set
-// only in the PodStatus that a pod worker passes to a sync, and only if AllocatesPodSpec is true.
+// DynamicStatus is the part of a PodStatus that does not come from the container runtime: what else
+// a sync must know to tell the state of each container. It is empty in the pod cache. If
+// AllocatesPodSpec is true, the pod worker sets it in a copy for each sync (WithAllocation).
 type DynamicStatus struct {
 	// Dynamic is true once the kubelet has allocated an addition or a removal for the pod. The sync of
 	// a dynamic pod does not wait for its operations.
@@ -48,19 +49,22 @@ type DynamicStatus struct {
 	// ContainerStatuses excludes them, because their names can be reused. ActiveContainerStatuses
 	// includes them.
 	RemovedContainerStatuses []*Status
-	// Operations is the pod worker's tracker. Its keys are container names. Only the pod worker's
-	// goroutine may use it.
+	// Operations holds the latest start, stop or deletion for each container name. An operation is
+	// in progress exactly if the runtime statuses in this PodStatus may not show its effects yet,
+	// so those statuses must be read together with it. See IsStarting and MayBeRunning.
+	//
+	// This is the pod worker's tracker, not a copy: the sync also runs and cancels its operations
+	// here. Only the pod worker's goroutine may use it. It is nil in a pod that cannot become
+	// dynamic, and a nil tracker has no operations.
 	Operations *Operations
 
+	// DynamicRuntime.PreparePodSync sets the remaining fields, in a dynamic pod only.
+
 	// PendingRestarts holds the containers that the kubelet has stopped in order to restart them. They
-	// restart regardless of their restart policy. prepareDynamicPodSync sets this field and the rest.
+	// restart regardless of their restart policy.
 	PendingRestarts sets.Set[string]
 	// ResourceWaits maps each container whose first start must wait for resources to an explanation.
 	ResourceWaits map[string]string
-	// FittedPod is the allocated pod without the upward resizes that must wait. It is never logged.
-	FittedPod *v1.Pod `json:"-"`
-	// PodCgroupError is the error from updating the pod cgroup. Runtime.SyncPod reports it.
-	PodCgroupError error
 }
 
 type (

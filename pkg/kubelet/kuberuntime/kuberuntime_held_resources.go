@@ -116,9 +116,9 @@ func isCompleted(logger klog.Logger, pod *v1.Pod, podStatus *kubecontainer.PodSt
 		!podutil.IsRestartableInitContainer(c) && !kubecontainer.ShouldContainerBeRestarted(logger, c, pod, podStatus)
 }
 
-// fitToAllocation decides which containers can get their allocated resources now. It sets
-// podStatus.ResourceWaits, and returns the pod without the upward resizes that must wait.
-func (m *kubeGenericRuntimeManager) fitToAllocation(logger klog.Logger, pod *v1.Pod, podStatus *kubecontainer.PodStatus) *v1.Pod {
+// fitToAllocation decides which containers can get their allocated resources now. It returns the
+// pod without the upward resizes that must wait, and the reason for each first start that must wait.
+func (m *kubeGenericRuntimeManager) fitToAllocation(logger klog.Logger, pod *v1.Pod, podStatus *kubecontainer.PodStatus) (fitted *v1.Pod, waits map[string]string) {
 	held := m.GetHeldResources(pod).Containers
 	var total, allocation resourceValues
 	for i := range held {
@@ -145,8 +145,8 @@ func (m *kubeGenericRuntimeManager) fitToAllocation(logger klog.Logger, pod *v1.
 		return cmp.Compare(podStatus.AddedContainers[a.Name], podStatus.AddedContainers[b.Name])
 	})
 
-	fitted := pod
-	waits := map[string]string{}
+	fitted = pod
+	waits = map[string]string{}
 	cgroupFailed := m.podCgroupWriteFailed(pod)
 	for _, c := range slices.Concat(resizes, starts, retries) {
 		current := ptr.Deref(podcontainers.Find(held, c.Name), v1.Container{})
@@ -173,8 +173,7 @@ func (m *kubeGenericRuntimeManager) fitToAllocation(logger klog.Logger, pod *v1.
 			kubecontainer.GetContainerSpec(fitted, c.Name).Resources = withoutIncreases(&c.Resources, &current.Resources)
 		}
 	}
-	podStatus.ResourceWaits = waits
-	return fitted
+	return fitted, waits
 }
 
 // hasFailedToStart returns true if the container's last start has failed.
@@ -223,8 +222,8 @@ func describeWait(pod *v1.Pod, podStatus *kubecontainer.PodStatus, held []v1.Con
 	return message + ": " + strings.Join(names, ", ")
 }
 
-// differsFromAllocation returns true if the cgroup of a dynamic pod has yet to be resized, or one
-// of its containers that runs or is starting.
+// differsFromAllocation returns true if a container of a dynamic pod runs or is starting, and has
+// yet to be resized.
 func (m *kubeGenericRuntimeManager) differsFromAllocation(pod *v1.Pod, podStatus *kubecontainer.PodStatus) bool {
 	if podStatus == nil || !podStatus.Dynamic {
 		return false
@@ -239,7 +238,7 @@ func (m *kubeGenericRuntimeManager) differsFromAllocation(pod *v1.Pod, podStatus
 			return true
 		}
 	}
-	return podStatus.PodCgroupError != nil
+	return false
 }
 
 // effectiveResources returns the resources that setActuatedContainerResources stores for c. A

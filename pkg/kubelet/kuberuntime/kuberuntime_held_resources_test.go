@@ -82,8 +82,7 @@ func TestFitToAllocation(t *testing.T) {
 			if tc.cgroupFailed {
 				m.podCgroups.Store(pod.UID, &cm.ResourceConfig{})
 			}
-			fitted := m.fitToAllocation(tCtx.Logger(), pod, status)
-			waits := status.ResourceWaits
+			fitted, waits := m.fitToAllocation(tCtx.Logger(), pod, status)
 			assert.Equal(t, original, pod)
 			assert.Len(t, waits, len(tc.wantWaits))
 			for _, c := range fitted.Spec.Containers {

@@ -79,15 +79,18 @@ var (
 )
 
 // PreparePodSync implements kubecontainer.DynamicRuntime.
-func (m *kubeGenericRuntimeManager) PreparePodSync(ctx context.Context, pod *v1.Pod, podStatus *kubecontainer.PodStatus, reported *v1.PodStatus) {
+func (m *kubeGenericRuntimeManager) PreparePodSync(ctx context.Context, pod *v1.Pod, podStatus *kubecontainer.PodStatus, reported *v1.PodStatus) kubecontainer.SyncPlan {
 	logger := klog.FromContext(ctx)
 	cancelStaleStarts(pod, podStatus)
 	m.shortenStopsOfRemovedContainers(logger, pod, podStatus)
 	podStatus.PendingRestarts = m.pendingRestarts(logger, pod, podStatus, reported)
 	m.updateHeldResources(logger, pod, podStatus)
 	m.updateActuatedVolumes(logger, pod)
-	podStatus.PodCgroupError = m.syncPodCgroup(ctx, pod, podStatus, reported)
-	podStatus.FittedPod = m.fitToAllocation(logger, pod, podStatus)
+	// The pod cgroup must grow before fitToAllocation lets any container grow.
+	cgroupErr := m.syncPodCgroup(ctx, pod, podStatus, reported)
+	fitted, waits := m.fitToAllocation(logger, pod, podStatus)
+	podStatus.ResourceWaits = waits
+	return kubecontainer.SyncPlan{PodToActuate: fitted, PodCgroupError: cgroupErr}
 }
 
 // cancelStaleStarts cancels the starts that no longer match the allocation.
