@@ -25,6 +25,7 @@ import (
 	apiequality "k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/component-helpers/podcontainers"
+	"k8s.io/klog/v2"
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
 	"k8s.io/kubernetes/pkg/kubelet/operations"
 )
@@ -78,7 +79,7 @@ func removedContainersToReset(podStatus *kubecontainer.PodStatus) (containers []
 
 // scheduleOperations reduces the actions of a dynamic pod to those that can begin now. A later sync
 // computes the others again. It returns the failures of the operations that wait for a retry.
-func scheduleOperations(pod *v1.Pod, podStatus *kubecontainer.PodStatus, restartAllContainers bool, changes *podActions) []*kubecontainer.SyncResult {
+func scheduleOperations(logger klog.Logger, pod *v1.Pod, podStatus *kubecontainer.PodStatus, restartAllContainers bool, changes *podActions) []*kubecontainer.SyncResult {
 	if !kubecontainer.AllocatesPodSpec(pod) {
 		return nil
 	}
@@ -94,46 +95,62 @@ func scheduleOperations(pod *v1.Pod, podStatus *kubecontainer.PodStatus, restart
 
 	// syncPodCgroup manages the pod cgroup.
 	changes.UpdatePodResources = false
-	inProgress := podStatus.Operations.InProgress()
-	switch {
-	case changes.KillPod:
-		// Which regular containers must start depends on how they exit, so leave them to the next sync.
-		// The first init container must start now, because the sync deletes its restart count.
-		*changes = podActions{
-			KillPod:               true,
-			CreateSandbox:         changes.CreateSandbox,
-			InitContainersToStart: changes.InitContainersToStart,
-			SandboxID:             changes.SandboxID,
-			Attempt:               changes.Attempt,
-		}
-		if len(inProgress) > 0 {
-			changes.CreateSandbox = false
-			changes.InitContainersToStart = nil
-		}
-		return nil
-	case restartAllContainers:
-		// This is immediate for terminating containers too.
-		for _, op := range inProgress {
-			op.Cancel(kubecontainer.ErrPodStopping, operations.IncludingCleanup)
-		}
-		if len(inProgress) > 0 {
-			// Until the reset, a canceled start must keep its container from being reported as ready.
-			changes.ContainersToReset = nil
-			return nil
-		}
-		// The restart resets every backoff.
-		for name := range podStatus.Operations.All() {
-			podStatus.Operations.Delete(name)
-		}
+	if changes.KillPod {
+		scheduleSandboxStop(logger, pod, podStatus, changes)
 		return nil
 	}
-
-	s := &scheduler{pod: pod, podStatus: podStatus, stopping: sets.New[string]()}
+	if restartAllContainers {
+		scheduleRestartOfAllContainers(logger, pod, podStatus, changes)
+		return nil
+	}
+	s := &scheduler{logger: logger, pod: pod, podStatus: podStatus, stopping: sets.New[string]()}
 	s.scheduleStops(changes)
 	s.scheduleDeletions(changes)
 	s.scheduleResizes(changes)
 	s.scheduleStarts(changes)
 	return s.failures
+}
+
+// scheduleSandboxStop reduces the actions of a sync that stops the sandbox.
+func scheduleSandboxStop(logger klog.Logger, pod *v1.Pod, podStatus *kubecontainer.PodStatus, changes *podActions) {
+	// Which regular containers must start depends on how they exit, so leave them to the next sync.
+	// The first init container must start now, because the sync deletes its restart count.
+	*changes = podActions{
+		KillPod:               true,
+		CreateSandbox:         changes.CreateSandbox,
+		InitContainersToStart: changes.InitContainersToStart,
+		SandboxID:             changes.SandboxID,
+		Attempt:               changes.Attempt,
+	}
+	inProgress := len(podStatus.Operations.InProgress())
+	if inProgress == 0 {
+		return
+	}
+	if changes.CreateSandbox {
+		logger.V(4).Info("Postponing the new sandbox until container operations have ended", "pod", klog.KObj(pod), "operationCount", inProgress)
+	}
+	changes.CreateSandbox = false
+	changes.InitContainersToStart = nil
+}
+
+// scheduleRestartOfAllContainers cancels all operations for RestartAllContainers, and postpones the
+// reset of the containers until those operations have ended.
+func scheduleRestartOfAllContainers(logger klog.Logger, pod *v1.Pod, podStatus *kubecontainer.PodStatus, changes *podActions) {
+	inProgress := podStatus.Operations.InProgress()
+	// The restart is immediate for terminating containers too.
+	for _, op := range inProgress {
+		op.Cancel(kubecontainer.ErrPodStopping, operations.IncludingCleanup)
+	}
+	if len(inProgress) > 0 {
+		// Until the reset, a canceled start must keep its container from being reported as ready.
+		logger.V(4).Info("Postponing the restart of all containers until canceled operations have ended", "pod", klog.KObj(pod), "operationCount", len(inProgress))
+		changes.ContainersToReset = nil
+		return
+	}
+	// The restart resets every backoff.
+	for name := range podStatus.Operations.All() {
+		podStatus.Operations.Delete(name)
+	}
 }
 
 // markRestarts marks the containers that are killed in order to be started again.
@@ -148,33 +165,86 @@ func markRestarts(pod *v1.Pod, changes *podActions) {
 	}
 }
 
-// scheduler holds the state of one call to scheduleOperations.
+// waitReason says why an action on a container cannot begin in this sync. It is only logged.
+type waitReason string
+
+const (
+	waitForOperation        waitReason = "another operation on the container is in progress"
+	waitForRetry            waitReason = "backing off after a failed attempt"
+	waitForStop             waitReason = "a runtime container with the same name must stop first"
+	waitForDeletion         waitReason = "a removed container with the same name must be deleted first"
+	waitForResources        waitReason = "the container's resources are not available yet"
+	waitForEarlierContainer waitReason = "an earlier container in the spec is starting or stopping"
+	waitForLaterContainer   waitReason = "the last start failed, so a later container in the spec starts first"
+	waitForInitialization   waitReason = "the pod is not initialized yet"
+)
+
+// decision says whether an action on a container begins in this sync. The zero value says yes.
+type decision struct {
+	// wait is empty if the action begins.
+	wait waitReason
+	// detail completes wait in the log, for example with the name of the other container.
+	detail string
+	// failures holds the failed operations that were found to be in backoff. The sync must return
+	// them, because each has the time at which the pod worker syncs the pod again.
+	failures []*kubecontainer.SyncResult
+}
+
+func (d decision) begins() bool {
+	return d.wait == ""
+}
+
+// scheduler holds the state of one call to scheduleOperations. Its decide methods change nothing.
+// Its schedule methods record each decision, and drop the actions that must wait.
 type scheduler struct {
+	logger    klog.Logger
 	pod       *v1.Pod
 	podStatus *kubecontainer.PodStatus
 	// stopping holds the names of the containers that must be stopped, now or later.
 	stopping sets.Set[string]
+	// busyOriginal is the first original container, in the order of the spec, that is starting or
+	// stopping. It is empty until scheduleStarts has passed such a container.
+	busyOriginal string
+	// failures holds the failures of all recorded decisions.
 	failures []*kubecontainer.SyncResult
+}
+
+// record collects the failures of a decision, and logs why the action waits if it does.
+func (s *scheduler) record(action kubecontainer.SyncAction, name string, d decision) {
+	s.failures = append(s.failures, d.failures...)
+	if loggerV := s.logger.V(4); !d.begins() && loggerV.Enabled() {
+		loggerV.Info("Postponing container action", "pod", klog.KObj(s.pod), "containerName", name, "action", action, "reason", d.wait, "detail", d.detail)
+	}
 }
 
 func (s *scheduler) scheduleStops(changes *podActions) {
 	for id, info := range changes.ContainersToKill {
-		status := s.podStatus.FindContainerStatusByName(info.name)
-		if status != nil && status.ID == id && !s.podStatus.MayBeRunning(status) {
-			// The runtime still reports the state as unknown after a successful stop.
+		if s.isAlreadyStopped(info.name, id) {
+			s.logger.V(4).Info("Skipping the stop of a container that has already been stopped", "pod", klog.KObj(s.pod), "containerName", info.name, "containerID", id.String())
 			delete(changes.ContainersToKill, id)
 			continue
 		}
-		if s.stopping.Has(info.name) || !s.isDue(newOperation(kubecontainer.KillContainer, info.name, id)) {
+		d := s.decideOperation(newOperation(kubecontainer.KillContainer, info.name, id))
+		s.record(kubecontainer.KillContainer, info.name, d)
+		if !d.begins() {
 			delete(changes.ContainersToKill, id)
 		}
 		s.stopping.Insert(info.name)
 	}
 }
 
+// isAlreadyStopped returns true if the runtime container is the latest attempt of an allocated
+// container, and cannot be running. The runtime can report the state as unknown even after a stop.
+func (s *scheduler) isAlreadyStopped(name string, id kubecontainer.ContainerID) bool {
+	status := s.podStatus.FindContainerStatusByName(name)
+	return status != nil && status.ID == id && !s.podStatus.MayBeRunning(status)
+}
+
 func (s *scheduler) scheduleDeletions(changes *podActions) {
 	for name, ids := range changes.ContainersToDelete {
-		if s.stopping.Has(name) || !s.isDue(newDeleteOperation(name, ids)) {
+		d := s.decideOperation(newDeleteOperation(name, ids))
+		s.record(kubecontainer.RemoveContainer, name, d)
+		if !d.begins() {
 			delete(changes.ContainersToDelete, name)
 		}
 	}
@@ -182,9 +252,18 @@ func (s *scheduler) scheduleDeletions(changes *podActions) {
 
 func (s *scheduler) scheduleResizes(changes *podActions) {
 	for resource, updates := range changes.ContainersToUpdate {
-		updates = slices.DeleteFunc(updates, func(info containerToUpdateInfo) bool { return s.podStatus.HasOperation(info.container.Name) })
-		if changes.ContainersToUpdate[resource] = updates; len(updates) == 0 {
+		var scheduled []containerToUpdateInfo
+		for _, update := range updates {
+			if s.podStatus.HasOperation(update.container.Name) {
+				s.record(kubecontainer.ResizePodInPlace, update.container.Name, decision{wait: waitForOperation})
+				continue
+			}
+			scheduled = append(scheduled, update)
+		}
+		if len(scheduled) == 0 {
 			delete(changes.ContainersToUpdate, resource)
+		} else {
+			changes.ContainersToUpdate[resource] = scheduled
 		}
 	}
 }
@@ -193,46 +272,196 @@ func (s *scheduler) scheduleResizes(changes *podActions) {
 // start in the order of the spec, as in any other pod: each waits for the operations of the earlier
 // ones.
 func (s *scheduler) scheduleStarts(changes *podActions) {
-	changes.EphemeralContainersToStart = slices.DeleteFunc(changes.EphemeralContainersToStart, func(i int) bool {
-		return !s.canStart(ephemeralContainerStartSpec(&s.pod.Spec.EphemeralContainers[i]))
-	})
-
-	isEarlierBusy := false
-	schedule := func(containers []v1.Container, candidates []int) (scheduled []int) {
-		for i := range containers {
-			name := containers[i].Name
-			isOriginal := s.podStatus.AddedContainers[name] == 0
-			starts := slices.Contains(candidates, i) && (!isOriginal || !isEarlierBusy && !s.mustYield(containers, candidates, i)) &&
-				s.canStart(containerStartSpec(&containers[i]))
-			if starts {
-				scheduled = append(scheduled, i)
-			}
-			if isOriginal && (starts || s.podStatus.HasOperation(name) || isKilled(changes, name)) {
-				isEarlierBusy = true
-			}
+	var ephemeral []int
+	for _, i := range changes.EphemeralContainersToStart {
+		spec := ephemeralContainerStartSpec(&s.pod.Spec.EphemeralContainers[i])
+		d := s.decideStart(spec)
+		s.record(kubecontainer.StartContainer, spec.container.Name, d)
+		if d.begins() {
+			ephemeral = append(ephemeral, i)
 		}
-		return scheduled
 	}
-	changes.InitContainersToStart = schedule(s.pod.Spec.InitContainers, changes.InitContainersToStart)
-	if isEarlierBusy && !kubecontainer.HasAnyActiveRegularContainerStarted(&s.pod.Spec, s.podStatus) {
+	changes.EphemeralContainersToStart = ephemeral
+
+	changes.InitContainersToStart = s.scheduleStartsInOrder(changes, s.pod.Spec.InitContainers, changes.InitContainersToStart)
+	if s.busyOriginal != "" && !kubecontainer.HasAnyActiveRegularContainerStarted(&s.pod.Spec, s.podStatus) {
 		// The pod is not initialized until the postStart hook of its last sidecar has returned.
+		for _, i := range changes.ContainersToStart {
+			s.record(kubecontainer.StartContainer, s.pod.Spec.Containers[i].Name, decision{wait: waitForInitialization, detail: s.busyOriginal})
+		}
 		changes.ContainersToStart = nil
 	}
-	changes.ContainersToStart = schedule(s.pod.Spec.Containers, changes.ContainersToStart)
+	changes.ContainersToStart = s.scheduleStartsInOrder(changes, s.pod.Spec.Containers, changes.ContainersToStart)
 }
 
-// mustYield returns true if the start of containers[i] has failed, and a later original container
-// has not had its own attempt since. Otherwise, slow failures could block that container forever.
-func (s *scheduler) mustYield(containers []v1.Container, candidates []int, i int) bool {
-	last := s.podStatus.Operations.Get(containers[i].Name)
-	if !hasFailedToStart(s.podStatus, &containers[i]) || !isSameOperation(last.Value, newStartOperation(s.pod, s.podStatus, containerStartSpec(&containers[i]))) {
+// scheduleStartsInOrder returns the candidates that start now. Both are indexes into containers.
+func (s *scheduler) scheduleStartsInOrder(changes *podActions, containers []v1.Container, candidates []int) (scheduled []int) {
+	for i := range containers {
+		name := containers[i].Name
+		starts := false
+		if slices.Contains(candidates, i) {
+			d := s.decideStartInOrder(containers, candidates, i)
+			s.record(kubecontainer.StartContainer, name, d)
+			starts = d.begins()
+		}
+		if starts {
+			scheduled = append(scheduled, i)
+		}
+		if s.busyOriginal != "" || !s.isOriginal(name) {
+			continue
+		}
+		if starts || s.podStatus.HasOperation(name) || isKilled(changes, name) {
+			s.busyOriginal = name
+		}
+	}
+	return scheduled
+}
+
+// isOriginal returns true if the pod was created with the init container or regular container.
+func (s *scheduler) isOriginal(name string) bool {
+	return s.podStatus.AddedContainers[name] == 0
+}
+
+// decideStartInOrder is decideStart for containers[i], but also considers the order of the spec.
+func (s *scheduler) decideStartInOrder(containers []v1.Container, candidates []int, i int) decision {
+	spec := containerStartSpec(&containers[i])
+	// An added container does not wait for any other container (G2).
+	if !s.isOriginal(spec.container.Name) {
+		return s.decideStart(spec)
+	}
+	// Original containers start in the order of the spec, as in any other pod.
+	if s.busyOriginal != "" {
+		return decision{wait: waitForEarlierContainer, detail: s.busyOriginal}
+	}
+	// A container that keeps failing must not block the ones after it.
+	yield := s.decideYield(containers, candidates, i)
+	if !yield.begins() {
+		return yield
+	}
+	d := s.decideStart(spec)
+	d.failures = append(yield.failures, d.failures...)
+	return d
+}
+
+// decideYield makes containers[i] wait if its start has failed, and a later original container can
+// start and has not had its own attempt since. Otherwise, slow failures could block that container
+// forever.
+func (s *scheduler) decideYield(containers []v1.Container, candidates []int, i int) (d decision) {
+	c := &containers[i]
+	if !hasFailedToStart(s.podStatus, c) {
+		return d
+	}
+	failed := s.podStatus.Operations.Get(c.Name)
+	// An update or a new sandbox may have fixed the cause.
+	if !isSameOperation(failed.Value, newStartOperation(s.pod, s.podStatus, containerStartSpec(c))) {
+		return d
+	}
+	for _, j := range candidates {
+		later := &containers[j]
+		if j <= i || !s.isOriginal(later.Name) {
+			continue
+		}
+		laterStart := s.decideStart(containerStartSpec(later))
+		d.failures = append(d.failures, laterStart.failures...)
+		if !laterStart.begins() {
+			continue
+		}
+		if attempt := s.podStatus.Operations.Get(later.Name); attempt == nil || attempt.EndedAt().Before(failed.EndedAt()) {
+			d.wait = waitForLaterContainer
+			d.detail = later.Name
+			return d
+		}
+	}
+	return d
+}
+
+// decideStart decides whether the container starts now, regardless of the order of the spec.
+func (s *scheduler) decideStart(spec *startSpec) decision {
+	name := spec.container.Name
+	// Two attempts of a container must not run at the same time.
+	if s.stopping.Has(name) {
+		return decision{wait: waitForStop}
+	}
+	// Runtime containers, logs and checkpoints are all identified by name.
+	if s.podStatus.HasRemovedContainer(name) {
+		return decision{wait: waitForDeletion}
+	}
+	// The pod must not run more than it was admitted for (G3).
+	if message := s.podStatus.ResourceWaits[name]; message != "" {
+		return decision{wait: waitForResources, detail: message}
+	}
+	return s.decideOperation(newStartOperation(s.pod, s.podStatus, spec))
+}
+
+// decideOperation decides whether any kind of operation begins now, given the container's other
+// operations.
+func (s *scheduler) decideOperation(next *kubecontainer.ContainerOperation) decision {
+	// A container name has one operation at a time, and stops come first.
+	if s.stopping.Has(next.Name) {
+		return decision{wait: waitForStop}
+	}
+	last := s.podStatus.Operations.Get(next.Name)
+	if last.InProgress() {
+		return decision{wait: waitForOperation, detail: string(last.Value.Action)}
+	}
+	if !s.isRetry(last, next) {
+		return decision{}
+	}
+	failure, retryAt := failureOf(last)
+	if !time.Now().Before(retryAt) {
+		return decision{}
+	}
+	return decision{wait: waitForRetry, detail: failure.Error.Error(), failures: []*kubecontainer.SyncResult{failure}}
+}
+
+// isRetry returns true if next repeats last, because last did not have its effect. last is nil or
+// no longer in progress.
+func (s *scheduler) isRetry(last *kubecontainer.Operation, next *kubecontainer.ContainerOperation) bool {
+	if last == nil || last.IsCanceled() || !isSameOperation(last.Value, next) {
 		return false
 	}
-	return slices.ContainsFunc(candidates, func(j int) bool {
-		later := s.podStatus.Operations.Get(containers[j].Name)
-		return j > i && s.podStatus.AddedContainers[containers[j].Name] == 0 && s.canStart(containerStartSpec(&containers[j])) &&
-			(later == nil || later.EndedAt().Before(last.EndedAt()))
-	})
+	// A stop or a deletion is only needed again if it had no effect, whatever the runtime reported.
+	if next.Action != kubecontainer.StartContainer {
+		return true
+	}
+	// After a successful start, the next one is a restart.
+	if last.Value.Result.Error == nil {
+		return false
+	}
+	// If the start has left an exited container, only the restart backoff applies, as in other pods.
+	status := s.podStatus.FindContainerStatusByName(next.Name)
+	leftExitedContainer := status != nil && status.ID != last.Value.ContainerID && status.State == kubecontainer.ContainerStateExited
+	return !leftExitedContainer
+}
+
+// failureOf returns when to retry an operation that did not have its effect, and the result that
+// each sync reports until then. That result makes the pod worker sync the pod again at retryAt.
+func failureOf(op *kubecontainer.Operation) (_ *kubecontainer.SyncResult, retryAt time.Time) {
+	failure := *op.Value.Result
+	if failure.Error == nil {
+		failure.Fail(fmt.Errorf("%sError", op.Value.Action), "the container runtime reported success, but the container is unchanged")
+	} else {
+		failure.Error = &kubecontainer.RepeatedError{Err: failure.Error}
+	}
+	retryAt, hasOwnBackoff := kubecontainer.MinBackoffExpiration(failure.Error)
+	if !hasOwnBackoff {
+		retryAt = op.EndedAt().Add(operationRetryDelay)
+	}
+	failure.Error = kubecontainer.NewBackoffError(failure.Error, retryAt)
+	return &failure, retryAt
+}
+
+// isSameOperation returns true if a and b do the same to the same container.
+func isSameOperation(a, b *kubecontainer.ContainerOperation) bool {
+	if a.Action != b.Action {
+		return false
+	}
+	if a.Action != kubecontainer.StartContainer {
+		return a.ContainerID == b.ContainerID
+	}
+	// The image and the resources are all that can change within a generation.
+	isSameSpec := a.Generation == b.Generation && a.Container.Image == b.Container.Image && apiequality.Semantic.DeepEqual(a.Resources, b.Resources)
+	return isSameSpec && a.SandboxID == b.SandboxID
 }
 
 func isKilled(changes *podActions, name string) bool {
@@ -242,54 +471,4 @@ func isKilled(changes *podActions, name string) bool {
 		}
 	}
 	return false
-}
-
-func (s *scheduler) canStart(spec *startSpec) bool {
-	name := spec.container.Name
-	return !s.stopping.Has(name) && !s.podStatus.HasRemovedContainer(name) && s.podStatus.ResourceWaits[name] == "" &&
-		s.isDue(newStartOperation(s.pod, s.podStatus, spec))
-}
-
-// isDue returns false if the container has an operation in progress, or if the same operation has
-// just failed.
-func (s *scheduler) isDue(next *kubecontainer.ContainerOperation) bool {
-	last := s.podStatus.Operations.Get(next.Name)
-	if last.InProgress() {
-		return false
-	}
-	if last == nil || last.IsCanceled() || !isSameOperation(last.Value, next) {
-		return true
-	}
-	failure := *last.Value.Result
-	if next.Action == kubecontainer.StartContainer {
-		// If the start has left an exited container, only the restart backoff applies, as in other pods.
-		status := s.podStatus.FindContainerStatusByName(next.Name)
-		if failure.Error == nil || status != nil && status.ID != last.Value.ContainerID && status.State == kubecontainer.ContainerStateExited {
-			return true
-		}
-	}
-	if failure.Error == nil {
-		failure.Fail(fmt.Errorf("%sError", next.Action), "the container runtime reported success, but the container is unchanged")
-	} else {
-		failure.Error = &kubecontainer.RepeatedError{Err: failure.Error}
-	}
-	retryAt, ok := kubecontainer.MinBackoffExpiration(failure.Error)
-	if !ok {
-		retryAt = last.EndedAt().Add(operationRetryDelay)
-	}
-	if !time.Now().Before(retryAt) {
-		return true
-	}
-	// The pod worker syncs the pod again at retryAt.
-	failure.Error = kubecontainer.NewBackoffError(failure.Error, retryAt)
-	s.failures = append(s.failures, &failure)
-	return false
-}
-
-func isSameOperation(a, b *kubecontainer.ContainerOperation) bool {
-	if a.Action != kubecontainer.StartContainer || b.Action != kubecontainer.StartContainer {
-		return a.Action == b.Action && a.ContainerID == b.ContainerID
-	}
-	return a.Generation == b.Generation && a.SandboxID == b.SandboxID && a.Container.Image == b.Container.Image &&
-		apiequality.Semantic.DeepEqual(a.Resources, b.Resources)
 }

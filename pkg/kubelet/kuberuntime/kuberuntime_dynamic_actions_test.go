@@ -26,6 +26,7 @@ import (
 	"github.com/stretchr/testify/require"
 	v1 "k8s.io/api/core/v1"
 	"k8s.io/component-base/metrics/testutil"
+	"k8s.io/klog/v2"
 	featurestesting "k8s.io/kubernetes/pkg/features/testing"
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
 	"k8s.io/kubernetes/pkg/kubelet/metrics"
@@ -78,14 +79,14 @@ func TestScheduleOperations(t *testing.T) {
 				tc.setup(status)
 				changes := &podActions{ContainersToStart: []int{0, 1, 2}, ContainersToKill: map[kubecontainer.ContainerID]containerToKillInfo{}}
 				computeRemovedContainerActions(pod, status, changes)
-				assert.Len(t, scheduleOperations(pod, status, false, changes), tc.failures)
+				assert.Len(t, scheduleOperations(klog.Background(), pod, status, false, changes), tc.failures)
 				assert.Equal(t, tc.starts, changes.ContainersToStart)
 				assert.Len(t, changes.ContainersToKill, tc.stops)
 				assert.Len(t, changes.ContainersToDelete, tc.deletions)
 
 				changes.ContainersToReset = []containerToRemoveInfo{{}}
 				isBusy := len(status.Operations.InProgress()) > 0
-				scheduleOperations(pod, status, true, changes)
+				scheduleOperations(klog.Background(), pod, status, true, changes)
 				assert.Equal(t, isBusy, changes.ContainersToReset == nil, "RestartAllContainers should wait only for operations")
 			})
 		})
@@ -106,7 +107,7 @@ func failStart(pod *v1.Pod, status *kubecontainer.PodStatus, i int, duration tim
 
 func scheduledStarts(pod *v1.Pod, status *kubecontainer.PodStatus, candidates ...int) []int {
 	changes := &podActions{ContainersToStart: candidates}
-	scheduleOperations(pod, status, false, changes)
+	scheduleOperations(klog.Background(), pod, status, false, changes)
 	return changes.ContainersToStart
 }
 
@@ -139,7 +140,7 @@ func TestRestartAllContainersResetsRetryDelays(t *testing.T) {
 		failStart(pod, status, 0, time.Second)
 		assert.Empty(t, scheduledStarts(pod, status, 0))
 
-		scheduleOperations(pod, status, true, &podActions{})
+		scheduleOperations(klog.Background(), pod, status, true, &podActions{})
 
 		assert.Equal(t, []int{0}, scheduledStarts(pod, status, 0))
 	})
@@ -154,7 +155,7 @@ func TestFailureIsNotCountedAgainBeforeItsRetry(t *testing.T) {
 		status := newDynamicStatus()
 		failStart(pod, status, 0, time.Second)
 		for range 3 {
-			result := kubecontainer.PodSyncResult{SyncResults: scheduleOperations(pod, status, false, &podActions{ContainersToStart: []int{0}})}
+			result := kubecontainer.PodSyncResult{SyncResults: scheduleOperations(klog.Background(), pod, status, false, &podActions{ContainersToStart: []int{0}})}
 			require.ErrorIs(t, result.Error(), ErrCreateContainerConfig)
 			result.RecordErrors()
 		}
