@@ -59,7 +59,8 @@ func (p *podWorkers) requestSync(uid types.UID) {
 	if !ok || status.pendingUpdate != nil || status.IsTerminationRequested() {
 		return
 	}
-	if p.requeueLastPodUpdate(uid, status); status.pendingUpdate != nil {
+	p.requeueLastPodUpdate(uid, status)
+	if status.pendingUpdate != nil {
 		status.pendingUpdate.UpdateType = kubetypes.SyncPodSync
 		status.pendingUpdate.StartTime = p.clock.Now()
 	}
@@ -70,7 +71,12 @@ func (p *podWorkers) WillSeeRuntimeChanges(uid types.UID) bool {
 	p.podLock.Lock()
 	defer p.podLock.Unlock()
 	status, ok := p.podSyncStatuses[uid]
-	return ok && status.operations.IsDetached() && status.working && !status.IsTerminationRequested()
+	// Only the worker of a dynamic pod checks for changes after its sync.
+	if !ok || !status.operations.IsDetached() {
+		return false
+	}
+	// requestSync does nothing for a terminating pod.
+	return status.working && !status.IsTerminationRequested()
 }
 
 // syncIfRuntimeChanged syncs a dynamic pod again if the runtime status has changed since the given
@@ -100,7 +106,8 @@ func (p *podWorkers) observePod(work *podWork, lastSyncTime time.Time) (*kubecon
 	pod, added, dynamic := p.allocationManager.GetDynamicAllocation(work.Options.Pod)
 	work.Options.Pod = pod
 	work.statusTime = status.TimeStamp
-	if status = status.WithAllocation(pod, added, ops); status.Dynamic || dynamic {
+	status = status.WithAllocation(pod, added, ops)
+	if status.Dynamic || dynamic {
 		ops.Detach()
 		status.Dynamic = true
 	}

@@ -70,29 +70,61 @@ var neverDefaulted = sets.New("WorkingDir", "Value", "SubPath", "SubPathExpr",
 // equalButForDefaults returns true if two values of the same type are equal, except for scalar
 // fields that are set in only one of them.
 func equalButForDefaults(a, b reflect.Value) bool {
-	switch kind := a.Kind(); {
-	case kind == reflect.Struct && a.Type() != reflect.TypeFor[resource.Quantity]():
-		for i := range a.NumField() {
-			if !equalButForDefaults(a.Field(i), b.Field(i)) ||
-				neverDefaulted.Has(a.Type().Field(i).Name) && !apiequality.Semantic.DeepEqual(a.Field(i).Interface(), b.Field(i).Interface()) {
-				return false
-			}
+	switch a.Kind() {
+	case reflect.Struct:
+		// A quantity is a scalar in the API.
+		if a.Type() != reflect.TypeFor[resource.Quantity]() {
+			return fieldsEqualButForDefaults(a, b)
 		}
-		return true
-	case kind == reflect.Slice && a.Type().Elem().Kind() == reflect.Struct:
-		for i := range min(a.Len(), b.Len()) {
-			if !equalButForDefaults(a.Index(i), b.Index(i)) {
-				return false
-			}
+	case reflect.Slice:
+		if a.Type().Elem().Kind() == reflect.Struct {
+			return elementsEqualButForDefaults(a, b)
 		}
-		return a.Len() == b.Len()
-	case kind == reflect.Pointer && a.Type().Elem().Kind() == reflect.Struct && !a.IsNil() && !b.IsNil():
+		// A list of scalars, such as the command, gets no default.
+		return isSemanticallyEqual(a, b)
+	case reflect.Pointer:
+		if a.Type().Elem().Kind() != reflect.Struct {
+			break
+		}
+		// A whole struct, such as a probe, gets no default.
+		if a.IsNil() || b.IsNil() {
+			return isSemanticallyEqual(a, b)
+		}
 		return equalButForDefaults(a.Elem(), b.Elem())
-	case kind == reflect.Bool, kind == reflect.Slice, kind == reflect.Pointer && a.Type().Elem().Kind() == reflect.Struct:
-		return apiequality.Semantic.DeepEqual(a.Interface(), b.Interface())
-	default:
-		return a.IsZero() || b.IsZero() || apiequality.Semantic.DeepEqual(a.Interface(), b.Interface())
+	case reflect.Bool:
+		// A field that defaults to true would be a pointer.
+		return a.Bool() == b.Bool()
 	}
+	// The value is a scalar, or a pointer to one.
+	return a.IsZero() || b.IsZero() || isSemanticallyEqual(a, b)
+}
+
+func fieldsEqualButForDefaults(a, b reflect.Value) bool {
+	for i := range a.NumField() {
+		if !equalButForDefaults(a.Field(i), b.Field(i)) {
+			return false
+		}
+		if neverDefaulted.Has(a.Type().Field(i).Name) && !isSemanticallyEqual(a.Field(i), b.Field(i)) {
+			return false
+		}
+	}
+	return true
+}
+
+func elementsEqualButForDefaults(a, b reflect.Value) bool {
+	if a.Len() != b.Len() {
+		return false
+	}
+	for i := range a.Len() {
+		if !equalButForDefaults(a.Index(i), b.Index(i)) {
+			return false
+		}
+	}
+	return true
+}
+
+func isSemanticallyEqual(a, b reflect.Value) bool {
+	return apiequality.Semantic.DeepEqual(a.Interface(), b.Interface())
 }
 
 // immutableContainerSpec returns the container without its mutable fields. It also clears the pull

@@ -133,14 +133,24 @@ func (s *Status) isRemoved(allocatedPod *v1.Pod, added map[string]int64) bool {
 // the DynamicContainers feature gate, it also returns true if the spec has no such container, which
 // implies that a regular container was removed.
 func IsRegularContainer(spec *v1.PodSpec, name string) bool {
-	return podcontainers.Find(spec.Containers, name) != nil ||
-		features.AnyDynamicPodGateEnabled(utilfeature.DefaultFeatureGate) && GetContainerSpec(&v1.Pod{Spec: *spec}, name) == nil
+	if podcontainers.Find(spec.Containers, name) != nil {
+		return true
+	}
+	// Without the feature gate, no container is ever removed.
+	if !features.AnyDynamicPodGateEnabled(utilfeature.DefaultFeatureGate) {
+		return false
+	}
+	return GetContainerSpec(&v1.Pod{Spec: *spec}, name) == nil
 }
 
 // IsRegular is like IsRegularContainer, but also recognizes a removed container whose name an
 // ephemeral container has reused.
 func (s *Status) IsRegular(spec *v1.PodSpec) bool {
-	return s.Generation != nil && features.AnyDynamicPodGateEnabled(utilfeature.DefaultFeatureGate) || IsRegularContainer(spec, s.Name)
+	// Only regular containers have a generation.
+	if s.Generation != nil && features.AnyDynamicPodGateEnabled(utilfeature.DefaultFeatureGate) {
+		return true
+	}
+	return IsRegularContainer(spec, s.Name)
 }
 
 // HasOperation returns true if the named container has an operation in progress.
@@ -155,8 +165,13 @@ func (podStatus *PodStatus) IsStarting(s *Status) bool {
 	if op == nil || op.Value.Action != StartContainer || s.State == ContainerStateExited {
 		return false
 	}
-	c := op.Value.Container
-	return op.InProgress() || op.IsCanceled() && c.Lifecycle != nil && c.Lifecycle.PostStart != nil
+	if op.InProgress() {
+		return true
+	}
+	// A canceled start can leave its container running without a completed hook.
+	lifecycle := op.Value.Container.Lifecycle
+	hasPostStartHook := lifecycle != nil && lifecycle.PostStart != nil
+	return op.IsCanceled() && hasPostStartHook
 }
 
 // MayBeRunning returns true if the runtime container is running, or if its state is unknown and the
@@ -170,7 +185,10 @@ func (podStatus *PodStatus) MayBeRunning(s *Status) bool {
 		return true
 	}
 	// A start or a deletion only follows a successful stop.
-	return op.Value.Action == KillContainer && (op.InProgress() || op.Value.Result.Error != nil)
+	if op.Value.Action != KillContainer {
+		return false
+	}
+	return op.InProgress() || op.Value.Result.Error != nil
 }
 
 // TerminatingStatuses returns the removed containers that may be running.

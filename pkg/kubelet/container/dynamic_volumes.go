@@ -44,7 +44,12 @@ func (podStatus *PodStatus) VolumesOfRemovedContainers(allocatedPod *v1.Pod) (in
 	}
 	for _, op := range podStatus.Operations.InProgress() {
 		start := op.Value
-		if start.Action == StartContainer && (GetContainerSpec(allocatedPod, start.Name) == nil || start.Generation != podStatus.AddedContainers[start.Name]) {
+		if start.Action != StartContainer {
+			continue
+		}
+		isRemoved := GetContainerSpec(allocatedPod, start.Name) == nil
+		isReplaced := start.Generation != podStatus.AddedContainers[start.Name]
+		if isRemoved || isReplaced {
 			names = append(names, VolumesOf(start.Container)...)
 		}
 	}

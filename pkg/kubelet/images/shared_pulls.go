@@ -46,7 +46,8 @@ func (m *imageManager) sharePull(ctx context.Context, podUID types.UID, image st
 		shared := m.sharedPulls.DoChan(string(podUID)+"_"+image, func() (any, error) {
 			previousRef, lookupErr := m.imageService.GetImageRef(context.WithoutCancel(ctx), spec)
 			imageRef, message, err := pull()
-			if errors.Is(err, operations.ErrCanceled) && lookupErr == nil && utilfeature.DefaultFeatureGate.Enabled(features.KubeletEnsureSecretPulledImages) {
+			hasUnresolvedIntent := errors.Is(err, operations.ErrCanceled) && utilfeature.DefaultFeatureGate.Enabled(features.KubeletEnsureSecretPulledImages)
+			if hasUnresolvedIntent && lookupErr == nil {
 				time.AfterFunc(lateImageDelay, func() { m.resolveCanceledPull(context.WithoutCancel(ctx), image, spec, previousRef) })
 			}
 			return result{imageRef, message}, err

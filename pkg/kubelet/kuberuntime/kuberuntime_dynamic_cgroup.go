@@ -168,7 +168,8 @@ func validatePodMemoryLimit(pcm cm.PodContainerManager, pod *v1.Pod, limit int64
 		return fmt.Errorf("unable to read pod memory usage: %w", err)
 	}
 	if reclaimer, ok := pcm.(cm.PodMemoryReclaimer); ok && usage >= uint64(limit) {
-		if usage, err = reclaimer.ReclaimPodMemory(pod, uint64(limit)); err != nil {
+		usage, err = reclaimer.ReclaimPodMemory(pod, uint64(limit))
+		if err != nil {
 			return fmt.Errorf("unable to reclaim pod memory: %w", err)
 		}
 	}

@@ -81,7 +81,8 @@ func (cgc *containerGC) evictRemovedContainers(ctx context.Context, gcPolicy kub
 		}
 	}
 	for key, unit := range evictUnits {
-		if evictUnits[key] = slices.DeleteFunc(unit, func(c containerGCInfo) bool { return evicted.Has(c.id) }); len(evictUnits[key]) == 0 {
+		evictUnits[key] = slices.DeleteFunc(unit, func(c containerGCInfo) bool { return evicted.Has(c.id) })
+		if len(evictUnits[key]) == 0 {
 			delete(evictUnits, key)
 		}
 	}

@@ -51,11 +51,15 @@ func (m *kubeGenericRuntimeManager) GetHeldResources(pod *v1.Pod) v1.PodSpec {
 	info, _ := m.actuatedState.GetPodResourceInfo(pod.UID)
 	held := v1.PodSpec{Resources: info.PodLevelResources}
 	for _, name := range slices.Sorted(maps.Keys(info.ContainerResources)) {
-		// The allocation covers init containers, and ephemeral containers have no resources.
 		resources := info.ContainerResources[name]
-		init := podcontainers.Find(pod.Spec.InitContainers, name)
+		// The allocation covers init containers other than sidecars.
+		if init := podcontainers.Find(pod.Spec.InitContainers, name); init != nil && !podutil.IsRestartableInitContainer(init) {
+			continue
+		}
+		// An ephemeral container has no resources. If the entry has any, it belongs to a removed
+		// container with the same name.
 		isEphemeral := slices.ContainsFunc(pod.Spec.EphemeralContainers, func(c v1.EphemeralContainer) bool { return c.Name == name })
-		if init != nil && !podutil.IsRestartableInitContainer(init) || isEphemeral && valuesOf(&resources) == (resourceValues{}) {
+		if isEphemeral && valuesOf(&resources) == (resourceValues{}) {
 			continue
 		}
 		held.Containers = append(held.Containers, v1.Container{Name: name, Resources: resources})
@@ -72,11 +76,14 @@ func (m *kubeGenericRuntimeManager) updateHeldResources(logger klog.Logger, pod 
 
 	for c, kind := range podutil.ContainerIter(&pod.Spec, podutil.InitContainers|podutil.Containers) {
 		status := podStatus.FindContainerStatusByName(c.Name)
-		switch resources, ok := actuated[c.Name]; {
-		case status == nil || !ok:
-		case podStatus.MayBeRunning(status):
+		resources, isActuated := actuated[c.Name]
+		if status == nil || !isActuated {
+			// The container has not started yet.
+			continue
+		}
+		if podStatus.MayBeRunning(status) {
 			held[c.Name] = resources
-		case isResizableContainer(c, kind) && !isCompleted(logger, pod, podStatus, c):
+		} else if isResizableContainer(c, kind) && !isCompleted(logger, pod, podStatus, c) {
 			// A restart never waits, so the container holds its resources in between.
 			held[c.Name] = withoutIncreases(effectiveResources(pod, c), &resources)
 		}
@@ -112,8 +119,14 @@ func (m *kubeGenericRuntimeManager) updateHeldResources(logger klog.Logger, pod 
 // isCompleted returns true if the regular container or sidecar has exited and will not restart.
 func isCompleted(logger klog.Logger, pod *v1.Pod, podStatus *kubecontainer.PodStatus, c *v1.Container) bool {
 	status := podStatus.FindContainerStatusByName(c.Name)
-	return status != nil && status.State == kubecontainer.ContainerStateExited &&
-		!podutil.IsRestartableInitContainer(c) && !kubecontainer.ShouldContainerBeRestarted(logger, c, pod, podStatus)
+	if status == nil || status.State != kubecontainer.ContainerStateExited {
+		return false
+	}
+	// A sidecar restarts regardless of the pod's restart policy.
+	if podutil.IsRestartableInitContainer(c) {
+		return false
+	}
+	return !kubecontainer.ShouldContainerBeRestarted(logger, c, pod, podStatus)
 }
 
 // fitToAllocation decides which containers can get their allocated resources now. It returns the
@@ -124,14 +137,65 @@ func (m *kubeGenericRuntimeManager) fitToAllocation(logger klog.Logger, pod *v1.
 	for i := range held {
 		total = total.plus(valuesOf(&held[i].Resources))
 	}
-	var resizes, starts, retries []*v1.Container
 	for c, kind := range podutil.ContainerIter(&pod.Spec, podutil.InitContainers|podutil.Containers) {
-		if !isResizableContainer(c, kind) {
+		if isResizableContainer(c, kind) {
+			allocation = allocation.plus(valuesOf(&c.Resources))
+		}
+	}
+
+	fitted = pod
+	waits = map[string]string{}
+	cgroupFailed := m.podCgroupWriteFailed(pod)
+	for _, c := range containersToFit(logger, pod, podStatus, held) {
+		current := podcontainers.Find(held, c.Name)
+		isFirstStart := current == nil
+		var currentValues resourceValues
+		if !isFirstStart {
+			currentValues = valuesOf(&current.Resources)
+		}
+		desiredValues := valuesOf(&c.Resources)
+		increase := desiredValues.increaseOver(currentValues, valuesOf(pod.Spec.Resources))
+		field, isInsufficient := firstInsufficientField(total, increase, allocation)
+		if !isInsufficient || isOvertaken(podStatus, c) {
+			total = total.plus(increase)
+		}
+
+		grows := isFirstStart || desiredValues.exceeds(currentValues)
+		var message string
+		switch {
+		case isInsufficient:
+			message = describeWait(pod, podStatus, held, field)
+		case cgroupFailed && grows:
+			message = "Waiting for the pod cgroup to be updated"
+		default:
 			continue
 		}
-		allocation = allocation.plus(valuesOf(&c.Resources))
+		if isFirstStart {
+			waits[c.Name] = message
+			continue
+		}
+		// The container keeps running, and any decreases apply now.
+		if fitted == pod {
+			fitted = pod.DeepCopy()
+		}
+		kubecontainer.GetContainerSpec(fitted, c.Name).Resources = withoutIncreases(&c.Resources, &current.Resources)
+	}
+	return fitted, waits
+}
+
+// containersToFit returns the sidecars and regular containers that need their allocated resources,
+// in the order in which they get them: those that already hold resources, then first starts from
+// the oldest addition to the newest, and then retries of failed starts.
+func containersToFit(logger klog.Logger, pod *v1.Pod, podStatus *kubecontainer.PodStatus, held []v1.Container) []*v1.Container {
+	var resizes, starts, retries []*v1.Container
+	for c, kind := range podutil.ContainerIter(&pod.Spec, podutil.InitContainers|podutil.Containers) {
 		switch {
-		case podStatus.HasRemovedContainer(c.Name) || isCompleted(logger, pod, podStatus, c):
+		case !isResizableContainer(c, kind):
+			// The allocation covers init containers other than sidecars.
+		case podStatus.HasRemovedContainer(c.Name):
+			// The container cannot start until the removed container with its name is deleted.
+		case isCompleted(logger, pod, podStatus, c):
+			// The container needs no resources anymore.
 		case podcontainers.Find(held, c.Name) != nil:
 			resizes = append(resizes, c)
 		case hasFailedToStart(podStatus, c):
@@ -144,43 +208,35 @@ func (m *kubeGenericRuntimeManager) fitToAllocation(logger klog.Logger, pod *v1.
 	slices.SortStableFunc(starts, func(a, b *v1.Container) int {
 		return cmp.Compare(podStatus.AddedContainers[a.Name], podStatus.AddedContainers[b.Name])
 	})
+	return slices.Concat(resizes, starts, retries)
+}
 
-	fitted = pod
-	waits = map[string]string{}
-	cgroupFailed := m.podCgroupWriteFailed(pod)
-	for _, c := range slices.Concat(resizes, starts, retries) {
-		current := ptr.Deref(podcontainers.Find(held, c.Name), v1.Container{})
-		increase := valuesOf(&c.Resources).increaseOver(valuesOf(&current.Resources), valuesOf(pod.Spec.Resources))
-		insufficient := -1
-		for i := range increase {
-			if insufficient < 0 && increase[i] > 0 && total[i]+increase[i] > allocation[i] {
-				insufficient = i
-			}
-		}
-		if insufficient < 0 || isOvertaken(podStatus, c) {
-			total = total.plus(increase)
-		}
-		switch {
-		case insufficient < 0 && (!cgroupFailed || current.Name != "" && !valuesOf(&c.Resources).exceeds(valuesOf(&current.Resources))):
-		case current.Name == "" && insufficient < 0:
-			waits[c.Name] = "Waiting for the pod cgroup to be updated"
-		case current.Name == "":
-			waits[c.Name] = describeWait(pod, podStatus, held, insufficient)
-		default:
-			if fitted == pod {
-				fitted = pod.DeepCopy()
-			}
-			kubecontainer.GetContainerSpec(fitted, c.Name).Resources = withoutIncreases(&c.Resources, &current.Resources)
+// firstInsufficientField returns the index of the first of the resourceFields in which the increase
+// takes the total above the allocation.
+func firstInsufficientField(total, increase, allocation resourceValues) (field int, found bool) {
+	for i := range increase {
+		if increase[i] > 0 && total[i]+increase[i] > allocation[i] {
+			return i, true
 		}
 	}
-	return fitted, waits
+	return 0, false
 }
 
 // hasFailedToStart returns true if the container's last start has failed.
 func hasFailedToStart(podStatus *kubecontainer.PodStatus, c *v1.Container) bool {
 	last := podStatus.Operations.Get(c.Name)
-	return last != nil && !last.InProgress() && !last.IsCanceled() && last.Value.Action == kubecontainer.StartContainer &&
-		last.Value.Generation == podStatus.AddedContainers[c.Name] && last.Value.Result.Error != nil
+	if last == nil || last.Value.Action != kubecontainer.StartContainer {
+		return false
+	}
+	// The start can be that of a removed container with the same name.
+	if last.Value.Generation != podStatus.AddedContainers[c.Name] {
+		return false
+	}
+	// A start in progress has no result yet, and the error of a canceled start is not a failure.
+	if last.InProgress() || last.IsCanceled() {
+		return false
+	}
+	return last.Value.Result.Error != nil
 }
 
 // isOvertaken returns true if a container that was added after c is already terminating. If c must

@@ -299,7 +299,11 @@ func (m *kubeGenericRuntimeManager) runStart(ctx context.Context, pod *v1.Pod, p
 func isNewContainer(pod *v1.Pod, podStatus *kubecontainer.PodStatus, spec *startSpec) bool {
 	name := spec.container.Name
 	generation := podStatus.AddedContainers[name]
-	if !podStatus.Dynamic || generation == 0 && spec.ephemeralContainer == nil || podStatus.FindContainerStatusByName(name) != nil {
+	isOriginal := generation == 0 && spec.ephemeralContainer == nil
+	if !podStatus.Dynamic || isOriginal {
+		return false
+	}
+	if podStatus.FindContainerStatusByName(name) != nil {
 		return false
 	}
 	// If the name is reused, the API status may still show the removed container.
@@ -308,16 +312,25 @@ func isNewContainer(pod *v1.Pod, podStatus *kubecontainer.PodStatus, spec *start
 	}
 	// The runtime may no longer have an earlier attempt, for example after a node reboot.
 	reported := podcontainers.FindStatus(pod, name)
-	return reported == nil || reported.ContainerID == "" && reported.RestartCount == 0
+	if reported == nil {
+		return true
+	}
+	return reported.ContainerID == "" && reported.RestartCount == 0
 }
 
 // failedInPreviousSandbox returns true if the runtime rejected the container's last start in
 // another sandbox. A dynamic pod sees an exit so early that it can attempt a restart while the
 // sandbox is dying. That failure must not delay the start in the next sandbox.
 func failedInPreviousSandbox(podStatus *kubecontainer.PodStatus, start *kubecontainer.ContainerOperation) bool {
+	if !podStatus.Dynamic {
+		return false
+	}
 	last := podStatus.Operations.Get(start.Name)
-	return podStatus.Dynamic && last != nil && last.Value.SandboxID != start.SandboxID &&
-		(errors.Is(last.Value.Result.Error, ErrCreateContainer) || errors.Is(last.Value.Result.Error, kubecontainer.ErrRunContainer))
+	if last == nil || last.Value.SandboxID == start.SandboxID {
+		return false
+	}
+	err := last.Value.Result.Error
+	return errors.Is(err, ErrCreateContainer) || errors.Is(err, kubecontainer.ErrRunContainer)
 }
 
 // deleteLogsOfName deletes the logs of a removed container, from which the kubelet would derive the
@@ -349,7 +362,8 @@ func (m *kubeGenericRuntimeManager) commitStart(ctx context.Context, pod *v1.Pod
 	// A start can hang in the runtime, so added containers leave one slot for the original ones.
 	releaseAdded := func() {}
 	if op.Value.Generation != 0 {
-		if releaseAdded, err = m.startSlots.Acquire(ctx, string(pod.UID)+"/added", maxConcurrentStarts-1); err != nil {
+		releaseAdded, err = m.startSlots.Acquire(ctx, string(pod.UID)+"/added", maxConcurrentStarts-1)
+		if err != nil {
 			return nil, nil, err
 		}
 	}

@@ -105,7 +105,8 @@ func (m *kubeGenericRuntimeManager) updateStopCheckpoint(logger klog.Logger, pod
 	defer m.stopCheckpointLock.Unlock()
 	old := m.readStopCheckpoint(logger, pod, name, id)
 	checkpoint := old
-	if change(&checkpoint); checkpoint == old {
+	change(&checkpoint)
+	if checkpoint == old {
 		return
 	}
 	if err := writeJSON(m.stopCheckpointPath(pod, name), checkpoint); err != nil {
@@ -143,8 +144,12 @@ func (m *kubeGenericRuntimeManager) clearStaleStopCheckpoints(logger klog.Logger
 
 // stopProgress returns the checkpoint to resume from. It is empty unless the pod is dynamic.
 func (m *kubeGenericRuntimeManager) stopProgress(logger klog.Logger, pod *v1.Pod, name string, id kubecontainer.ContainerID) stopCheckpoint {
+	if !kubecontainer.AllocatesPodSpec(pod) {
+		return stopCheckpoint{}
+	}
 	// If a pod was force-deleted while the kubelet was down, only its removed containers identify it.
-	if !kubecontainer.AllocatesPodSpec(pod) || !m.runtimeHelper.IsDynamicPod(pod.UID) && kubecontainer.GetContainerSpec(pod, name) != nil {
+	isDynamic := m.runtimeHelper.IsDynamicPod(pod.UID) || kubecontainer.GetContainerSpec(pod, name) == nil
+	if !isDynamic {
 		return stopCheckpoint{}
 	}
 	return m.readStopCheckpoint(logger, pod, name, id)
@@ -212,14 +217,19 @@ func (m *kubeGenericRuntimeManager) pendingRestarts(logger klog.Logger, pod *v1.
 			continue
 		}
 		seen.Insert(s.Name)
+		if s.State != kubecontainer.ContainerStateExited {
+			continue
+		}
 		// If a restart failed before the pod became dynamic, the container may have been reported as
 		// terminated. From then on, only its restart policy applies.
 		last, ok := podutil.GetContainerStatus(reported.ContainerStatuses, s.Name)
-		isFinal := ok && last.State.Terminated != nil && last.ContainerID == s.ID.String()
+		if ok && last.State.Terminated != nil && last.ContainerID == s.ID.String() {
+			continue
+		}
 		// The next attempt can replace the checkpoint before podStatus shows that attempt.
 		op := podStatus.Operations.Get(s.Name)
 		isRestarting := op.InProgress() && op.Value.Action == kubecontainer.StartContainer && op.Value.ContainerID == s.ID
-		if s.State == kubecontainer.ContainerStateExited && !isFinal && (isRestarting || m.readStopCheckpoint(logger, pod, s.Name, s.ID).Restart) {
+		if isRestarting || m.readStopCheckpoint(logger, pod, s.Name, s.ID).Restart {
 			pending.Insert(s.Name)
 		}
 	}
@@ -302,15 +312,22 @@ func (m *kubeGenericRuntimeManager) stopContainer(ctx context.Context, pod *v1.P
 // getContainerSpecToKill returns the part of the container's spec that killContainer needs. For a
 // removed container, it comes from the annotations of the runtime container.
 func (m *kubeGenericRuntimeManager) getContainerSpecToKill(ctx context.Context, pod *v1.Pod, name string, id kubecontainer.ContainerID, reason containerKillReason) (*v1.Container, error) {
-	// When the kubelet kills a whole pod, it does not know whether the name has been reused.
-	mayBeRemoved := reason == reasonRemoved || reason == reasonUnknown && m.runtimeHelper.IsDynamicPod(pod.UID)
+	mayBeRemoved := reason == reasonRemoved
+	if reason == reasonUnknown {
+		// When the kubelet kills a whole pod, it does not know whether the name has been reused.
+		mayBeRemoved = m.runtimeHelper.IsDynamicPod(pod.UID)
+	}
 	allocated := kubecontainer.GetContainerSpec(pod, name)
 	if allocated != nil && !mayBeRemoved {
 		return allocated, nil
 	}
 	_, container, err := m.restoreSpecsFromContainerLabels(ctx, id)
-	// Killing a whole pod is not retried. Its sandbox is stopped even after an error.
-	if crierror.IsNotFound(err) || err != nil && reason == reasonUnknown {
+	if err == nil {
+		return container, nil
+	}
+	// A deleted runtime container needs no hook. Killing a whole pod is not retried, and its sandbox
+	// is stopped even after an error.
+	if crierror.IsNotFound(err) || reason == reasonUnknown {
 		return cmp.Or(allocated, &v1.Container{Name: name}), nil
 	}
 	return container, err

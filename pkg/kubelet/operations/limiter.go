@@ -86,7 +86,8 @@ func (l *Limiter) join(key string, limit int) *semaphore {
 func (l *Limiter) leave(key string, s *semaphore) {
 	l.lock.Lock()
 	defer l.lock.Unlock()
-	if s.users--; s.users == 0 {
+	s.users--
+	if s.users == 0 {
 		delete(l.semaphores, key)
 	}
 }
