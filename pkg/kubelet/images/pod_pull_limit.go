@@ -49,12 +49,16 @@ func limitPullsPerPod(puller imagePuller, serialized bool, maxParallelImagePulls
 }
 
 func (p *podLimitedPuller) pullImage(ctx context.Context, spec kubecontainer.ImageSpec, credentials []credentialprovider.TrackedAuthConfig, pullChan chan<- pullResult, sandboxConfig *runtimeapi.PodSandboxConfig) {
-	release, err := p.slots.Acquire(ctx, sandboxConfig.GetMetadata().GetUid(), p.limit)
+	logger := kubecontainer.OperationLogger(ctx)
+	release, err := p.slots.Acquire(ctx, sandboxConfig.GetMetadata().GetUid(), p.limit, func() {
+		logger.V(4).Info("Waiting for one of the pod's image pull slots", "image", spec.Image, "limit", p.limit)
+	})
 	if err != nil {
 		pullChan <- pullResult{err: err}
 		return
 	}
 	defer release()
+	logger.V(4).Info("Acquired an image pull slot, queuing the pull on the node", "image", spec.Image)
 	result := make(chan pullResult, 1)
 	p.puller.pullImage(ctx, spec, credentials, result, sandboxConfig)
 	pullChan <- <-result

@@ -42,8 +42,11 @@ func (m *imageManager) sharePull(ctx context.Context, podUID types.UID, image st
 		return pull()
 	}
 	type result struct{ imageRef, message string }
+	logger := kubecontainer.OperationLogger(ctx)
 	for ctx.Err() == nil {
+		logger.V(4).Info("Waiting for an image pull, which the containers of the pod share", "image", image)
 		shared := m.sharedPulls.DoChan(string(podUID)+"_"+image, func() (any, error) {
+			logger.V(4).Info("Pulling image on behalf of all containers of the pod that wait for it", "image", image)
 			previousRef, lookupErr := m.imageService.GetImageRef(context.WithoutCancel(ctx), spec)
 			imageRef, message, err := pull()
 			hasUnresolvedIntent := errors.Is(err, operations.ErrCanceled) && utilfeature.DefaultFeatureGate.Enabled(features.KubeletEnsureSecretPulledImages)
@@ -56,6 +59,9 @@ func (m *imageManager) sharePull(ctx context.Context, podUID types.UID, image st
 		case r := <-shared:
 			if !errors.Is(r.Err, operations.ErrCanceled) {
 				return r.Val.(result).imageRef, r.Val.(result).message, r.Err
+			}
+			if ctx.Err() == nil {
+				logger.V(4).Info("Retrying image pull because the start that began it was canceled", "image", image)
 			}
 		case <-ctx.Done():
 		}

@@ -183,7 +183,9 @@ const (
 type decision struct {
 	// wait is empty if the action begins.
 	wait waitReason
-	// detail completes wait in the log, for example with the name of the other container.
+	// isRetry is true if the action begins again after a failure.
+	isRetry bool
+	// detail completes the log message, for example with the name of the other container.
 	detail string
 	// failures holds the failed operations that were found to be in backoff. The sync must return
 	// them, because each has the time at which the pod worker syncs the pod again.
@@ -209,11 +211,17 @@ type scheduler struct {
 	failures []*kubecontainer.SyncResult
 }
 
-// record collects the failures of a decision, and logs why the action waits if it does.
+// record collects the failures of a decision, and logs the reason for a wait or a retry.
 func (s *scheduler) record(action kubecontainer.SyncAction, name string, d decision) {
 	s.failures = append(s.failures, d.failures...)
-	if loggerV := s.logger.V(4); !d.begins() && loggerV.Enabled() {
+	loggerV := s.logger.V(4)
+	if !loggerV.Enabled() {
+		return
+	}
+	if !d.begins() {
 		loggerV.Info("Postponing container action", "pod", klog.KObj(s.pod), "containerName", name, "action", action, "reason", d.wait, "detail", d.detail)
+	} else if d.isRetry {
+		loggerV.Info("Retrying container action", "pod", klog.KObj(s.pod), "containerName", name, "action", action, "reason", d.detail)
 	}
 }
 
@@ -409,9 +417,10 @@ func (s *scheduler) decideOperation(next *kubecontainer.ContainerOperation) deci
 	}
 	failure, retryAt := failureOf(last)
 	if !time.Now().Before(retryAt) {
-		return decision{}
+		return decision{isRetry: true, detail: failure.Error.Error()}
 	}
-	return decision{wait: waitForRetry, detail: failure.Error.Error(), failures: []*kubecontainer.SyncResult{failure}}
+	detail := fmt.Sprintf("%v, retrying at %s", failure.Error, retryAt.Format(time.RFC3339))
+	return decision{wait: waitForRetry, detail: detail, failures: []*kubecontainer.SyncResult{failure}}
 }
 
 // isRetry returns true if next repeats last, because last did not have its effect. last is nil or

@@ -52,6 +52,7 @@ func (m *kubeGenericRuntimeManager) syncPodCgroup(ctx context.Context, pod *v1.P
 	}
 	memoryErr := validatePodMemoryLimit(pcm, pod, *desired.Memory)
 	if memoryErr != nil {
+		logger.V(4).Info("Postponing the update of the pod's memory limit", "pod", klog.KObj(pod), "reason", memoryErr)
 		desired.Memory = nil
 		delete(desired.Unified, "memory.high")
 	}
@@ -70,6 +71,7 @@ func (m *kubeGenericRuntimeManager) syncPodCgroup(ctx context.Context, pod *v1.P
 		return fmt.Errorf("failed to update the pod cgroup: %w", err)
 	}
 	m.podCgroups.Store(pod.UID, desired)
+	logger.V(4).Info("Updated the pod cgroup", "pod", klog.KObj(pod), "cpuShares", *desired.CPUShares, "cpuQuota", *desired.CPUQuota, "memoryLimit", klog.SafePtr(desired.Memory))
 	return memoryErr
 }
 

@@ -25,6 +25,7 @@ import (
 	runtimeapi "k8s.io/cri-api/pkg/apis/runtime/v1"
 	"k8s.io/klog/v2"
 	"k8s.io/kubernetes/pkg/kubelet/allocation"
+	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
 )
 
 // updateActuatedVolumes checkpoints the size limits of added memory-backed volumes, and deletes
@@ -54,7 +55,9 @@ func (m *kubeGenericRuntimeManager) updateActuatedVolumes(logger klog.Logger, po
 func (m *kubeGenericRuntimeManager) createContainer(ctx context.Context, sandboxID string, config *runtimeapi.ContainerConfig, sandboxConfig *runtimeapi.PodSandboxConfig) (string, error) {
 	if slices.ContainsFunc(config.Mounts, func(mount *runtimeapi.Mount) bool { return mount.Image != nil }) {
 		// Acquire fails only if its context is canceled.
-		release, _ := m.startSlots.Acquire(context.WithoutCancel(ctx), sandboxID, 1)
+		release, _ := m.startSlots.Acquire(context.WithoutCancel(ctx), sandboxID, 1, func() {
+			kubecontainer.OperationLogger(ctx).V(4).Info("Waiting for the creation of another container with image volumes")
+		})
 		defer release()
 	}
 	return m.runtimeService.CreateContainer(ctx, sandboxID, config, sandboxConfig)

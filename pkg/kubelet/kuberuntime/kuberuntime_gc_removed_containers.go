@@ -45,6 +45,7 @@ func (cgc *containerGC) evictRemovedContainers(ctx context.Context, gcPolicy kub
 	if !features.AnyDynamicPodGateEnabled(utilfeature.DefaultFeatureGate) {
 		return
 	}
+	logger := klog.FromContext(ctx)
 	podUIDs := sets.New[types.UID]()
 	dead := 0
 	for key, unit := range evictUnits {
@@ -58,6 +59,9 @@ func (cgc *containerGC) evictRemovedContainers(ctx context.Context, gcPolicy kub
 	for uid := range podUIDs {
 		pod, podRetained, podUnretained := cgc.manager.runtimeHelper.GetRemovedContainers(uid)
 		podRetained, excess := cgc.fitToStorageLimit(ctx, pod, podRetained)
+		if len(excess) > 0 {
+			logger.V(4).Info("Removed containers do not fit the pod's ephemeral storage limit", "pod", klog.KObj(pod), "containerCount", len(excess))
+		}
 		unretained = append(unretained, excess...)
 		if evictAll || gcPolicy.MaxContainers >= 0 {
 			retained = append(retained, podRetained...)
@@ -76,8 +80,9 @@ func (cgc *containerGC) evictRemovedContainers(ctx context.Context, gcPolicy kub
 	evicted := sets.New[string]()
 	for _, status := range slices.Concat(unretained, retained) {
 		evicted.Insert(status.ID.ID)
+		logger.V(3).Info("Garbage collecting removed container", "containerName", status.Name, "containerID", status.ID.String(), "diskPressure", evictAll)
 		if err := cgc.manager.removeContainer(ctx, status.ID.ID, false); err != nil {
-			klog.FromContext(ctx).Error(err, "Failed to remove container", "containerID", status.ID.ID)
+			logger.Error(err, "Failed to remove container", "containerID", status.ID.ID)
 		}
 	}
 	for key, unit := range evictUnits {

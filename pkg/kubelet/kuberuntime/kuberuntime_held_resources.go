@@ -102,6 +102,9 @@ func (m *kubeGenericRuntimeManager) updateHeldResources(logger klog.Logger, pod 
 	}
 
 	released := sets.KeySet(actuated).Difference(sets.KeySet(held))
+	if released.Len() > 0 {
+		logger.V(4).Info("Releasing the resources of containers that do not run", "pod", klog.KObj(pod), "containerNames", sets.List(released))
+	}
 	for _, status := range podStatus.RemovedContainerStatuses {
 		if !released.Has(status.Name) {
 			continue
@@ -130,7 +133,8 @@ func isCompleted(logger klog.Logger, pod *v1.Pod, podStatus *kubecontainer.PodSt
 }
 
 // fitToAllocation decides which containers can get their allocated resources now. It returns the
-// pod without the upward resizes that must wait, and the reason for each first start that must wait.
+// pod without the upward resizes that must wait, and the reason for each first start that must
+// wait.
 func (m *kubeGenericRuntimeManager) fitToAllocation(logger klog.Logger, pod *v1.Pod, podStatus *kubecontainer.PodStatus) (fitted *v1.Pod, waits map[string]string) {
 	held := m.GetHeldResources(pod).Containers
 	var total, allocation resourceValues
@@ -161,18 +165,22 @@ func (m *kubeGenericRuntimeManager) fitToAllocation(logger klog.Logger, pod *v1.
 		}
 
 		grows := isFirstStart || desiredValues.exceeds(currentValues)
-		var message string
-		switch {
-		case isInsufficient:
-			message = describeWait(pod, podStatus, held, field)
-		case cgroupFailed && grows:
-			message = "Waiting for the pod cgroup to be updated"
-		default:
+		needsPodCgroup := cgroupFailed && grows
+		if !isInsufficient && !needsPodCgroup {
 			continue
 		}
+		describe := func() string {
+			if isInsufficient {
+				return describeWait(pod, podStatus, held, field)
+			}
+			return "Waiting for the pod cgroup to be updated"
+		}
 		if isFirstStart {
-			waits[c.Name] = message
+			waits[c.Name] = describe()
 			continue
+		}
+		if loggerV := logger.V(4); loggerV.Enabled() {
+			loggerV.Info("Postponing the increase of container resources", "pod", klog.KObj(pod), "containerName", c.Name, "reason", describe())
 		}
 		// The container keeps running, and any decreases apply now.
 		if fitted == pod {

@@ -81,7 +81,7 @@ var (
 // PreparePodSync implements kubecontainer.DynamicRuntime.
 func (m *kubeGenericRuntimeManager) PreparePodSync(ctx context.Context, pod *v1.Pod, podStatus *kubecontainer.PodStatus, reported *v1.PodStatus) kubecontainer.SyncPlan {
 	logger := klog.FromContext(ctx)
-	cancelStaleStarts(pod, podStatus)
+	cancelStaleStarts(logger, pod, podStatus)
 	m.shortenStopsOfRemovedContainers(logger, pod, podStatus)
 	podStatus.PendingRestarts = m.pendingRestarts(logger, pod, podStatus, reported)
 	m.updateHeldResources(logger, pod, podStatus)
@@ -94,14 +94,17 @@ func (m *kubeGenericRuntimeManager) PreparePodSync(ctx context.Context, pod *v1.
 }
 
 // cancelStaleStarts cancels the starts that no longer match the allocation.
-func cancelStaleStarts(pod *v1.Pod, podStatus *kubecontainer.PodStatus) {
+func cancelStaleStarts(logger klog.Logger, pod *v1.Pod, podStatus *kubecontainer.PodStatus) {
 	for _, op := range podStatus.Operations.InProgress() {
 		if op.Value.Action != kubecontainer.StartContainer {
 			continue
 		}
-		if options, reason := checkStartIsCurrent(pod, podStatus, op.Value); reason != nil {
-			op.Cancel(reason, options...)
+		options, reason := checkStartIsCurrent(pod, podStatus, op.Value)
+		if reason == nil {
+			continue
 		}
+		op.Cancel(reason, options...)
+		logger.V(4).Info("Requested cancellation of a stale container start", "pod", klog.KObj(pod), "containerName", op.Value.Name, "reason", reason, "committed", !op.WillNotCommit())
 	}
 }
 
@@ -149,6 +152,9 @@ func (m *kubeGenericRuntimeManager) CancelStarts(ctx context.Context, podStatus 
 	if len(starts) == 0 {
 		return runningPod
 	}
+	logger := klog.FromContext(ctx)
+	podRef := klog.KRef(podStatus.Namespace, podStatus.Name)
+	logger.V(4).Info("Canceling container starts and waiting for those that have committed", "pod", podRef, "operationCount", len(starts), "reason", kubecontainer.ErrPodStopping)
 	for _, op := range starts {
 		op.Cancel(kubecontainer.ErrPodStopping)
 	}
@@ -156,7 +162,7 @@ func (m *kubeGenericRuntimeManager) CancelStarts(ctx context.Context, podStatus 
 	m.startSlots.Drain(string(podStatus.ID), maxConcurrentStarts)
 	current, err := m.GetPod(ctx, podStatus.ID)
 	if err != nil {
-		klog.FromContext(ctx).Error(err, "Failed to list recently started containers, stopping them with the sandbox", "pod", klog.KRef(podStatus.Namespace, podStatus.Name))
+		logger.Error(err, "Failed to list recently started containers, stopping them with the sandbox", "pod", podRef)
 		return runningPod
 	}
 	runningPod.Containers = slices.DeleteFunc(current.Containers, func(c *kubecontainer.Container) bool {
@@ -182,25 +188,57 @@ func (m *kubeGenericRuntimeManager) prepareSandboxStop(ctx context.Context, pod 
 // runOperation calls run as an operation of the pod worker. In a dynamic pod, it returns nil
 // immediately. Otherwise, it returns errInterrupted, or else the error of run after it has added
 // the operation's result to syncResult.
-func runOperation(ctx context.Context, podStatus *kubecontainer.PodStatus, operation *kubecontainer.ContainerOperation, syncResult *kubecontainer.PodSyncResult, run func(context.Context, *kubecontainer.Operation) error) error {
+func runOperation(ctx context.Context, pod *v1.Pod, podStatus *kubecontainer.PodStatus, operation *kubecontainer.ContainerOperation, syncResult *kubecontainer.PodSyncResult, run func(context.Context, *kubecontainer.Operation) error) error {
 	ops := podStatus.Operations
 	if ops == nil {
 		syncResult.AddSyncResult(operation.Result)
 		return run(ctx, nil)
 	}
+	ctx = kubecontainer.WithOperationLogger(ctx, ops, pod, operation.Name)
 	if !podStatus.Dynamic && ops.IsDetached() {
+		kubecontainer.OperationLogger(ctx).V(4).Info("Leaving container action to the next sync because the pod has become dynamic", "action", operation.Action)
 		return errInterrupted
 	}
 	var err error
-	op := ops.Run(ctx, operation.Name, operation, func(ctx context.Context, op *kubecontainer.Operation) { err = run(ctx, op) })
+	op := ops.Run(ctx, operation.Name, operation, func(ctx context.Context, op *kubecontainer.Operation) {
+		logOperationBegin(ctx, operation)
+		err = run(ctx, op)
+		logOperationEnd(ctx, operation)
+	})
 	if podStatus.Dynamic {
 		return nil
 	}
 	if !ops.Wait(op) {
+		kubecontainer.OperationLogger(ctx).V(4).Info("Continuing container operation in the background because the pod has become dynamic", "action", operation.Action)
 		return errInterrupted
 	}
 	syncResult.AddSyncResult(operation.Result)
 	return err
+}
+
+func logOperationBegin(ctx context.Context, operation *kubecontainer.ContainerOperation) {
+	logger := kubecontainer.OperationLogger(ctx)
+	switch operation.Action {
+	case kubecontainer.StartContainer:
+		logger.V(3).Info("Starting container", "image", operation.Container.Image, "containerGeneration", operation.Generation)
+	case kubecontainer.KillContainer:
+		logger.V(3).Info("Stopping container", "containerID", operation.ContainerID.String(), "removed", operation.Container == nil)
+	case kubecontainer.RemoveContainer:
+		logger.V(3).Info("Deleting removed container and its logs", "containerID", operation.ContainerID.String())
+	}
+}
+
+// logOperationEnd omits the message of a failure, which can quote the container's spec.
+func logOperationEnd(ctx context.Context, operation *kubecontainer.ContainerOperation) {
+	logger := kubecontainer.OperationLogger(ctx)
+	switch {
+	case operations.IsCanceled(ctx):
+		logger.V(4).Info("Container operation was canceled", "action", operation.Action, "reason", context.Cause(ctx))
+	case operation.Result.Error != nil:
+		logger.V(4).Info("Container operation failed", "action", operation.Action, "err", operation.Result.Error)
+	default:
+		logger.V(4).Info("Container operation succeeded", "action", operation.Action)
+	}
 }
 
 func newOperation(action kubecontainer.SyncAction, name string, id kubecontainer.ContainerID) *kubecontainer.ContainerOperation {
@@ -235,7 +273,7 @@ func (m *kubeGenericRuntimeManager) runStop(ctx context.Context, pod *v1.Pod, po
 		stop.Container = info.container
 		stop.Generation = podStatus.AddedContainers[info.name]
 	}
-	return runOperation(ctx, podStatus, stop, syncResult, func(ctx context.Context, _ *kubecontainer.Operation) error {
+	return runOperation(ctx, pod, podStatus, stop, syncResult, func(ctx context.Context, _ *kubecontainer.Operation) error {
 		logger := klog.FromContext(ctx)
 		if info.restart {
 			m.checkpointRestart(logger, pod, podStatus, info.name, id)
@@ -252,11 +290,11 @@ func (m *kubeGenericRuntimeManager) runStop(ctx context.Context, pod *v1.Pod, po
 }
 
 // runDeletions deletes runtime containers and their logs through runOperation.
-func (m *kubeGenericRuntimeManager) runDeletions(ctx context.Context, podStatus *kubecontainer.PodStatus, containers map[string][]kubecontainer.ContainerID) {
+func (m *kubeGenericRuntimeManager) runDeletions(ctx context.Context, pod *v1.Pod, podStatus *kubecontainer.PodStatus, containers map[string][]kubecontainer.ContainerID) {
 	for name, ids := range containers {
 		deletion := newDeleteOperation(name, ids)
 		// Only dynamic pods have containers to delete, so there is no result.
-		_ = runOperation(ctx, podStatus, deletion, nil, func(ctx context.Context, _ *kubecontainer.Operation) error {
+		_ = runOperation(ctx, pod, podStatus, deletion, nil, func(ctx context.Context, _ *kubecontainer.Operation) error {
 			for _, id := range ids {
 				if err := m.removeContainer(ctx, id.ID, false); err != nil {
 					deletion.Result.Fail(kubecontainer.ErrRemoveContainer, err.Error())
@@ -275,7 +313,7 @@ func (m *kubeGenericRuntimeManager) runStart(ctx context.Context, pod *v1.Pod, p
 	if isNew || failedInPreviousSandbox(podStatus, operation) {
 		resetBackoff()
 	}
-	return runOperation(ctx, podStatus, operation, syncResult, func(ctx context.Context, op *kubecontainer.Operation) error {
+	return runOperation(ctx, pod, podStatus, operation, syncResult, func(ctx context.Context, op *kubecontainer.Operation) error {
 		began := time.Now()
 		if isNew {
 			m.deleteLogsOfName(klog.FromContext(ctx), pod, operation.Name)
@@ -359,15 +397,20 @@ func (m *kubeGenericRuntimeManager) commitStart(ctx context.Context, pod *v1.Pod
 			config.Annotations[containerTTYAnnotation] = "true"
 		}
 	}
+	logger := kubecontainer.OperationLogger(ctx)
 	// A start can hang in the runtime, so added containers leave one slot for the original ones.
 	releaseAdded := func() {}
 	if op.Value.Generation != 0 {
-		releaseAdded, err = m.startSlots.Acquire(ctx, string(pod.UID)+"/added", maxConcurrentStarts-1)
+		releaseAdded, err = m.startSlots.Acquire(ctx, string(pod.UID)+"/added", maxConcurrentStarts-1, func() {
+			logger.V(4).Info("Waiting for a start slot for added containers", "limit", maxConcurrentStarts-1)
+		})
 		if err != nil {
 			return nil, nil, err
 		}
 	}
-	releaseAny, err := m.startSlots.Acquire(ctx, string(pod.UID), maxConcurrentStarts)
+	releaseAny, err := m.startSlots.Acquire(ctx, string(pod.UID), maxConcurrentStarts, func() {
+		logger.V(4).Info("Waiting for a start slot", "limit", maxConcurrentStarts)
+	})
 	if err != nil {
 		releaseAdded()
 		return nil, nil, err
@@ -377,6 +420,7 @@ func (m *kubeGenericRuntimeManager) commitStart(ctx context.Context, pod *v1.Pod
 		release()
 		return nil, nil, context.Cause(ctx)
 	}
+	logger.V(4).Info("Acquired a start slot, creating the container in the runtime")
 	return context.WithoutCancel(ctx), release, nil
 }
 

@@ -26,6 +26,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 	utilfeature "k8s.io/apiserver/pkg/util/feature"
 	runtimeapi "k8s.io/cri-api/pkg/apis/runtime/v1"
+	"k8s.io/klog/v2"
 	"k8s.io/kubernetes/pkg/features"
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
 )
@@ -56,7 +57,12 @@ func (m *kubeGenericRuntimeManager) acquireStopSlot(ctx context.Context, pod *v1
 		defer ordering.slotDelay.stop()
 	}
 	key := string(pod.UID)
-	free, err := m.stopSlots.Acquire(ctx, key, maxConcurrentStops)
+	free, err := m.stopSlots.Acquire(ctx, key, maxConcurrentStops, func() {
+		// The termination of a pod is not an operation, so it has no OperationLogger.
+		if loggerV := klog.FromContext(ctx).V(4); loggerV.Enabled() && m.runtimeHelper.IsDynamicPod(pod.UID) {
+			loggerV.Info("Waiting for a stop slot", "pod", klog.KObj(pod), "containerID", id.String(), "limit", maxConcurrentStops)
+		}
+	})
 	if err != nil {
 		// The caller's next runtime call fails with the same error.
 		return func() {}

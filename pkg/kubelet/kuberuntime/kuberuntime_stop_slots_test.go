@@ -31,6 +31,7 @@ import (
 	runtimeapi "k8s.io/cri-api/pkg/apis/runtime/v1"
 	featurestesting "k8s.io/kubernetes/pkg/features/testing"
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
+	containertest "k8s.io/kubernetes/pkg/kubelet/container/testing"
 )
 
 // slowRuntime answers ListContainerStats after its latency.
@@ -71,7 +72,7 @@ func TestAcquireStopSlot(t *testing.T) {
 			featurestesting.SetDynamicContainersDuringTest(t, !tc.gateDisabled)
 			synctest.Test(t, func(t *testing.T) {
 				runtime := &slowRuntime{latency: tc.latency}
-				m := &kubeGenericRuntimeManager{runtimeService: runtime}
+				m := &kubeGenericRuntimeManager{runtimeService: runtime, runtimeHelper: &containertest.FakeRuntimeHelper{}}
 				pod := makeTestPod("pod", "ns", "uid", nil)
 				began := time.Now()
 				var last atomic.Int64

@@ -196,6 +196,7 @@ func (m *kubeGenericRuntimeManager) shortenStopsOfRemovedContainers(logger klog.
 		}
 		m.updateStopCheckpoint(logger, pod, s.Name, s.ID, func(c *stopCheckpoint) {
 			if c.limitDeadline(ptr.Deref(pod.Spec.TerminationGracePeriodSeconds, 0)) {
+				logger.V(4).Info("Shortening the grace period of a container that was removed while it was stopping", "pod", klog.KObj(pod), "containerName", s.Name, "deadline", c.Deadline)
 				time.AfterFunc(time.Until(c.Deadline), func() { op.Cancel(errContainerRemoved) })
 			}
 		})
@@ -243,7 +244,12 @@ func (m *kubeGenericRuntimeManager) remainingGracePeriod(logger klog.Logger, pod
 	if deadline.IsZero() {
 		return gracePeriod
 	}
-	return min(gracePeriod, max(int64(math.Ceil(time.Until(deadline).Seconds())), 0))
+	secondsLeft := max(int64(math.Ceil(time.Until(deadline).Seconds())), 0)
+	if secondsLeft >= gracePeriod {
+		return gracePeriod
+	}
+	logger.V(4).Info("Continuing a grace period that has already begun", "pod", klog.KObj(pod), "containerName", name, "containerID", id.String(), "gracePeriod", secondsLeft)
+	return secondsLeft
 }
 
 // withinGracePeriod checkpoints the end of the grace period, unless an earlier end is already
@@ -283,6 +289,7 @@ func (m *kubeGenericRuntimeManager) runPreStopHook(ctx context.Context, pod *v1.
 	}
 	_, err, _ := m.preStopHooks.Do(id.ID, func() (any, error) {
 		if m.stopProgress(logger, pod, container.Name, id).PreStopDone {
+			logger.V(4).Info("Skipping the preStop hook because an earlier attempt has run it", "pod", klog.KObj(pod), "containerName", container.Name, "containerID", id.String())
 			return nil, nil
 		}
 		err := m.withinGracePeriod(logger, pod, container.Name, id, gracePeriod, run)

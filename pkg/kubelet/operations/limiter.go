@@ -35,8 +35,13 @@ type semaphore struct {
 
 // Acquire blocks until fewer than limit callers hold a slot for the key. All callers must pass the
 // same limit. Acquire returns an error if ctx is done first. release can be called more than once.
-func (l *Limiter) Acquire(ctx context.Context, key string, limit int) (release func(), err error) {
-	s := l.join(key, limit)
+//
+// If no slot is free, Acquire calls onWait before it blocks. onWait can be nil.
+func (l *Limiter) Acquire(ctx context.Context, key string, limit int, onWait func()) (release func(), err error) {
+	s, mustWait := l.join(key, limit)
+	if mustWait && onWait != nil {
+		onWait()
+	}
 	select {
 	case s.slots <- struct{}{}:
 		return sync.OnceFunc(func() {
@@ -60,7 +65,7 @@ func (l *Limiter) HasWaiters(key string) bool {
 // Drain blocks until every slot for the key that is held now has been released. It must not be
 // called concurrently for the same key.
 func (l *Limiter) Drain(key string, limit int) {
-	s := l.join(key, limit)
+	s, _ := l.join(key, limit)
 	defer l.leave(key, s)
 	for range limit {
 		s.slots <- struct{}{}
@@ -70,7 +75,7 @@ func (l *Limiter) Drain(key string, limit int) {
 	}
 }
 
-func (l *Limiter) join(key string, limit int) *semaphore {
+func (l *Limiter) join(key string, limit int) (_ *semaphore, mustWait bool) {
 	l.lock.Lock()
 	defer l.lock.Unlock()
 	if l.semaphores == nil {
@@ -79,8 +84,9 @@ func (l *Limiter) join(key string, limit int) *semaphore {
 	if l.semaphores[key] == nil {
 		l.semaphores[key] = &semaphore{slots: make(chan struct{}, limit)}
 	}
-	l.semaphores[key].users++
-	return l.semaphores[key]
+	s := l.semaphores[key]
+	s.users++
+	return s, s.users > limit
 }
 
 func (l *Limiter) leave(key string, s *semaphore) {

@@ -30,7 +30,7 @@ import (
 // Acquire blocked.
 func holdSlot(t *testing.T, l *Limiter, key string, duration time.Duration) time.Duration {
 	began := time.Now()
-	release, err := l.Acquire(t.Context(), key, 2)
+	release, err := l.Acquire(t.Context(), key, 2, nil)
 	require.NoError(t, err)
 	time.AfterFunc(duration, func() {
 		release()
@@ -49,7 +49,7 @@ func TestLimiterAcquire(t *testing.T) {
 
 		ctx, cancel := context.WithTimeoutCause(t.Context(), time.Second, errTest)
 		defer cancel()
-		_, err := l.Acquire(ctx, "a", 2)
+		_, err := l.Acquire(ctx, "a", 2, nil)
 		require.ErrorIs(t, err, errTest, "a second release should not free another slot")
 
 		time.Sleep(time.Hour)
