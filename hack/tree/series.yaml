@@ -282,6 +282,7 @@
     admitted together. Check added containers, ignore failures that the update did not cause, and do
     not reuse the resources of init containers twice.
   files:
+  - pkg/kubelet/cm/admission/
   - pkg/kubelet/cm/cpumanager/
   - pkg/kubelet/cm/memorymanager/
   - pkg/kubelet/lifecycle/

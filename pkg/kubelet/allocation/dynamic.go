@@ -18,6 +18,7 @@ package allocation
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -337,29 +338,35 @@ func (m *manager) allocateUpdate(ctx context.Context, allocatedPod, pod *v1.Pod)
 	return true, nil
 }
 
-// infeasibleReasons maps the admission failure reasons that cannot change while the kubelet runs to
-// their metric labels.
-var infeasibleReasons = map[string]string{
-	lifecycle.ExceedsNodeAllocatable:             "exceeds_node_allocatable",
-	lifecycle.AppArmorNotAdmittedReason:          "apparmor",
-	lifecycle.PodFeatureUnsupported:              "feature_unsupported",
-	lifecycle.PodLevelResourcesNotAdmittedReason: "pod_level_resources_unsupported",
-	cpumanager.ErrorSMTAlignment:                 "smt_alignment",
-}
+// isPermanentRejection returns true if an admission handler has rejected an update for a cause that
+// cannot change while the kubelet runs. It also returns the metric label of that cause. Any other
+// cause, such as node pressure or resources that other pods hold, can end without a pod update.
+func isPermanentRejection(result lifecycle.PodAdmitResult) (permanent bool, metricLabel string) {
+	switch result.Reason {
+	case lifecycle.ExceedsNodeAllocatable:
+		return true, "exceeds_node_allocatable"
+	case lifecycle.AppArmorNotAdmittedReason:
+		return true, "apparmor"
+	case lifecycle.PodFeatureUnsupported:
+		return true, "feature_unsupported"
+	case lifecycle.PodLevelResourcesNotAdmittedReason:
+		return true, "pod_level_resources_unsupported"
+	}
 
-// partialCoreMessagePrefix is the prefix of the SMTAlignmentError message for a request that is not
-// a whole number of cores. The other SMTAlignmentError reports a lack of free cores, which is
-// temporary.
-var partialCoreMessagePrefix, _, _ = strings.Cut(cpumanager.SMTAlignmentError{}.Error(), "0")
-
-func isInfeasible(result lifecycle.PodAdmitResult) bool {
-	return infeasibleReasons[result.Reason] != "" &&
-		(result.Reason != cpumanager.ErrorSMTAlignment || strings.HasPrefix(result.Message, partialCoreMessagePrefix))
+	// The CPU manager uses one reason for two causes. Too few free physical cores is temporary. A
+	// request that is not a whole number of cores is permanent.
+	var smtErr cpumanager.SMTAlignmentError
+	if errors.As(result.Err, &smtErr) && !smtErr.CausedByPhysicalCPUs {
+		return true, "smt_alignment"
+	}
+	return false, ""
 }
 
 // canAllocateUpdate runs the admission handlers on the update from allocatedPod to pod. If a
-// handler rejects the update, it returns false, a reason and a message. The reason is Infeasible if
-// a retry cannot succeed.
+// handler rejects the update, it returns false, a reason and a message. The reason determines the
+// PodResizePending condition:
+//   - With the reason Infeasible, the kubelet does not try again until the pod is updated.
+//   - Any other reason, such as OutOfcpu, makes the update Deferred, and the kubelet retries it.
 func (m *manager) canAllocateUpdate(ctx context.Context, allocatedPod, pod *v1.Pod) (bool, string, string) {
 	checkCapacity := needsCapacityAdmission(allocatedPod, pod)
 	attrs := &lifecycle.PodAdmitAttributes{Pod: pod, Operation: lifecycle.ResizeOperation, AllocatedPod: allocatedPod}
@@ -380,12 +387,12 @@ func (m *manager) canAllocateUpdate(ctx context.Context, allocatedPod, pod *v1.P
 		if result.Admit {
 			continue
 		}
-		reason := result.Reason
-		if isInfeasible(result) {
-			metrics.PodInfeasibleResizes.WithLabelValues(infeasibleReasons[reason]).Inc()
-			reason = v1.PodReasonInfeasible
+		if permanent, metricLabel := isPermanentRejection(result); permanent {
+			metrics.PodInfeasibleResizes.WithLabelValues(metricLabel).Inc()
+			return false, v1.PodReasonInfeasible, result.Message
 		}
-		return false, reason, result.Message
+		// This reason can be Infeasible too: podResizesAdmitHandler returns and counts it on its own.
+		return false, result.Reason, result.Message
 	}
 	return true, "", ""
 }

@@ -155,16 +155,24 @@ func (a *PodAdmitAttributes) withoutPreexistingFailures(reasons []PredicateFailu
 	allocated := kubecontainer.PodRequests(a.AllocatedPod)
 	allocated[v1.ResourcePods] = resource.MustParse("1")
 	return slices.DeleteFunc(reasons, func(reason PredicateFailureReason) bool {
-		insufficient, ok := reason.(*InsufficientResourceError)
-		if !ok {
-			return reason.GetReason() == nodeaffinity.ErrReasonPod
-		}
-		allocatedQuantity := allocated[insufficient.ResourceName]
-		if insufficient.ResourceName == v1.ResourceCPU {
-			return insufficient.Requested <= allocatedQuantity.MilliValue()
-		}
-		return insufficient.Requested <= allocatedQuantity.Value()
+		return isPreexistingFailure(reason, allocated)
 	})
+}
+
+// isPreexistingFailure returns true if the pod would also fail with its allocated requests.
+func isPreexistingFailure(reason PredicateFailureReason, allocated v1.ResourceList) bool {
+	switch failure := reason.(type) {
+	case *PredicateFailureError:
+		return failure.PredicateName == nodeaffinity.Name
+	case *InsufficientResourceError:
+		allocatedQuantity := allocated[failure.ResourceName]
+		if failure.ResourceName == v1.ResourceCPU {
+			return failure.Requested <= allocatedQuantity.MilliValue()
+		}
+		return failure.Requested <= allocatedQuantity.Value()
+	default:
+		return false
+	}
 }
 
 // exceededAllocatable returns the first reason whose request exceeds the node's allocatable amount.
