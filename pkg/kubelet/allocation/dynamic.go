@@ -77,9 +77,7 @@ func (m *manager) checkpointAllocation(logger klog.Logger, pod *v1.Pod) error {
 		current, _ := m.allocated.GetPodResourceInfo(pod.UID)
 		info.ContainerGenerations = kubecontainer.NextContainerGenerations(current.AllocatedSpec, current.ContainerGenerations, pod)
 		info.ReadinessExempt = nextReadinessExemptions(current, pod)
-		// The status identifies a removal if the checkpoint was lost.
-		info.Dynamic = current.Dynamic || len(podcontainers.Statuses(pod, podcontainers.Removing)) > 0 ||
-			current.AllocatedSpec != nil && addsOrRemoves(&v1.Pod{Spec: *current.AllocatedSpec}, pod)
+		info.Dynamic = isDynamicAllocation(current, pod)
 	}
 	start := time.Now()
 	err := m.allocated.SetPodResourceInfo(logger, pod.UID, info)
@@ -89,6 +87,33 @@ func (m *manager) checkpointAllocation(logger klog.Logger, pod *v1.Pod) error {
 	}
 	metrics.AllocationCheckpointDuration.WithLabelValues(result).Observe(metrics.SinceInSeconds(start))
 	return err
+}
+
+// isDynamicAllocation returns true if the pod is dynamic after it replaces the current allocation.
+func isDynamicAllocation(current state.PodResourceInfo, pod *v1.Pod) bool {
+	// A pod stays dynamic for the rest of its life.
+	if current.Dynamic {
+		return true
+	}
+	// The status identifies a removal if the checkpoint was lost.
+	if len(podcontainers.Statuses(pod, podcontainers.Removing)) > 0 {
+		return true
+	}
+	// The first allocation of a spec has nothing to differ from.
+	if current.AllocatedSpec == nil {
+		return false
+	}
+	return addsOrRemoves(&v1.Pod{Spec: *current.AllocatedSpec}, pod)
+}
+
+// usesAllocatedContainers returns true if the allocation determines which containers the pod runs.
+func usesAllocatedContainers(pod *v1.Pod, allocated state.PodResourceInfo) bool {
+	if kubecontainer.AllocatesPodSpec(pod) {
+		return true
+	}
+	// A container that was added to a running pod stays unallocated if the feature gate is disabled.
+	// The checkpoint then has no spec, but it has the names of the allocated containers.
+	return allocated.AllocatedSpec == nil && pod.Status.Phase == v1.PodRunning
 }
 
 // updateContainersFromAllocation replaces the pod's regular containers, init container images,
@@ -190,7 +215,11 @@ func (m *manager) recoverAllocation(pod *v1.Pod) *v1.Pod {
 	var containers []v1.Container
 	for _, c := range pod.Spec.Containers {
 		status, ok := podutil.GetContainerStatus(pod.Status.ContainerStatuses, c.Name)
-		if ok && podcontainers.IsUnallocated(&status) || !ok && len(pod.Status.ContainerStatuses) > 0 {
+		if ok && podcontainers.IsUnallocated(&status) {
+			continue
+		}
+		// If other containers have a status, this container was added after the last status update.
+		if !ok && len(pod.Status.ContainerStatuses) > 0 {
 			continue
 		}
 		if ok && status.Resources != nil && status.AllocatedResources != nil {
@@ -233,34 +262,56 @@ func resourcesDiffer(allocatedPod, pod *v1.Pod) bool {
 // isPlainResize returns true if the update from allocatedPod to pod only changes the resources of a
 // pod that is not dynamic. The kubelet handles such an update as it does without the feature.
 func (m *manager) isPlainResize(allocatedPod, pod *v1.Pod) bool {
-	plain := resourcesDiffer(allocatedPod, pod) && !addsOrRemoves(allocatedPod, pod) && !m.IsDynamicPod(pod.UID)
-	if !utilfeature.DefaultFeatureGate.Enabled(features.InPlacePodVerticalScalingMemoryBackedVolumes) {
-		// A volume can then have another size only because its name was reused.
-		plain = plain && !IsMemoryBackedVolumeResizeRequested(allocatedPod, pod)
+	if !resourcesDiffer(allocatedPod, pod) {
+		return false
 	}
+	if addsOrRemoves(allocatedPod, pod) || m.IsDynamicPod(pod.UID) {
+		return false
+	}
+	// If volumes cannot be resized, a volume can have another size only because its name was reused.
+	canResizeVolumes := utilfeature.DefaultFeatureGate.Enabled(features.InPlacePodVerticalScalingMemoryBackedVolumes)
+	if !canResizeVolumes && IsMemoryBackedVolumeResizeRequested(allocatedPod, pod) {
+		return false
+	}
+	changesImage := false
 	forEachExistingContainer(allocatedPod, pod, func(allocated, desired *v1.Container) {
-		plain = plain && allocated.Image == desired.Image
+		changesImage = changesImage || allocated.Image != desired.Image
 	})
-	return plain
+	return !changesImage
 }
 
 // needsCapacityAdmission returns true if the update from allocatedPod to pod adds a container or
 // increases a request, a limit or the size of a memory-backed volume. Any other update skips
 // capacity admission, because it may be the update that relieves an overcommitted node.
 func needsCapacityAdmission(allocatedPod, pod *v1.Pod) bool {
-	increases := len(kubecontainer.DiffContainers(allocatedPod, pod).Added) > 0
+	if len(kubecontainer.DiffContainers(allocatedPod, pod).Added) > 0 {
+		return true
+	}
+
+	containerIncreases := false
 	forEachExistingContainer(allocatedPod, pod, func(allocated, desired *v1.Container) {
-		increases = increases || resourcesIncrease(&allocated.Resources, &desired.Resources)
+		containerIncreases = containerIncreases || resourcesIncrease(&allocated.Resources, &desired.Resources)
 	})
-	allocated := ptr.Deref(allocatedPod.Spec.Resources, v1.ResourceRequirements{})
-	desired := ptr.Deref(pod.Spec.Resources, v1.ResourceRequirements{})
-	increases = increases || resourcesIncrease(&allocated, &desired)
+	if containerIncreases {
+		return true
+	}
+
+	allocatedPodLevel := ptr.Deref(allocatedPod.Spec.Resources, v1.ResourceRequirements{})
+	desiredPodLevel := ptr.Deref(pod.Spec.Resources, v1.ResourceRequirements{})
+	if resourcesIncrease(&allocatedPodLevel, &desiredPodLevel) {
+		return true
+	}
+
 	for i, allocated := range podcontainers.DiffVolumes(pod.Spec.Volumes, allocatedPod.Spec.Volumes).Old {
-		if volume := &pod.Spec.Volumes[i]; VolHasMemoryBackedEmptyDirSizeLimit(volume) && VolHasMemoryBackedEmptyDirSizeLimit(allocated) {
-			increases = increases || volume.EmptyDir.SizeLimit.Cmp(*allocated.EmptyDir.SizeLimit) > 0
+		desired := &pod.Spec.Volumes[i]
+		if !VolHasMemoryBackedEmptyDirSizeLimit(desired) || !VolHasMemoryBackedEmptyDirSizeLimit(allocated) {
+			continue
+		}
+		if desired.EmptyDir.SizeLimit.Cmp(*allocated.EmptyDir.SizeLimit) > 0 {
+			return true
 		}
 	}
-	return increases
+	return false
 }
 
 // resourcesIncrease returns true if a request or limit increases, or if a limit is removed.
@@ -460,8 +511,9 @@ func describeRequests(requests v1.ResourceList) string {
 // because users cannot undo it and rejecting it would block every later update of the pod.
 func (h *podResizesAdmitHandler) disallowContainerChanges(pod, allocatedPod *v1.Pod) (bool, string, string) {
 	// The API server may have accepted the update before a feature gate was disabled on this node.
-	if added := podcontainers.DiffVolumes(pod.Spec.Volumes, allocatedPod.Spec.Volumes).Added; len(added) > 0 && !utilfeature.DefaultFeatureGate.Enabled(features.DynamicNodeLocalEphemeralVolumes) {
-		return true, fmt.Sprintf("Volume %q cannot be added: the %s feature gate is disabled on this node", pod.Spec.Volumes[added[0]].Name, features.DynamicNodeLocalEphemeralVolumes), "dynamic_volumes_disabled"
+	addedVolumes := podcontainers.DiffVolumes(pod.Spec.Volumes, allocatedPod.Spec.Volumes).Added
+	if len(addedVolumes) > 0 && !utilfeature.DefaultFeatureGate.Enabled(features.DynamicNodeLocalEphemeralVolumes) {
+		return true, fmt.Sprintf("Volume %q cannot be added: the %s feature gate is disabled on this node", pod.Spec.Volumes[addedVolumes[0]].Name, features.DynamicNodeLocalEphemeralVolumes), "dynamic_volumes_disabled"
 	}
 	added := kubecontainer.DiffContainers(allocatedPod, pod).Added
 	if len(added) == 0 {
@@ -488,21 +540,16 @@ func (h *podResizesAdmitHandler) disallowContainerChanges(pod, allocatedPod *v1.
 	}
 
 	// The resource managers cannot assign part of a pod-level pool to a container that is added later.
-	if v1qos.GetPodQOS(pod) != v1.PodQOSGuaranteed || !utilfeature.DefaultFeatureGate.Enabled(features.PodLevelResourceManagers) ||
-		!resourcehelper.IsPodLevelResourcesSet(pod) {
+	hasPodLevelPool := v1qos.GetPodQOS(pod) == v1.PodQOSGuaranteed && resourcehelper.IsPodLevelResourcesSet(pod)
+	if !hasPodLevelPool || !utilfeature.DefaultFeatureGate.Enabled(features.PodLevelResourceManagers) {
 		return false, "", ""
 	}
-	for _, manager := range []struct {
-		static   bool
-		resource v1.ResourceName
-		label    string
-	}{
-		{nodeConfig.CPUManagerPolicy == string(cpumanager.PolicyStatic), v1.ResourceCPU, "guaranteed_pod_cpu_manager_static_policy"},
-		{nodeConfig.MemoryManagerPolicy == string(memorymanager.PolicyTypeStatic), v1.ResourceMemory, "guaranteed_pod_memory_manager_static_policy"},
-	} {
-		if manager.static {
-			return true, fmt.Sprintf("Containers cannot be added to a Guaranteed pod with pod-level resources when the %s manager policy is static", manager.resource), manager.label
-		}
+	const staticPolicyMessage = "Containers cannot be added to a Guaranteed pod with pod-level resources when the %s manager policy is static"
+	if nodeConfig.CPUManagerPolicy == string(cpumanager.PolicyStatic) {
+		return true, fmt.Sprintf(staticPolicyMessage, v1.ResourceCPU), "guaranteed_pod_cpu_manager_static_policy"
+	}
+	if nodeConfig.MemoryManagerPolicy == string(memorymanager.PolicyTypeStatic) {
+		return true, fmt.Sprintf(staticPolicyMessage, v1.ResourceMemory), "guaranteed_pod_memory_manager_static_policy"
 	}
 	return false, "", ""
 }

@@ -30,7 +30,11 @@ import (
 // is still pending. The caller must hold allocationMutex.
 func (m *manager) recordPendingUpdate(podUID types.UID) {
 	maps.DeleteFunc(m.pendingSince, func(uid types.UID, _ time.Time) bool { return !slices.Contains(m.podsWithPendingResizes, uid) })
-	if pod, ok := m.getPodByUID(podUID); !ok || !kubecontainer.AllocatesPodSpec(pod) || !m.pendingSince[podUID].IsZero() {
+	pod, ok := m.getPodByUID(podUID)
+	if !ok || !kubecontainer.AllocatesPodSpec(pod) {
+		return
+	}
+	if _, isPending := m.pendingSince[podUID]; isPending {
 		return
 	}
 	if m.pendingSince == nil {

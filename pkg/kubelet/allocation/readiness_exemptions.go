@@ -35,8 +35,12 @@ func nextReadinessExemptions(current state.PodResourceInfo, pod *v1.Pod) (names 
 	}
 	for i := range pod.Spec.Containers {
 		c := &pod.Spec.Containers[i]
-		if podcontainers.HasReadinessExemption(pod.Annotations, c.Name) &&
-			(slices.Contains(current.ReadinessExempt, c.Name) || !kubecontainer.IsSameContainer(podcontainers.Find(current.AllocatedSpec.Containers, c.Name), c)) {
+		if !podcontainers.HasReadinessExemption(pod.Annotations, c.Name) {
+			continue
+		}
+		wasExempt := slices.Contains(current.ReadinessExempt, c.Name)
+		isAdded := !kubecontainer.IsSameContainer(podcontainers.Find(current.AllocatedSpec.Containers, c.Name), c)
+		if wasExempt || isAdded {
 			names = append(names, c.Name)
 		}
 	}

@@ -44,7 +44,8 @@ func addsOrRemoves(allocatedPod, pod *v1.Pod) bool {
 func (m *manager) reportAllocated(logger klog.Logger, allocatedPod, pod *v1.Pod) {
 	// Clear any errors that may have been surfaced from a previous resize and update the
 	// generation of the resize in-progress condition.
-	if _, wasResizing := m.statusManager.ClearPodResizeInProgressCondition(pod.UID); wasResizing || resourcesDiffer(allocatedPod, pod) {
+	_, wasResizing := m.statusManager.ClearPodResizeInProgressCondition(pod.UID)
+	if wasResizing || resourcesDiffer(allocatedPod, pod) {
 		m.statusManager.SetPodResizeInProgressCondition(pod.UID, "", "", pod.Generation)
 	}
 	if !addsOrRemoves(allocatedPod, pod) {
@@ -61,12 +62,20 @@ func (m *manager) reportPending(logger klog.Logger, allocatedPod, pod *v1.Pod, r
 	description := fmt.Sprintf("%s (%s)", message, describeUpdate(allocatedPod, pod))
 	logger.Info("Pod update cannot be allocated", "pod", klog.KObj(pod), "podUID", pod.UID, "reason", reason, "message", description)
 	logBlockedImages(logger, allocatedPod, pod, reason, description)
-	// Do not repeat the event if a new generation has the same pending container changes.
-	alreadyReported := addsOrRemoves(allocatedPod, pod) && slices.ContainsFunc(m.statusManager.GetPodResizeConditions(pod.UID),
+
+	hadSameDescription := slices.ContainsFunc(m.statusManager.GetPodResizeConditions(pod.UID),
 		func(c *v1.PodCondition) bool { return c.Type == v1.PodResizePending && c.Message == description })
-	if !m.statusManager.SetPodResizePendingCondition(pod.UID, reason, description, pod.Generation) || alreadyReported {
+	changed := m.statusManager.SetPodResizePendingCondition(pod.UID, reason, description, pod.Generation)
+	if !changed {
+		// A retry has the same reason and generation.
 		return
 	}
+	changesContainers := addsOrRemoves(allocatedPod, pod)
+	if changesContainers && hadSameDescription {
+		// The pod has a new generation, but the event would be identical to the last one.
+		return
+	}
+
 	eventType := events.ResizeDeferred
 	verdict := "deferred"
 	if reason == v1.PodReasonInfeasible {
@@ -74,7 +83,7 @@ func (m *manager) reportPending(logger klog.Logger, allocatedPod, pod *v1.Pod, r
 		verdict = "infeasible"
 	}
 	msg := fmt.Sprintf("Container update is %s: %s", verdict, description)
-	if !addsOrRemoves(allocatedPod, pod) {
+	if !changesContainers {
 		msg = events.PodResizePendingMsg(logger, pod, reason, message, pod.Generation)
 	}
 	m.recorder.WithLogger(logger).Eventf(pod, v1.EventTypeWarning, eventType, "%s", msg)

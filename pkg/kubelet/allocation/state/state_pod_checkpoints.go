@@ -135,22 +135,26 @@ func (s *PodCheckpointState) restore(logger klog.Logger) PodResourceInfoMap {
 			continue
 		}
 		uid := types.UID(entry.Name())
-		s.written[uid] = false
-		checkpoint := &podCheckpoint{}
-		err := checkpoints.GetCheckpoint(entry.Name(), checkpoint)
-		if err == nil {
-			var info PodResourceInfo
-			if info, err = checkpoint.info(uid); err == nil {
-				pods[uid] = info
-				s.written[uid] = true
-				continue
-			}
+		info, err := readPodCheckpoint(checkpoints, uid)
+		if err != nil {
+			s.written[uid] = false
+			_, fallback := pods[uid]
+			logger.Error(err, "Failed to read the pod allocation checkpoint, ignoring it",
+				"podUID", uid, "checkpointPath", filepath.Join(s.podDir(), entry.Name()), "usingSharedCheckpoint", fallback)
+			continue
 		}
-		_, fallback := pods[uid]
-		logger.Error(err, "Failed to read the pod allocation checkpoint, ignoring it",
-			"podUID", uid, "checkpointPath", filepath.Join(s.podDir(), entry.Name()), "usingSharedCheckpoint", fallback)
+		s.written[uid] = true
+		pods[uid] = info
 	}
 	return pods
+}
+
+func readPodCheckpoint(checkpoints checkpointmanager.CheckpointManager, podUID types.UID) (PodResourceInfo, error) {
+	checkpoint := &podCheckpoint{}
+	if err := checkpoints.GetCheckpoint(string(podUID), checkpoint); err != nil {
+		return PodResourceInfo{}, err
+	}
+	return checkpoint.info(podUID)
 }
 
 // restoreShared returns the resources of all pods, or nil if there is no shared checkpoint.
@@ -205,7 +209,8 @@ func (s *PodCheckpointState) prepare() error {
 		}
 	}
 	if s.shared == nil {
-		if s.shared, err = checkpointmanager.NewCheckpointManager(s.stateDir); err != nil {
+		s.shared, err = checkpointmanager.NewCheckpointManager(s.stateDir)
+		if err != nil {
 			return fmt.Errorf("failed to create state directory: %w", err)
 		}
 	}
