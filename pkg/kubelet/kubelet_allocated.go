@@ -62,10 +62,13 @@ func (kl *Kubelet) getAllocatablePodByUID(uid types.UID) (*v1.Pod, bool) {
 func (kl *Kubelet) addSource(ctx context.Context, source string) {
 	wereReady := kl.sourcesReady.AllReady()
 	kl.sourcesReady.AddSource(source)
-	if wereReady || !features.AnyDynamicPodGateEnabled(utilfeature.DefaultFeatureGate) || !kl.sourcesReady.AllReady() {
+	if !features.AnyDynamicPodGateEnabled(utilfeature.DefaultFeatureGate) {
 		return
 	}
-	kl.allocationManager.RetryPendingResizes(ctx, allocation.TriggerReasonPodsAdded)
+	becameReady := !wereReady && kl.sourcesReady.AllReady()
+	if becameReady {
+		kl.allocationManager.RetryPendingResizes(ctx, allocation.TriggerReasonPodsAdded)
+	}
 }
 
 // statusPodManager provides allocated pods to the status manager, so that unallocated containers do

@@ -55,7 +55,14 @@ func carryOverStatus(podStatus *kubecontainer.PodStatus, previous v1.PodStatus) 
 
 // isInitializing returns true if a container that is not created yet waits for init containers.
 func isInitializing(pod *v1.Pod, podStatus *kubecontainer.PodStatus) bool {
-	return len(pod.Spec.InitContainers) > 0 && (!podStatus.Dynamic || !kubecontainer.HasAnyActiveRegularContainerStarted(&pod.Spec, podStatus))
+	if len(pod.Spec.InitContainers) == 0 {
+		return false
+	}
+	// Only a dynamic pod can get new regular containers after it has been initialized.
+	if !podStatus.Dynamic {
+		return true
+	}
+	return !kubecontainer.HasAnyActiveRegularContainerStarted(&pod.Spec, podStatus)
 }
 
 // reportPendingStarts updates the statuses of a dynamic pod's containers that are about to start.
@@ -65,8 +72,7 @@ func reportPendingStarts(pod *v1.Pod, podStatus *kubecontainer.PodStatus, status
 	}
 	for i := range statuses {
 		s := &statuses[i]
-		newest := podStatus.FindContainerStatusByName(s.Name)
-		if s.State.Terminated != nil && (podStatus.PendingRestarts.Has(s.Name) || newest != nil && podStatus.IsStarting(newest)) {
+		if s.State.Terminated != nil && isAboutToRestart(podStatus, s.Name) {
 			// Depending on the restart policy, a terminated state would be final.
 			s.LastTerminationState = s.State
 			s.State = v1.ContainerState{Waiting: &v1.ContainerStateWaiting{Reason: ContainerCreating}}
@@ -86,38 +92,63 @@ func reportPendingStarts(pod *v1.Pod, podStatus *kubecontainer.PodStatus, status
 	}
 }
 
+// isAboutToRestart returns true if the kubelet has stopped the named container in order to restart
+// it, or is already starting its next attempt.
+func isAboutToRestart(podStatus *kubecontainer.PodStatus, name string) bool {
+	if podStatus.PendingRestarts.Has(name) {
+		return true
+	}
+	newest := podStatus.FindContainerStatusByName(name)
+	return newest != nil && podStatus.IsStarting(newest)
+}
+
 // updateDynamicPodPhase adjusts the phase that getPhase computed from the allocated containers.
 func (kl *Kubelet) updateDynamicPodPhase(logger klog.Logger, pod *v1.Pod, podStatus *kubecontainer.PodStatus, oldPodStatus, s *v1.PodStatus, podIsTerminal bool) {
 	if podStatus.Dynamic {
 		s.Phase = dynamicPodPhase(logger, pod, podStatus, oldPodStatus, s, podIsTerminal || kl.hasCompleted(pod))
 	}
 	desired, ok := kl.podManager.GetPodByUID(pod.UID)
-	switch {
-	case !ok || !kubecontainer.AllocatesPodSpec(pod):
-	case podStatus.Dynamic && s.Phase == v1.PodFailed && oldPodStatus.Phase != v1.PodFailed && !podIsTerminal:
-		status.ReportContainersNeverRan(desired, s)
-	default:
-		status.FailIfContainersNeverRan(desired, s)
+	if !ok || !kubecontainer.AllocatesPodSpec(pod) {
+		return
 	}
+	// If a dynamic pod fails on its own, name the containers that it will never run. A pod that the
+	// kubelet has terminated, for example to evict it, keeps that reason.
+	hasJustFailed := s.Phase == v1.PodFailed && oldPodStatus.Phase != v1.PodFailed
+	if podStatus.Dynamic && hasJustFailed && !podIsTerminal {
+		status.ReportContainersNeverRan(desired, s)
+		return
+	}
+	status.FailIfContainersNeverRan(desired, s)
 }
 
 // dynamicPodPhase returns the phase of a dynamic pod. The pod stays Running while any regular
 // container is about to start or is terminating, unless init containers other than sidecars must
 // run again. The pod fails if a container can never start.
 func dynamicPodPhase(logger klog.Logger, pod *v1.Pod, podStatus *kubecontainer.PodStatus, oldPodStatus, s *v1.PodStatus, podIsTerminal bool) v1.PodPhase {
+	// A terminal phase is final.
+	if podutil.IsPodPhaseTerminal(oldPodStatus.Phase) {
+		return oldPodStatus.Phase
+	}
+
 	isBusy := len(podStatus.Operations.InProgress()) > 0 || len(podStatus.TerminatingStatuses()) > 0
 	hasPendingStarts := s.Phase == v1.PodPending || podStatus.PendingRestarts.Len() > 0
-	isStopped := podIsTerminal || !isBusy && len(podStatus.GetRunningContainerStatuses()) == 0 && !canStartContainers(pod, podStatus, oldPodStatus)
-	switch {
-	case podutil.IsPodPhaseTerminal(oldPodStatus.Phase):
-		return oldPodStatus.Phase
-	case isStopped && (hasPendingStarts || s.Phase == v1.PodRunning):
-		return v1.PodFailed
-	case isStopped || !isBusy && !hasPendingStarts:
+	isIdle := !isBusy && len(podStatus.GetRunningContainerStatuses()) == 0
+	isStopped := podIsTerminal || (isIdle && !canStartContainers(pod, podStatus, oldPodStatus))
+	if isStopped {
+		// A container that still has to start or restart never will.
+		if hasPendingStarts || s.Phase == v1.PodRunning {
+			return v1.PodFailed
+		}
 		return s.Phase
-	case !isInitializing(pod, podStatus):
+	}
+	// If no container is about to change, the usual rules apply.
+	if !isBusy && !hasPendingStarts {
+		return s.Phase
+	}
+	if !isInitializing(pod, podStatus) {
 		return v1.PodRunning
 	}
+
 	// Only the init containers can make the phase differ from Running.
 	statuses := slices.Clone(s.InitContainerStatuses)
 	for i := range pod.Spec.Containers {
@@ -130,8 +161,17 @@ func dynamicPodPhase(logger klog.Logger, pod *v1.Pod, podStatus *kubecontainer.P
 // canStartContainers returns false if the pod's sandbox has died and computePodActions does not
 // recreate it.
 func canStartContainers(pod *v1.Pod, podStatus *kubecontainer.PodStatus, oldPodStatus *v1.PodStatus) bool {
-	if pod.Spec.RestartPolicy != v1.RestartPolicyNever || len(podStatus.ContainerStatuses) == 0 ||
-		utilfeature.DefaultFeatureGate.Enabled(features.RestartAllContainersOnContainerExits) && kubecontainer.ShouldAllContainersRestart(pod, podStatus, oldPodStatus) {
+	// Only the restart policy Never prevents a new sandbox.
+	if pod.Spec.RestartPolicy != v1.RestartPolicyNever {
+		return true
+	}
+	// A pod without runtime containers has nothing that a new sandbox would run twice.
+	if len(podStatus.ContainerStatuses) == 0 {
+		return true
+	}
+	// A RestartAllContainers rule overrides the restart policy.
+	if utilfeature.DefaultFeatureGate.Enabled(features.RestartAllContainersOnContainerExits) &&
+		kubecontainer.ShouldAllContainersRestart(pod, podStatus, oldPodStatus) {
 		return true
 	}
 	hasDied, attempt, _, _ := runtimeutil.PodSandboxChanged(pod, podStatus)

@@ -41,7 +41,9 @@ func updateHostsFile(fileName string, content []byte, perm os.FileMode) error {
 	defer file.Close()
 	// Containers can write to the file, so it can have any size. Limit the read.
 	current := make([]byte, len(content)+1)
-	if n, err := io.ReadFull(file, current); errors.Is(err, io.ErrUnexpectedEOF) && bytes.Equal(current[:n], content) {
+	n, err := io.ReadFull(file, current)
+	reachedEnd := errors.Is(err, io.ErrUnexpectedEOF)
+	if reachedEnd && bytes.Equal(current[:n], content) {
 		return nil
 	}
 	if _, err := file.WriteAt(content, 0); err != nil {

@@ -57,11 +57,17 @@ func (kl *Kubelet) removeOrphanedContainerDirs(logger klog.Logger, pod *v1.Pod, 
 		}
 	}
 	for name := range names {
-		if kubecontainer.GetContainerSpec(pod, name) != nil || podStatus.HasOperation(name) ||
-			slices.ContainsFunc(podStatus.TerminatingStatuses(), func(s *kubecontainer.Status) bool { return s.Name == name }) {
+		if kubecontainer.GetContainerSpec(pod, name) != nil {
 			continue
 		}
-		if err := kl.removeContainerDirs(pod, name, podStatus.HasRemovedContainer(name)); err != nil {
+		// A removed container uses its directories until it has exited and its operation has ended.
+		isTerminating := slices.ContainsFunc(podStatus.TerminatingStatuses(), func(s *kubecontainer.Status) bool { return s.Name == name })
+		if isTerminating || podStatus.HasOperation(name) {
+			continue
+		}
+		// Users can read the logs for as long as the runtime container is retained.
+		keepLogs := podStatus.HasRemovedContainer(name)
+		if err := kl.removeContainerDirs(pod, name, keepLogs); err != nil {
 			logger.Error(err, "Failed to remove the directories of a removed container", "pod", klog.KObj(pod), "containerName", name)
 		}
 	}

@@ -71,7 +71,8 @@ func (kl *Kubelet) volumeStatuses(pod *v1.Pod, status *v1.PodStatus, previous []
 			continue
 		}
 		// The runtime mounts an image volume when it creates a container.
-		if volume.Image == nil && mounted()[volume.Name].Mounter != nil || isMountedByCreatedContainer(status, volume.Name) {
+		isMountedByKubelet := volume.Image == nil && mounted()[volume.Name].Mounter != nil
+		if isMountedByKubelet || isMountedByCreatedContainer(status, volume.Name) {
 			phases[volume.Name] = v1.VolumeHostPhaseHostMounted
 		}
 	}
@@ -94,14 +95,21 @@ func isMountedByCreatedContainer(status *v1.PodStatus, volume string) bool {
 // reportVolumeWaits names the first pending volume in the status of each container of a dynamic pod
 // that waits for one.
 func reportVolumeWaits(pod *v1.Pod, podStatus *kubecontainer.PodStatus, status *v1.PodStatus) {
+	if !podStatus.Dynamic {
+		return
+	}
 	for i := range status.ContainerStatuses {
 		s := &status.ContainerStatuses[i]
-		if !podStatus.Dynamic || s.State.Waiting == nil || s.State.Waiting.Reason != ContainerCreating {
+		if s.State.Waiting == nil || s.State.Waiting.Reason != ContainerCreating {
 			continue
 		}
 		c := podcontainers.Find(pod.Spec.Containers, s.Name)
-		for j := 0; c != nil && j < len(c.VolumeMounts); j++ {
-			pending := v1.PodVolumeStatus{Name: c.VolumeMounts[j].Name, HostPhase: v1.VolumeHostPhasePending}
+		if c == nil {
+			// The container was removed while it was starting.
+			continue
+		}
+		for _, mount := range c.VolumeMounts {
+			pending := v1.PodVolumeStatus{Name: mount.Name, HostPhase: v1.VolumeHostPhasePending}
 			if slices.Contains(status.VolumeStatuses, pending) {
 				s.State.Waiting = &v1.ContainerStateWaiting{Reason: ContainerCreating, Message: fmt.Sprintf("Volume %q is not mounted yet; see the events of the pod", pending.Name)}
 				break

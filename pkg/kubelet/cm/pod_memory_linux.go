@@ -63,12 +63,18 @@ func reclaimMemoryV1(dir string, limit uint64) (uint64, error) {
 }
 
 func reclaimMemoryV2(dir string, limit uint64) (uint64, error) {
-	usage, err := fscommon.GetCgroupParamUint(dir, "memory.current")
+	usage, usageErr := fscommon.GetCgroupParamUint(dir, "memory.current")
 	caches, statErr := sumMemoryStats(dir, "active_file", "inactive_file", "slab_reclaimable")
-	// A failed attempt would drop the caches of the running containers for nothing.
 	pinned := usage - min(usage, caches)
-	if err = errors.Join(err, statErr); err != nil || pinned >= limit || usage < limit {
+	if err := errors.Join(usageErr, statErr); err != nil {
 		return pinned, err
+	}
+	if usage < limit {
+		return pinned, nil
+	}
+	// A failed attempt would drop the caches of the running containers for nothing.
+	if pinned >= limit {
+		return pinned, nil
 	}
 	deadline := time.Now().Add(reclaimTimeout)
 	for usage >= limit {
@@ -81,8 +87,9 @@ func reclaimMemoryV2(dir string, limit uint64) (uint64, error) {
 		if errors.Is(writeErr, fs.ErrNotExist) {
 			return pinned, nil
 		}
-		if usage, err = fscommon.GetCgroupParamUint(dir, "memory.current"); err != nil || writeErr != nil {
-			return usage, err
+		usage, usageErr = fscommon.GetCgroupParamUint(dir, "memory.current")
+		if usageErr != nil || writeErr != nil {
+			return usage, usageErr
 		}
 	}
 	return usage, nil

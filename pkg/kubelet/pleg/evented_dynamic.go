@@ -84,8 +84,11 @@ func (r reconnectingRuntime) GetContainerEvents(ctx context.Context, events chan
 	for backoff := initial; ; {
 		began := time.Now()
 		err := r.RuntimeService.GetContainerEvents(ctx, events, connected)
+		if status.Code(err) == codes.Unimplemented {
+			return err
+		}
 		// Unless its events are enabled, CRI-O ends the stream at once.
-		if status.Code(err) == codes.Unimplemented || errors.Is(err, io.EOF) && time.Since(began) < time.Second {
+		if errors.Is(err, io.EOF) && time.Since(began) < time.Second {
 			return err
 		}
 		if time.Since(began) > maxReconnectDelay {

@@ -76,8 +76,8 @@ func (g *GenericPLEG) settledStatuses(pod *kubecontainer.Pod) map[kubecontainer.
 	}
 	settled := map[kubecontainer.ContainerID]*kubecontainer.Status{}
 	for _, s := range cached.ContainerStatuses {
-		if s.State == kubecontainer.ContainerStateRunning ||
-			s.State == kubecontainer.ContainerStateExited && cached.TimeStamp.Sub(s.FinishedAt) > exitSettleTime {
+		exitHasSettled := s.State == kubecontainer.ContainerStateExited && cached.TimeStamp.Sub(s.FinishedAt) > exitSettleTime
+		if s.State == kubecontainer.ContainerStateRunning || exitHasSettled {
 			settled[s.ID] = s
 		}
 	}
@@ -85,5 +85,9 @@ func (g *GenericPLEG) settledStatuses(pod *kubecontainer.Pod) map[kubecontainer.
 }
 
 func isActiveSandbox(status *kubecontainer.PodStatus, id string) bool {
-	return len(status.SandboxStatuses) > 0 && status.SandboxStatuses[0].Id == id && status.SandboxStatuses[0].State == runtimeapi.PodSandboxState_SANDBOX_READY
+	if len(status.SandboxStatuses) == 0 {
+		return false
+	}
+	newest := status.SandboxStatuses[0]
+	return newest.Id == id && newest.State == runtimeapi.PodSandboxState_SANDBOX_READY
 }

@@ -18,6 +18,7 @@ package prober
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	v1 "k8s.io/api/core/v1"
@@ -36,10 +37,12 @@ func (m *manager) stopRemovedContainers(pod *v1.Pod) {
 			continue
 		}
 		spec := kubecontainer.GetContainerSpec(pod, key.containerName)
-		switch {
-		case kubecontainer.IsSameContainer(&worker.container, spec):
+		if kubecontainer.IsSameContainer(&worker.container, spec) {
 			continue
-		case spec == nil && key.probeType == readiness && m.isRunning(key.podUID, key.containerName):
+		}
+		// The readiness probe runs until the container exits, unless a new container has its name.
+		isNameReused := spec != nil
+		if key.probeType == readiness && !isNameReused && m.isRunning(key.podUID, key.containerName) {
 			continue
 		}
 		worker.stop()
@@ -75,7 +78,10 @@ func (m *manager) needsWorker(pod *v1.Pod, container *v1.Container, probe *v1.Pr
 	}
 	podStatus, _ := m.statusManager.GetPodStatus(pod.UID)
 	status, ok := podutil.GetContainerStatus(podStatus.ContainerStatuses, container.Name)
-	return !ok || status.State.Terminated == nil || podutil.ContainerShouldRestart(*container, pod.Spec, status.State.Terminated.ExitCode)
+	if !ok || status.State.Terminated == nil {
+		return true
+	}
+	return podutil.ContainerShouldRestart(*container, pod.Spec, status.State.Terminated.ExitCode)
 }
 
 // delayFirstProbe sleeps. If the worker is stopped in the meantime, it removes the worker and
@@ -98,6 +104,17 @@ func (w *worker) delayFirstProbe(delay time.Duration) bool {
 func (m *manager) isRunning(podUID types.UID, containerName string) bool {
 	podStatus, _ := m.statusManager.GetPodStatus(podUID)
 	return podutil.GetExistingContainerStatus(podStatus.ContainerStatuses, containerName).State.Running != nil
+}
+
+// wasReportedUnready returns true if the pod supports added containers, and the API server does not
+// report the named container as ready. The pod's Ready condition does not answer this, because a
+// pod can be ready without a container that is, or was, exempt from pod readiness.
+func wasReportedUnready(pod *v1.Pod, containerName string) bool {
+	if !kubecontainer.AllocatesPodSpec(pod) {
+		return false
+	}
+	statuses := slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses)
+	return !podutil.GetExistingContainerStatus(statuses, containerName).Ready
 }
 
 // stopWorkers stops the pod's workers for which selected returns true, including the workers of

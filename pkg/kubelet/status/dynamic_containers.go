@@ -43,8 +43,11 @@ func wasRemoved(podSpec *v1.PodSpec, terminated *v1.ContainerStatus, newStatuses
 // previous status shows that such a rule has fired. The restart must complete even if the container
 // with the rule has been removed since.
 func AllContainersCouldRestart(podSpec *v1.PodSpec, previous *v1.PodStatus) bool {
+	if podutil.AllContainersCouldRestart(podSpec) {
+		return true
+	}
 	_, restarting := podutil.GetPodCondition(previous, v1.AllContainersRestarting)
-	return podutil.AllContainersCouldRestart(podSpec) || restarting != nil && restarting.Status == v1.ConditionTrue
+	return restarting != nil && restarting.Status == v1.ConditionTrue
 }
 
 // isRemoved returns true if the feature gate is enabled and the container is not in the pod spec. A

@@ -49,15 +49,18 @@ func (m *manager) debounce(pod *v1.Pod, previous, next *versionedPodStatus) {
 	if !kubecontainer.AllocatesPodSpec(pod) || !isTransient(pod, &previous.status, &next.status) {
 		return
 	}
-	if next.debounce = previous.debounce; next.debounce.deadline.IsZero() {
-		next.debounce = statusDebounce{after: previous.version, deadline: time.Now().Add(statusDebounceDelay)}
-		time.AfterFunc(statusDebounceDelay, func() {
-			select {
-			case m.podStatusChannel <- struct{}{}:
-			default:
-			}
-		})
+	// A series keeps its first deadline, so that frequent updates cannot delay the status forever.
+	if !previous.debounce.deadline.IsZero() {
+		next.debounce = previous.debounce
+		return
 	}
+	next.debounce = statusDebounce{after: previous.version, deadline: time.Now().Add(statusDebounceDelay)}
+	time.AfterFunc(statusDebounceDelay, func() {
+		select {
+		case m.podStatusChannel <- struct{}{}:
+		default:
+		}
+	})
 }
 
 // isTransient returns true if the start of an added container or the stop of a removed one has
@@ -74,8 +77,19 @@ func isTransient(pod *v1.Pod, previous, next *v1.PodStatus) bool {
 		old, _ := podutil.GetContainerStatus(previous.ContainerStatuses, s.Name)
 		return !hasBegun(s) && !apiequality.Semantic.DeepEqual(s, old)
 	}
-	return pod.DeletionTimestamp == nil && previous.Phase == v1.PodRunning && next.Phase == v1.PodRunning &&
-		slices.ContainsFunc(next.ContainerStatuses, hasBegun) && !slices.ContainsFunc(next.ContainerStatuses, hasChanged) &&
-		apiequality.Semantic.DeepEqual(next.InitContainerStatuses, previous.InitContainerStatuses) &&
+
+	// Other components wait for the status of a pod that is starting, completing or being deleted.
+	staysRunning := previous.Phase == v1.PodRunning && next.Phase == v1.PodRunning
+	if !staysRunning || pod.DeletionTimestamp != nil {
+		return false
+	}
+	if !slices.ContainsFunc(next.ContainerStatuses, hasBegun) {
+		return false
+	}
+	// A change to any other container must be reported at once.
+	if slices.ContainsFunc(next.ContainerStatuses, hasChanged) {
+		return false
+	}
+	return apiequality.Semantic.DeepEqual(next.InitContainerStatuses, previous.InitContainerStatuses) &&
 		apiequality.Semantic.DeepEqual(next.EphemeralContainerStatuses, previous.EphemeralContainerStatuses)
 }

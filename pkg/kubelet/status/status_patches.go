@@ -42,7 +42,14 @@ const PodReasonContainersNeverRan = "ContainersNeverRan"
 // container of the desired pod never ran, unless the API server already has the phase Succeeded. It
 // returns true if it changed the phase.
 func FailIfContainersNeverRan(desired *v1.Pod, status *v1.PodStatus) bool {
-	return status.Phase == v1.PodSucceeded && desired.Status.Phase != v1.PodSucceeded && ReportContainersNeverRan(desired, status)
+	if status.Phase != v1.PodSucceeded {
+		return false
+	}
+	// A terminal phase cannot change after the API server has stored it.
+	if desired.Status.Phase == v1.PodSucceeded {
+		return false
+	}
+	return ReportContainersNeverRan(desired, status)
 }
 
 // ReportContainersNeverRan sets the phase Failed, a reason and a message in status if a regular
@@ -88,12 +95,15 @@ func (m *manager) patchPodStatus(ctx context.Context, pod *v1.Pod, status v1.Pod
 	intermediate := status
 	intermediate.ContainerStatuses = slices.DeleteFunc(slices.Clone(status.ContainerStatuses), func(s v1.ContainerStatus) bool {
 		old := podcontainers.FindStatus(pod, s.Name)
-		return old != nil && old.State.Terminated != nil && s.State.Terminated == nil && podcontainers.Find(pod.Spec.Containers, s.Name) == nil
+		hasRestarted := old != nil && old.State.Terminated != nil && s.State.Terminated == nil
+		isRemoved := podcontainers.Find(pod.Spec.Containers, s.Name) == nil
+		return hasRestarted && isRemoved
 	})
 	if len(intermediate.ContainerStatuses) == len(status.ContainerStatuses) {
 		return nil, nil, false, err
 	}
-	if newPod, _, _, err = m.patch(ctx, pod, intermediate, ""); err != nil {
+	newPod, _, _, err = m.patch(ctx, pod, intermediate, "")
+	if err != nil {
 		return nil, nil, false, err
 	}
 	return m.patch(ctx, newPod, status, "")
@@ -131,7 +141,11 @@ func (m *manager) patchSucceeded(ctx context.Context, pod *v1.Pod, status v1.Pod
 func (m *manager) failCachedStatus(pod *v1.Pod) {
 	m.podStatusesLock.Lock()
 	defer m.podStatusesLock.Unlock()
-	if cached, ok := m.podStatuses[pod.UID]; ok && FailIfContainersNeverRan(pod, &cached.status) {
+	cached, ok := m.podStatuses[pod.UID]
+	if !ok {
+		return
+	}
+	if FailIfContainersNeverRan(pod, &cached.status) {
 		m.podStatuses[pod.UID] = cached
 	}
 }

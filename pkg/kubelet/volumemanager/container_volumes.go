@@ -101,9 +101,10 @@ func (vm *volumeManager) RefreshVolumes(ctx context.Context, pod *v1.Pod, names 
 			}
 			// A remount that is already running may have read older content.
 			err := vm.operationExecutor.MountVolume(waitForAttachTimeout, volume.VolumeToMount, vm.actualStateOfWorld, true)
-			if started = err == nil; nestedpendingoperations.IsAlreadyExists(err) {
+			if nestedpendingoperations.IsAlreadyExists(err) {
 				return false, nil
 			}
+			started = err == nil
 			return false, err
 		})
 		if err != nil {
@@ -114,7 +115,10 @@ func (vm *volumeManager) RefreshVolumes(ctx context.Context, pod *v1.Pod, names 
 
 // hasAPIContent returns true if the kubelet writes the volume's files from API objects.
 func hasAPIContent(volume *v1.Volume) bool {
-	return volume != nil && (volume.ConfigMap != nil || volume.Secret != nil || volume.Projected != nil || volume.DownwardAPI != nil)
+	if volume == nil {
+		return false
+	}
+	return volume.ConfigMap != nil || volume.Secret != nil || volume.Projected != nil || volume.DownwardAPI != nil
 }
 
 // WaitForVolumes does nothing.

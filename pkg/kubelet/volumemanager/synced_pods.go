@@ -77,8 +77,9 @@ func (s *syncedPods) GetPods() []*v1.Pod {
 	maps.DeleteFunc(s.pods, func(uid types.UID, _ syncedPod) bool { return s.state.ShouldPodRuntimeBeRemoved(uid) })
 	pods := make([]*v1.Pod, len(allocated))
 	for i, pod := range allocated {
-		if pods[i] = s.pods[pod.UID].pod; pods[i] == nil {
-			pods[i] = pod
+		pods[i] = pod
+		if synced, ok := s.pods[pod.UID]; ok {
+			pods[i] = synced.pod
 		}
 	}
 	return pods
@@ -100,7 +101,14 @@ func (s *syncedPods) needs(uid types.UID, name string) bool {
 // retains returns true if a volume that is not in the desired state of world must stay mounted.
 func (s *syncedPods) retains(volume cache.MountedVolume) bool {
 	spec := volume.VolumeSpec
-	return spec != nil && spec.Volume != nil && podcontainers.IsNodeLocalEphemeral(spec.Volume) && s.needs(volume.PodUID, volume.InnerVolumeSpecName)
+	if spec == nil || spec.Volume == nil {
+		return false
+	}
+	// Only node-local ephemeral volumes can be removed from a pod.
+	if !podcontainers.IsNodeLocalEphemeral(spec.Volume) {
+		return false
+	}
+	return s.needs(volume.PodUID, volume.InnerVolumeSpecName)
 }
 
 // SyncPod implements VolumeManager.
@@ -122,8 +130,15 @@ func (vm *volumeManager) SyncPod(pod *v1.Pod, inUse func(name string) bool) {
 
 // MayHaveVolume implements VolumeManager.
 func (vm *volumeManager) MayHaveVolume(pod *v1.Pod, name string) bool {
+	// After a kubelet restart, the mounted volumes are unknown until they have been reconstructed.
+	if !vm.reconciler.StatesHasBeenSynced() {
+		return true
+	}
 	// Check the states in the order in which a volume leaves them.
-	if !vm.reconciler.StatesHasBeenSynced() || vm.syncedPods.needs(pod.UID, name) || vm.desiredStateOfWorld.VolumeExistsWithSpecName(util.GetUniquePodName(pod), name) {
+	if vm.syncedPods.needs(pod.UID, name) {
+		return true
+	}
+	if vm.desiredStateOfWorld.VolumeExistsWithSpecName(util.GetUniquePodName(pod), name) {
 		return true
 	}
 	// The reconciler attaches a volume before the first mount, and detaches it after the last unmount.

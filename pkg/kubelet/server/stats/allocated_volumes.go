@@ -55,7 +55,10 @@ func emptyDirs(mounted map[string]volume.Volume, specs map[string]v1.Volume) map
 // withoutRemovedVolumes drops the stats of the emptyDirs that were removed since the calculation.
 // Their usage could otherwise get the pod evicted.
 func (s *volumeStatCalculator) withoutRemovedVolumes(cached PodVolumeStats) PodVolumeStats {
-	if provider, ok := s.statsProvider.(dynamicPodProvider); !ok || len(cached.emptyDirs) == 0 || !provider.IsDynamicPod(s.pod.UID) {
+	if len(cached.emptyDirs) == 0 {
+		return cached
+	}
+	if provider, ok := s.statsProvider.(dynamicPodProvider); !ok || !provider.IsDynamicPod(s.pod.UID) {
 		return cached
 	}
 	mounted, _ := s.statsProvider.ListVolumesForPod(s.pod.UID)

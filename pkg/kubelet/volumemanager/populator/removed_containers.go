@@ -46,13 +46,24 @@ func (dswp *desiredStateOfWorldPopulator) dropUnmountedVolumes(pod *v1.Pod, used
 	}
 	onDisk := dswp.volumesOnDisk(pod)
 	for _, volume := range dswp.desiredStateOfWorld.GetVolumesToMount() {
+		if volume.PodName != podName || needed.Has(volume.VolumeName) {
+			continue
+		}
+		// A volume with a directory was mounted, possibly before a kubelet restart, and can have data.
+		if onDisk.Has(volume.VolumeSpec.Name()) {
+			continue
+		}
 		// An attached volume may be about to be mounted. Keep it, so that a newly added container does
 		// not see it as mounted while it is being unmounted.
-		isAttached := (volume.PluginIsAttachable || volume.PluginIsDeviceMountable) && dswp.actualStateOfWorld.VolumeExists(volume.VolumeName)
-		if volume.PodName == podName && !needed.Has(volume.VolumeName) && !onDisk.Has(volume.VolumeSpec.Name()) && !isAttached &&
-			dswp.actualStateOfWorld.PodRemovedFromVolume(podName, volume.VolumeName) {
-			dswp.desiredStateOfWorld.DeletePodFromVolume(podName, volume.VolumeName)
+		isAttachable := volume.PluginIsAttachable || volume.PluginIsDeviceMountable
+		if isAttachable && dswp.actualStateOfWorld.VolumeExists(volume.VolumeName) {
+			continue
 		}
+		// The volume is mounted, or the result of its mount is uncertain.
+		if !dswp.actualStateOfWorld.PodRemovedFromVolume(podName, volume.VolumeName) {
+			continue
+		}
+		dswp.desiredStateOfWorld.DeletePodFromVolume(podName, volume.VolumeName)
 	}
 }
 
