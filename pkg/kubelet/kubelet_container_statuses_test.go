@@ -32,6 +32,7 @@ import (
 	"k8s.io/component-helpers/podcontainers"
 	resourcehelper "k8s.io/component-helpers/resource"
 	runtimeapi "k8s.io/cri-api/pkg/apis/runtime/v1"
+	klogtesting "k8s.io/klog/v2/ktesting"
 	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
 	"k8s.io/kubernetes/pkg/kubelet/prober"
@@ -552,4 +553,38 @@ func TestRemovedContainerStatusesOmitLargeFields(t *testing.T) {
 	for _, s := range testKubelet.kubelet.removedContainerStatuses(tCtx, pod, asDynamic(pod, podStatus, nil), old) {
 		assert.Equal(t, s.State.Running != nil, len(s.VolumeMounts) == 1, "only a terminating container keeps its mounts: %s", s.Name)
 	}
+}
+
+func TestWaitingContainersAreLogged(t *testing.T) {
+	_, testKubelet := newDynamicKubelet(t, true)
+	kl := testKubelet.kubelet
+	pod := podOfContainers("main")
+	kl.podManager.SetPods([]*v1.Pod{pod})
+	kl.statusManager.SetPodResizePendingCondition(pod.UID, "OutOfcpu", "not enough cpu", pod.Generation)
+	waiting := func(name, reason, message string) v1.ContainerStatus {
+		return v1.ContainerStatus{Name: name, State: v1.ContainerState{Waiting: &v1.ContainerStateWaiting{Reason: reason, Message: message}}}
+	}
+	statuses := []v1.ContainerStatus{
+		waiting("unallocated", v1.ContainerReasonUnallocated, ""),
+		waiting("volume", ContainerCreating, "volume is not mounted"),
+		waiting("failed", "CreateContainerError", "secret-value"),
+	}
+	logAt := func(level int, podStatus *kubecontainer.PodStatus) string {
+		logger := klogtesting.NewLogger(t, klogtesting.NewConfig(klogtesting.BufferLogs(true), klogtesting.Verbosity(level)))
+		kl.logWaitingContainers(logger, pod, podStatus, statuses)
+		return logger.GetSink().(klogtesting.Underlier).GetBuffer().String()
+	}
+	dynamic := asDynamic(pod, statusOfMain(), nil)
+
+	log := logAt(4, dynamic)
+	assert.Contains(t, log, `containerName="unallocated" reason="Unallocated" message="the pod update is Deferred: not enough cpu"`)
+	assert.Contains(t, log, `containerName="volume" reason="ContainerCreating" message="volume is not mounted"`)
+	assert.Contains(t, log, `containerName="failed" reason="CreateContainerError"`)
+	assert.NotContains(t, log, "secret-value")
+
+	log = logAt(4, statusOfMain())
+	assert.Contains(t, log, `containerName="unallocated"`)
+	assert.NotContains(t, log, `containerName="volume"`, "the pod is not dynamic")
+
+	assert.Empty(t, logAt(3, dynamic))
 }

@@ -69,6 +69,10 @@ func (kl *Kubelet) removeOrphanedContainerDirs(logger klog.Logger, pod *v1.Pod, 
 		keepLogs := podStatus.HasRemovedContainer(name)
 		if err := kl.removeContainerDirs(pod, name, keepLogs); err != nil {
 			logger.Error(err, "Failed to remove the directories of a removed container", "pod", klog.KObj(pod), "containerName", name)
+			continue
+		}
+		if !keepLogs {
+			logger.V(3).Info("Deleted the directories of a removed container", "pod", klog.KObj(pod), "containerName", name)
 		}
 	}
 }

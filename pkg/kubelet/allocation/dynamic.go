@@ -207,7 +207,7 @@ func allocatedContainers(pod *v1.Pod, allocated state.PodResourceInfo) []v1.Cont
 // checkpoint. The returned pod omits containers that are reported as Unallocated or that have no
 // status yet, and uses the reported resources. Otherwise, the kubelet would treat a pending update
 // as part of the pod, find that the pod does not fit on the node, and terminate it.
-func (m *manager) recoverAllocation(pod *v1.Pod) *v1.Pod {
+func (m *manager) recoverAllocation(logger klog.Logger, pod *v1.Pod) *v1.Pod {
 	if !kubecontainer.AllocatesPodSpec(pod) || pod.Status.Phase != v1.PodRunning || m.HasPodAllocatedResources(pod.UID) {
 		return pod
 	}
@@ -216,10 +216,12 @@ func (m *manager) recoverAllocation(pod *v1.Pod) *v1.Pod {
 	for _, c := range pod.Spec.Containers {
 		status, ok := podutil.GetContainerStatus(pod.Status.ContainerStatuses, c.Name)
 		if ok && podcontainers.IsUnallocated(&status) {
+			logger.V(4).Info("Omitting container from the recovered allocation", "pod", klog.KObj(pod), "containerName", c.Name, "reason", "its status is Unallocated")
 			continue
 		}
 		// If other containers have a status, this container was added after the last status update.
 		if !ok && len(pod.Status.ContainerStatuses) > 0 {
+			logger.V(4).Info("Omitting container from the recovered allocation", "pod", klog.KObj(pod), "containerName", c.Name, "reason", "it has no status")
 			continue
 		}
 		if ok && status.Resources != nil && status.AllocatedResources != nil {
@@ -337,6 +339,9 @@ func (m *manager) allocatePodSpec(ctx context.Context, allocatedPod, pod *v1.Pod
 	// If a newer update arrived in the meantime, its handler compared it with the previous allocation
 	// and may not have queued it. Handle that update now.
 	if current := m.latestPod(pod); current.Generation > pod.Generation {
+		if m.IsDynamicPod(pod.UID) {
+			klog.FromContext(ctx).V(4).Info("Pod changed during allocation, retrying with the newer generation", "pod", klog.KObj(pod), "generation", current.Generation)
+		}
 		allocatedLatest, err := m.handlePodResourcesResize(ctx, current)
 		return allocated || allocatedLatest, err
 	}
@@ -360,7 +365,7 @@ func (m *manager) allocateUpdate(ctx context.Context, allocatedPod, pod *v1.Pod)
 	// Any update other than that of an image is reported through the resize conditions and events.
 	resize := addsOrRemoves(allocatedPod, pod) || resourcesDiffer(allocatedPod, pod)
 	if resize {
-		if fit, reason, message := m.canAllocateUpdate(ctx, allocatedPod, pod); !fit {
+		if fit, reason, message := m.canAllocateUpdate(m.admissionContext(ctx, pod), allocatedPod, pod); !fit {
 			m.reportPending(logger, allocatedPod, pod, reason, message)
 			if reason == eviction.Reason {
 				// Nothing triggers a retry when node pressure ends, so poll at the shorter interval.
@@ -387,6 +392,23 @@ func (m *manager) allocateUpdate(ctx context.Context, allocatedPod, pod *v1.Pod)
 		m.reportAllocated(logger, allocatedPod, pod)
 	}
 	return true, nil
+}
+
+// admissionContext returns the context for the admission handlers. They log at levels 0 to 2, and
+// the kubelet retries a deferred update after most changes on the node. For a retry, the context
+// therefore moves their messages up by four levels.
+func (m *manager) admissionContext(ctx context.Context, pod *v1.Pod) context.Context {
+	// A retry for a critical pod can preempt other pods, which must stay visible.
+	if kubetypes.IsCriticalPod(pod) {
+		return ctx
+	}
+	isRetry := slices.ContainsFunc(m.statusManager.GetPodResizeConditions(pod.UID), func(c *v1.PodCondition) bool {
+		return c.Type == v1.PodResizePending && c.ObservedGeneration == pod.Generation
+	})
+	if !isRetry {
+		return ctx
+	}
+	return klog.NewContext(ctx, klog.FromContext(ctx).V(4))
 }
 
 // isPermanentRejection returns true if an admission handler has rejected an update for a cause that

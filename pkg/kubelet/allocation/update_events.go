@@ -53,6 +53,7 @@ func (m *manager) reportAllocated(logger klog.Logger, allocatedPod, pod *v1.Pod)
 		return
 	}
 	msg := describeUpdate(allocatedPod, pod)
+	logger.V(2).Info("Allocated pod update", "pod", klog.KObj(pod), "podUID", pod.UID, "generation", pod.Generation, "update", msg)
 	m.recorder.WithLogger(logger).Eventf(pod, v1.EventTypeNormal, events.ContainersChanged, "%s%s", strings.ToUpper(msg[:1]), msg[1:])
 }
 
@@ -60,16 +61,16 @@ func (m *manager) reportAllocated(logger klog.Logger, allocatedPod, pod *v1.Pod)
 // cannot be allocated.
 func (m *manager) reportPending(logger klog.Logger, allocatedPod, pod *v1.Pod, reason, message string) {
 	description := fmt.Sprintf("%s (%s)", message, describeUpdate(allocatedPod, pod))
-	logger.Info("Pod update cannot be allocated", "pod", klog.KObj(pod), "podUID", pod.UID, "reason", reason, "message", description)
-	logBlockedImages(logger, allocatedPod, pod, reason, description)
-
 	hadSameDescription := slices.ContainsFunc(m.statusManager.GetPodResizeConditions(pod.UID),
 		func(c *v1.PodCondition) bool { return c.Type == v1.PodResizePending && c.Message == description })
 	changed := m.statusManager.SetPodResizePendingCondition(pod.UID, reason, description, pod.Generation)
 	if !changed {
 		// A retry has the same reason and generation.
+		logPending(logger.V(4), allocatedPod, pod, reason, description)
 		return
 	}
+	logPending(logger, allocatedPod, pod, reason, description)
+
 	changesContainers := addsOrRemoves(allocatedPod, pod)
 	if changesContainers && hadSameDescription {
 		// The pod has a new generation, but the event would be identical to the last one.
@@ -87,4 +88,17 @@ func (m *manager) reportPending(logger klog.Logger, allocatedPod, pod *v1.Pod, r
 		msg = events.PodResizePendingMsg(logger, pod, reason, message, pod.Generation)
 	}
 	m.recorder.WithLogger(logger).Eventf(pod, v1.EventTypeWarning, eventType, "%s", msg)
+}
+
+// logPending logs why the update from allocatedPod to pod is Deferred or Infeasible.
+func logPending(logger klog.Logger, allocatedPod, pod *v1.Pod, reason, message string) {
+	if !logger.Enabled() {
+		return
+	}
+	if reason == v1.PodReasonInfeasible {
+		logger.Info("Pod update is infeasible", "pod", klog.KObj(pod), "podUID", pod.UID, "generation", pod.Generation, "message", message)
+	} else {
+		logger.Info("Pod update is deferred, will retry", "pod", klog.KObj(pod), "podUID", pod.UID, "generation", pod.Generation, "reason", reason, "message", message)
+	}
+	logBlockedImages(logger, allocatedPod, pod, reason, message)
 }

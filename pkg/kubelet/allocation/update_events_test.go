@@ -17,15 +17,20 @@ limitations under the License.
 package allocation
 
 import (
+	"fmt"
 	goruntime "runtime"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	v1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	"k8s.io/client-go/tools/record"
+	"k8s.io/klog/v2"
+	klogtesting "k8s.io/klog/v2/ktesting"
 	featurestesting "k8s.io/kubernetes/pkg/features/testing"
 	containertest "k8s.io/kubernetes/pkg/kubelet/container/testing"
 	kubetypes "k8s.io/kubernetes/pkg/kubelet/types"
@@ -157,5 +162,77 @@ func TestAllocationClearsPreviousResizeError(t *testing.T) {
 	got := v1.PodCondition{Type: conditions[0].Type, Reason: conditions[0].Reason, Message: conditions[0].Message, ObservedGeneration: conditions[0].ObservedGeneration}
 	if diff := cmp.Diff(v1.PodCondition{Type: v1.PodResizeInProgress, ObservedGeneration: pod.Generation}, got); diff != "" {
 		t.Errorf("condition (-want +got):\n%s", diff)
+	}
+}
+
+func TestAllocationDecisionsAreLogged(t *testing.T) {
+	if goruntime.GOOS == "windows" {
+		t.Skip("resize is not supported on Windows")
+	}
+	added := func(cpu string) func(*v1.Pod) {
+		return func(pod *v1.Pod) {
+			c := container("new", "new:1", cpu)
+			c.Env = []v1.EnvVar{{Name: "TOKEN", Value: "secret-value"}}
+			pod.Spec.Containers = append(pod.Spec.Containers, c)
+		}
+	}
+	for name, tc := range map[string]struct {
+		update func(*v1.Pod)
+		// want and wantOnRetry are the messages about the update, each with its level.
+		want, wantOnRetry []string
+		wantDetail        string
+	}{
+		"allocated": {
+			update:     added("1"),
+			want:       []string{"2: Allocated pod update"},
+			wantDetail: `added container \"new\": cpu 1`,
+		},
+		"deferred": {
+			update:      added("1800m"),
+			want:        []string{"2: Predicate failed on Pod", "0: Pod update is deferred, will retry"},
+			wantOnRetry: []string{"4: Pod update is deferred, will retry"},
+			wantDetail:  `reason="OutOfcpu"`,
+		},
+		"infeasible": {
+			update:     added("2500m"),
+			want:       []string{"2: Predicate failed on Pod", "0: Pod update is infeasible"},
+			wantDetail: "requested: 4500m",
+		},
+		"image update of a pod that is not dynamic": {
+			update: func(pod *v1.Pod) { pod.Spec.Containers[0].Image = "main:2" },
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			featurestesting.SetDynamicContainersDuringTest(t, true)
+			logger, _ := ktesting.NewTestContext(t)
+			pod := runningPod(container("main", "main:1", "2"))
+			other := runningPod(container("other", "other:1", "500m"))
+			other.UID = "other"
+			runtime := &containertest.FakeRuntime{SwapBehavior: map[string]kubetypes.SwapBehavior{"new": kubetypes.NoSwap}}
+			m := makeAllocationManager(t, runtime, []*v1.Pod{pod, other}, nil)
+			require.NoError(t, m.SetAllocatedResources(logger, pod.DeepCopy()))
+			require.NoError(t, m.SetAllocatedResources(logger, other))
+			tc.update(pod)
+			pod.Generation++
+			m.PushPendingResize(logger, pod.UID)
+
+			allocate := func() (messages []string, log string) {
+				logger := klogtesting.NewLogger(t, klogtesting.NewConfig(klogtesting.BufferLogs(true), klogtesting.Verbosity(4)))
+				m.RetryPendingResizes(klog.NewContext(t.Context(), logger), TriggerReasonPodUpdated)
+				buffer := logger.GetSink().(klogtesting.Underlier).GetBuffer()
+				for _, entry := range buffer.Data() {
+					if entry.Verbosity <= 2 || strings.HasPrefix(entry.Message, "Pod update") {
+						messages = append(messages, fmt.Sprintf("%d: %s", entry.Verbosity, entry.Message))
+					}
+				}
+				return messages, buffer.String()
+			}
+			messages, log := allocate()
+			assert.Equal(t, tc.want, messages)
+			assert.Contains(t, log, tc.wantDetail)
+			assert.NotContains(t, log, "secret-value")
+			messages, _ = allocate()
+			assert.Equal(t, tc.wantOnRetry, messages, "retry")
+		})
 	}
 }

@@ -26,6 +26,7 @@ import (
 
 	v1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
+	"k8s.io/klog/v2"
 	v1helper "k8s.io/kubernetes/pkg/apis/core/v1/helper"
 	v1qos "k8s.io/kubernetes/pkg/apis/core/v1/helper/qos"
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
@@ -71,6 +72,8 @@ func (h *addedContainersHandler) Admit(ctx context.Context, attrs *PodAdmitAttri
 	added.Operation = AddOperation
 	result := h.PodAdmitHandler.Admit(ctx, &added)
 	if !result.Admit {
+		klog.FromContext(ctx).V(4).Info("Resource managers rejected the added containers, retrying without the pod's devices",
+			"pod", klog.KObj(attrs.Pod), "reason", result.Reason, "message", result.Message)
 		added.Pod = withoutDevices(attrs.Pod)
 		result = h.PodAdmitHandler.Admit(ctx, &added)
 	}
@@ -148,14 +151,18 @@ func (a *PodAdmitAttributes) addedContainers() *v1.Pod {
 //   - A node affinity mismatch. Node labels can change after scheduling.
 //   - A shortage of a resource whose request does not increase. The resources of removed containers
 //     count as free, because added containers wait for those containers to terminate.
-func (a *PodAdmitAttributes) withoutPreexistingFailures(reasons []PredicateFailureReason) []PredicateFailureReason {
+func (a *PodAdmitAttributes) withoutPreexistingFailures(logger klog.Logger, reasons []PredicateFailureReason) []PredicateFailureReason {
 	if a.AllocatedPod == nil || len(reasons) == 0 {
 		return reasons
 	}
 	allocated := kubecontainer.PodRequests(a.AllocatedPod)
 	allocated[v1.ResourcePods] = resource.MustParse("1")
 	return slices.DeleteFunc(reasons, func(reason PredicateFailureReason) bool {
-		return isPreexistingFailure(reason, allocated)
+		if !isPreexistingFailure(reason, allocated) {
+			return false
+		}
+		logger.V(4).Info("Ignoring admission failure that the pod update did not cause", "pod", klog.KObj(a.Pod), "reason", reason.GetReason())
+		return true
 	})
 }
 

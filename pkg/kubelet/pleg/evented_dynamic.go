@@ -94,10 +94,12 @@ func (r reconnectingRuntime) GetContainerEvents(ctx context.Context, events chan
 		if time.Since(began) > maxReconnectDelay {
 			backoff = initial
 		}
+		delay := backoff.Step()
+		klog.FromContext(ctx).V(4).Info("Container event stream ended, will reconnect", "retryAfter", delay, "err", err)
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
-		case <-time.After(backoff.Step()):
+		case <-time.After(delay):
 		}
 	}
 }

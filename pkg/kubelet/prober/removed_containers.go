@@ -23,6 +23,7 @@ import (
 
 	v1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/klog/v2"
 	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
 )
@@ -31,7 +32,7 @@ import (
 // terminating pod: liveness and startup probes immediately, and readiness probes after the
 // container exits. A new container with the same name gets new workers. The caller must hold
 // m.workerLock.
-func (m *manager) stopRemovedContainers(pod *v1.Pod) {
+func (m *manager) stopRemovedContainers(logger klog.Logger, pod *v1.Pod) {
 	for key, worker := range m.workers {
 		if key.podUID != pod.UID {
 			continue
@@ -45,6 +46,7 @@ func (m *manager) stopRemovedContainers(pod *v1.Pod) {
 		if key.probeType == readiness && !isNameReused && m.isRunning(key.podUID, key.containerName) {
 			continue
 		}
+		logger.V(3).Info("Stopping the probe of a removed container", "pod", klog.KObj(pod), "containerName", key.containerName, "probeType", key.probeType)
 		worker.stop()
 		// The worker exits asynchronously. Delete its entry now, so that it does not block the worker of
 		// a new container with the same name.

@@ -23,6 +23,7 @@ import (
 	v1 "k8s.io/api/core/v1"
 	apiequality "k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/component-helpers/podcontainers"
+	"k8s.io/klog/v2"
 	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
 )
@@ -45,7 +46,7 @@ func (d statusDebounce) delays(sentVersion uint64) bool {
 }
 
 // debounce sets next.debounce if the status can wait, and schedules a sync for its deadline.
-func (m *manager) debounce(pod *v1.Pod, previous, next *versionedPodStatus) {
+func (m *manager) debounce(logger klog.Logger, pod *v1.Pod, previous, next *versionedPodStatus) {
 	if !kubecontainer.AllocatesPodSpec(pod) || !isTransient(pod, &previous.status, &next.status) {
 		return
 	}
@@ -54,6 +55,7 @@ func (m *manager) debounce(pod *v1.Pod, previous, next *versionedPodStatus) {
 		next.debounce = previous.debounce
 		return
 	}
+	logger.V(4).Info("Delaying a status update that only reports starting or terminating containers", "pod", klog.KObj(pod), "delay", statusDebounceDelay)
 	next.debounce = statusDebounce{after: previous.version, deadline: time.Now().Add(statusDebounceDelay)}
 	time.AfterFunc(statusDebounceDelay, func() {
 		select {

@@ -29,6 +29,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/strategicpatch"
 	"k8s.io/component-helpers/podcontainers"
+	"k8s.io/klog/v2"
 	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
 	statusutil "k8s.io/kubernetes/pkg/util/pod"
@@ -77,7 +78,9 @@ func (m *manager) patchPodStatus(ctx context.Context, pod *v1.Pod, status v1.Pod
 	if !kubecontainer.AllocatesPodSpec(pod) {
 		return statusutil.PatchPodStatus(ctx, m.kubeClient, pod.Namespace, pod.Name, pod.UID, pod.Status, status)
 	}
+	logger := klog.FromContext(ctx)
 	if FailIfContainersNeverRan(pod, &status) {
+		logger.V(4).Info("Reporting the pod as failed, because added containers never ran", "pod", klog.KObj(pod), "message", status.Message)
 		m.failCachedStatus(pod)
 	}
 	// The API server accepts additions until it has stored a terminal phase or a deletion.
@@ -102,6 +105,7 @@ func (m *manager) patchPodStatus(ctx context.Context, pod *v1.Pod, status v1.Pod
 	if len(intermediate.ContainerStatuses) == len(status.ContainerStatuses) {
 		return nil, nil, false, err
 	}
+	logger.V(4).Info("API server rejected the restart of a removed container, retrying the status update in two steps", "pod", klog.KObj(pod))
 	newPod, _, _, err = m.patch(ctx, pod, intermediate, "")
 	if err != nil {
 		return nil, nil, false, err

@@ -48,9 +48,12 @@ var mountBackoff = wait.Backoff{Duration: 500 * time.Microsecond, Factor: 1.2, S
 func (vm *volumeManager) WaitForVolumes(ctx context.Context, pod *v1.Pod, names sets.Set[string]) error {
 	podName := util.GetUniquePodName(pod)
 	expected := sets.List(names)
-	if len(vm.getUnmountedVolumes(podName, expected)) == 0 {
+	unmounted := vm.getUnmountedVolumes(podName, expected)
+	if len(unmounted) == 0 {
 		return nil
 	}
+	logger := klog.FromContext(ctx)
+	logger.V(4).Info("Waiting for the container's volumes to attach and mount", "pod", klog.KObj(pod), "unmountedVolumes", unmounted)
 	ctx, cancel := context.WithTimeout(ctx, podAttachAndMountTimeout)
 	defer cancel()
 	began := time.Now()
@@ -77,6 +80,7 @@ func (vm *volumeManager) WaitForVolumes(ctx context.Context, pod *v1.Pod, names 
 	if err != nil {
 		return fmt.Errorf("unmounted volumes=%v: %w", vm.getUnmountedVolumes(podName, expected), err)
 	}
+	logger.V(4).Info("The container's volumes are attached and mounted", "pod", klog.KObj(pod), "duration", time.Since(began))
 	return nil
 }
 

@@ -31,7 +31,7 @@ import (
 // dropUnmountedVolumes removes volumes from the desired state of world if they were never mounted
 // and no container uses them anymore. Otherwise, the kubelet would retry a mount that may never
 // succeed.
-func (dswp *desiredStateOfWorldPopulator) dropUnmountedVolumes(pod *v1.Pod, used sets.Set[string]) {
+func (dswp *desiredStateOfWorldPopulator) dropUnmountedVolumes(logger klog.Logger, pod *v1.Pod, used sets.Set[string]) {
 	if !kubecontainer.AllocatesPodSpec(pod) {
 		return
 	}
@@ -63,6 +63,7 @@ func (dswp *desiredStateOfWorldPopulator) dropUnmountedVolumes(pod *v1.Pod, used
 		if !dswp.actualStateOfWorld.PodRemovedFromVolume(podName, volume.VolumeName) {
 			continue
 		}
+		logger.V(4).Info("Canceling the mount of a volume that no container uses", "pod", klog.KObj(pod), "volumeName", volume.VolumeName)
 		dswp.desiredStateOfWorld.DeletePodFromVolume(podName, volume.VolumeName)
 	}
 }
