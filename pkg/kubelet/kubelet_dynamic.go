@@ -101,10 +101,12 @@ func (kl *Kubelet) collectOperationResults(pod *v1.Pod, podStatus *kubecontainer
 	}
 	for name, op := range podStatus.Operations.All() {
 		isRemoved := kubecontainer.GetContainerSpec(pod, name) == nil
+		isCurrentStart := op.Value.Action == kubecontainer.StartContainer && op.Value.Generation == podStatus.AddedContainers[name]
 		switch {
 		case isRemoved && !podStatus.HasRemovedContainer(name):
 			podStatus.Operations.Delete(name)
-		case isRemoved || op.Value.Action != kubecontainer.StartContainer || op.IsCanceled() || op.Value.Generation != podStatus.AddedContainers[name]:
+		case isRemoved || !isCurrentStart || op.IsCanceled():
+			// Only a start of the allocated container can explain why that container is waiting.
 			kl.reasonCache.Remove(pod.UID, name)
 		case !op.InProgress():
 			kl.reasonCache.Update(pod.UID, kubecontainer.PodSyncResult{SyncResults: []*kubecontainer.SyncResult{op.Value.Result}})
