@@ -147,6 +147,7 @@ func TestSwapVerifiesUnderTraffic(t *testing.T) {
 }
 
 func TestSwapDoesNotWaitForTheGracePeriod(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	f := newFixture(t)
 	template := framework.NewPod("main", "sidecar")
@@ -178,12 +179,10 @@ func TestSwapRollsBackBeforeALivenessProbeFails(t *testing.T) {
 }
 
 func TestSwapFitsTheLimitRange(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	for name, limit := range map[string]string{"minimum": "min: {memory: 64Mi}", "ratio": "maxLimitRequestRatio: {memory: 2}"} {
 		t.Run(name, func(t *testing.T) {
-			if name == "ratio" {
-				skipIfShort(t)
-			}
 			t.Parallel()
 			f := newFixture(t)
 			f.apply("{apiVersion: v1, kind: LimitRange, metadata: {name: limits}, spec: {limits: [{type: Container, " + limit + "}]}}")
@@ -200,6 +199,7 @@ func TestSwapFitsTheLimitRange(t *testing.T) {
 }
 
 func TestSwapWithABudgetForThePrimary(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	f := newFixture(t)
 	pods := f.deploy(1, framework.NewPod("main", "sidecar"), nil)
@@ -215,6 +215,7 @@ func TestSwapWithABudgetForThePrimary(t *testing.T) {
 }
 
 func TestSwapFixesAPendingPod(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	f := newFixture(t)
 	pending, running := framework.NewPod("main", "sidecar"), framework.NewPod("main", "sidecar")
@@ -294,6 +295,7 @@ func TestSwapRollsBackByDigest(t *testing.T) {
 }
 
 func TestSwapFailsIfThePodIsDeleted(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	f := newFixture(t)
 	pod := f.Start(framework.NewPod("main", "sidecar"))
@@ -310,6 +312,7 @@ func TestSwapFailsIfThePodIsDeleted(t *testing.T) {
 }
 
 func TestSwapReplacesTheOnlyContainer(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	f := newFixture(t)
 	pod := f.Start(framework.NewPod("old"))
