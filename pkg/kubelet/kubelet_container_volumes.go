@@ -54,7 +54,6 @@ func (kl *Kubelet) prepareContainerVolumes(ctx context.Context, pod *v1.Pod, con
 	single.Spec.EphemeralContainers = nil
 	single.Spec.Containers = []v1.Container{*container}
 	mounts, devices, _ := volumeutil.GetPodVolumeNames(&single, false)
-	ctx = klog.NewContext(ctx, klog.LoggerWithValues(klog.FromContext(ctx), "containerName", container.Name))
 	if err := kl.volumeManager.WaitForVolumes(ctx, pod, mounts.Union(devices)); err != nil {
 		return fmt.Errorf("unable to attach or mount volumes: %w", err)
 	}

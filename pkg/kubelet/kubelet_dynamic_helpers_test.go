@@ -81,6 +81,8 @@ type fakeDynamicRuntime struct {
 	kubecontainer.DynamicRuntime
 	lock sync.Mutex
 	held []v1.Container
+	// podCgroupError is the error in every SyncPlan.
+	podCgroupError error
 }
 
 func (r *fakeDynamicRuntime) setHeld(held []v1.Container) {
@@ -90,7 +92,7 @@ func (r *fakeDynamicRuntime) setHeld(held []v1.Container) {
 }
 
 func (r *fakeDynamicRuntime) PreparePodSync(_ context.Context, pod *v1.Pod, _ *kubecontainer.PodStatus, _ *v1.PodStatus) kubecontainer.SyncPlan {
-	return kubecontainer.SyncPlan{PodToActuate: pod}
+	return kubecontainer.SyncPlan{PodToActuate: pod, PodCgroupError: r.podCgroupError}
 }
 
 func (r *fakeDynamicRuntime) GetHeldResources(*v1.Pod) v1.PodSpec {

@@ -176,3 +176,20 @@ func TestBackfillClearsStalePendingCondition(t *testing.T) {
 		})
 	}
 }
+
+func TestSyncPodReportsPodCgroupErrorAsFailedResize(t *testing.T) {
+	tCtx, testKubelet := newDynamicKubelet(t, true)
+	kl := testKubelet.kubelet
+	kl.dynamicRuntime = &fakeDynamicRuntime{podCgroupError: errors.New("the cgroup is read-only")}
+	pod := podOfContainers("main")
+	kl.podManager.SetPods([]*v1.Pod{pod})
+
+	_, _, err := kl.SyncPod(tCtx, kubetypes.SyncPodUpdate, pod, nil, asDynamic(pod, statusOfMain(), nil))
+
+	require.ErrorContains(t, err, kubecontainer.ErrResizePodInPlace.Error())
+	conditions := kl.statusManager.GetPodResizeConditions(pod.UID)
+	require.Len(t, conditions, 1)
+	require.Equal(t, v1.PodResizeInProgress, conditions[0].Type)
+	require.Equal(t, v1.PodReasonError, conditions[0].Reason)
+	require.Equal(t, "the cgroup is read-only", conditions[0].Message)
+}

@@ -414,6 +414,8 @@ func (m *manager) admissionContext(ctx context.Context, pod *v1.Pod) context.Con
 // isPermanentRejection returns true if an admission handler has rejected an update for a cause that
 // cannot change while the kubelet runs. It also returns the metric label of that cause. Any other
 // cause, such as node pressure or resources that other pods hold, can end without a pod update.
+//
+// A plain resize (isPlainResize) is not checked, so it stays Deferred as in upstream.
 func isPermanentRejection(result lifecycle.PodAdmitResult) (permanent bool, metricLabel string) {
 	switch result.Reason {
 	case lifecycle.ExceedsNodeAllocatable:
@@ -440,6 +442,8 @@ func isPermanentRejection(result lifecycle.PodAdmitResult) (permanent bool, metr
 // PodResizePending condition:
 //   - With the reason Infeasible, the kubelet does not try again until the pod is updated.
 //   - Any other reason, such as OutOfcpu, makes the update Deferred, and the kubelet retries it.
+//
+// The first rejection decides, so a temporary cause can hide a permanent one until a retry.
 func (m *manager) canAllocateUpdate(ctx context.Context, allocatedPod, pod *v1.Pod) (bool, string, string) {
 	checkCapacity := needsCapacityAdmission(allocatedPod, pod)
 	attrs := &lifecycle.PodAdmitAttributes{Pod: pod, Operation: lifecycle.ResizeOperation, AllocatedPod: allocatedPod}

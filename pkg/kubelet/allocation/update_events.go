@@ -65,7 +65,7 @@ func (m *manager) reportPending(logger klog.Logger, allocatedPod, pod *v1.Pod, r
 		func(c *v1.PodCondition) bool { return c.Type == v1.PodResizePending && c.Message == description })
 	changed := m.statusManager.SetPodResizePendingCondition(pod.UID, reason, description, pod.Generation)
 	if !changed {
-		// A retry has the same reason and generation.
+		// The condition already says Deferred or Infeasible for this generation, so this is a retry.
 		logPending(logger.V(4), allocatedPod, pod, reason, description)
 		return
 	}

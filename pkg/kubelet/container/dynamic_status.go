@@ -40,9 +40,11 @@ const MaxRemovedContainerStatuses = 10
 // AllocatesPodSpec is true, the pod worker sets it in a copy for each sync (WithAllocation).
 type DynamicStatus struct {
 	// Dynamic is true once the kubelet has allocated an addition or a removal for the pod. The sync of
-	// a dynamic pod does not wait for its operations.
+	// a dynamic pod does not wait for its operations, so the pod worker detaches Operations whenever
+	// it sets this field.
 	Dynamic bool
-	// AddedContainers maps the name of each added container to its generation. See
+	// AddedContainers maps the name of each added container to its generation: the pod's
+	// metadata.generation at its allocation. Original containers have no entry. See
 	// NextContainerGenerations.
 	AddedContainers map[string]int64
 	// RemovedContainerStatuses holds the runtime containers of removed containers, newest first.

@@ -114,7 +114,8 @@ func scheduleOperations(logger klog.Logger, pod *v1.Pod, podStatus *kubecontaine
 // scheduleSandboxStop reduces the actions of a sync that stops the sandbox.
 func scheduleSandboxStop(logger klog.Logger, pod *v1.Pod, podStatus *kubecontainer.PodStatus, changes *podActions) {
 	// Which regular containers must start depends on how they exit, so leave them to the next sync.
-	// The first init container must start now, because the sync deletes its restart count.
+	// Creating a sandbox deletes the init containers and their restart counts, so the first init
+	// container must start in the same sync.
 	*changes = podActions{
 		KillPod:               true,
 		CreateSandbox:         changes.CreateSandbox,
@@ -126,6 +127,7 @@ func scheduleSandboxStop(logger klog.Logger, pod *v1.Pod, podStatus *kubecontain
 	if inProgress == 0 {
 		return
 	}
+	// The sandbox still stops now, and prepareSandboxStop cancels the starts. Only the new one waits.
 	if changes.CreateSandbox {
 		logger.V(4).Info("Postponing the new sandbox until container operations have ended", "pod", klog.KObj(pod), "operationCount", inProgress)
 	}
@@ -333,7 +335,7 @@ func (s *scheduler) isOriginal(name string) bool {
 // decideStartInOrder is decideStart for containers[i], but also considers the order of the spec.
 func (s *scheduler) decideStartInOrder(containers []v1.Container, candidates []int, i int) decision {
 	spec := containerStartSpec(&containers[i])
-	// An added container does not wait for any other container (G2).
+	// An added container does not wait for any other container.
 	if !s.isOriginal(spec.container.Name) {
 		return s.decideStart(spec)
 	}
@@ -394,7 +396,7 @@ func (s *scheduler) decideStart(spec *startSpec) decision {
 	if s.podStatus.HasRemovedContainer(name) {
 		return decision{wait: waitForDeletion}
 	}
-	// The pod must not run more than it was admitted for (G3).
+	// The pod must not run more than it was admitted for.
 	if message := s.podStatus.ResourceWaits[name]; message != "" {
 		return decision{wait: waitForResources, detail: message}
 	}
@@ -419,7 +421,7 @@ func (s *scheduler) decideOperation(next *kubecontainer.ContainerOperation) deci
 	if !time.Now().Before(retryAt) {
 		return decision{isRetry: true, detail: failure.Error.Error()}
 	}
-	detail := fmt.Sprintf("%v, retrying at %s", failure.Error, retryAt.Format(time.RFC3339))
+	detail := fmt.Sprintf("%v, retrying no earlier than %s", failure.Error, retryAt.Format(time.RFC3339))
 	return decision{wait: waitForRetry, detail: detail, failures: []*kubecontainer.SyncResult{failure}}
 }
 

@@ -49,6 +49,7 @@ import (
 //	Committed  creates and starts the container, and then     the container still starts, but its
 //	           runs the postStart hook                        hook is interrupted
 //
+// A committed start can still cancel itself before it creates the container (confirmAllocation).
 // If its hook is interrupted, the start stops the container as its cleanup (killAfterPostStart). A
 // later sync stops any other container that should not run.
 
@@ -68,7 +69,8 @@ const (
 )
 
 var (
-	// errInterrupted ends a sync whose pod has become dynamic. Another sync is already queued.
+	// errInterrupted means that the pod became dynamic during the sync. The sync runs no further
+	// operations, because another sync is already queued.
 	errInterrupted = errors.New("the sync was interrupted")
 
 	// These are the reasons for canceling a start.
@@ -381,7 +383,7 @@ func (m *kubeGenericRuntimeManager) deleteLogsOfName(logger klog.Logger, pod *v1
 
 // commitStart must be called before a container is created. It returns an error if the start has
 // become stale. Otherwise, the caller must create and start the container with the returned
-// context, and then call release.
+// context, and call release before the postStart hook. release can be called more than once.
 //
 // That context is never canceled. Canceling a start makes containerd kill runc, which can leave the
 // container's cgroup frozen, so that the pod cannot be deleted.
@@ -427,8 +429,9 @@ func (m *kubeGenericRuntimeManager) commitStart(ctx context.Context, pod *v1.Pod
 // confirmAllocation cancels a start whose resources are no longer allocated, and returns an error
 // in that case. The sync that would cancel the start may not have run yet.
 //
-// Admission charges a pod the larger of its allocated and held resources. The container must
-// already hold its resources, so that a concurrent update cannot release them to another pod.
+// Admission charges a pod the larger of its allocated and held resources. Call confirmAllocation
+// after commitStart and setActuatedContainerResources, when the container holds its resources, so
+// that a concurrent update cannot release them to another pod.
 func (m *kubeGenericRuntimeManager) confirmAllocation(ctx context.Context, pod *v1.Pod, op *kubecontainer.Operation) error {
 	if op == nil || op.Value.Resources == nil || !m.runtimeHelper.IsDynamicPod(pod.UID) {
 		return nil

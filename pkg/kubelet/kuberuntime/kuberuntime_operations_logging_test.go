@@ -66,7 +66,7 @@ func TestSchedulerLogsWhyAStartWaits(t *testing.T) {
 		},
 		"backoff": {
 			setup:     func(s *kubecontainer.PodStatus) { failStart(pod, s, 2, time.Second) },
-			container: "added", reason: waitForRetry, detail: "CreateContainerConfigError, retrying at",
+			container: "added", reason: waitForRetry, detail: "CreateContainerConfigError, retrying no earlier than",
 		},
 		"old container running": {setup: reusedName(kubecontainer.ContainerStateRunning), container: "added", reason: waitForStop},
 		"old container exited":  {setup: reusedName(kubecontainer.ContainerStateExited), container: "added", reason: waitForDeletion},

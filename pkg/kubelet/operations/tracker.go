@@ -132,7 +132,7 @@ func (t *Tracker[T]) Wait(op *Operation[T]) bool {
 }
 
 // LastEnd returns the latest end time of the operations that are waiting for Collect, or the zero
-// time if there are none.
+// time if there are none. To collect all of them, the owner needs a newer observation.
 func (t *Tracker[T]) LastEnd() (last time.Time) {
 	for _, op := range t.InProgress() {
 		if op.hasEnded() && op.endedAt.After(last) {

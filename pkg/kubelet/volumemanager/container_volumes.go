@@ -29,6 +29,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/klog/v2"
+	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
 	"k8s.io/kubernetes/pkg/volume/util"
 	"k8s.io/kubernetes/pkg/volume/util/nestedpendingoperations"
 )
@@ -52,8 +53,8 @@ func (vm *volumeManager) WaitForVolumes(ctx context.Context, pod *v1.Pod, names 
 	if len(unmounted) == 0 {
 		return nil
 	}
-	logger := klog.FromContext(ctx)
-	logger.V(4).Info("Waiting for the container's volumes to attach and mount", "pod", klog.KObj(pod), "unmountedVolumes", unmounted)
+	logger := kubecontainer.OperationLogger(ctx)
+	logger.V(4).Info("Waiting for the container's volumes to attach and mount", "unmountedVolumes", unmounted)
 	ctx, cancel := context.WithTimeout(ctx, podAttachAndMountTimeout)
 	defer cancel()
 	began := time.Now()
@@ -80,7 +81,7 @@ func (vm *volumeManager) WaitForVolumes(ctx context.Context, pod *v1.Pod, names 
 	if err != nil {
 		return fmt.Errorf("unmounted volumes=%v: %w", vm.getUnmountedVolumes(podName, expected), err)
 	}
-	logger.V(4).Info("The container's volumes are attached and mounted", "pod", klog.KObj(pod), "duration", time.Since(began))
+	logger.V(4).Info("The container's volumes are attached and mounted", "duration", time.Since(began))
 	return nil
 }
 
