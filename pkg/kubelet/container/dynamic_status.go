@@ -170,10 +170,12 @@ func (podStatus *PodStatus) IsStarting(s *Status) bool {
 	if op.InProgress() {
 		return true
 	}
+	if !op.IsCanceled() {
+		return false
+	}
 	// A canceled start can leave its container running without a completed hook.
 	lifecycle := op.Value.Container.Lifecycle
-	hasPostStartHook := lifecycle != nil && lifecycle.PostStart != nil
-	return op.IsCanceled() && hasPostStartHook
+	return lifecycle != nil && lifecycle.PostStart != nil
 }
 
 // MayBeRunning returns true if the runtime container is running, or if its state is unknown and the
