@@ -26,6 +26,7 @@ import pytest
 import yaml
 
 INTEGRATION = Path(__file__).parent.parent
+EXPIRY_PREFIX = "expiry.dynamic-containers/"
 PRELUDE = """
 import os, sys, time, ray
 from ray_worker_container import worker_container
@@ -78,7 +79,7 @@ class Node:
         self.kubectl("delete", "pod", self.name)
 
     def pod(self):
-        return json.loads(self.kubectl("get", "pod", self.name, "-ojson", "--show-managed-fields"))
+        return json.loads(self.kubectl("get", "pod", self.name, "-ojson"))
 
     def shell(self, script, container="ray"):
         return self.kubectl("exec", self.name, "-c", container, "--", "bash", "-ec", script)
@@ -115,8 +116,12 @@ class Node:
         names = [container["name"] for container in pod["spec"]["containers"]]
         # KubeRay takes the first container to be Ray.
         assert names[:2] == ["ray", "broker"]
-        managers = [entry["manager"] for entry in pod["metadata"]["managedFields"]]
-        return names[2:] + running.split() + [m for m in managers if m.startswith("worker-")]
+        expiries = [
+            key.removeprefix(EXPIRY_PREFIX)
+            for key in pod["metadata"].get("annotations", {})
+            if key.startswith(EXPIRY_PREFIX)
+        ]
+        return names[2:] + running.split() + expiries
 
     def ready_condition(self):
         condition = next(c for c in self.pod()["status"]["conditions"] if c["type"] == "Ready")

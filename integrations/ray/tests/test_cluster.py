@@ -315,7 +315,7 @@ actors = [Actor.remote() for _ in range(20)]
 assert len(set(ray.get([actor.pid.remote() for actor in actors]))) == 20
 """
     )
-    # Each worker has a container in the spec, a runtime container and a field manager.
+    # Each worker has a container in the spec, a runtime container and an expiry.
     assert len(node.workers()) == 3 * 20
     node.shell(f"kill -KILL {pid}")
     driver.wait()
