@@ -405,6 +405,11 @@ func (k *checker) expectRetentionLimit(p *podHistory) {
 		if status.State.Terminated == nil || hasContainer(p.pod, status.Name) {
 			continue
 		}
+		// The documented exception to G4: the final status of a pod can have discarded containers, in
+		// addition to the retained ones.
+		if podutil.IsPodTerminal(p.pod) && p.discarded.Has(p.lastSpecID(status.Name)) {
+			continue
+		}
 		// A removal takes effect with its allocation.
 		if allocated := p.allocated(); allocated != nil && !hasContainer(allocated, status.Name) {
 			retained++
