@@ -24,17 +24,24 @@ import (
 	"k8s.io/client-go/kubernetes"
 )
 
-// checkNodes reports for each node whether it declares the feature.
+// checkNodes reports for each node whether it declares the feature. It warns only if no node does,
+// because a cluster can limit the feature to one node pool.
 func checkNodes(ctx context.Context, client kubernetes.Interface) []Result {
 	var results []Result
+	anyDeclares := false
 	err := each(ctx, client.CoreV1().Nodes().List, func(node *corev1.Node) {
-		result := Result{Status: OK, Object: node.Name, Message: "declares DynamicContainers"}
-		if !slices.Contains(node.Status.DeclaredFeatures, "DynamicContainers") {
-			result.Status = Warning
-			result.Message = "does not declare DynamicContainers"
-			result.Fix = "Enable the DynamicContainers feature gate on the kubelet. Until then, the node's pods cannot add or remove containers."
+		if slices.Contains(node.Status.DeclaredFeatures, "DynamicContainers") {
+			anyDeclares = true
+			results = append(results, Result{Status: OK, Object: node.Name, Message: "declares DynamicContainers"})
+		} else {
+			results = append(results, Result{Status: Info, Object: node.Name, Message: "does not declare DynamicContainers"})
 		}
-		results = append(results, result)
 	})
+	if !anyDeclares {
+		for i := range results {
+			results[i].Status = Warning
+			results[i].Fix = "Enable the DynamicContainers feature gate on the kubelet. Until then, the node's pods cannot add or remove containers."
+		}
+	}
 	return append(results, failures(err)...)
 }

@@ -42,6 +42,11 @@ var hazards = []struct {
 	message: "containers are not allocated",
 	fix:     "Before you replace the kubelet or the API server, remove the unallocated containers or free capacity. Otherwise, the new kubelet can fail this pod or another pod.",
 }, {
+	find:    unstartedContainers,
+	message: "containers have not started",
+	fix: "Before you replace the kubelet, wait for the added containers to start, or remove them. " +
+		"After a downgrade, a container that cannot start keeps the pod Pending, and nobody can remove that container.",
+}, {
 	find:    unfinishedRemovals,
 	message: "removal might not be complete",
 	fix: "Before you replace the kubelet or the API server, revert any deferred update and wait for the removed containers to terminate. " +
@@ -50,6 +55,16 @@ var hazards = []struct {
 	find:    unmountedEmptyDirs,
 	message: "emptyDir volumes might hold data of removed containers",
 	fix:     "Before you replace the kubelet, copy the data or add a container that mounts the volume. The new kubelet deletes an emptyDir that no container mounts.",
+}, {
+	find:    exemptContainers,
+	message: "containers are exempt from pod readiness",
+	fix: "Before you replace the kubelet, remove the exempt containers, or delete the exemption's annotation of each one that stays ready. " +
+		"The new kubelet ignores exemptions, so an unready container takes the pod out of its Services.",
+}, {
+	find:    temporaryContainers,
+	message: "containers are temporary",
+	fix: "Before you replace the kubelet or the API server, let run and swap finish, repeat an interrupted swap, and run 'kubectl dynamic prune'. " +
+		"Without the feature, nobody can remove these containers, and they can keep the pod out of its Services.",
 }, {
 	find:            orphanedEphemeralContainers,
 	message:         "ephemeral containers target removed containers",
@@ -96,6 +111,22 @@ func unallocatedContainers(pod *corev1.Pod) []string {
 	return names
 }
 
+// unstartedContainers returns the allocated containers of a running pod that have never started.
+// Those are added containers, because the original ones start before the pod is Running.
+func unstartedContainers(pod *corev1.Pod) []string {
+	if pod.Status.Phase != corev1.PodRunning {
+		return nil
+	}
+	var names []string
+	for _, status := range pod.Status.ContainerStatuses {
+		neverStarted := status.State.Waiting != nil && status.LastTerminationState.Terminated == nil
+		if neverStarted && dynamiccontainers.StateOf(pod, &status) == dynamiccontainers.StateAllocated {
+			names = append(names, status.Name)
+		}
+	}
+	return names
+}
+
 func unfinishedRemovals(pod *corev1.Pod) []string {
 	pending := slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool { return c.Type == corev1.PodResizePending })
 	var names []string
@@ -131,6 +162,30 @@ func unmountedEmptyDirs(pod *corev1.Pod) []string {
 	for _, volume := range pod.Spec.Volumes {
 		if volume.EmptyDir != nil && !mounted.Has(volume.Name) {
 			names = append(names, volume.Name)
+		}
+	}
+	return names
+}
+
+// exemptContainers includes the ready ones, because they can exit after a downgrade has made it
+// impossible to remove them.
+func exemptContainers(pod *corev1.Pod) []string {
+	var names []string
+	for _, container := range pod.Spec.Containers {
+		if dynamiccontainers.HasReadinessExemption(pod, container.Name) {
+			names = append(names, container.Name)
+		}
+	}
+	return names
+}
+
+// temporaryContainers returns the containers that a client intends to remove, such as the command
+// of run and the placeholders of swap.
+func temporaryContainers(pod *corev1.Pod) []string {
+	var names []string
+	for _, container := range pod.Spec.Containers {
+		if slices.Contains(container.Env, dynamiccontainers.ExpiryMarker) {
+			names = append(names, container.Name)
 		}
 	}
 	return names

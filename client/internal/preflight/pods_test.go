@@ -26,6 +26,8 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/client-go/kubernetes/fake"
 	clienttesting "k8s.io/client-go/testing"
+
+	"dynamic-containers/client/dynamiccontainers"
 )
 
 type podOption func(*corev1.Pod)
@@ -55,6 +57,18 @@ func status(name string, state corev1.ContainerState) podOption {
 	}
 }
 
+func exempt(name string) podOption {
+	return func(pod *corev1.Pod) {
+		metav1.SetMetaDataAnnotation(&pod.ObjectMeta, dynamiccontainers.ReadinessExemptAnnotationPrefix+name, "true")
+	}
+}
+
+func temporaryContainer(name string) podOption {
+	return func(pod *corev1.Pod) {
+		pod.Spec.Containers = append(pod.Spec.Containers, corev1.Container{Name: name, Env: []corev1.EnvVar{dynamiccontainers.ExpiryMarker}})
+	}
+}
+
 func phase(phase corev1.PodPhase) podOption {
 	return func(pod *corev1.Pod) { pod.Status.Phase = phase }
 }
@@ -72,6 +86,9 @@ func TestCheckPods(t *testing.T) {
 	deferred := func(pod *corev1.Pod) {
 		pod.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodResizePending, Status: corev1.ConditionTrue, Reason: corev1.PodReasonDeferred}}
 	}
+	restarting := func(pod *corev1.Pod) {
+		pod.Status.ContainerStatuses[0] = corev1.ContainerStatus{Name: "main", State: creating, LastTerminationState: terminated}
+	}
 	initContainer := func(pod *corev1.Pod) { pod.Spec.InitContainers = []corev1.Container{{Name: "init"}} }
 	volumes := func(pod *corev1.Pod) {
 		for _, name := range []string{"regular", "init", "ephemeral", "unmounted"} {
@@ -88,7 +105,10 @@ func TestCheckPods(t *testing.T) {
 		options []podOption
 		want    []string
 	}{
-		"allocated addition":       {[]podOption{container("a"), status("a", creating)}, nil},
+		"allocated addition":       {[]podOption{container("a"), status("a", running)}, nil},
+		"addition that waits":      {[]podOption{container("a"), status("a", creating)}, []string{"containers have not started: a"}},
+		"new pod that waits":       {[]podOption{container("a"), status("a", creating), phase(corev1.PodPending)}, nil},
+		"restart that waits":       {[]podOption{restarting}, nil},
 		"unallocated addition":     {[]podOption{container("a"), status("a", unallocated)}, []string{"containers are not allocated: a"}},
 		"unreported addition":      {[]podOption{container("a")}, []string{"containers are not allocated: a"}},
 		"new pod without statuses": {[]podOption{container("a"), phase(corev1.PodPending)}, nil},
@@ -104,6 +124,19 @@ func TestCheckPods(t *testing.T) {
 		"ephemeral container targets": {
 			[]podOption{initContainer, debugger(""), debugger("main"), debugger("init"), debugger("a")},
 			[]string{"ephemeral containers target removed containers: debug-a"},
+		},
+		"exempt container that has exited": {
+			[]podOption{container("a"), exempt("a"), status("a", terminated)},
+			[]string{"containers are exempt from pod readiness: a"},
+		},
+		"exempt container that can exit later": {
+			[]podOption{container("a"), exempt("a"), status("a", running)},
+			[]string{"containers are exempt from pod readiness: a"},
+		},
+		"exemption without a container": {[]podOption{exempt("a")}, nil},
+		"placeholder that drains the pod": {
+			[]podOption{temporaryContainer("a"), status("a", creating)},
+			[]string{"containers have not started: a", "containers are temporary: a"},
 		},
 		"queued pod": {
 			[]podOption{func(pod *corev1.Pod) { pod.Labels = map[string]string{"kueue.x-k8s.io/managed": "true"} }},

@@ -140,6 +140,21 @@ func TestCheckNodes(t *testing.T) {
 	node := func(name string, features ...string) *corev1.Node {
 		return &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name}, Status: corev1.NodeStatus{DeclaredFeatures: features}}
 	}
-	client := fake.NewSimpleClientset(node("a", "Other", "DynamicContainers"), node("b", "Other"))
-	expectResults(t, []string{"OK|a|declares DynamicContainers", "Warning|b|does not declare DynamicContainers"}, checkNodes(t.Context(), client))
+	for name, tc := range map[string]struct {
+		features []string
+		want     []string
+	}{
+		"one node pool has the feature": {
+			features: []string{"Other", "DynamicContainers"},
+			want:     []string{"Info|a|does not declare DynamicContainers", "OK|b|declares DynamicContainers"},
+		},
+		"no node has the feature": {
+			want: []string{"Warning|a|does not declare DynamicContainers", "Warning|b|does not declare DynamicContainers"},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			client := fake.NewSimpleClientset(node("a", "Other"), node("b", tc.features...))
+			expectResults(t, tc.want, checkNodes(t.Context(), client))
+		})
+	}
 }
