@@ -47,10 +47,18 @@ image::base() {
     logged "${KIND_DIR}/base.log" docker build --tag=kindest/base:dynamic --build-arg=PAUSE="${pause}" -
 }
 
+# image::iptables_files lists the binaries that kube-proxy runs, and their libraries: iptables, nft,
+# and (for IPVS mode) ipset and modprobe.
+image::iptables_files() {
+  local binaries=(/usr/sbin/{ip,ip6}tables{,-save,-restore} /usr/sbin/{nft,ipset,modprobe} /usr/lib/*/xtables/*.so)
+  { printf '%s\n' "${binaries[@]}"; ldd "${binaries[@]}" | grep -o '/[^ :]*'; } | sort -u
+}
+
 # image::iptables prints a tar archive of kube-proxy's dependencies, taken from base image $1.
 image::iptables() {
-  docker run --rm --entrypoint=bash "$1" -c "$(declare -f iptables::files)
-    iptables::files | sed 's|^/||' | tar --create --dereference --ignore-failed-read --directory=/ --files-from=-"
+  docker run --rm --entrypoint=bash "$1" -c "$(declare -f image::iptables_files)
+    image::iptables_files | sed 's|^/||' |
+      tar --create --dereference --ignore-failed-read --directory=/ --files-from=-"
 }
 
 # image::inputs prints a checksum of all inputs of the node image. $1 is the base image.

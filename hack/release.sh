@@ -14,15 +14,16 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# Builds patched release archives with the same names and layout as upstream's, in _output/release:
+# Builds the release archives in _output/release. The first two have upstream's names and layout,
+# but contain only the components that this project patches.
 #
-#   kubernetes-server-<platform>.tar.gz   binaries, and the control plane and kube-proxy images;
-#                                         usable with 'kind build node-image --type file'
+#   kubernetes-server-<platform>.tar.gz   the kubelet, the control plane and its images, kubectl,
+#                                         and the files for kubeadm from build/kubeadm
 #   kubernetes-client-<platform>.tar.gz   kubectl, kubectl-convert and kubectl-dynamic
 #   kubernetes-<platform>.spdx.json       software bill of materials
 #   integrations-<platform>.tar.gz        mcp and, for Linux, broker and slurm-dynamic
 #   ray_worker_container-*.whl            the plugin for Ray
-#   kubectl-dynamic-src.tar.gz            the modules client and integrations
+#   dynamic-containers-src.tar.gz         this repository, including the documentation
 #   kubectl-dynamic-<platform>.tar.gz     the plugin, and dynamic.yaml, its manifest for krew
 #   SHA256SUMS
 #
@@ -30,20 +31,16 @@
 #
 # 'publish' adds the kind node image, and uploads everything as a draft release with GitHub's gh.
 #
-# The output is reproducible for the same commit and the same versions of Go, pigz and (for the
-# kube-proxy image) the Debian packages.
+# The output is reproducible for the same commit and the same versions of Go and pigz.
 #
 # Environment:
-#   KUBE_BUILD_PLATFORMS   for example, "linux/amd64 darwin/arm64" (default: the host platform).
-#                          Only the host platform's server archive includes images, because
-#                          iptables is copied from the host.
+#   KUBE_BUILD_PLATFORMS   for example, "linux/amd64 darwin/arm64" (default: the host platform)
 #   GOTOOLCHAIN            for example, go1.26.10 (default: the Go version of the upstream release)
 #   KUBE_GIT_VERSION       the version (default: v1.37.3+dynamic.N)
 
 set -o errexit -o nounset -o pipefail
 
 source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
-source "${REPO_ROOT}/hack/lib/image.sh"
 
 RELEASE_OUT=${REPO_ROOT}/_output/release
 REPOSITORY=$(sed -n 's/^module //p' "${REPO_ROOT}/go.mod")
@@ -80,32 +77,23 @@ release::source() {
   git -C "${repository}" update-ref "refs/tags/${KUBE_GIT_VERSION}" "$(git -C "${TREE}" rev-parse "composed^{commit}")"
   git -C "${repository}" archive "refs/tags/${KUBE_GIT_VERSION}" | release::compress >"${archive}"
   # The release also has binaries whose source is not in the composed tree.
-  git -C "${REPO_ROOT}" archive HEAD client integrations LICENSE |
-    release::compress >"${RELEASE_OUT}/kubectl-dynamic-src.tar.gz"
+  git -C "${REPO_ROOT}" archive --prefix=dynamic-containers/ HEAD |
+    release::compress >"${RELEASE_OUT}/dynamic-containers-src.tar.gz"
   tar --extract --to-stdout --file="${archive}" hack/lib/version.sh |
     grep --fixed-strings "'tag: ${KUBE_GIT_VERSION}'" >/dev/null ||
     log::die "hack/lib/version.sh in the source archive does not contain the tag ${KUBE_GIT_VERSION}"
 }
 
-# release::images builds the control plane and kube-proxy images from the binaries in $1 and adds
-# them to the server archive directory $2.
+# release::images builds the control plane images from the binaries in $1, which are for the
+# architecture $3. It adds them, and the kubeadm patches that select them, to the directory $2.
 release::images() {
-  iptables::files | sed 's|^/||' |
-    tar --create --sort=name --format=gnu --mtime=@0 --owner=0 --group=0 --numeric-owner \
-      --dereference --directory=/ --files-from=- >"${WORK}/iptables.tar"
-  go build -C "${REPO_ROOT}" -o "${WORK}/assemble" ./build/images
-  # Point -out at an empty directory, because assemble bundles any e2e images in that directory with
-  # the kube-proxy image.
-  mkdir -p "${WORK}/none"
-  "${WORK}/assemble" -server "$2" -bin "$1" -iptables "${WORK}/iptables.tar" -out "${WORK}/none"
-  local image
-  for image in "$2"/kubernetes/server/bin/*.tar; do
-    echo "${KUBE_GIT_VERSION/+/_}" >"${image%.tar}.docker_tag"
+  local image tag=${KUBE_GIT_VERSION/+/_}
+  go run -C "${REPO_ROOT}" ./build/images -bin "$1" -out "$2/server/bin" -release-tag "${tag}" -release-arch "$3"
+  for image in "$2"/server/bin/*.tar; do
+    echo "${tag}" >"${image%.tar}.docker_tag"
   done
-  iptables::licenses "$2/kubernetes/LICENSES/debian"
-  # List the image's Debian packages where syft looks for them.
-  iptables::packages | xargs dpkg-query --status | install -D /dev/stdin "$1/var/lib/dpkg/status"
-  install -D /etc/os-release "$1/etc/os-release"
+  cp -r "${REPO_ROOT}/build/kubeadm" "$2"
+  sed -i "s/:TAG$/:${tag}/" "$2"/kubeadm/*-image.yaml
 }
 
 # release::licenses copies the licenses of Go and of the modules in the binaries in $1 to $2.
@@ -155,8 +143,8 @@ release::integrations() {
   local bin=${WORK}/${name}/integrations/bin
   GOOS=${1%/*} GOARCH=${1#*/} GO_OUT=${bin} "${REPO_ROOT}/hack/build.sh" integrations
   release::licenses "${bin}" "${WORK}/${name}/integrations/LICENSES"
-  git -C "${REPO_ROOT}" archive HEAD 'integrations/*.md' 'integrations/*.yaml' |
-    tar --extract --directory="${WORK}/${name}"
+  # Omit the READMEs, whose links work only in the source archive.
+  git -C "${REPO_ROOT}" archive HEAD 'integrations/*.yaml' | tar --extract --directory="${WORK}/${name}"
   release::archive "${name}" "${WORK}/${name}"
   cp --link "${bin}"/* "$2"
 }
@@ -164,6 +152,8 @@ release::integrations() {
 release::wheel() {
   /usr/bin/python3 -m venv "${WORK}/python"
   "${WORK}/python/bin/pip" wheel --quiet --no-deps --wheel-dir="${RELEASE_OUT}" "${REPO_ROOT}/integrations/ray"
+  # The build backend leaves the wheel readable only by its owner.
+  chmod 644 "${RELEASE_OUT}"/*.whl
 }
 
 # release::platform builds the archives for one platform, such as linux/arm64.
@@ -172,7 +162,7 @@ release::platform() {
   local bin=${WORK}/bin/${tag} client=${WORK}/client/${tag} server=${WORK}/server/${tag}
   local targets=(kubectl kubectl-convert kubectl-dynamic)
   if [[ ${platform} == linux/* ]]; then
-    targets+=(kubernetes)
+    targets+=(kube-apiserver kube-controller-manager kube-scheduler kubelet)
   fi
   log::step "${platform}"
   GOTAGS=notest GOOS=${platform%/*} GOARCH=${platform#*/} GO_OUT=${bin} "${REPO_ROOT}/hack/build.sh" "${targets[@]}"
@@ -185,12 +175,8 @@ release::platform() {
 
   if [[ ${platform} == linux/* ]]; then
     cp -r "${client}/kubernetes/LICENSES" "${server}/kubernetes/"
-    if [[ ${platform} == "${HOST}" ]]; then
-      release::images "${bin}" "${server}"
-    else
-      log::warn "kubernetes-server-${tag}.tar.gz has no images; to include them, build on a ${platform} host"
-    fi
-    cp --link --force "${bin}"/kube* "${server}/kubernetes/server/bin/"
+    release::images "${bin}" "${server}/kubernetes" "${platform#*/}"
+    cp --link "${bin}"/kube* "${server}/kubernetes/server/bin/"
     echo "${KUBE_GIT_VERSION}" >"${server}/kubernetes/version"
     cp --link "${WORK}/kubernetes-src.tar.gz" "${server}/kubernetes/"
     release::archive "kubernetes-server-${tag}" "${server}"

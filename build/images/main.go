@@ -19,10 +19,11 @@ limitations under the License.
 // and tag, which are read from the composed tree. The output is reproducible.
 //
 // With -server, the command instead assembles the contents of a Kubernetes server tarball, from
-// which kind builds a node image.
+// which kind builds a node image. With -release-tag, it assembles the images of a release.
 package main
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"os"
@@ -49,6 +50,8 @@ const defaultPath = "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbi
 type image struct {
 	// ref is the full name, for example registry.k8s.io/pause:3.10.2.
 	ref string
+	// arch is the GOARCH of the image. The default is that of the host.
+	arch string
 	// base is an optional base layer.
 	base v1.Layer
 	// files is the content of the layer.
@@ -67,22 +70,27 @@ type inputs struct {
 
 func main() {
 	var in inputs
-	var out string
+	var out, releaseTag, releaseArch string
 	var server serverInputs
 	flag.StringVar(&in.tree, "tree", "_output/tree", "the composed Kubernetes tree")
 	flag.StringVar(&in.agnhost, "agnhost", "_output/images/agnhost", "the agnhost binary")
 	flag.StringVar(&in.busybox, "busybox", "/bin/busybox", "a statically linked busybox")
 	flag.StringVar(&out, "out", "_output/images", "the output directory for <image>.tar")
 	flag.StringVar(&server.out, "server", "", "assemble the contents of a server tarball in this directory instead")
-	flag.StringVar(&server.bin, "bin", "_output/bin", "with -server: the directory that contains the Kubernetes binaries")
+	flag.StringVar(&server.bin, "bin", "_output/bin", "with -server or -release-tag: the directory that contains the Kubernetes binaries")
 	flag.StringVar(&server.iptables, "iptables", "", "with -server: a tar archive of iptables, nft and their libraries")
 	flag.StringVar(&server.addons, "addons", "", "with -server: the directory with the binaries etcd and addons/*, for hosts where kind cannot pull the add-on images")
 	flag.StringVar(&server.kind, "kind", "", "with -addons: the kind source directory, from which the image names are read")
+	flag.StringVar(&releaseTag, "release-tag", "", "assemble the control plane images of a release with this tag instead")
+	flag.StringVar(&releaseArch, "release-arch", runtime.GOARCH, "with -release-tag: the architecture of the binaries")
 	flag.Parse()
 	var err error
-	if server.out != "" {
+	switch {
+	case server.out != "":
 		err = server.run(in.busybox, out)
-	} else {
+	case releaseTag != "":
+		err = writeReleaseImages(server.bin, out, releaseTag, releaseArch)
+	default:
 		err = run(in, out)
 	}
 	if err != nil {
@@ -226,6 +234,20 @@ func agnhost(in inputs, ref string) (*image, error) {
 	}}, nil
 }
 
+// binaryImage builds an image whose entrypoint is the named binary from dir.
+func binaryImage(ref, dir, binary string) (*image, error) {
+	files := newRootfs()
+	path := "usr/local/bin/" + binary
+	if err := files.copyIn(path, filepath.Join(dir, binary), 0o755); err != nil {
+		return nil, err
+	}
+	files.dir("tmp", 0o1777)
+	return &image{ref: ref, files: files, config: v1.Config{
+		Env:        []string{defaultPath},
+		Entrypoint: []string{"/" + path},
+	}}, nil
+}
+
 // busyboxRootfs returns a root file system with all applets of the given busybox binary.
 func busyboxRootfs(bin string) (*rootfs, error) {
 	list, err := exec.Command(bin, "--list").Output()
@@ -285,7 +307,7 @@ func (img *image) assemble() (name.Tag, v1.Image, error) {
 	}
 	full, err := mutate.ConfigFile(empty.Image, &v1.ConfigFile{
 		OS:           "linux",
-		Architecture: runtime.GOARCH,
+		Architecture: cmp.Or(img.arch, runtime.GOARCH),
 		Created:      v1.Time{Time: time.Unix(0, 0).UTC()},
 		RootFS:       v1.RootFS{Type: "layers"},
 		Config:       img.config,
@@ -309,8 +331,8 @@ func (img *image) assemble() (name.Tag, v1.Image, error) {
 	return tag, full, nil
 }
 
-// newLayer returns an uncompressed layer. The images never cross a network, so compression would
-// only slow down the import.
+// newLayer returns an uncompressed layer. Compression would only slow down an import, and a tool
+// that pushes the image to a registry compresses the layer itself.
 func newLayer(tar []byte) v1.Layer {
 	return static.NewLayer(tar, types.DockerUncompressedLayer)
 }

@@ -68,7 +68,7 @@ func (in serverInputs) run(busybox, e2eImages string) error {
 			return err
 		}
 	}
-	for _, binary := range []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler"} {
+	for _, binary := range controlPlane {
 		images := archive{}
 		if err := images.addBinary(refs[binary], in.bin, binary, nil); err != nil {
 			return err
@@ -164,18 +164,14 @@ func (a archive) add(img *image) error {
 	return nil
 }
 
-// addBinary adds an image whose entrypoint is the named binary from dir.
+// addBinary adds the result of binaryImage, on top of the optional base layer.
 func (a archive) addBinary(ref, dir, binary string, base v1.Layer) error {
-	files := newRootfs()
-	path := "usr/local/bin/" + binary
-	if err := files.copyIn(path, filepath.Join(dir, binary), 0o755); err != nil {
+	img, err := binaryImage(ref, dir, binary)
+	if err != nil {
 		return err
 	}
-	files.dir("tmp", 0o1777)
-	return a.add(&image{ref: ref, base: base, files: files, config: v1.Config{
-		Env:        []string{defaultPath},
-		Entrypoint: []string{"/" + path},
-	}})
+	img.base = base
+	return a.add(img)
 }
 
 // load adds the image of another archive.
