@@ -120,7 +120,7 @@ test: $(if $(WHAT),tree) ## Run the tests that this machine can run, or the unit
 	@$(if $(WHAT),hack/test-unit.sh $(WHAT) $(KUBE_TEST_ARGS),hack/test.sh)
 
 .PHONY: test-slow
-test-slow: ## Run every slow suite in turn, or SUITES='skew slurm', and print a table
+test-slow: ## Run every slow suite in turn, or SUITES='swap slurm', and print a table
 	@hack/test-slow.sh $(SUITES)
 
 .PHONY: test-unit
@@ -174,9 +174,12 @@ test-e2e-vm: tree ## Run e2e specs on the VM cluster (FOCUS=<regexp>)
 	@hack/build.sh cluster e2e metrics-server
 	@LOCAL_UP_CLUSTER=hack/vm.sh hack/test-e2e.sh $(if $(FOCUS),'$(FOCUS)')
 
+.PHONY: test-lifecycle
+test-lifecycle: tree ## Install, upgrade and uninstall a release on an unpatched kubeadm cluster
+	@hack/test-lifecycle.sh
+
 .PHONY: test-skew
-test-skew: tree ## Test version skew between patched and unpatched components on kind
-	@hack/test-skew.sh
+test-skew: test-lifecycle ## The same as test-lifecycle, which includes version skew
 
 .PHONY: test-upstream
 test-upstream: tree ## Test compatibility with Kubernetes 1.38 (UPSTREAM_VERSION=<version>)

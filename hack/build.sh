@@ -64,6 +64,7 @@ TREE_TOOLS=(crictl metrics-server addons)
 PLAIN_TOOLS=(
   # name          module          package                                        options
   'actionlint     actionlint      github.com/rhysd/actionlint/cmd/actionlint'
+  'crane          kyverno-1.18    github.com/google/go-containerregistry/cmd/crane strip fast'
   'etcd           etcd            go.etcd.io/etcd/server/v3'
   'gatekeeper     gatekeeper      github.com/open-policy-agent/gatekeeper/v3     strip fast'
   'golangci-lint  golangci-lint   .                                              strip'
@@ -211,10 +212,6 @@ build::containerd() {
     -ldflags "-s -w -X=${repo}/version.Version=$(build::version containerd "${repo}")"
 }
 
-build::crane() {
-  build::plain_tool crane kyverno-1.18 github.com/google/go-containerregistry/cmd/crane strip fast
-}
-
 build::crictl() {
   local repo=sigs.k8s.io/cri-tools
   build::tool_in_tree cri-tools "${repo}/cmd/crictl" "${GO_OUT}/crictl" \
@@ -226,13 +223,13 @@ build::istio() {
   local options=(strip fast tags=disable_pgv)
   GOTOOLCHAIN=go1.27.3 build::plain_tool istio istio istio.io/istio/pilot/cmd/pilot-discovery "${options[@]}"
   GOTOOLCHAIN=go1.27.3 build::plain_tool istio-manifest istio . "${options[@]}"
-  build::crane
+  build::from_table crane
 }
 
 build::kyverno-1.18() {
   build::plain_tool kyverno-1.18 kyverno-1.18 github.com/kyverno/kyverno/cmd/kyverno strip fast
   build::plain_tool cosign kyverno-1.18 github.com/sigstore/cosign/v3/cmd/cosign strip fast
-  build::crane
+  build::from_table crane
 }
 
 build::runc() {

@@ -87,7 +87,8 @@ needs test-swap               kind-up build/haproxy summary
 needs test-docs               up build/haproxy deb:{python3-kubernetes,python3-venv}
 needs test-model              up
 needs test-e2e-vm             vm-up
-needs test-skew               kind-up disk:16
+needs test-lifecycle          kind-up release disk:24
+needs test-skew               test-lifecycle
 needs test-upstream           test-client check:root summary disk:16
 needs test-policy-engines     up check:root disk:20
 needs test-mcp                up check:root debian-image deb:python3-venv
@@ -102,7 +103,7 @@ needs verify                  build verify/{boilerplate,prose,shellcheck,upstrea
 needs verify-all              verify verify/{alerts,codegen,vulnerabilities} disk:20
 needs verify-series           build
 needs update                  build verify/codegen
-needs release                 build check:clone deb:{jq,pigz,iptables,nftables,ipset,kmod,python3-venv} disk:14
+needs release                 build check:clone deb:{jq,pigz,python3-venv} disk:14
 needs publish                 release kind-image deb:gh
 needs clean
 needs help
