@@ -168,10 +168,11 @@ kind::create() {
 }
 
 kind::up() {
-  local nodes node deadline
+  local nodes node deadline image
+  read -r image _ <<<"${NODE_IMAGES:-${KIND_IMAGE}}"
   preflight::run check:docker
-  [[ -x ${GO_OUT}/kind && -n $(docker images --quiet "${KIND_IMAGE}") ]] ||
-    log::die "kind or image ${KIND_IMAGE} not found; run: make kind-image"
+  [[ -x ${GO_OUT}/kind && -n $(docker images --quiet "${image}") ]] ||
+    log::die "kind or image ${image} not found; run: make kind-image"
   kind::lock
   mapfile -t nodes < <(kind::nodes)
   if ! docker cp "${KIND_CLUSTER_NAME}-control-plane:/kind/complete" - &>/dev/null; then
@@ -194,8 +195,8 @@ kind::up() {
     kind::run export kubeconfig --kubeconfig="${KUBECONFIG_FILE}" >/dev/null 2>&1 ||
       log::die "failed to write ${KUBECONFIG_FILE}"
     if [[ $(docker inspect --format='{{.Image}}' "${nodes[0]}") != \
-      $(docker image inspect --format='{{.Id}}' "${KIND_IMAGE}") ]]; then
-      log::warn "the cluster runs an older ${KIND_IMAGE}; to update it, run: make kind-down kind-up"
+      $(docker image inspect --format='{{.Id}}' "${image}") ]]; then
+      log::warn "the cluster runs an older ${image}; to update it, run: make kind-down kind-up"
     fi
     kind::start "${COMPONENTS[@]}"
   fi
