@@ -126,7 +126,9 @@ lifecycle::check_kubelets() {
 lifecycle::node_state() {
   local node
   for node in "${CONTROL_PLANES[@]}"; do
-    node::shell "${node}" 'cat /etc/kubernetes/manifests/kube-*; crictl images | sed -n /^localhost/p'
+    # 'kubeadm init' derives the threshold from a timeout in hack/kind.sh, and any upgrade resets it.
+    node::shell "${node}" 'sed /failureThreshold:/d /etc/kubernetes/manifests/kube-*'
+    node::shell "${node}" 'crictl images | sed -n /^localhost/p'
   done
   node::shell "${WORKER}" 'systemctl cat kubelet; sha256sum /usr/bin/kube*; ls /opt /var/lib/kubelet'
 }
@@ -159,14 +161,15 @@ step::install() {
     page::run "${node}" 'Enable optional features' 1
     page::run "${node}" 'Enable optional features' 2
   done
-  # The imported images are not in use yet, so only their label protects them.
-  node::collect_images "${SECOND_CONTROL_PLANE}"
+  node::lower_image_threshold "${SECOND_CONTROL_PLANE}"
   lifecycle::apply_patches "${FIRST_CONTROL_PLANE}" on
 
   # The API servers now differ.
   skew::check on upstream "${WORKER}"
   node::with_api_server "${SECOND_CONTROL_PLANE}" skew::check upstream upstream "${WORKER}"
 
+  # The imported images are not in use yet, so only their label protects them.
+  node::wait_for_image_collection "${SECOND_CONTROL_PLANE}"
   lifecycle::apply_patches "${SECOND_CONTROL_PLANE}" on
   lifecycle::check_kubelets on on
   page::run "${WORKER}" 'Enable optional features' 3
@@ -254,6 +257,7 @@ step::reinstall() {
   lifecycle::check_kubelets upstream on off
   page::run "${FIRST_CONTROL_PLANE}" 'Use your registry' 2
   page::run "${FIRST_CONTROL_PLANE}" 'Patch the control plane'
+  page::run "${FIRST_CONTROL_PLANE}" 'Enable optional features' 1
   lifecycle::apply_patches "${FIRST_CONTROL_PLANE}" on
   lifecycle::check_kubelets on on
   eventually skew::status_matches app removed .state.terminated
@@ -299,7 +303,7 @@ main() {
   mkdir -p "${OUT}"/{commands,workstation}
   page::extract
 
-  # Build the current version last, so that _output/release has the same files as after 'make release'.
+  # Build the current version last, because the last build remains in _output/release.
   version=$(version::default)
   release::build next "${version%.*}.$((${version##*.} + 1))"
   release::build current "${version}"

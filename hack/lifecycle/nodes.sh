@@ -120,23 +120,24 @@ node::expect_kubelet() {
   kubectl wait --for=condition=Ready "node/$1" --timeout=2m >/dev/null
 }
 
-# node::collect_images puts node $1 above its threshold for image garbage collection, until the
-# kubelet has tried to delete every unused image. kind pins its own images, so this function unpins
-# busybox, whose deletion proves that the collection has run.
-node::collect_images() {
-  local digest flags='--image-gc-high-threshold=1 --image-gc-low-threshold=0 --minimum-image-ttl-duration=1ns'
-  log::step "  $1: collecting images"
-  digest=$(docker exec "$1" ctr --namespace=k8s.io images list "name==${IMAGE}" | awk 'NR == 2 { print $3 }')
-  logged "${OUT}/collect-images.log" node::shell "$1" "
-    ctr --namespace=k8s.io images list --quiet target.digest==${digest} |
+# node::lower_image_threshold puts node $1 above its threshold for image garbage collection. kind
+# pins its own images, so this function unpins busybox, whose deletion proves a collection.
+node::lower_image_threshold() {
+  logged "${OUT}/image-threshold.log" node::shell "$1" "
+    digest=\$(ctr --namespace=k8s.io images list name==${IMAGE} | awk 'NR == 2 { print \$3 }')
+    ctr --namespace=k8s.io images list --quiet target.digest==\${digest} |
       xargs -I NAME ctr --namespace=k8s.io images label NAME io.cri-containerd.pinned=
-    cp /etc/default/kubelet kubelet.env
-    sed -i 's/$/ ${flags}/' /etc/default/kubelet
-    systemctl restart kubelet
+    sed -i 's/$/ --image-gc-high-threshold=1 --image-gc-low-threshold=0/' /etc/default/kubelet
+    systemctl restart kubelet"
+}
+
+# node::wait_for_image_collection waits until the kubelet on node $1 has deleted every image that it
+# can. The kubelet tries every five minutes, and reports a failure, because the disk is never empty.
+node::wait_for_image_collection() {
+  log::step "  $1: waiting for image garbage collection"
+  logged "${OUT}/image-collection.log" node::shell "$1" "
     until journalctl --quiet --unit=kubelet --grep='Image garbage collection failed.*freed [1-9]'; do
       sleep 2
     done
-    mv kubelet.env /etc/default/kubelet
-    systemctl restart kubelet
     ! crictl inspecti ${IMAGE}"
 }

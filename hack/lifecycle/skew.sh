@@ -73,8 +73,9 @@ skew::check() {
     *) expected="the server could not find the requested resource" ;;
   esac
   log::step "  $3: pod operations with control plane $1, kubelet $2"
-  skew::use_upstream_features app main
+  # Start with the new pod, whose readiness shows that a restarted kubelet has loaded its pods.
   skew::pod new "$3"
+  skew::use_upstream_features app main
   skew::use_upstream_features new main
   if message=$(skew::add new added 2>&1); then
     eventually skew::status_matches new added .state.running
