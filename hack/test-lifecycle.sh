@@ -128,7 +128,7 @@ lifecycle::node_state() {
   for node in "${CONTROL_PLANES[@]}"; do
     # 'kubeadm init' derives the threshold from a timeout in hack/kind.sh, and any upgrade resets it.
     node::shell "${node}" 'sed /failureThreshold:/d /etc/kubernetes/manifests/kube-*'
-    node::shell "${node}" 'crictl images | sed -n /^localhost/p'
+    node::shell "${node}" 'crictl images | sed -n /^localhost.kube-/p'
   done
   node::shell "${WORKER}" 'systemctl cat kubelet; sha256sum /usr/bin/kube*; ls /opt /var/lib/kubelet'
 }
