@@ -126,7 +126,7 @@ lifecycle::check_kubelets() {
 lifecycle::node_state() {
   local node
   for node in "${CONTROL_PLANES[@]}"; do
-    # 'kubeadm init' derives the threshold from a timeout in hack/kind.sh, and any upgrade resets it.
+    # 'kubeadm init' derives the threshold from kind's timeout, and any upgrade resets it.
     node::shell "${node}" 'sed /failureThreshold:/d /etc/kubernetes/manifests/kube-*'
     node::shell "${node}" 'crictl images | sed -n /^localhost.kube-/p'
   done
