@@ -448,6 +448,7 @@ func (k *checker) podChanged(name string, pod *v1.Pod) {
 		p.versions = []*v1.Pod{pod}
 		k.pods[name] = p
 		if k.w.trace.AsDynamic {
+			p.usedSubresource = true
 			p.dynamicAt = time.Now()
 		}
 	}

@@ -47,11 +47,14 @@ const (
 	forceDeletion exemption = "force-deletion"
 	// The restart of an unhealthy or updated sidecar does not wait for the regular containers.
 	sidecarRestart exemption = "sidecar-restart"
+	// A running container reports its first request before the resize applies, together with the old
+	// requests of the other containers. Quota charges their sum.
+	firstRequest exemption = "first-request"
 )
 
 var exemptions = []exemption{
 	readyAfterKubeletRestart, unconfirmedResize, exitBeforeStop, failedInspection,
-	interruptedEviction, pendingWhileReinitializing, forceDeletion, sidecarRestart,
+	interruptedEviction, pendingWhileReinitializing, forceDeletion, sidecarRestart, firstRequest,
 }
 
 // allows returns true unless the trace disables the exemption.

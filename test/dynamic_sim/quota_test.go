@@ -39,7 +39,9 @@ import (
 	"k8s.io/client-go/informers"
 	"k8s.io/client-go/kubernetes/fake"
 	clienttesting "k8s.io/client-go/testing"
+	"k8s.io/component-helpers/podcontainers"
 	"k8s.io/klog/v2"
+	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
 	api "k8s.io/kubernetes/pkg/apis/core"
 	quotacontroller "k8s.io/kubernetes/pkg/controller/resourcequota"
 	quotacore "k8s.io/kubernetes/pkg/quota/v1/evaluator/core"
@@ -231,8 +233,9 @@ func (q *namespaceQuota) isExceededBy(total amounts) bool {
 // checkAdmitted checks a write to the pod. Quota admits only the creation and updates of the spec.
 func (k *checker) checkAdmitted(p *podHistory, isAdmitted bool) {
 	for i, value := range quotaCharge(p.pod) {
-		// The exceptions of G9 include a pod that has no limit as a whole.
-		if isAdmitted || !p.usedSubresource || p.lacksLimit[i] {
+		// See "Exceptions to G9".
+		isException := p.lacksLimit[i] || (k.allows(firstRequest) && p.mayReportFirstRequest(i))
+		if isAdmitted || !p.usedSubresource || isException {
 			p.admitted[i] = max(p.admitted[i], value)
 		} else if value > p.admitted[i] {
 			k.report(p.name, "G9/ChargeNotAdmitted", "quota charges %s=%d, but has admitted at most %d", amountNames[i], value, p.admitted[i])
@@ -250,6 +253,24 @@ func (k *checker) checkAdmitted(p *podHistory, isAdmitted bool) {
 	if total := k.totalCharge(); k.w.quota.isExceededBy(total) {
 		k.report(p.name, "G9/QuotaExceeded", "the pods are charged %v, but the quota is %v", total, k.w.quota.hard)
 	}
+}
+
+// mayReportFirstRequest returns true if amount i is a request that a container lacked before a
+// resize, and quota cannot tell the pod from one that does not use the feature.
+func (p *podHistory) mayReportFirstRequest(i int) bool {
+	if i == limitsCPU || i == limitsMemory || podcontainers.HasChanges(p.pod) {
+		return false
+	}
+	current := slices.Concat(p.pod.Spec.InitContainers, p.pod.Spec.Containers)
+	for _, earlier := range p.versions {
+		for old := range podutil.ContainerIter(&earlier.Spec, podutil.InitContainers|podutil.Containers) {
+			c := podcontainers.Find(current, old.Name)
+			if c != nil && amountsOf(&old.Resources)[i] == 0 && amountsOf(&c.Resources)[i] > 0 {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // checkDenial checks an update of pods/dynamic that quota has denied, although the quota's status
