@@ -82,10 +82,10 @@
   - staging/src/k8s.io/component-helpers/podcontainers/
 
 - message: |
-    component-helpers: count the resources of removed containers
+    component-helpers: count added and removed containers
 
     A removed container uses its resources until it terminates, so the scheduler must not assign
-    them to another pod.
+    them to another pod. An added container counts even if pod-level resources omit its request.
   files:
   - pkg/scheduler/
   - staging/src/k8s.io/component-helpers/resource/
