@@ -68,9 +68,9 @@ func (podDynamicStrategy) PrepareForUpdate(ctx context.Context, obj, old runtime
 			// Preserve pod-level resources if an older client dropped the field.
 			newPod.Spec.Resources = oldPod.Spec.Resources.DeepCopy()
 		}
-		// Apply defaults only if the pod-level resources changed. The defaults are derived from the
-		// current containers and would otherwise constrain containers that are added later.
-		if newPod.Spec.Resources != nil && !apiequality.Semantic.DeepEqual(newPod.Spec.Resources, oldPod.Spec.Resources) {
+		// A resize gets the same defaults as through pods/resize, because quota relies on them. Other
+		// updates get none, because the current containers would then constrain later additions.
+		if newPod.Spec.Resources != nil && isResize(&newPod.Spec, &oldPod.Spec) {
 			podutil.DefaultPodLevelResources(newPod)
 		}
 	}
@@ -80,6 +80,17 @@ func (podDynamicStrategy) PrepareForUpdate(ctx context.Context, obj, old runtime
 	dropDisabledFieldsOfAddedVolumes(newPod, oldPod)
 	updatePodGeneration(newPod, oldPod)
 	reportPendingResources(newPod, oldPod)
+}
+
+// isResize returns true if the resources of the pod or of an existing container have changed.
+func isResize(newSpec, oldSpec *api.PodSpec) bool {
+	containers := pods.DiffContainers(slices.Concat(newSpec.InitContainers, newSpec.Containers), slices.Concat(oldSpec.InitContainers, oldSpec.Containers))
+	for _, i := range containers.Existing {
+		if !apiequality.Semantic.DeepEqual(containers.New[i].Resources, containers.Old[i].Resources) {
+			return true
+		}
+	}
+	return !apiequality.Semantic.DeepEqual(newSpec.Resources, oldSpec.Resources)
 }
 
 // dropAnnotationsOfRemovedContainers drops the legacy AppArmor annotations and the readiness

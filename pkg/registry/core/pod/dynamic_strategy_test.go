@@ -167,6 +167,15 @@ func TestDynamicStrategyPrepareForUpdate(t *testing.T) {
 				pod.Spec.Containers = []api.Container{ctrA, podtest.MakeContainer("c", podtest.SetContainerResources(requests("", "64Mi")))}
 			},
 		},
+		"a resized container gives pod-level resources their defaults": {
+			old:    []podtest.Tweak{podtest.SetPodResources(&api.ResourceRequirements{Requests: requests("1", "").Requests})},
+			update: func(pod *api.Pod) { pod.Spec.Containers[0].Resources = requests("", "64Mi") },
+			want: func(pod *api.Pod) {
+				pod.Generation = 4
+				pod.Spec.Containers[0].Resources = requests("", "64Mi")
+				pod.Spec.Resources.Requests = requests("1", "64Mi").Requests
+			},
+		},
 		"changed pod-level resources get defaults": {
 			old: []podtest.Tweak{
 				podtest.SetPodResources(&api.ResourceRequirements{Requests: requests("1", "").Requests}),
