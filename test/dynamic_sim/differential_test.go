@@ -79,6 +79,11 @@ func (e effect) isStop() bool {
 	return e.method == preStop || e.method == "StopContainer"
 }
 
+// hasG1Exceptions returns true if the run is part of the comparison with the feature gates enabled.
+func (w *world) hasG1Exceptions() bool {
+	return w.trace.Differential && (!w.trace.GateDisabled || w.options.ComparedWithGates)
+}
+
 // runComparedStep calls apply, waits until the kubelet is idle, and appends the outcome.
 func (w *world) runComparedStep(apply func()) {
 	k := w.checker
@@ -148,8 +153,8 @@ func (k *checker) recordConfig(id string, config any) {
 		return
 	}
 	for _, line := range flatten("config."+id, toFields(config)) {
-		isIgnored := strings.Contains(line, otherClientAnnotation) ||
-			slices.ContainsFunc(ownAnnotations, func(key string) bool { return strings.Contains(line, key) })
+		isOwn := slices.ContainsFunc(ownAnnotations, func(key string) bool { return strings.Contains(line, key) })
+		isIgnored := strings.Contains(line, otherClientAnnotation) || (isOwn && k.w.hasG1Exceptions())
 		if !isIgnored {
 			line = strings.ReplaceAll(line, k.w.dir, "")
 			k.compared.configs = append(k.compared.configs, terminationLog.ReplaceAllString(line, "$1"))
@@ -167,7 +172,7 @@ var (
 func (k *checker) comparedStatuses() (lines []string) {
 	for _, name := range slices.Sorted(maps.Keys(k.w.api.pods)) {
 		status := *k.w.api.pods[name].Status.DeepCopy()
-		if _, pending := podutil.GetPodCondition(&status, v1.PodResizePending); pending != nil {
+		if _, pending := podutil.GetPodCondition(&status, v1.PodResizePending); pending != nil && k.w.hasG1Exceptions() {
 			// With the feature gate, every update triggers the retry that refreshes this field.
 			pending.ObservedGeneration = 0
 		}
@@ -225,14 +230,11 @@ func normalize(effects []effect) (lines []string) {
 func (s *simulator) compareWithUpstream(t trace, first result) (violations []violation) {
 	disabled := t
 	disabled.GateDisabled = true
-	var upstream []result
 	for _, mode := range []trace{t, disabled} {
-		var patched []result
+		var patched, upstream []result
 		var differences []violation
 		for i := range maxComparedRuns {
-			if len(upstream) == i {
-				upstream = append(upstream, s.upstream.run(disabled, options{Jitter: i}))
-			}
+			upstream = append(upstream, s.upstream.run(disabled, options{Jitter: i, ComparedWithGates: !mode.GateDisabled}))
 			if i == 0 && mode.GateDisabled == t.GateDisabled {
 				patched = append(patched, first)
 			} else {

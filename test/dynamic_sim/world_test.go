@@ -87,6 +87,9 @@ type options struct {
 	Baseline bool
 	// Jitter numbers the repetitions of a differential trace, which differ in their timing.
 	Jitter int
+	// ComparedWithGates applies the exceptions to G1 in a run without the feature gates, so that the
+	// run is comparable to one with them.
+	ComparedWithGates bool
 }
 
 // result is the outcome of a simulation.
@@ -231,11 +234,11 @@ func (w *world) apply(s step) {
 		w.log("", "skipped", "%v: the pod was never created", s)
 		return
 	}
-	if w.trace.Differential && s.Op == "resize" && podutil.IsPodTerminal(w.checker.pods[s.Pod].pod) {
+	if w.hasG1Exceptions() && s.Op == "resize" && podutil.IsPodTerminal(w.checker.pods[s.Pod].pod) {
 		w.log(s.Pod, "skipped", "%v: KEP-5972 forbids allocations in a terminal pod", s)
 		return
 	}
-	if w.trace.Differential && s.Op == "setImage" && w.checker.pods[s.Pod].resizePending() != nil {
+	if w.hasG1Exceptions() && s.Op == "setImage" && w.checker.pods[s.Pod].resizePending() != nil {
 		w.log(s.Pod, "skipped", "%v: with KEP-5972, an image update waits for the pending resize", s)
 		return
 	}
