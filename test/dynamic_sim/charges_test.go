@@ -169,7 +169,10 @@ func (p *podHistory) observeStatusGaps() {
 	if !p.isDynamic() {
 		p.hasPlainStatus = true
 	}
-	if _, resizing := podutil.GetPodCondition(&p.pod.Status, v1.PodResizeInProgress); resizing == nil {
+	_, resizing := podutil.GetPodCondition(&p.pod.Status, v1.PodResizeInProgress)
+	// If a plain pod gets its first pod-level resources while it initializes, no condition shows that.
+	mayLackCondition := p.pod.Spec.Resources != nil && p.pod.Status.Phase == v1.PodPending
+	if resizing == nil && !mayLackCondition {
 		p.inPlainResize = false
 	} else if !p.isDynamic() {
 		p.inPlainResize = true

@@ -285,14 +285,16 @@ func (a *attempt) wasStopped() bool {
 	return !a.stopBeganAt.IsZero() || a.stoppedAfterExit
 }
 
-// isStale returns true if the attempt needs a restart to match the spec.
-func (a *attempt) isStale(spec *v1.Container) bool {
+// isStale returns true if the attempt needs a restart to match its spec in the allocated pod.
+func (a *attempt) isStale(pod *v1.Pod, spec *v1.Container) bool {
 	if spec.Image != a.image() {
 		return true
 	}
 	// The only resize policy in a trace is RestartContainer for memory.
 	restartsOnResize := len(spec.ResizePolicy) > 0
-	return restartsOnResize && limitsOfSpec(&spec.Resources).memoryLimit != limitsOf(a.resources).memoryLimit
+	// A container without a limit inherits the pod-level one.
+	limit := cmp.Or(limitsOfSpec(&spec.Resources).memoryLimit, limitsOfSpec(pod.Spec.Resources).memoryLimit)
+	return restartsOnResize && limit != limitsOf(a.resources).memoryLimit
 }
 
 // wasStale returns true if any allocation since createdAt and keptAt required a restart.
@@ -301,7 +303,7 @@ func (p *podHistory) wasStale(a *attempt) bool {
 	return slices.ContainsFunc(p.allocations, func(allocation allocation) bool {
 		hasApplied := allocation.replacedAt.IsZero() || allocation.replacedAt.After(since)
 		spec := findSpec(allocation.pod, a.script.name)
-		return hasApplied && spec != nil && a.isStale(spec)
+		return hasApplied && spec != nil && a.isStale(allocation.pod, spec)
 	})
 }
 
@@ -572,7 +574,7 @@ func (k *checker) callBegan(c *call) {
 			return
 		}
 		if a.stopBeganAt.IsZero() {
-			a.stopBeganAt, a.staleAtStop = time.Now(), a.isStale(a.spec.Container)
+			a.stopBeganAt, a.staleAtStop = time.Now(), a.isStale(p.allocated(), a.spec.Container)
 			k.checkReasonToStop(p, a)
 		}
 		if c.method == preStop {

@@ -183,7 +183,32 @@ func generate(seed uint64) trace {
 	if g.features["quota"] {
 		g.addQuota()
 	}
+	if !g.trace.Differential && g.features["podResources"] && g.uses("partialPodResources") {
+		g.omitPodResource()
+	}
 	return g.trace
+}
+
+// omitPodResource removes either CPU or memory from the pods that are created with pod-level
+// resources, so that only added containers request that resource at first. Half of the resizes then
+// use pods/dynamic, which has its own rule for pod-level defaults.
+func (g *generator) omitPodResource() {
+	omit := oneOf(g, func(cpu, _ *int64) { *cpu = 0 }, func(_, memory *int64) { *memory = 0 })
+	for i := range g.trace.Steps {
+		s := &g.trace.Steps[i]
+		if s.Op == "resize" && g.IntN(2) == 0 {
+			s.Op = "swap"
+		}
+		if s.Op != "create" || s.CPU == 0 {
+			continue
+		}
+		omit(&s.CPU, &s.Memory)
+		for _, containers := range [][]containerSpec{s.Init, s.Containers} {
+			for j := range containers {
+				omit(&containers[j].CPU, &containers[j].Memory)
+			}
+		}
+	}
 }
 
 // largeTrace appends the steps of a differential trace that terminates a pod with many containers.

@@ -213,7 +213,13 @@ func (p *podHistory) hadImage(image string, matches func(*specHistory) bool) boo
 
 // mayWaitForResources returns true if G3 allows an increase of the container's resources to wait.
 func (k *checker) mayWaitForResources(p *podHistory, s *specHistory, current limits) bool {
-	if p.allocated().Spec.Resources != nil || !exceeds(limitsOfSpec(&s.Resources), current) {
+	wanted, podLevel := limitsOfSpec(&s.Resources).values(), limitsOfSpec(p.allocated().Spec.Resources).values()
+	increases := false
+	for i, value := range current.values() {
+		// No container waits for a value that pod-level resources set.
+		increases = increases || (podLevel[i] == 0 && wanted[i] > value)
+	}
+	if !increases {
 		return false
 	}
 	for _, other := range p.specs {
@@ -487,7 +493,7 @@ func (k *checker) expectContainer(p *podHistory, s *specHistory) {
 		k.expectStart(p, s)
 	case a == nil:
 		k.expectTerminalStatus(p, s.last())
-	case a.needsRestart():
+	case p.needsRestart(a):
 		k.expectRestart(p, a)
 	default:
 		k.expectResize(p, a)
@@ -542,8 +548,8 @@ func (a *attempt) isUnhealthy() bool {
 	return !isSlow(s.LivenessProbe) && !isSlow(s.StartupProbe)
 }
 
-func (a *attempt) needsRestart() bool {
-	return a.isStale(a.spec.Container) || a.isUnhealthy()
+func (p *podHistory) needsRestart(a *attempt) bool {
+	return a.isStale(p.allocated(), a.spec.Container) || a.isUnhealthy()
 }
 
 func (k *checker) mayDelayResize(p *podHistory, a *attempt) bool {
@@ -600,7 +606,7 @@ func (k *checker) observeOutlivedStop(p *podHistory, s *specHistory) {
 		return
 	}
 	// The stop is still needed.
-	if a.postStartFailed || a.needsRestart() || k.mayBeTerminating(p) {
+	if a.postStartFailed || p.needsRestart(a) || k.mayBeTerminating(p) {
 		return
 	}
 	// The stop may still be in progress.
@@ -650,7 +656,7 @@ func (p *podHistory) expectedLimits(a *attempt) limits {
 func (k *checker) lostRestart(p *podHistory, s *specHistory) bool {
 	last := s.last()
 	// The stop was not for an update, or the update was reverted.
-	if !last.staleAtStop || !last.isStale(s.Container) {
+	if !last.staleAtStop || !last.isStale(p.allocated(), s.Container) {
 		return false
 	}
 	// In these cases, the kubelet stops the container regardless of the update.
@@ -759,7 +765,7 @@ func (k *checker) expectContainerCgroup(p *podHistory, s *specHistory) {
 		return
 	}
 	// Only the next attempt gets the new limits.
-	if !a.stopBeganAt.IsZero() || a.isStale(s.Container) {
+	if !a.stopBeganAt.IsZero() || a.isStale(p.allocated(), s.Container) {
 		return
 	}
 	current, desired := a.assumedLimits(), p.expectedLimits(a)

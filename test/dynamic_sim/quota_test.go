@@ -244,28 +244,52 @@ func (k *checker) checkAdmitted(p *podHistory, isAdmitted bool) {
 	if k.w.quota == nil {
 		return
 	}
+	total := k.totalCharge()
 	for _, other := range k.pods {
 		// See "Exceptions to G9". What was admitted during the gap stays in the spec afterward.
 		if other.overtakingResize > 0 {
 			return
 		}
+		if slices.ContainsFunc(other.versions, hasUnlimitedMemory) {
+			total[limitsMemory] = 0
+		}
 	}
-	if total := k.totalCharge(); k.w.quota.isExceededBy(total) {
+	if k.w.quota.isExceededBy(total) {
 		k.report(p.name, "G9/QuotaExceeded", "the pods are charged %v, but the quota is %v", total, k.w.quota.hard)
 	}
 }
 
+// hasUnlimitedMemory returns true if the pod can use any amount of memory despite the quota. In
+// Kubernetes 1.37, quota requires no limit of a pod that has any pod-level resources.
+func hasUnlimitedMemory(pod *v1.Pod) bool {
+	if pod.Spec.Resources == nil || !pod.Spec.Resources.Limits.Memory().IsZero() {
+		return false
+	}
+	return slices.ContainsFunc(slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers), func(c v1.Container) bool {
+		return c.Resources.Limits.Memory().IsZero()
+	})
+}
+
 // mayReportFirstRequest returns true if amount i is a request that a container lacked before a
-// resize, and quota cannot tell the pod from one that does not use the feature.
+// resize, a resize may be incomplete, and quota cannot tell the pod from a plain one.
 func (p *podHistory) mayReportFirstRequest(i int) bool {
-	if i == limitsCPU || i == limitsMemory || podcontainers.HasChanges(p.pod) {
+	if i == limitsCPU || i == limitsMemory {
+		return false
+	}
+	// Kubernetes 1.37 has no such gap with pod-level resources, because a resize defaults them.
+	if podcontainers.HasChanges(p.pod) || p.pod.Spec.Resources != nil {
+		return false
+	}
+	_, resizing := podutil.GetPodCondition(&p.pod.Status, v1.PodResizeInProgress)
+	if resizing == nil && p.resizePending() == nil && p.pod.Status.ObservedGeneration == p.pod.Generation {
 		return false
 	}
 	current := slices.Concat(p.pod.Spec.InitContainers, p.pod.Spec.Containers)
 	for _, earlier := range p.versions {
 		for old := range podutil.ContainerIter(&earlier.Spec, podutil.InitContainers|podutil.Containers) {
 			c := podcontainers.Find(current, old.Name)
-			if c != nil && amountsOf(&old.Resources)[i] == 0 && amountsOf(&c.Resources)[i] > 0 {
+			isSame := c != nil && specID(c) == specID(old)
+			if isSame && amountsOf(&old.Resources)[i] == 0 && amountsOf(&c.Resources)[i] > 0 {
 				return true
 			}
 		}

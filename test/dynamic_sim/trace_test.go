@@ -43,7 +43,7 @@ type trace struct {
 	// Seed determines the latency of each call, and thereby the order of concurrent calls.
 	Seed uint64 `yaml:"seed"`
 	// Differential compares the kubelet with the unpatched one, with the feature gates enabled and
-	// disabled. Each step then waits for the previous one to take effect, and At is ignored.
+	// disabled. Each step then also waits for the previous one to take effect.
 	Differential bool `yaml:"differential,omitempty"`
 	// Neighbors runs the steps with and without the additions and removals, and compares the original
 	// containers. At is ignored, and For is the pause after an addition or a removal.
@@ -240,6 +240,8 @@ func (s step) validate(earlier []step) error {
 	checkDurations(s.At, s.For)
 	check(len(earlier) == 0 || s.At >= earlier[len(earlier)-1].At, "at: must not be before the previous step")
 	switch s.Op {
+	case "setQuota":
+		check(len(earlier) == 0, "op: setQuota must be the first step")
 	case "add":
 		check(len(s.Names) == 0, "names: use op swap to also remove containers")
 	case "remove":
