@@ -109,7 +109,10 @@ func (k *checker) checkDiscards(p *podHistory) {
 		if hasStatus && s.statusDiscarded {
 			k.report(p.name, "Discard/StatusReturned", "the status of %s was discarded, but has returned", s.Name)
 		}
-		if podcontainers.FindStatus(p.pod, s.Name) == nil {
+		// As documented, the kubelet may have dropped the status for the limit, before it saw the
+		// annotation. expectDiscard still applies.
+		isAtLimit := len(podcontainers.Statuses(p.pod, podcontainers.Removed)) >= maxRetained
+		if podcontainers.FindStatus(p.pod, s.Name) == nil && !isAtLimit {
 			s.statusDiscarded = true
 		}
 	}
