@@ -36,7 +36,7 @@ import (
 const (
 	// quietPeriod is long enough for the periodic sync, which has a period of 60 to 90 seconds.
 	quietPeriod = 95 * time.Second
-	// stepAlignment keeps the steps of all runs in the same phase of the probes.
+	// stepAlignment keeps the steps of both kubelets in the same phase of the probes.
 	stepAlignment = 2 * probePeriod
 	// pollingDelay is how much later the same work can happen, because it waits for the next relist
 	// and the next housekeeping.
@@ -87,8 +87,10 @@ func (w *world) hasG1Exceptions() bool {
 // runComparedStep calls apply, waits until the kubelet is idle, and appends the outcome.
 func (w *world) runComparedStep(apply func()) {
 	k := w.checker
-	// Each repetition meets the relist and the housekeeping in another phase.
-	offset := time.Microsecond + time.Duration(w.options.Jitter)*(time.Second+time.Second/maxComparedRuns)
+	// Each repetition meets the relist, the housekeeping and the probes in another phase. The phase of
+	// a probe depends on the step that started it, so the offset must also differ between the steps.
+	shifts := w.options.Jitter * (len(w.result.Outcomes) + 1)
+	offset := time.Microsecond + time.Duration(shifts)*(time.Second+time.Second/maxComparedRuns)
 	w.advance(stepAlignment - time.Since(w.began)%stepAlignment + offset)
 	k.compared = &comparison{began: time.Now(), times: map[string]time.Duration{}}
 	apply()
