@@ -189,6 +189,11 @@ func (k *checker) checkCharge(p *podHistory) {
 	cgroup := limitsOfPodCgroup(k.w.cgroups[p.pod.UID])
 	// A pod without a limit can use any amount. expectCharge checks the limits of its containers.
 	isBounded := [len(amounts{})]bool{true, true, cgroup.cpuLimit > 0 && !p.lacksLimit[limitsCPU], cgroup.memoryLimit > 0 && !p.lacksLimit[limitsMemory]}
+	// See "Exceptions to G9". Both the spec and the status can lack a limit that a resize has raised.
+	hasGrown := slices.ContainsFunc(p.allocations, func(a allocation) bool { return exceeds(totalLimits(p.allocated()), totalLimits(a.pod)) })
+	if p.hasPlainStatus && hasGrown && p.resizePending() != nil {
+		isBounded[limitsCPU], isBounded[limitsMemory] = false, false
+	}
 	quota, scheduler := quotaCharge(p.pod), schedulerCharge(p.pod)
 	check := func(rule, subject string, usable amounts) {
 		for i, value := range usable {
