@@ -162,6 +162,11 @@ func run(t *testing.T, root, commands string) string {
 	}
 	// Clean up after a failure too, so that the next page's pods fit on the node.
 	defer shell(`kubectl delete namespace "$NAMESPACE" --wait=false --ignore-not-found`)
+	// After several restarts of the API server, each informer backs off for up to a minute. The next
+	// page would time out, for example while it waits for the status of a ResourceQuota.
+	if strings.Contains(commands, "restart kube-apiserver") {
+		defer shell(`"$LOCAL_UP_CLUSTER" restart kube-controller-manager kube-scheduler kubelet kube-proxy`)
+	}
 	shell(fmt.Sprintf(`cp '%s' kubeconfig
 		kubectl create namespace "$NAMESPACE"
 		kubectl config set-context --current --namespace="$NAMESPACE"
