@@ -78,6 +78,10 @@ host::prepare() {
   mkdir -p "${KUBELET_DIR}"
   mount --bind "${KUBELET_DIR}" "${KUBELET_DIR}"
   mount --make-rshared "${KUBELET_DIR}"
+  # containerd's state belongs on a tmpfs, like its default, /run/containerd. The shim syncs a file
+  # there for each exit, so a busy disk would make its buffer of exits overflow.
+  mkdir -p "${CLUSTER_DIR}/containerd/state"
+  mount -t tmpfs -o mode=711 tmpfs "${CLUSTER_DIR}/containerd/state"
   host::runtime_mounts
 }
 
@@ -88,8 +92,8 @@ host::prepare_after_reboot() {
     return 0
   fi
   log::step "preparing the host after a reboot"
-  # Discard the runtime state of containerd and runc, which most hosts store on a tmpfs.
-  rm -rf "${RUN_DIR}"/*.{pid,start} "${CLUSTER_DIR}/containerd"/{state,runc,crun,runsc}
+  # Discard the state of the OCI runtimes, which most hosts store on a tmpfs.
+  rm -rf "${RUN_DIR}"/*.{pid,start} "${CLUSTER_DIR}/containerd"/{runc,crun,runsc}
   sysctls::save "${CLUSTER_DIR}"
   host::prepare
   cat /proc/sys/kernel/random/boot_id >"${BEFORE_DIR}/boot_id"
