@@ -182,7 +182,10 @@ verify::codegen() {
   logged "${COPY}.log" hack/update-codegen.sh deepcopy conversions validation swagger openapi applyconfigs client
   logged "${COPY}.log" hack/_update-generated-protobuf-dockerized.sh k8s.io/api/core/v1
   logged "${COPY}.log" hack/update-featuregates.sh
-  ETCD_PORT=23790 PATH=${GO_OUT}:${PATH} logged "${COPY}.log" hack/update-openapi-spec.sh
+  # The OpenAPI spec comes from a running API server, which must contain the code generated above.
+  local bin=${COPY}/_output/apiserver
+  TREE=${COPY} GO_OUT=${bin} "${REPO_ROOT}/hack/build.sh" kube-apiserver
+  ETCD_PORT=23790 PATH=${bin}:${GO_OUT}:${PATH} logged "${COPY}.log" hack/update-openapi-spec.sh
 
   if [[ ${FIX:-} == true ]]; then
     git add --all
