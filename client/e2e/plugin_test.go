@@ -66,7 +66,7 @@ func TestRun(t *testing.T) {
 			stdout, stderr, exitCode := f.plugin(tc.stdin, append([]string{"run", pod.Name, "--timeout=" + framework.Timeout.String()}, tc.args...)...)
 			stderr = strings.TrimPrefix(stderr, f.exemptionWarning())
 			// The plugin reports its progress if the node or the API server is slow.
-			stderr = regexp.MustCompile(`(?m)^waiting for container \S+ (no status reported yet|Unallocated|ContainerCreating)\n`).ReplaceAllString(stderr, "")
+			stderr = regexp.MustCompile(`(?m)^waiting for container \S+ (no status reported yet|Unallocated(: .*)?|ContainerCreating)\n`).ReplaceAllString(stderr, "")
 			if stdout != tc.wantOutput || exitCode != tc.wantExitCode || !regexp.MustCompile(tc.wantError).MatchString(stderr) {
 				t.Errorf("got output %q, error %q and exit code %d, want %q, %q and %d", stdout, stderr, exitCode, tc.wantOutput, tc.wantError, tc.wantExitCode)
 			}
