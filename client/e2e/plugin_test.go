@@ -33,6 +33,10 @@ import (
 
 const imageFlag = "--image=" + framework.Busybox
 
+// progressPattern matches a line that the plugin prints if the node or the API server is slow.
+// Kubernetes 1.38 adds a message to the reason Unallocated.
+const progressPattern = `waiting for container \S+ (no status reported yet|Unallocated(: .*)?|ContainerCreating)\r?\n`
+
 func TestRun(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
@@ -65,8 +69,7 @@ func TestRun(t *testing.T) {
 			f.T = t
 			stdout, stderr, exitCode := f.plugin(tc.stdin, append([]string{"run", pod.Name, "--timeout=" + framework.Timeout.String()}, tc.args...)...)
 			stderr = strings.TrimPrefix(stderr, f.exemptionWarning())
-			// The plugin reports its progress if the node or the API server is slow.
-			stderr = regexp.MustCompile(`(?m)^waiting for container \S+ (no status reported yet|Unallocated(: .*)?|ContainerCreating)\n`).ReplaceAllString(stderr, "")
+			stderr = regexp.MustCompile(`(?m)^`+progressPattern).ReplaceAllString(stderr, "")
 			if stdout != tc.wantOutput || exitCode != tc.wantExitCode || !regexp.MustCompile(tc.wantError).MatchString(stderr) {
 				t.Errorf("got output %q, error %q and exit code %d, want %q, %q and %d", stdout, stderr, exitCode, tc.wantOutput, tc.wantError, tc.wantExitCode)
 			}

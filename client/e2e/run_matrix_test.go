@@ -260,7 +260,7 @@ var (
 	// runtimeVariable matches the variables that every container has, and the marker of AddUntil.
 	runtimeVariable = regexp.MustCompile(`^(PATH|HOME|HOSTNAME|KUBERNETES_\w+|DYNAMIC_CONTAINER_EXPIRES)=`)
 	// notices are the messages of run that do not report a difference.
-	notices = regexp.MustCompile(`waiting for container \S+ (no status reported yet|Unallocated|ContainerCreating)\r?\n|warning: Kubernetes \S+ cannot exempt containers .*\n|` +
+	notices = regexp.MustCompile(progressPattern + `|warning: Kubernetes \S+ cannot exempt containers .*\n|` +
 		`container \S+ terminated with exit code \d+: Error\r?\n$`)
 )
 
