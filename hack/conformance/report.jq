@@ -9,18 +9,28 @@ def totals:
     | [$cluster, count($cluster; "passed", "failed", "not run")])
   | @tsv;
 
+def lines:
+  if . == [] then "  none" else .[] end;
+
 def differences:
   map(
     select([.results[].state] | unique | length > 1)
     | "  \(.name)\n      \(.results | map_values(.state + " " + .why) | tojson)"
   )
-  | if . == [] then "  none" else .[] end;
+  | lines;
 
-def common_failures:
-  .[]
-  | select(.results != {} and all(.results[]; .state == "failed"))
-  | "  \(.name)\n      \(.results | map(.why) | first)";
+# Prints the specs that failed on each cluster that ran them.
+def failures:
+  map(
+    select(.results != {} and all(.results[]; .state == "failed"))
+    | "  \(.name)\n      \(.results | map(.why) | first)"
+  )
+  | lines;
+
+def ran_everywhere:
+  .results | .off and .on and .upstream;
 
 totals,
 "", "Results that differ between clusters:", differences,
-"", "Failed on all clusters:", common_failures
+"", "Failed on all clusters:", (map(select(ran_everywhere)) | failures),
+"", "Failed, and did not run on every cluster:", (map(select(ran_everywhere | not)) | failures)
