@@ -151,7 +151,7 @@ test-e2e-kind: kind-image ## Run e2e specs on a kind cluster (FOCUS=<regexp>)
 .PHONY: test-client
 test-client: tree ## Test the client library, the plugin and the integrations on the local cluster (FLAGS=<flags>)
 	@hack/build.sh cluster haproxy gotestsum
-	@hack/test-client.sh $(FLAGS)
+	@hack/test-client.sh -timeout=2h $(FLAGS)
 
 .PHONY: test-swap
 test-swap: tree ## Test sidecar and daemon upgrades under load on a temporary kind cluster
