@@ -321,11 +321,16 @@ func waitForLiveContainers(ctx context.Context, f *framework.Framework, podName 
 // returns the name of the last container that it added.
 func replaceContainerUntil(ctx context.Context, f *framework.Framework, podName string, stop <-chan struct{}) string {
 	ginkgo.GinkgoHelper()
+	// While the kubelet is down or behind, each replacement leaves a RemovalPending status. Let the
+	// kubelet catch up before the pod reaches the limit of 256 containers.
+	const maxStatuses = 200
 	name := ""
 	for i := 0; ; i++ {
 		updateDynamic(ctx, f, podName, func(pod *v1.Pod) {
-			name = fmt.Sprintf("w%d", i)
-			pod.Spec.Containers = append(pod.Spec.Containers[:1], sleepingContainer(name))
+			if len(pod.Status.ContainerStatuses) < maxStatuses {
+				pod.Spec.Containers = append(pod.Spec.Containers[:1], sleepingContainer(fmt.Sprintf("w%d", i)))
+			}
+			name = pod.Spec.Containers[1].Name
 		})
 		select {
 		case <-stop:
