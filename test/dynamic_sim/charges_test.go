@@ -74,15 +74,16 @@ func schedulerCharge(pod *v1.Pod) amounts {
 	return amounts{requests.GetMilliCPU(), requests.GetMemory()}
 }
 
-// allocatedAmounts returns what the kubelet can start without another admission.
-func (p *podHistory) allocatedAmounts() (total amounts) {
-	for c, kind := range podutil.ContainerIter(&p.allocated().Spec, podutil.AllContainers) {
+// totalAmounts returns the total of a spec. For the allocated spec, that is what the kubelet can
+// start without another admission.
+func totalAmounts(pod *v1.Pod) (total amounts) {
+	for c, kind := range podutil.ContainerIter(&pod.Spec, podutil.AllContainers) {
 		// In a trace, no other container is larger than the total of these.
 		if kind == podutil.Containers || podutil.IsRestartableInitContainer(c) {
 			total = total.plus(amountsOf(&c.Resources))
 		}
 	}
-	for i, value := range amountsOf(p.allocated().Spec.Resources) {
+	for i, value := range amountsOf(pod.Spec.Resources) {
 		if value > 0 {
 			total[i] = value
 		}
@@ -179,6 +180,17 @@ func (p *podHistory) observeStatusGaps() {
 	}
 }
 
+// hasUnreportedLimit returns true if a resize of a plain pod has raised the limit amounts[i], and
+// neither the spec nor the status shows that limit. See "Exceptions to G9".
+func (p *podHistory) hasUnreportedLimit(i int) bool {
+	if !p.hasPlainStatus || p.resizePending() == nil {
+		return false
+	}
+	allocated := totalAmounts(p.allocated())[i]
+	wasRaised := slices.ContainsFunc(p.allocations, func(a allocation) bool { return totalAmounts(a.pod)[i] < allocated })
+	return wasRaised && allocated > max(totalAmounts(p.pod)[i], amountsOf(p.pod.Status.Resources)[i])
+}
+
 // checkCharge checks that the pod is charged for what it can use. It runs after every write to the
 // pod, allocation, start, resize and change of the pod cgroup.
 func (k *checker) checkCharge(p *podHistory) {
@@ -189,10 +201,10 @@ func (k *checker) checkCharge(p *podHistory) {
 	cgroup := limitsOfPodCgroup(k.w.cgroups[p.pod.UID])
 	// A pod without a limit can use any amount. expectCharge checks the limits of its containers.
 	isBounded := [len(amounts{})]bool{true, true, cgroup.cpuLimit > 0 && !p.lacksLimit[limitsCPU], cgroup.memoryLimit > 0 && !p.lacksLimit[limitsMemory]}
-	// See "Exceptions to G9". Both the spec and the status can lack a limit that a resize has raised.
-	hasGrown := slices.ContainsFunc(p.allocations, func(a allocation) bool { return exceeds(totalLimits(p.allocated()), totalLimits(a.pod)) })
-	if p.hasPlainStatus && hasGrown && p.resizePending() != nil {
-		isBounded[limitsCPU], isBounded[limitsMemory] = false, false
+	for _, i := range []int{limitsCPU, limitsMemory} {
+		if p.hasUnreportedLimit(i) {
+			isBounded[i] = false
+		}
 	}
 	quota, scheduler := quotaCharge(p.pod), schedulerCharge(p.pod)
 	check := func(rule, subject string, usable amounts) {
@@ -205,7 +217,7 @@ func (k *checker) checkCharge(p *podHistory) {
 			}
 		}
 	}
-	check("G9/AllocatedUncharged", "the kubelet has allocated", p.allocatedAmounts())
+	check("G9/AllocatedUncharged", "the kubelet has allocated", totalAmounts(p.allocated()))
 	if !p.inPlainResize {
 		check("G9/RunningUncharged", "the running containers have", p.runningAmounts(cgroup))
 	}

@@ -112,6 +112,8 @@ type podHistory struct {
 	deferred sets.Set[string]
 	// discarded has the specIDs of the containers that the user has discarded.
 	discarded sets.Set[string]
+	// discardedWithRemoval has those that were discarded by the update that removed them.
+	discardedWithRemoval sets.Set[string]
 	// skipped has the generations between two observed allocations. The kubelet can allocate two
 	// generations at the same instant.
 	skipped []*v1.Pod
@@ -444,7 +446,15 @@ func (k *checker) podChanged(name string, pod *v1.Pod) {
 	p := k.pods[name]
 	isNew := p == nil
 	if isNew {
-		p = &podHistory{name: name, specs: map[string]*specHistory{}, pullFailures: map[string]period{}, lastPulls: map[string]period{}, deferred: sets.New[string](), discarded: sets.New[string]()}
+		p = &podHistory{
+			name:                 name,
+			specs:                map[string]*specHistory{},
+			pullFailures:         map[string]period{},
+			lastPulls:            map[string]period{},
+			deferred:             sets.New[string](),
+			discarded:            sets.New[string](),
+			discardedWithRemoval: sets.New[string](),
+		}
 		p.pod = pod
 		p.desired = []*v1.Pod{pod}
 		p.versions = []*v1.Pod{pod}

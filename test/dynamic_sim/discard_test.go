@@ -62,6 +62,9 @@ func (p *podHistory) noteDiscards(s step) {
 	for _, name := range s.Discard {
 		if !hasContainer(p.pod, name) && podcontainers.IsDiscarded(p.pod.Annotations, name) {
 			p.discarded.Insert(p.lastSpecID(name))
+			if s.isRemoval() {
+				p.discardedWithRemoval.Insert(p.lastSpecID(name))
+			}
 		}
 	}
 }
@@ -109,10 +112,11 @@ func (k *checker) checkDiscards(p *podHistory) {
 		if hasStatus && s.statusDiscarded {
 			k.report(p.name, "Discard/StatusReturned", "the status of %s was discarded, but has returned", s.Name)
 		}
-		// As documented, the kubelet may have dropped the status for the limit, before it saw the
+		// As documented, the kubelet may have dropped the status for the limit, before it saw a late
 		// annotation. expectDiscard still applies.
 		isAtLimit := len(podcontainers.Statuses(p.pod, podcontainers.Removed)) >= maxRetained
-		if podcontainers.FindStatus(p.pod, s.Name) == nil && !isAtLimit {
+		mayReturn := isAtLimit && !p.discardedWithRemoval.Has(specID(s.Container))
+		if podcontainers.FindStatus(p.pod, s.Name) == nil && !mayReturn {
 			s.statusDiscarded = true
 		}
 	}
