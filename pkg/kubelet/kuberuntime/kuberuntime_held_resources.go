@@ -136,16 +136,21 @@ func isCompleted(logger klog.Logger, pod *v1.Pod, podStatus *kubecontainer.PodSt
 // pod without the upward resizes that must wait, and the reason for each first start that must
 // wait.
 func (m *kubeGenericRuntimeManager) fitToAllocation(logger klog.Logger, pod *v1.Pod, podStatus *kubecontainer.PodStatus) (fitted *v1.Pod, waits map[string]string) {
-	held := m.GetHeldResources(pod).Containers
+	actuated := m.GetHeldResources(pod)
+	held := actuated.Containers
 	var total, allocation resourceValues
 	for i := range held {
 		total = total.plus(valuesOf(&held[i].Resources))
 	}
 	for c, kind := range podutil.ContainerIter(&pod.Spec, podutil.InitContainers|podutil.Containers) {
 		if isResizableContainer(c, kind) {
-			allocation = allocation.plus(valuesOf(&c.Resources))
+			// The held resources also include the limits that a container inherits from its pod.
+			allocation = allocation.plus(valuesOf(effectiveResources(pod, c)))
 		}
 	}
+	// A pod-level value covers the containers only once it is actuated. Until then, admission and the
+	// status add up the containers, so each overlapping replacement would reserve more of the node.
+	podLevel := valuesOf(pod.Spec.Resources).atMost(valuesOf(actuated.Resources))
 
 	fitted = pod
 	waits = map[string]string{}
@@ -158,7 +163,7 @@ func (m *kubeGenericRuntimeManager) fitToAllocation(logger klog.Logger, pod *v1.
 			currentValues = valuesOf(&current.Resources)
 		}
 		desiredValues := valuesOf(&c.Resources)
-		increase := desiredValues.increaseOver(currentValues, valuesOf(pod.Spec.Resources))
+		increase := desiredValues.increaseOver(currentValues, podLevel)
 		field, isInsufficient := firstInsufficientField(total, increase, allocation)
 		if !isInsufficient || isOvertaken(podStatus, c) {
 			total = total.plus(increase)
@@ -352,6 +357,13 @@ func valuesOf(resources *v1.ResourceRequirements) (values resourceValues) {
 func (v resourceValues) plus(other resourceValues) resourceValues {
 	for i := range v {
 		v[i] += other[i]
+	}
+	return v
+}
+
+func (v resourceValues) atMost(other resourceValues) resourceValues {
+	for i := range v {
+		v[i] = min(v[i], other[i])
 	}
 	return v
 }

@@ -36,10 +36,10 @@ func TestFitToAllocation(t *testing.T) {
 	}
 	// Container "a" is original, "b" was added before "c", and "old" is terminating.
 	for name, tc := range map[string]struct {
-		allocated, held, wantFitted cpus
-		podLevel, oldGeneration     int64
-		cgroupFailed                bool
-		wantWaits                   map[string]string
+		allocated, held, wantFitted               cpus
+		podLevel, actuatedPodLevel, oldGeneration int64
+		cgroupFailed                              bool
+		wantWaits                                 map[string]string
 	}{
 		"addition": {allocated: cpus{"a": 1, "b": 1}, held: cpus{"a": 1}},
 		"swap":     {allocated: cpus{"b": 1}, held: cpus{"old": 1}, wantWaits: map[string]string{"b": waitForRemoved}},
@@ -49,7 +49,8 @@ func TestFitToAllocation(t *testing.T) {
 		},
 		"init container":              {allocated: cpus{"b": 1}, held: cpus{"init": 1}},
 		"no requests":                 {allocated: cpus{"b": 0}, held: cpus{"old": 1}},
-		"pod-level resources":         {allocated: cpus{"b": 1}, held: cpus{"old": 1}, podLevel: 1},
+		"pod-level resources":         {allocated: cpus{"b": 1}, held: cpus{"old": 1}, podLevel: 1, actuatedPodLevel: 1},
+		"pod-level, not actuated":     {allocated: cpus{"b": 1}, held: cpus{"old": 1}, podLevel: 1, wantWaits: map[string]string{"b": waitForRemoved}},
 		"earlier addition first":      {allocated: cpus{"b": 1, "c": 1}, held: cpus{"old": 1}, wantWaits: map[string]string{"c": waitForRemoved}},
 		"smaller container overtakes": {allocated: cpus{"b": 3, "c": 1}, held: cpus{"old": 2}, wantWaits: map[string]string{"b": waitForRemoved}},
 		"overtaken only once":         {allocated: cpus{"b": 3, "c": 1}, held: cpus{"old": 2}, oldGeneration: 3, wantWaits: map[string]string{"b": waitForRemoved, "c": waitForRemoved}},
@@ -65,6 +66,7 @@ func TestFitToAllocation(t *testing.T) {
 			status := &kubecontainer.PodStatus{}
 			pod.Spec.InitContainers = []v1.Container{{Name: "init"}}
 			pod.Spec.Resources = new(requests(tc.podLevel))
+			require.NoError(t, m.actuatedState.SetPodLevelResources(tCtx.Logger(), pod.UID, new(requests(tc.actuatedPodLevel))))
 			status.Dynamic = true
 			status.AddedContainers = map[string]int64{"b": 2, "c": 4}
 			for _, name := range []string{"c", "b", "a"} {
