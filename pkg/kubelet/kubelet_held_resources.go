@@ -84,7 +84,7 @@ func (h heldResourcesAdmitHandler) Admit(ctx context.Context, attrs *lifecycle.P
 	for i, pod := range charged.OtherPods {
 		if h.kl.IsDynamicPod(pod.UID) {
 			charged.OtherPods[i] = withHeldRequests(pod, h.kl.dynamicRuntime.GetHeldResources(pod))
-		} else if kubecontainer.AllocatesPodSpec(pod) && pod.Status.AllocatedResources != nil {
+		} else if podcontainers.IsDynamicallyUpdated(pod) && pod.Status.AllocatedResources != nil {
 			// The API server raises this field for updates that the kubelet may never allocate.
 			charged.OtherPods[i] = new(*pod)
 			charged.OtherPods[i].Status.AllocatedResources = v1.ResourceList{}

@@ -59,6 +59,29 @@ func (a amounts) plus(other amounts) amounts {
 	return a
 }
 
+// above returns by how much each value exceeds that of other.
+func (a amounts) above(other amounts) amounts {
+	for i := range a {
+		a[i] = max(a[i]-other[i], 0)
+	}
+	return a
+}
+
+func (a amounts) atMost(other amounts) amounts {
+	for i := range a {
+		a[i] = min(a[i], other[i])
+	}
+	return a
+}
+
+func (a amounts) atLeast(other amounts) amounts {
+	return a.plus(other.above(a))
+}
+
+func podAmounts(pod *v1.Pod, opts resourcehelper.PodResourcesOptions) amounts {
+	return amountsOf(&v1.ResourceRequirements{Requests: resourcehelper.PodRequests(pod, opts), Limits: resourcehelper.PodLimits(pod, opts)})
+}
+
 func quotaCharge(pod *v1.Pod) amounts {
 	usage, err := quotacore.PodUsageFunc(pod, clock.RealClock{})
 	must(err)
@@ -76,19 +99,8 @@ func schedulerCharge(pod *v1.Pod) amounts {
 
 // totalAmounts returns the total of a spec. For the allocated spec, that is what the kubelet can
 // start without another admission.
-func totalAmounts(pod *v1.Pod) (total amounts) {
-	for c, kind := range podutil.ContainerIter(&pod.Spec, podutil.AllContainers) {
-		// In a trace, no other container is larger than the total of these.
-		if kind == podutil.Containers || podutil.IsRestartableInitContainer(c) {
-			total = total.plus(amountsOf(&c.Resources))
-		}
-	}
-	for i, value := range amountsOf(pod.Spec.Resources) {
-		if value > 0 {
-			total[i] = value
-		}
-	}
-	return total
+func totalAmounts(pod *v1.Pod) amounts {
+	return podAmounts(pod, resourcehelper.PodResourcesOptions{})
 }
 
 // runningAmounts adds up the running containers, except for the values that the pod's cgroup sets
@@ -130,22 +142,20 @@ func (k *checker) isCharged(p *podHistory) bool {
 	return quotacore.QuotaV1Pod(p.pod, clock.RealClock{})
 }
 
-// observeUpdate records an update of the spec, through k.subresource.
-func (k *checker) observeUpdate(p *podHistory, old *v1.Pod) {
-	p.usedSubresource = p.usedSubresource || k.subresource == "dynamic"
-	isReported := old.Status.ObservedGeneration == old.Generation && !resourcehelper.IsPodResizeDeferred(old)
-	if k.subresource != "resize" || isReported {
-		return
+// observeCharge updates the history of the pod's charge after a write. old is the pod itself after
+// its creation.
+func (k *checker) observeCharge(p *podHistory, old *v1.Pod) {
+	p.isMarked = p.isMarked || podcontainers.IsDynamicallyUpdated(p.pod)
+	p.largestSpec = p.largestSpec.atLeast(totalAmounts(p.pod))
+	if quotacore.QuotaV1Pod(p.pod, clock.RealClock{}) {
+		p.lastCharge = quotaCharge(p.pod)
 	}
-	hasUnreportedContainer := slices.ContainsFunc(old.Spec.Containers, func(c v1.Container) bool {
-		status := podcontainers.FindStatus(old, c.Name)
-		return status == nil || podcontainers.IsUnallocated(status)
-	})
-	// A pod without any status is charged for its spec, as in Kubernetes 1.37.
-	hasNoStatus := len(old.Status.ContainerStatuses) == 0 && !p.isDynamic()
-	if !hasUnreportedContainer || hasNoStatus {
+	isReported := old.Status.ObservedGeneration == old.Generation && !resourcehelper.IsPodResizeDeferred(old)
+	if k.subresource == "resize" && !p.isMarked && !isReported {
 		p.overtakingResize = p.pod.Generation
 	}
+	p.observeStatusGaps()
+	k.observePayment(p, old)
 }
 
 // observeStatusGaps records what the status cannot show, in Kubernetes 1.37 too.
@@ -194,8 +204,11 @@ func (p *podHistory) hasUnreportedLimit(i int) bool {
 // checkCharge checks that the pod is charged for what it can use. It runs after every write to the
 // pod, allocation, start, resize and change of the pod cgroup.
 func (k *checker) checkCharge(p *podHistory) {
+	if p.isDynamic() && !p.isMarked {
+		k.report(p.name, "G9/NotMarked", "the pod is dynamic, but lacks the condition %s", v1.DynamicallyUpdated)
+	}
 	// Kubernetes 1.37 has its own gaps for resizes, which are exceptions of G9.
-	if !k.isCharged(p) || !p.usedSubresource || p.pod.Status.ObservedGeneration < p.overtakingResize {
+	if !k.isCharged(p) || !p.isMarked || p.pod.Status.ObservedGeneration < p.overtakingResize {
 		return
 	}
 	cgroup := limitsOfPodCgroup(k.w.cgroups[p.pod.UID])
@@ -226,21 +239,11 @@ func (k *checker) checkCharge(p *podHistory) {
 	}
 }
 
-// checkPlainCharge checks that a pod that does not use the feature is charged no less than in
-// Kubernetes 1.37 (G1).
-func (k *checker) checkPlainCharge(p *podHistory) {
-	if p.usedSubresource || !quotacore.QuotaV1Pod(p.pod, clock.RealClock{}) {
-		return
-	}
-	// See "Exceptions to G1".
-	if slices.ContainsFunc(containerStatuses(p.pod), func(s v1.ContainerStatus) bool { return s.State.Running == nil }) {
-		return
-	}
-	opts := resourcehelper.PodResourcesOptions{UseStatusResources: true}
-	upstream := amountsOf(&v1.ResourceRequirements{Requests: resourcehelper.PodRequests(p.pod, opts), Limits: resourcehelper.PodLimits(p.pod, opts)})
-	for i, value := range quotaCharge(p.pod) {
-		if value < upstream[i] {
-			k.report(p.name, "G1/ChargedLess", "quota charges %s=%d, but Kubernetes 1.37 charges %d", amountNames[i], value, upstream[i])
+// checkReservation checks that the status reserves no more of the node than some spec of the pod.
+func (k *checker) checkReservation(p *podHistory) {
+	for i, value := range amountsOf(&v1.ResourceRequirements{Requests: p.pod.Status.AllocatedResources}) {
+		if value > p.largestSpec[i] {
+			k.report(p.name, "G9/ReservesTooMuch", "allocatedResources has %s=%d, but no spec had more than %d", amountNames[i], value, p.largestSpec[i])
 		}
 	}
 }
@@ -265,7 +268,7 @@ func (k *checker) expectCharge(p *podHistory) {
 	}
 }
 
-// expectSettledCharge checks a pod whose containers and cgroup match its spec.
+// expectSettledCharge checks a marked pod whose containers and cgroup match its spec.
 func (k *checker) expectSettledCharge(p *podHistory) {
 	created := &v1.Pod{Spec: p.pod.Spec}
 	if got, want := quotaCharge(p.pod), quotaCharge(created); got != want {

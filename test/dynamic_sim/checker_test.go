@@ -65,6 +65,10 @@ type checker struct {
 	subscriptions int
 	// subresource is that of the user's update in progress.
 	subresource string
+	// inFlight is the charge of that update, while it waits for a retry.
+	inFlight amounts
+	// unreleased has the charges that may stay until the next recalculation of the quota.
+	unreleased amounts
 }
 
 type podHistory struct {
@@ -81,12 +85,16 @@ type podHistory struct {
 	specs       map[string]*specHistory
 	volumes     []*volumeHistory
 
-	// usedSubresource is true once the API server has accepted an update of pods/dynamic.
-	usedSubresource bool
-	// admitted has the largest charges that quota has admitted.
-	admitted amounts
-	// overtakingResize is the last generation that pods/resize wrote before the kubelet had reported
-	// the allocation of an earlier resize.
+	// isMarked is true once the pod has had the condition DynamicallyUpdated.
+	isMarked bool
+	// paid is how much of the pod's spec quota must have admitted.
+	paid amounts
+	// largestSpec has the largest totals of the pod's specs.
+	largestSpec amounts
+	// lastCharge is the pod's charge after the last write at which quota counted the pod.
+	lastCharge amounts
+	// overtakingResize is the last generation that pods/resize wrote before the pod was marked, and
+	// before the kubelet had reported the allocation of an earlier resize.
 	overtakingResize int64
 	// lacksLimit is true for each limit that a status has lacked, from the last current status on.
 	lacksLimit [len(amounts{})]bool
@@ -106,6 +114,14 @@ type podHistory struct {
 	idleSyncs []time.Time
 	// restartAllUntil is the end of the period in which a RestartAllContainers rule may take effect.
 	restartAllUntil time.Time
+	// restartAllCause is the last attempt whose exit matched such a rule.
+	restartAllCause *attempt
+	// restartAllGeneration is the pod's generation when the kubelet last acted on such a rule.
+	restartAllGeneration int64
+	// resetAt is when the kubelet last created a sandbox, or deleted a container for such a rule.
+	resetAt time.Time
+	// initializedAt is the creation of the newest regular container in a Running status.
+	initializedAt time.Time
 	// sandboxes counts the attempts to create a sandbox.
 	sandboxes int
 	// deferred has the specIDs in each generation that was reported as Deferred.
@@ -180,7 +196,7 @@ type attempt struct {
 	// knownUnready is true if the kubelet crashed while the API did not show the container as ready,
 	// and the readiness probe still fails.
 	knownUnready bool
-	// stoppedAfterExit is true if the kubelet tried to stop the container before it saw the exit.
+	// stoppedAfterExit is true if the kubelet tried to restart the container before it saw the exit.
 	stoppedAfterExit bool
 	// terminalStatusSeen is true once the API server has shown the container as terminated.
 	terminalStatusSeen bool
@@ -190,6 +206,8 @@ type attempt struct {
 	reset bool
 	// deletedInEviction is true if the kubelet deleted the container during memory pressure.
 	deletedInEviction bool
+	// lostInEviction is true if the kubelet then crashed before it had reported the eviction.
+	lostInEviction bool
 	// beforeResize holds the previous limits until a resize call has reported success.
 	beforeResize *limits
 }
@@ -354,6 +372,19 @@ func (p *podHistory) mayRestartAll() bool {
 	return time.Now().Before(p.restartAllUntil)
 }
 
+// observeUnfiredRule ends the period of mayRestartAll if the removal has won against the rule.
+func (k *checker) observeUnfiredRule(p *podHistory) {
+	if !p.mayRestartAll() || !p.restartAllCause.spec.removed || k.isRecovering() {
+		return
+	}
+	if _, c := podutil.GetPodCondition(&p.pod.Status, v1.AllContainersRestarting); c != nil && c.Status == v1.ConditionTrue {
+		return
+	}
+	if time.Since(latest(p.restartAllCause.spec.removedAt, k.kubeletStartedAt)) > promptBound {
+		p.restartAllUntil = time.Now()
+	}
+}
+
 // isComplete returns true if no allocated regular container is running or needs to.
 func (p *podHistory) isComplete() bool {
 	for _, s := range p.specs {
@@ -444,8 +475,7 @@ func (k *checker) observeAllocation(p *podHistory, old, pod *v1.Pod) {
 
 func (k *checker) podChanged(name string, pod *v1.Pod) {
 	p := k.pods[name]
-	isNew := p == nil
-	if isNew {
+	if p == nil {
 		p = &podHistory{
 			name:                 name,
 			specs:                map[string]*specHistory{},
@@ -456,11 +486,12 @@ func (k *checker) podChanged(name string, pod *v1.Pod) {
 			discardedWithRemoval: sets.New[string](),
 		}
 		p.pod = pod
+		p.paid = totalAmounts(pod)
 		p.desired = []*v1.Pod{pod}
 		p.versions = []*v1.Pod{pod}
 		k.pods[name] = p
 		if k.w.trace.AsDynamic {
-			p.usedSubresource = true
+			p.isMarked = true
 			p.dynamicAt = time.Now()
 		}
 	}
@@ -483,18 +514,17 @@ func (k *checker) podChanged(name string, pod *v1.Pod) {
 	if podutil.IsPodTerminal(pod) && k.mayBeEvicted(p) {
 		p.evicted = true
 	}
-	p.observeStatusGaps()
+	k.observeCharge(p, old)
 	k.recordStatus(pod, old)
 	defer k.checkCharge(p)
-	defer k.checkPlainCharge(p)
-	defer k.checkAdmitted(p, isNew || k.subresource == "dynamic" || k.subresource == "resize")
+	defer k.checkReservation(p)
+	defer k.checkSpecsFit(p)
 	if pod.Generation != old.Generation || !maps.Equal(pod.Annotations, old.Annotations) {
 		p.versions = append(p.versions, pod)
 	}
 	if pod.Generation != old.Generation {
 		p.desired = append(p.desired, pod)
 		p.observeVolumes(old)
-		k.observeUpdate(p, old)
 		return
 	}
 	if k.w.options.Timeline && describeStatus(pod) != describeStatus(old) {
@@ -570,17 +600,26 @@ func (k *checker) callBegan(c *call) {
 	k.checkConcurrency(c)
 	if c.method == "RunPodSandbox" {
 		p.sandboxes++
+		p.resetAt = time.Now()
+	}
+	// The kubelet creates no container until it has deleted all of them.
+	if c.method == "CreateContainer" && p.mayRestartAll() && p.restartAllCause.reset {
+		p.restartAllUntil = time.Now()
 	}
 	if a := k.attempts[c.container]; a != nil && c.method == "RemoveContainer" {
-		a.deletedInEviction = k.mayBeEvicted(p) && k.allows(interruptedEviction)
+		a.deletedInEviction = k.mayBeEvicted(p)
 		if p.mayRestartAll() {
+			p.resetAt = time.Now()
 			k.containerReset(c.container)
 		}
 	}
 	if a := k.attempts[c.container]; a != nil && c.isStop() {
 		p.recentStops = append(p.recentStops[max(len(p.recentStops)-stopSlots+1, 0):], time.Now())
 		if !a.isRunning() {
-			a.stoppedAfterExit = k.allows(exitBeforeStop)
+			needsRestart := !a.sandbox.isReady() || p.hasReasonToRestart(a)
+			if needsRestart && !a.terminalStatusSeen {
+				a.stoppedAfterExit = k.allows(exitBeforeStop)
+			}
 			return
 		}
 		if a.stopBeganAt.IsZero() {
@@ -630,6 +669,8 @@ func (k *checker) callReturned(c *call, err error) {
 			p.mayBeTerminal = p.mayBeTerminal && p.isComplete()
 		}
 	case a == nil:
+	case c.method == "RemoveContainer" && p.mayRestartAll():
+		p.restartAllGeneration = p.pod.Generation
 	case c.method == "StartContainer" && err != nil:
 		a.startInterrupted = true
 		a.startFailed = true
@@ -738,6 +779,7 @@ func (k *checker) containerExited(c *container) {
 	}
 	if !a.spec.removed && a.spec.restartsAll(c.exitCode) {
 		p.restartAllUntil = time.Now().Add(recoveryBound)
+		p.restartAllCause = a
 	}
 	needsStop := !a.sandbox.isReady() || a.failedLiveness
 	mayWaitForStopSlot := a.stopBeganAt.IsZero() && p.stopDelay() > 0
@@ -781,9 +823,14 @@ func (k *checker) kubeletCrashed() {
 	for _, a := range k.attempts {
 		a.startInterrupted = true
 		a.livenessIsCached = false
+		p := k.pods[a.pod()]
+		mayInterruptEviction := k.mayBeEvicted(p) && !podutil.IsPodTerminal(p.pod)
+		if a.deletedInEviction && mayInterruptEviction {
+			a.lostInEviction = k.allows(interruptedEviction)
+		}
 		// The kubelet checkpoints a stop only if the container was removed.
 		a.preStopInterrupted = a.preStopInterrupted || !a.spec.removed
-		status := podutil.GetExistingContainerStatus(containerStatuses(k.pods[a.pod()].pod), a.spec.Name)
+		status := podutil.GetExistingContainerStatus(containerStatuses(p.pod), a.spec.Name)
 		a.knownUnready = a.spec.ReadinessProbe != nil && !status.Ready && a.failingProbes.Has(readiness)
 	}
 }

@@ -33,7 +33,8 @@ const (
 	// If a resize takes effect but its call fails, the kubelet assumes the old values until a retry.
 	// If the resize is reverted first, there is no retry.
 	unconfirmedResize exemption = "unconfirmed-resize"
-	// If a container exits just before the kubelet stops its dead sandbox, the container runs again.
+	// If a container exits just before the kubelet stops it for a restart or a new sandbox, the
+	// container runs again.
 	exitBeforeStop exemption = "exit-before-stop"
 	// If the runtime fails to inspect a terminal pod while the kubelet starts, the kubelet counts that
 	// pod as active, and can reject a running pod. The simulator does not inject this failure.
@@ -47,14 +48,11 @@ const (
 	forceDeletion exemption = "force-deletion"
 	// The restart of an unhealthy or updated sidecar does not wait for the regular containers.
 	sidecarRestart exemption = "sidecar-restart"
-	// A running container reports its first request before the resize applies, together with the old
-	// requests of the other containers. Quota charges their sum.
-	firstRequest exemption = "first-request"
 )
 
 var exemptions = []exemption{
 	readyAfterKubeletRestart, unconfirmedResize, exitBeforeStop, failedInspection,
-	interruptedEviction, pendingWhileReinitializing, forceDeletion, sidecarRestart, firstRequest,
+	interruptedEviction, pendingWhileReinitializing, forceDeletion, sidecarRestart,
 }
 
 // allows returns true unless the trace disables the exemption.

@@ -54,8 +54,10 @@ type generatedPod struct {
 	name                string
 	containers, removed []string
 	sidecars, volumes   []string
-	hasResources        bool
-	restart             v1.RestartPolicy
+	// resizableInit has the regular init containers with resources.
+	resizableInit []string
+	hasResources  bool
+	restart       v1.RestartPolicy
 }
 
 // operation is a kind of step. The generator chooses among them in proportion to their weight.
@@ -83,7 +85,7 @@ var operations = []operation{
 	{name: "evict", weight: 3, comparable: true},
 	{name: "exit", weight: 30, comparable: true},
 	{name: "failProbe", weight: 20, comparable: true},
-	{name: "useMemory", weight: 5},
+	{name: "useMemory", weight: 10},
 	{name: "shareMemory", weight: 10},
 	{name: "addInfeasible", weight: 20},
 	{name: "deleteRemoved", weight: 4},
@@ -153,6 +155,8 @@ func generate(seed uint64) trace {
 		switch {
 		case op == "addInfeasible":
 			g.removeInfeasible(p, s)
+		case op == "useMemory" && p.hasResources && g.IntN(2) == 0:
+			g.replaceDuringStuckResize(p)
 		case op == "shareMemory" && len(p.containers) > 1 && g.IntN(2) == 0:
 			// The memory outlasts its writers.
 			g.append(step{Op: "remove", Pod: p.name, Names: slices.Clone(p.containers[1:])})
@@ -456,8 +460,9 @@ func (g *generator) create() *generatedPod {
 	if g.sometimes("initContainers", 3) || g.sometimes("restartAll", 2) {
 		initTime = oneOf(g, g.between(time.Millisecond, time.Second), 2*promptBound)
 		c := containerSpec{Name: g.name("init"), ExitAfter: initTime}
-		if s.Guaranteed || g.features["quota"] {
-			c.CPU, c.Memory = 125, 50
+		if p.hasResources && g.uses("allLimits") {
+			c.CPU, c.Memory = 125, oneOf(g, 50, g.memory())
+			p.resizableInit = []string{c.Name}
 		}
 		s.Init = append(s.Init, c)
 	}
@@ -591,6 +596,24 @@ func (g *generator) removeWhileStarting(p *generatedPod, added []containerSpec) 
 	p.containers = p.containers[:first]
 }
 
+// replaceDuringStuckResize appends a resize below the memory usage, and then replacements of a
+// container that ignores SIGTERM. The resize stays stuck during the later steps too.
+func (g *generator) replaceDuringStuckResize(p *generatedPod) {
+	first := p.containers[0]
+	g.append(step{Op: "useMemory", Pod: p.name, Names: []string{first}})
+	g.append(step{Op: oneOf(g, "resize", "swap"), Pod: p.name, Updates: []containerSpec{{Name: first, Memory: 40}}})
+	for range g.IntN(5) {
+		g.now += g.between(0, 3*time.Second)
+		c := containerSpec{Name: g.name("c"), CPU: 375, Memory: g.memory(), StopAfter: time.Hour}
+		s := step{Op: "swap", Pod: p.name, Names: slices.Clone(p.containers[1:]), Containers: []containerSpec{c}}
+		if g.uses("laterPodResources") {
+			s.CPU, s.Memory = 750, oneOf[int64](g, 0, 600)
+		}
+		g.append(s)
+		p.containers = []string{first, c.Name}
+	}
+}
+
 // removeInfeasible appends the removal of what the step has added. Until then, the kubelet
 // allocates no other update of the pod.
 func (g *generator) removeInfeasible(p *generatedPod, added step) {
@@ -648,7 +671,11 @@ func (g *generator) step(op string, p *generatedPod) step {
 			}
 		}
 	case "resize":
-		for _, name := range g.some(all[max(len(all)-4, 0):]) {
+		names := g.some(all[max(len(all)-4, 0):])
+		if len(p.resizableInit) > 0 && g.IntN(3) == 0 {
+			names = oneOf(g, p.resizableInit, slices.Concat(p.resizableInit, names))
+		}
+		for _, name := range names {
 			s.Updates = append(s.Updates, oneOf(g, containerSpec{Name: name, CPU: g.cpu()}, containerSpec{Name: name, Memory: g.memory()}))
 		}
 		if g.sometimes("podResources", 4) {

@@ -67,11 +67,12 @@ func (k *checker) checkPeriodically() {
 		k.observeAllocations()
 		for _, name := range slices.Sorted(maps.Keys(k.pods)) {
 			if k.w.kubelet != nil {
+				k.observeUnfiredRule(k.pods[name])
 				k.checkProgress(k.pods[name])
 				k.checkVolumes(k.pods[name])
-				k.expectAccurateQuota(k.pods[name])
 			}
 		}
+		k.checkRelease()
 		maps.DeleteFunc(k.obligations, func(_ obligationKey, o *obligation) bool { return time.Since(o.seenAt) > 0 })
 		k.checkPeriodically()
 	})
@@ -186,9 +187,18 @@ func (k *checker) mayWaitForOrder(p *podHistory, s *specHistory) bool {
 	}) != nil
 }
 
-// mayWaitForStartSlot returns true if the runtime is busy with another start (G6).
-func (k *checker) mayWaitForStartSlot(p *podHistory) bool {
-	return k.callIn(p, func(c *call) bool { return c.method == "StartContainer" }) != nil
+// mayWaitForStartSlot returns true if other starts use all slots that the container can have (G6).
+func (k *checker) mayWaitForStartSlot(p *podHistory, s *specHistory) bool {
+	starts := 0
+	for _, c := range k.w.calls {
+		if c.pod == p.name && (c.method == "CreateContainer" || c.method == "StartContainer") {
+			starts++
+		}
+	}
+	if s.added {
+		return starts >= addedStartSlots
+	}
+	return starts >= maxConcurrentCalls
 }
 
 // stopDelay returns how long G6 allows a stop to wait. A stop waits only behind many others.
@@ -214,6 +224,10 @@ func (p *podHistory) hadImage(image string, matches func(*specHistory) bool) boo
 // mayWaitForResources returns true if G3 allows an increase of the container's resources to wait.
 func (k *checker) mayWaitForResources(p *podHistory, s *specHistory, current limits) bool {
 	wanted, podLevel := limitsOfSpec(&s.Resources).values(), limitsOfSpec(p.allocated().Spec.Resources).values()
+	if k.usesTooMuchMemory(p) {
+		// The stuck resize keeps the kubelet from actuating a value that the pod was not created with.
+		podLevel = limitsOfSpec(p.allocations[0].pod.Spec.Resources).values()
+	}
 	increases := false
 	for i, value := range current.values() {
 		// No container waits for a value that pod-level resources set.
@@ -375,7 +389,9 @@ func (k *checker) isInitialized(p *podHistory) bool {
 	created := false
 	sidecarsRun := true
 	for _, s := range p.specs {
-		if last := s.last(); s.kind == podutil.Containers && last != nil && last.sandbox == sandbox {
+		last := s.last()
+		isInSandbox := last != nil && last.sandbox == sandbox && !last.createdAt.Before(p.resetAt)
+		if s.kind == podutil.Containers && isInSandbox {
 			if last.isRunning() {
 				return true
 			}
@@ -701,7 +717,7 @@ func (k *checker) mayDelayStart(p *podHistory, s *specHistory) bool {
 		return true
 	}
 	// The container waits for the start or restart of another one.
-	if k.mayWaitForOrder(p, s) || k.mayWaitForStartSlot(p) {
+	if k.mayWaitForOrder(p, s) || k.mayWaitForStartSlot(p, s) {
 		return true
 	}
 	// Only a first start waits for resources. CRI-O deletes a container whose start failed, so the
@@ -740,7 +756,13 @@ func (k *checker) expectPodState(p *podHistory, specs []*specHistory) {
 		k.expectPromptly(p, "G2/StatusLate", fmt.Sprintf("the pod condition Ready=%t", ready), 0)
 	}
 	if p.pod.Status.ObservedGeneration != p.pod.Generation {
-		k.expectPromptly(p, "G2/StatusLate", fmt.Sprintf("observedGeneration %d", p.pod.Generation), 0)
+		// This is an exception of G2. After it has restarted all containers, Kubernetes 1.37 queues the
+		// pod of that sync again, which replaces a newer one.
+		var delay time.Duration
+		if p.pod.Generation == p.restartAllGeneration {
+			delay = recoveryBound
+		}
+		k.expectPromptly(p, "G2/StatusLate", fmt.Sprintf("observedGeneration %d", p.pod.Generation), delay)
 	}
 	isUnstable := slices.ContainsFunc(specs, func(s *specHistory) bool { return !k.isStable(p, s) })
 	if isUnstable || k.usesTooMuchMemory(p) {
@@ -752,7 +774,7 @@ func (k *checker) expectPodState(p *podHistory, specs []*specHistory) {
 	if cgroup := k.w.cgroups[p.pod.UID]; cgroup != nil && claimsResized {
 		if current, desired := limitsOfPodCgroup(cgroup), limitsOfPodCgroup(newPodCgroup(p.allocated())); current != desired {
 			k.expect(p, "G5/PodCgroupMismatch", fmt.Sprintf("the pod cgroup to change from %v to %v", current, desired), promptBound)
-		} else if !slices.ContainsFunc(specs, hasUnconfirmedResize) {
+		} else if p.isMarked && !slices.ContainsFunc(specs, hasUnconfirmedResize) {
 			k.expectSettledCharge(p)
 		}
 	}
@@ -784,19 +806,14 @@ func (k *checker) isStable(p *podHistory, s *specHistory) bool {
 	if s.removed {
 		return a == nil
 	}
-	// A trace never resizes these containers.
+	// An ephemeral container has no resources, and the init containers have completed.
 	if s.kind == podutil.EphemeralContainers || s.isRegularInit() {
 		return true
 	}
 	if k.isBusy(p, s) || p.needsStart(s) {
 		return false
 	}
-	if a != nil {
-		return a.assumedLimits() == p.expectedLimits(a)
-	}
-	// Kubernetes 1.37 ignores the resize of a container that has completed.
-	last := s.last()
-	return limitsOf(last.resources) == p.expectedLimits(last)
+	return a == nil || a.assumedLimits() == p.expectedLimits(a)
 }
 
 // hasUnconfirmedResize returns true if a resize took effect although its call failed. The status

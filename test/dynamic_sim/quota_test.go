@@ -19,7 +19,6 @@ package dynamicsim
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"sort"
 	"strconv"
@@ -39,9 +38,8 @@ import (
 	"k8s.io/client-go/informers"
 	"k8s.io/client-go/kubernetes/fake"
 	clienttesting "k8s.io/client-go/testing"
-	"k8s.io/component-helpers/podcontainers"
+	resourcehelper "k8s.io/component-helpers/resource"
 	"k8s.io/klog/v2"
-	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
 	api "k8s.io/kubernetes/pkg/apis/core"
 	quotacontroller "k8s.io/kubernetes/pkg/controller/resourcequota"
 	quotacore "k8s.io/kubernetes/pkg/quota/v1/evaluator/core"
@@ -49,8 +47,8 @@ import (
 	"k8s.io/utils/clock"
 )
 
-// The rules in this file are the upper bound of G9. They run the real admission plugin and the real
-// controller of ResourceQuota.
+// The rules in this file are the part of G9 about ResourceQuota. They run the real admission plugin
+// and the real controller, which sees each write at once. The integration tests cover its lag.
 
 var (
 	podsResource   = v1.SchemeGroupVersion.WithResource("pods")
@@ -147,11 +145,20 @@ func (q *namespaceQuota) used() amounts {
 	}
 }
 
+// resourceVersion returns that of the quota, or "" if q is nil.
+func (q *namespaceQuota) resourceVersion() string {
+	if q == nil {
+		return ""
+	}
+	return q.get().ResourceVersion
+}
+
 // podChanged passes a write to the controller. The pod is nil if it was deleted.
 func (q *namespaceQuota) podChanged(name string, pod *v1.Pod) {
 	tracker := q.client.Tracker()
 	if pod == nil {
-		must(tracker.Delete(podsResource, metav1.NamespaceDefault, name))
+		// The pod is already gone if it had another write at the same instant.
+		_ = tracker.Delete(podsResource, metav1.NamespaceDefault, name)
 	} else if err := tracker.Update(podsResource, pod, pod.Namespace); err != nil {
 		must(tracker.Add(pod))
 	}
@@ -230,102 +237,82 @@ func (q *namespaceQuota) isExceededBy(total amounts) bool {
 	return total[requestsMemory] > q.hard[requestsMemory] || total[limitsMemory] > q.hard[limitsMemory]
 }
 
-// checkAdmitted checks a write to the pod. Quota admits only the creation and updates of the spec.
-func (k *checker) checkAdmitted(p *podHistory, isAdmitted bool) {
-	for i, value := range quotaCharge(p.pod) {
-		// See "Exceptions to G9".
-		isException := p.lacksLimit[i] || (k.allows(firstRequest) && p.mayReportFirstRequest(i))
-		if isAdmitted || !p.usedSubresource || isException {
-			p.admitted[i] = max(p.admitted[i], value)
-		} else if value > p.admitted[i] {
-			k.report(p.name, "G9/ChargeNotAdmitted", "quota charges %s=%d, but has admitted at most %d", amountNames[i], value, p.admitted[i])
-		}
+// specGrowth returns what an update of a marked pod must pay.
+func specGrowth(old, pod *v1.Pod) amounts {
+	return totalAmounts(pod).above(totalAmounts(old))
+}
+
+// plainCharge returns what Kubernetes 1.37 charges for a pod that is neither terminal nor deleted.
+func plainCharge(pod *v1.Pod) amounts {
+	return podAmounts(pod, resourcehelper.PodResourcesOptions{UseStatusResources: true})
+}
+
+// observePayment updates p.paid and k.unreleased after a write to an existing pod.
+func (k *checker) observePayment(p *podHistory, old *v1.Pod) {
+	if p.isMarked {
+		p.paid = p.paid.plus(specGrowth(old, p.pod)).atMost(totalAmounts(p.pod))
+		return
 	}
+	// In Kubernetes 1.37, an Infeasible spec is free, the status can pay for a resize, and a lower
+	// charge does not always cause a recalculation.
+	if k.subresource == "resize" {
+		p.paid = p.paid.plus(plainCharge(p.pod).above(plainCharge(old)))
+	}
+	p.paid = p.paid.atMost(plainCharge(p.pod))
+	k.unreleased = k.unreleased.plus(plainCharge(old).above(plainCharge(p.pod)))
+}
+
+// checkSpecsFit checks that the specs fit the quota, apart from what a pod has gained from the gaps
+// of Kubernetes 1.37 before it was marked.
+func (k *checker) checkSpecsFit(p *podHistory) {
 	if k.w.quota == nil {
 		return
 	}
-	total := k.totalCharge()
-	for _, other := range k.pods {
-		// See "Exceptions to G9". What was admitted during the gap stays in the spec afterward.
-		if other.overtakingResize > 0 {
-			return
-		}
-		if slices.ContainsFunc(other.versions, hasUnlimitedMemory) {
-			total[limitsMemory] = 0
+	var total amounts
+	for name, pod := range k.w.api.pods {
+		if quotacore.QuotaV1Pod(pod, clock.RealClock{}) {
+			total = total.plus(totalAmounts(pod).atMost(k.pods[name].paid))
 		}
 	}
 	if k.w.quota.isExceededBy(total) {
-		k.report(p.name, "G9/QuotaExceeded", "the pods are charged %v, but the quota is %v", total, k.w.quota.hard)
+		k.report(p.name, "G9/QuotaExceeded", "the specs add up to %v, but the quota is %v", total, k.w.quota.hard)
 	}
 }
 
-// hasUnlimitedMemory returns true if the pod can use any amount of memory despite the quota. In
-// Kubernetes 1.37, quota requires no limit of a pod that has any pod-level resources.
-func hasUnlimitedMemory(pod *v1.Pod) bool {
-	if pod.Spec.Resources == nil || !pod.Spec.Resources.Limits.Memory().IsZero() {
-		return false
-	}
-	return slices.ContainsFunc(slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers), func(c v1.Container) bool {
-		return c.Resources.Limits.Memory().IsZero()
-	})
-}
-
-// mayReportFirstRequest returns true if amount i is a request that a container lacked before a
-// resize, a resize may be incomplete, and quota cannot tell the pod from a plain one.
-func (p *podHistory) mayReportFirstRequest(i int) bool {
-	if i == limitsCPU || i == limitsMemory {
-		return false
-	}
-	// Kubernetes 1.37 has no such gap with pod-level resources, because a resize defaults them.
-	if podcontainers.HasChanges(p.pod) || p.pod.Spec.Resources != nil {
-		return false
-	}
-	_, resizing := podutil.GetPodCondition(&p.pod.Status, v1.PodResizeInProgress)
-	if resizing == nil && p.resizePending() == nil && p.pod.Status.ObservedGeneration == p.pod.Generation {
-		return false
-	}
-	current := slices.Concat(p.pod.Spec.InitContainers, p.pod.Spec.Containers)
-	for _, earlier := range p.versions {
-		for old := range podutil.ContainerIter(&earlier.Spec, podutil.InitContainers|podutil.Containers) {
-			c := podcontainers.Find(current, old.Name)
-			isSame := c != nil && specID(c) == specID(old)
-			if isSame && amountsOf(&old.Resources)[i] == 0 && amountsOf(&c.Resources)[i] > 0 {
-				return true
-			}
+// maxUsage returns the highest usage that the quota's status may have between requests.
+func (k *checker) maxUsage() amounts {
+	total := k.totalCharge().plus(k.unreleased)
+	for name, pod := range k.w.api.pods {
+		// The end of a deleted pod's grace period causes no recalculation.
+		if pod.DeletionTimestamp != nil && !quotacore.QuotaV1Pod(pod, clock.RealClock{}) {
+			total = total.plus(k.pods[name].lastCharge)
 		}
 	}
-	return false
+	return total
 }
 
-// checkDenial checks an update of pods/dynamic that quota has denied, although the quota's status
-// was accurate when the request began.
-func (k *checker) checkDenial(denied *api.Pod, err error) {
-	pod := toVersioned(denied)
-	total := k.totalCharge()
-	oldCharge, newCharge := quotaCharge(k.w.api.pods[pod.Name]), quotaCharge(pod)
-	for i := range total {
-		total[i] += max(newCharge[i]-oldCharge[i], 0)
+// checkDenial checks an update of a marked pod that quota has denied.
+func (k *checker) checkDenial(name string, growth amounts, err error) {
+	// The denial has no reason of its own.
+	if !strings.Contains(err.Error(), "exceeded quota") {
+		return
 	}
-	if strings.Contains(err.Error(), "exceeded quota") && !k.w.quota.isExceededBy(total) {
-		k.report(pod.Name, "G9/DeniedAlthoughItFits", "the pods would be charged %v of %v, but: %v", total, k.w.quota.hard, err)
+	available := k.w.quota.hard.above(k.maxUsage())
+	if growth[requestsMemory] <= available[requestsMemory] && growth[limitsMemory] <= available[limitsMemory] {
+		k.report(name, "G9/DeniedAlthoughItFits", "the spec grows by %v, and %v is available, but: %v", growth, available, err)
 	}
 }
 
-// isQuotaAccurate returns true if the namespace has a quota whose status matches its pods.
-func (k *checker) isQuotaAccurate() bool {
-	return k.w.quota != nil && k.w.quota.used() == k.totalCharge()
-}
-
-// expectAccurateQuota checks that the controller releases the charges of failed requests. Each
-// change of the usage restarts the time limit.
-func (k *checker) expectAccurateQuota(p *podHistory) {
-	// The controller notices the end of a deleted pod's grace period only in its next resync.
-	for _, pod := range k.w.api.pods {
-		if pod.DeletionTimestamp != nil {
-			return
-		}
+// checkRelease checks that the quota has no charge of a terminated container or of a conflict.
+func (k *checker) checkRelease() {
+	if k.w.quota == nil {
+		return
 	}
-	if k.w.quota != nil && !k.isQuotaAccurate() {
-		k.expect(p, "G9/QuotaUsageStale", fmt.Sprintf("the quota's usage to change from %v to %v", k.w.quota.used(), k.totalCharge()), promptBound)
+	used, limit := k.w.quota.used(), k.maxUsage().plus(k.inFlight)
+	if used.above(limit) != (amounts{}) {
+		k.report("", "G9/QuotaNotReleased", "the quota's usage is %v, want at most %v", used, limit)
+	}
+	if used == k.totalCharge() {
+		k.unreleased = amounts{}
 	}
 }

@@ -32,9 +32,10 @@ import (
 // The rules in this file say what must never happen. Each is checked when the event occurs.
 
 const (
-	// maxConcurrentCalls limits the starts and the stops in one pod (G6). The containerd shim buffers
-	// 32 process exits, and a stop causes two.
-	maxConcurrentCalls = 16
+	// maxConcurrentCalls limits the starts and the stops in one pod (G6).
+	maxConcurrentCalls = 10
+	// addedStartSlots is how many of those starts can be of added containers.
+	addedStartSlots = 9
 	// stopSlots is the number of containers in a pod that G6 never delays. The others wait for at
 	// most maxStopDelay.
 	stopSlots    = 10
@@ -168,7 +169,7 @@ func (p *podHistory) mayRunAgain(previous *attempt) bool {
 		return true
 	}
 	// The runtime no longer shows that the container has run.
-	if previous.deletedInEviction || previous.reset {
+	if previous.lostInEviction || previous.reset {
 		return true
 	}
 	switch p.restartPolicy(previous.spec) {
@@ -194,8 +195,8 @@ func (k *checker) checkWithinAllocation(p *podHistory, a *attempt, old limits, d
 	if p.gone {
 		return
 	}
-	// totalLimits counts neither pod-level resources nor regular init containers.
-	if p.allocated().Spec.Resources != nil || a.spec.isRegularInit() {
+	// totalLimits does not count regular init containers.
+	if a.spec.isRegularInit() {
 		return
 	}
 	running := p.runningLimits()
@@ -206,6 +207,10 @@ func (k *checker) checkWithinAllocation(p *podHistory, a *attempt, old limits, d
 		decidedAt = pull.first
 	}
 	for i, value := range current.values() {
+		// The pod cgroup enforces a pod-level value. G9/ReservesTooMuch covers one that is not actuated.
+		if limitsOfSpec(p.allocated().Spec.Resources).values()[i] > 0 {
+			continue
+		}
 		allowed := totalLimits(p.allocated()).values()[i]
 		// The kubelet may have acted on a recent allocation that has this limit for the container, and
 		// then on later allocations for other containers.
@@ -228,16 +233,19 @@ func (k *checker) checkWithinAllocation(p *podHistory, a *attempt, old limits, d
 // checkWithinNode checks that the running containers, including terminating ones, fit on the node.
 func (k *checker) checkWithinNode(p *podHistory, a *attempt) {
 	var total int64
-	for _, other := range k.attempts {
-		pod := k.pods[other.pod()]
-		if pod.gone && k.allows(forceDeletion) {
+	for _, other := range k.pods {
+		cgroup := k.w.cgroups[other.pod.UID]
+		if other.allocated() == nil || (other.gone && k.allows(forceDeletion)) {
 			continue
 		}
-		if other.isRunning() && pod.pod.Spec.Resources == nil {
-			total += other.heldLimits().cpuRequest
+		request := other.runningLimits().cpuRequest
+		// The containers share a pod-level request.
+		if cgroup != nil && limitsOfSpec(other.allocated().Spec.Resources).cpuRequest > 0 {
+			request = min(request, limitsOfPodCgroup(cgroup).cpuRequest)
 		}
+		total += request
 	}
-	if total > nodeCPUs*1000 && p.pod.Spec.Resources == nil {
+	if total > nodeCPUs*1000 {
 		k.report(p.name, "G3/ExceedsNode", "with %s, the running containers request %dm of %d CPUs", a.id, total, nodeCPUs)
 	}
 }
@@ -457,6 +465,9 @@ func (k *checker) checkContainerStatus(p *podHistory, a *attempt) {
 		}
 		return
 	}
+	if a.spec.kind == podutil.Containers && a.sandbox.isReady() && p.pod.Status.Phase == v1.PodRunning {
+		p.initializedAt = latest(p.initializedAt, a.createdAt)
+	}
 	if status.Ready && !a.postStartReturned && !a.startInterrupted {
 		k.report(p.name, "G5/ReadyBeforePostStart", "%s is ready, but its postStart hook has not returned", a.id)
 	}
@@ -477,10 +488,13 @@ func (k *checker) checkContainerStatus(p *podHistory, a *attempt) {
 	a.terminalStatusSeen = a.terminalStatusSeen || terminated.ExitCode == a.exitCode
 }
 
-// mayReinitialize returns true if the pod has init containers, and they may have to run again.
+// mayReinitialize returns true if the pod has init containers, and they may have to run again. That
+// lasts until the status has shown a regular container from after them.
 func (p *podHistory) mayReinitialize() bool {
-	mayHaveNewSandbox := p.sandboxes > 1 || !p.sandboxLostAt.IsZero()
-	return len(p.pod.Spec.InitContainers) > 0 && (mayHaveNewSandbox || !p.restartAllUntil.IsZero())
+	if len(p.pod.Spec.InitContainers) == 0 {
+		return false
+	}
+	return p.mayRestartAll() || p.initializedAt.Before(latest(p.sandboxLostAt, p.resetAt))
 }
 
 // checkSucceeded checks that every regular container in the spec ran and exited with 0.
@@ -542,7 +556,7 @@ func (k *checker) mustRetain(p *podHistory, a *attempt) bool {
 		return false
 	}
 	// The runtime container was deleted for another reason.
-	if a.deletedExternally || a.deletedInEviction || a.reset {
+	if a.deletedExternally || a.lostInEviction || a.reset {
 		return false
 	}
 	// The kubelet deletes all containers of a deleted or evicted pod.

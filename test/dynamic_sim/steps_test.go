@@ -34,6 +34,7 @@ import (
 	runtimeapi "k8s.io/cri-api/pkg/apis/runtime/v1"
 	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
 	api "k8s.io/kubernetes/pkg/apis/core"
+	"k8s.io/kubernetes/pkg/apis/core/pods"
 )
 
 // userOperations are requests to the API server.
@@ -206,36 +207,58 @@ func (w *world) createPod(s step) error {
 // updatePod admits and stores a change to the step's pod, and retries after the step's Conflicts.
 // It returns errNoChange if the update does not change the spec.
 func (w *world) updatePod(s step, subresource string, change func(*v1.Pod) error) error {
-	ctx := resourcequota.WithCharges(context.Background())
-	isQuotaAccurate := w.checker.isQuotaAccurate()
+	var charges resourcequota.Charges
+	k := w.checker
+	defer func() {
+		// Unless it was stored or refunded, the update keeps its charge until the next recalculation.
+		k.unreleased = k.unreleased.plus(k.inFlight)
+		k.inFlight = amounts{}
+	}()
 	for attempt := 0; ; attempt++ {
 		old := w.api.pods[s.Pod]
 		pod, err := w.api.prepare(s.Pod, subresource, change)
 		if err != nil {
 			return err
 		}
-		if err := w.admit(ctx, subresource, pod, old, false); err != nil {
-			if isQuotaAccurate && subresource == "dynamic" {
-				w.checker.checkDenial(pod, err)
+		growth := specGrowth(old, toVersioned(pod))
+		if err := w.admit(charges.Track(context.Background()), subresource, pod, old, false); err != nil {
+			if pods.IsDynamicallyUpdated(pod) {
+				k.checkDenial(s.Pod, growth, err)
 			}
 			return err
 		}
 		if attempt == s.Conflicts {
+			k.inFlight = amounts{}
 			return w.storeUpdate(subresource, pod, old)
 		}
+		k.inFlight = growth
+		chargedVersion := w.quota.resourceVersion()
 		w.advance(s.For)
 		if attempt == 0 && s.Rival != "" {
-			w.log(s.Rival, "user", "a rival uses the remaining quota")
-			rival := step{Pod: s.Rival, Containers: []containerSpec{{Name: fmt.Sprint("rival", w.api.resourceVersion)}}}
-			// The quota may be full.
-			_ = w.fill(rival)
+			w.runRival(s.Rival)
 		}
 		w.api.touch(s.Pod)
+		w.advance(time.Millisecond)
 		if s.Precondition {
+			if w.quota.resourceVersion() == chargedVersion {
+				k.inFlight = amounts{}
+			}
+			charges.Refund(w.logger)
 			return apierrors.NewConflict(podsResource.GroupResource(), s.Pod, errConflict)
 		}
-		w.advance(time.Millisecond)
 	}
+}
+
+// runRival makes the pod use the remaining quota, while another update is in flight.
+func (w *world) runRival(pod string) {
+	w.log(pod, "user", "a rival uses the remaining quota")
+	// To the rival, the other update's charge is like that of a failed update.
+	k := w.checker
+	inFlight, unreleased := k.inFlight, k.unreleased
+	k.unreleased = unreleased.plus(inFlight)
+	// The quota may be full.
+	_ = w.fill(step{Pod: pod, Containers: []containerSpec{{Name: fmt.Sprint("rival", w.api.resourceVersion)}}})
+	k.inFlight, k.unreleased = inFlight, unreleased
 }
 
 func (w *world) storeUpdate(subresource string, pod *api.Pod, old *v1.Pod) error {

@@ -145,7 +145,8 @@ func newWorld(t trace, o options, dir string) *world {
 	w.api = &apiServer{pods: map[string]*v1.Pod{}, changed: func(name string, pod *v1.Pod) {
 		w.checker.podChanged(name, pod)
 		if w.quota != nil {
-			w.quota.podChanged(name, pod)
+			// Admission writes the quota before the pod is stored, so the controller sees that first.
+			w.after(time.Nanosecond, func() { w.quota.podChanged(name, w.api.pods[name]) })
 		}
 		if w.kubelet != nil {
 			w.kubelet.events <- podEvent{name, pod, time.Now()}

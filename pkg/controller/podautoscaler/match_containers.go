@@ -22,13 +22,14 @@ import (
 
 	v1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
+	"k8s.io/component-helpers/podcontainers"
 	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
 	metricsclient "k8s.io/kubernetes/pkg/controller/podautoscaler/metrics"
 )
 
-// matchContainers ensures that the usage and the requests of each pod cover the same containers.
-// Metrics lag behind the pod spec, so containers may have been added or removed since the sample
-// was taken. The function modifies its arguments:
+// matchContainers ensures that the usage and the requests of each dynamically updated pod cover the
+// same containers. Metrics lag behind the pod spec, so containers may have been added or removed
+// since the sample was taken. The function modifies its arguments:
 //   - It subtracts the usage of removed containers from metrics. If all measured containers of a
 //     pod were removed, it deletes the pod's entry.
 //   - It replaces each updated pod in pods with a copy that omits the containers that are too new
@@ -36,8 +37,7 @@ import (
 func matchContainers(pods []*v1.Pod, metrics metricsclient.PodMetricsInfo, resource v1.ResourceName) {
 	for i, pod := range pods {
 		metric := metrics[pod.Name]
-		// The containers cannot have changed if the spec was never updated.
-		if len(metric.Measured) == 0 || pod.Generation <= 1 {
+		if len(metric.Measured) == 0 || !podcontainers.IsDynamicallyUpdated(pod) {
 			continue
 		}
 		present := sets.New[string]()

@@ -57,7 +57,7 @@ func TestReplicasWithAddedAndRemovedContainers(t *testing.T) {
 		Err         string
 	}
 	for name, tc := range map[string]struct {
-		generation int64
+		isPlain    bool
 		containers []string
 		sidecar    string
 		statuses   []v1.ContainerStatus
@@ -66,84 +66,87 @@ func TestReplicasWithAddedAndRemovedContainers(t *testing.T) {
 		container string
 		want      result
 	}{
-		"spec never updated": {
-			generation: 1, containers: []string{"main", "w"}, measured: []string{"main", "w"},
+		"plain pod": {
+			isPlain: true, containers: []string{"main", "w"}, measured: []string{"main", "w"},
 			want: result{Replicas: 1, Utilization: 99, Usage: 1096},
 		},
-		"spec never updated, all usage counts": {
-			generation: 1, containers: []string{"main"}, measured: []string{"main", "w"},
+		"plain pod, all usage counts": {
+			isPlain: true, containers: []string{"main"}, measured: []string{"main", "w"},
 			want: result{Replicas: 11, Utilization: 1096, Usage: 1096},
 		},
-		"spec never updated, all requests count": {
-			generation: 1, containers: []string{"main", "w"}, statuses: []v1.ContainerStatus{running}, measured: []string{"main"},
+		"plain pod, all requests count": {
+			isPlain: true, containers: []string{"main", "w"}, statuses: []v1.ContainerStatus{running}, measured: []string{"main"},
 			want: result{Replicas: 1, Utilization: 8, Usage: 96},
 		},
 		"removed": {
-			generation: 3, containers: []string{"main"}, measured: []string{"main", "w"},
+			containers: []string{"main"}, measured: []string{"main", "w"},
 			want: result{Replicas: 1, Utilization: 96, Usage: 96},
 		},
 		"all measured containers removed": {
-			generation: 3, containers: []string{"main"}, measured: []string{"v", "w"},
+			containers: []string{"main"}, measured: []string{"v", "w"},
 			want: result{Err: noMetrics},
 		},
 		"added and not measured": {
-			generation: 2, containers: []string{"main", "w"}, statuses: []v1.ContainerStatus{running}, measured: []string{"main"},
+			containers: []string{"main", "w"}, statuses: []v1.ContainerStatus{running}, measured: []string{"main"},
 			want: result{Replicas: 1, Utilization: 96, Usage: 96},
 		},
 		"added and no status yet": {
-			generation: 2, containers: []string{"main", "w"}, measured: []string{"main"},
+			containers: []string{"main", "w"}, measured: []string{"main"},
 			want: result{Replicas: 1, Utilization: 96, Usage: 96},
 		},
 		"added and unallocated": {
-			generation: 2, containers: []string{"main", "w"}, statuses: []v1.ContainerStatus{unallocated}, measured: []string{"main"},
+			containers: []string{"main", "w"}, statuses: []v1.ContainerStatus{unallocated}, measured: []string{"main"},
 			want: result{Replicas: 1, Utilization: 96, Usage: 96},
 		},
 		"added and crashing, request counts": {
-			generation: 2, containers: []string{"main", "w"}, statuses: []v1.ContainerStatus{crashing}, measured: []string{"main"},
+			containers: []string{"main", "w"}, statuses: []v1.ContainerStatus{crashing}, measured: []string{"main"},
 			want: result{Replicas: 1, Utilization: 8, Usage: 96},
 		},
 		"added and being created": {
-			generation: 2, containers: []string{"main", "w"}, statuses: []v1.ContainerStatus{creating}, measured: []string{"main"},
+			containers: []string{"main", "w"}, statuses: []v1.ContainerStatus{creating}, measured: []string{"main"},
 			want: result{Replicas: 1, Utilization: 96, Usage: 96},
 		},
 		"resized pod, all usage and requests count": {
-			generation: 2, containers: []string{"main", "w"}, statuses: []v1.ContainerStatus{running}, measured: []string{"main", "w"},
+			containers: []string{"main", "w"}, statuses: []v1.ContainerStatus{running}, measured: []string{"main", "w"},
 			want: result{Replicas: 1, Utilization: 99, Usage: 1096},
 		},
 		"resized pod, the usage and requests of a sidecar count": {
-			generation: 2, containers: []string{"main"}, sidecar: "w", measured: []string{"main", "w"},
+			containers: []string{"main"}, sidecar: "w", measured: []string{"main", "w"},
 			want: result{Replicas: 1, Utilization: 99, Usage: 1096},
 		},
 		"resized pod, container metric": {
-			generation: 2, containers: []string{"main", "w"}, statuses: []v1.ContainerStatus{running}, measured: []string{"main", "w"}, container: "main",
+			containers: []string{"main", "w"}, statuses: []v1.ContainerStatus{running}, measured: []string{"main", "w"}, container: "main",
 			want: result{Replicas: 1, Utilization: 96, Usage: 96},
 		},
 		"resized pod with a container that never started, request counts": {
-			generation: 2, containers: []string{"main", "w"}, statuses: []v1.ContainerStatus{failing}, measured: []string{"main"},
+			containers: []string{"main", "w"}, statuses: []v1.ContainerStatus{failing}, measured: []string{"main"},
 			want: result{Replicas: 1, Utilization: 8, Usage: 96},
 		},
 		"replaced": {
-			generation: 2, containers: []string{"main", "w"}, statuses: []v1.ContainerStatus{running}, measured: []string{"main", "v"},
+			containers: []string{"main", "w"}, statuses: []v1.ContainerStatus{running}, measured: []string{"main", "v"},
 			want: result{Replicas: 1, Utilization: 96, Usage: 96},
 		},
 		"container metric, another container removed": {
-			generation: 3, containers: []string{"main"}, measured: []string{"main", "w"}, container: "main",
+			containers: []string{"main"}, measured: []string{"main", "w"}, container: "main",
 			want: result{Replicas: 1, Utilization: 96, Usage: 96},
 		},
 		"container metric, target container removed": {
-			generation: 3, containers: []string{"main"}, measured: []string{"main", "w"}, container: "w",
+			containers: []string{"main"}, measured: []string{"main", "w"}, container: "w",
 			want: result{Err: noMetrics},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			pod := &v1.Pod{
-				ObjectMeta: metav1.ObjectMeta{Name: "p", Namespace: testNamespace, Generation: tc.generation},
+				ObjectMeta: metav1.ObjectMeta{Name: "p", Namespace: testNamespace, Generation: 2},
 				Status: v1.PodStatus{
 					Phase:             v1.PodRunning,
 					StartTime:         &metav1.Time{},
 					Conditions:        []v1.PodCondition{{Type: v1.PodReady, Status: v1.ConditionTrue}},
 					ContainerStatuses: tc.statuses,
 				},
+			}
+			if !tc.isPlain {
+				pod.Status.Conditions = append(pod.Status.Conditions, v1.PodCondition{Type: v1.DynamicallyUpdated})
 			}
 			for _, name := range tc.containers {
 				request := resource.MustParse("1")

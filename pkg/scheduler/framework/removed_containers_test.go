@@ -31,8 +31,11 @@ func TestScaleDownEventWhenRemovedContainerTerminates(t *testing.T) {
 	cpu := v1.ResourceList{v1.ResourceCPU: resource.MustParse("4")}
 	pod := func(state v1.ContainerState, containers ...v1.Container) *v1.Pod {
 		return &v1.Pod{
-			Spec:   v1.PodSpec{NodeName: "node", Containers: containers},
-			Status: v1.PodStatus{ContainerStatuses: []v1.ContainerStatus{{Name: "w", State: state, AllocatedResources: cpu}}},
+			Spec: v1.PodSpec{NodeName: "node", Containers: containers},
+			Status: v1.PodStatus{
+				Conditions:        []v1.PodCondition{{Type: v1.DynamicallyUpdated}},
+				ContainerStatuses: []v1.ContainerStatus{{Name: "w", State: state, AllocatedResources: cpu}},
+			},
 		}
 	}
 	running := v1.ContainerState{Running: &v1.ContainerStateRunning{}}

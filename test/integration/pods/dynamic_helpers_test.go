@@ -31,6 +31,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/wait"
+	"k8s.io/apiserver/pkg/storage/storagebackend"
 	clientset "k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
 	"k8s.io/component-helpers/nodedeclaredfeatures/features/dynamiccontainers"
@@ -58,8 +59,14 @@ func startDynamicServer(t testing.TB, enabled bool, flags ...string) (*clientset
 // startDynamicServerWithFlags is like startDynamicServer, but omits the default test server flags.
 func startDynamicServerWithFlags(t testing.TB, enabled bool, flags []string) (*clientset.Clientset, *rest.Config) {
 	t.Helper()
+	return startDynamicServerOnEtcd(t, enabled, flags, framework.SharedEtcd())
+}
+
+// startDynamicServerOnEtcd is like startDynamicServerWithFlags, but lets servers share a storage.
+func startDynamicServerOnEtcd(t testing.TB, enabled bool, flags []string, etcd *storagebackend.Config) (*clientset.Clientset, *rest.Config) {
+	t.Helper()
 	featurestesting.SetDynamicContainersDuringTest(t, enabled)
-	server := kubeapiservertesting.StartTestServerOrDie(t, nil, flags, framework.SharedEtcd())
+	server := kubeapiservertesting.StartTestServerOrDie(t, nil, flags, etcd)
 	t.Cleanup(server.TearDownFn)
 	client := clientset.NewForConfigOrDie(server.ClientConfig)
 	dynamicFeatures := []string{dynamiccontainers.Feature.Name(), dynamicvolumes.Feature.Name(), inplacepodresize.PodLevelResourcesResizeFeature.Name(), restartallcontainers.Feature.Name()}
@@ -91,6 +98,12 @@ func createRunningPod(t testing.TB, client clientset.Interface, namespace, node 
 // createRunningPodWith is like createRunningPod, but applies change to the pod before creating it.
 func createRunningPodWith(t testing.TB, client clientset.Interface, namespace, node string, change func(*v1.Pod)) *v1.Pod {
 	t.Helper()
+	return createPodWithStatus(t, client, namespace, node, change, func(*v1.Pod) {})
+}
+
+// createPodWithStatus is like createRunningPodWith, but applies changeStatus before the report.
+func createPodWithStatus(t testing.TB, client clientset.Interface, namespace, node string, change, changeStatus func(*v1.Pod)) *v1.Pod {
+	t.Helper()
 	pods := client.CoreV1().Pods(namespace)
 	pod := &v1.Pod{
 		ObjectMeta: metav1.ObjectMeta{GenerateName: "dynamic-"},
@@ -120,6 +133,7 @@ func createRunningPodWith(t testing.TB, client clientset.Interface, namespace, n
 			State: v1.ContainerState{Running: &v1.ContainerStateRunning{}},
 		})
 	}
+	changeStatus(pod)
 	if pod, err = pods.UpdateStatus(t.Context(), pod, metav1.UpdateOptions{}); err != nil {
 		t.Fatal(err)
 	}
@@ -150,15 +164,13 @@ func containerNames(pod *v1.Pod) []string {
 // as a kubelet that supports resize does.
 func createResizablePod(t testing.TB, client clientset.Interface, namespace, node string) *v1.Pod {
 	t.Helper()
-	pod := createRunningPod(t, client, namespace, node)
+	return createPodWithStatus(t, client, namespace, node, func(*v1.Pod) {}, reportResources)
+}
+
+func reportResources(pod *v1.Pod) {
 	for i := range pod.Status.ContainerStatuses {
-		pod.Status.ContainerStatuses[i].Resources = &v1.ResourceRequirements{}
+		pod.Status.ContainerStatuses[i].Resources = &pod.Spec.Containers[i].Resources
 	}
-	pod, err := client.CoreV1().Pods(namespace).UpdateStatus(t.Context(), pod, metav1.UpdateOptions{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return pod
 }
 
 // Strategic merge patches that add and remove a container.
@@ -240,6 +252,12 @@ func createQuota(t *testing.T, client clientset.Interface, namespace, hard strin
 	if _, err := client.CoreV1().ResourceQuotas(namespace).UpdateStatus(t.Context(), quota, metav1.UpdateOptions{}); err != nil {
 		t.Fatal(err)
 	}
+	waitForCPUQuotaAdmission(t, client, namespace)
+}
+
+// waitForCPUQuotaAdmission waits until admission has seen the status of a quota for CPU requests.
+func waitForCPUQuotaAdmission(t *testing.T, client clientset.Interface, namespace string) {
+	t.Helper()
 	waitFor(t, func() error {
 		pod := &v1.Pod{ObjectMeta: metav1.ObjectMeta{Name: "beyond-the-quota"}, Spec: v1.PodSpec{Containers: []v1.Container{{Name: "a", Image: "image", Resources: cpuRequests("1000")}}}}
 		_, err := client.CoreV1().Pods(namespace).Create(t.Context(), pod, metav1.CreateOptions{DryRun: []string{metav1.DryRunAll}})

@@ -21,9 +21,11 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	admissionv1 "k8s.io/api/admission/v1"
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
@@ -34,6 +36,8 @@ import (
 	"k8s.io/apiserver/pkg/quota/v1/generic"
 	"k8s.io/client-go/informers"
 	clientset "k8s.io/client-go/kubernetes"
+	corev1client "k8s.io/client-go/kubernetes/typed/core/v1"
+	kubeapiservertesting "k8s.io/kubernetes/cmd/kube-apiserver/app/testing"
 	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
 	"k8s.io/kubernetes/pkg/controller"
 	resourcequotacontroller "k8s.io/kubernetes/pkg/controller/resourcequota"
@@ -43,12 +47,10 @@ import (
 	"k8s.io/kubernetes/test/utils/ktesting"
 )
 
-// startQuota starts the quota controller without periodic resyncs and creates a ResourceQuota. It
-// returns a function that waits until the quota's CPU usage equals want.
-func startQuota(t *testing.T, client clientset.Interface, namespace, hard string) (waitForUsed func(want string)) {
+// startQuotaController starts the quota controller with one worker, and without periodic resyncs.
+func startQuotaController(t *testing.T, client clientset.Interface, factory informers.SharedInformerFactory) {
 	t.Helper()
 	ctx := ktesting.Init(t)
-	factory := informers.NewSharedInformerFactory(client, controller.NoResyncPeriodFunc())
 	configuration, err := quotainstall.NewQuotaConfigurationForControllers(generic.ListerFuncForResourceFunc(factory.ForResource), factory)
 	if err != nil {
 		t.Fatal(err)
@@ -72,28 +74,63 @@ func startQuota(t *testing.T, client clientset.Interface, namespace, hard string
 	go quotaController.Run(ctx, 1)
 	factory.Start(ctx.Done())
 	close(informersStarted)
+}
 
-	if _, err := client.CoreV1().ResourceQuotas(namespace).Create(ctx, &v1.ResourceQuota{
-		ObjectMeta: metav1.ObjectMeta{Name: "quota"},
-		Spec:       v1.ResourceQuotaSpec{Hard: v1.ResourceList{v1.ResourceRequestsCPU: resource.MustParse(hard)}},
-	}, metav1.CreateOptions{}); err != nil {
-		t.Fatal(err)
+// testQuota is a ResourceQuota whose status the controller maintains.
+type testQuota struct {
+	t      *testing.T
+	quotas corev1client.ResourceQuotaInterface
+	// name is that of the quota, and of the only resource that it limits.
+	name v1.ResourceName
+}
+
+// newQuota creates a quota, and waits until the controller has reported it as unused.
+func newQuota(t *testing.T, client clientset.Interface, namespace string, name v1.ResourceName, hard string) testQuota {
+	t.Helper()
+	q := testQuota{t: t, quotas: client.CoreV1().ResourceQuotas(namespace), name: name}
+	_, err := q.quotas.Create(t.Context(), &v1.ResourceQuota{
+		ObjectMeta: metav1.ObjectMeta{Name: string(name)},
+		Spec:       v1.ResourceQuotaSpec{Hard: v1.ResourceList{name: resource.MustParse(hard)}},
+	}, metav1.CreateOptions{})
+	require.NoError(t, err)
+	q.waitForUsed("0")
+	return q
+}
+
+// used returns the usage in the status, or "" if there is none.
+func (q testQuota) used() string {
+	quota, err := q.quotas.Get(q.t.Context(), string(q.name), metav1.GetOptions{})
+	require.NoError(q.t, err)
+	if used, found := quota.Status.Used[q.name]; found {
+		return used.String()
 	}
-	waitForUsed = func(want string) {
-		t.Helper()
-		waitFor(t, func() error {
-			quota, err := client.CoreV1().ResourceQuotas(namespace).Get(ctx, "quota", metav1.GetOptions{})
-			if err != nil {
-				return err
-			}
-			if used, found := quota.Status.Used[v1.ResourceRequestsCPU]; !found || used.String() != want {
-				return fmt.Errorf("want CPU quota usage %s, got %s (found: %v)", want, used.String(), found)
-			}
-			return nil
-		})
-	}
-	waitForUsed("0")
-	return waitForUsed
+	return ""
+}
+
+func (q testQuota) waitForUsed(want string) {
+	q.t.Helper()
+	waitFor(q.t, func() error {
+		if got := q.used(); got != want {
+			return fmt.Errorf("got usage %q for %s, want %s", got, q.name, want)
+		}
+		return nil
+	})
+}
+
+// newCPUQuota creates a quota for CPU requests, and waits until admission enforces it.
+func newCPUQuota(t *testing.T, client clientset.Interface, namespace, hard string) testQuota {
+	t.Helper()
+	q := newQuota(t, client, namespace, v1.ResourceRequestsCPU, hard)
+	waitForCPUQuotaAdmission(t, client, namespace)
+	return q
+}
+
+// startQuota starts the quota controller and creates a quota for CPU requests. It returns a
+// function that waits until the usage equals want.
+func startQuota(t *testing.T, client clientset.Interface, namespace, hard string) (waitForUsed func(want string)) {
+	t.Helper()
+	startQuotaController(t, client, informers.NewSharedInformerFactory(client, 0))
+	return newCPUQuota(t, client, namespace, hard).waitForUsed
 }
 
 // The quota controller releases a removed container's quota as soon as the container terminates,
@@ -135,103 +172,108 @@ func TestDynamicQuotaIsReleased(t *testing.T) {
 	waitForUsed("1500m")
 }
 
-// Admission charges every update to the quota, even if the update then fails with a conflict. The
-// quota controller releases the excess without waiting for a full resync.
-func TestDynamicQuotaWithConcurrentWriters(t *testing.T) {
-	client, _ := startDynamicServer(t, true)
-	ns := framework.CreateNamespaceOrDie(client, "dynamic-quota-writers", t)
-	defer framework.DeleteNamespaceOrDie(client, ns, t)
-	waitForUsed := startQuota(t, client, ns.Name, "1000")
+// Admission charges an update before the API server finds out that another write came first.
+func TestDynamicQuotaOfRacingUpdate(t *testing.T) {
+	etcd := framework.SharedEtcd()
+	client, _ := startDynamicServerOnEtcd(t, true, framework.DefaultTestServerFlags(), etcd)
+	otherServer := kubeapiservertesting.StartTestServerOrDie(t, nil, framework.DefaultTestServerFlags(), etcd)
+	t.Cleanup(otherServer.TearDownFn)
+	otherClient := clientset.NewForConfigOrDie(otherServer.ClientConfig)
+	startQuotaController(t, client, informers.NewSharedInformerFactory(client, 0))
 
-	pod := createRunningPodWith(t, client, ns.Name, dynamicNode, withCPURequests("100m", "100m"))
-	waitForUsed("200m")
-	for round := range 20 {
-		var writers sync.WaitGroup
-		for writer := range 4 {
-			changed := pod.DeepCopy()
-			withAddedContainer(func(w *v1.Container) {
-				w.Name = fmt.Sprintf("w-%d-%d", round, writer)
-				w.Resources = cpuRequests("100m")
-			})(changed)
-			writers.Go(func() {
-				// All writers except one get a conflict.
-				if _, err := client.CoreV1().Pods(ns.Name).UpdateDynamic(t.Context(), pod.Name, changed, metav1.UpdateOptions{}); err != nil && !apierrors.IsConflict(err) {
-					t.Error(err)
+	// Each pod requests 20m, and each update adds 30m.
+	const addition, resize = "w", "a"
+	for name, tc := range map[string]struct {
+		subresource, container       string
+		isMarked, hasResourceVersion bool
+		hard, wantUsed               string
+	}{
+		"retried-addition":         {subresource: "dynamic", container: addition, hard: "50m", wantUsed: "50m"},
+		"retried-resize":           {subresource: "resize", container: resize, isMarked: true, hard: "50m", wantUsed: "50m"},
+		"conflicting-addition":     {subresource: "dynamic", container: addition, hasResourceVersion: true, hard: "50m", wantUsed: "20m"},
+		"conflicting-resize":       {subresource: "resize", container: resize, isMarked: true, hasResourceVersion: true, hard: "50m", wantUsed: "20m"},
+		"retried-plain-resize":     {subresource: "resize", container: resize, hard: "1", wantUsed: "110m"},
+		"conflicting-plain-resize": {subresource: "resize", container: resize, hasResourceVersion: true, hard: "1", wantUsed: "50m"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			ns := framework.CreateNamespaceOrDie(client, name, t)
+			quota := newCPUQuota(t, client, ns.Name, tc.hard)
+			pod := createPodWithCPU(t, client, ns.Name, "0", "20m")
+			if tc.isMarked {
+				var err error
+				pod, err = patchPod(t, client, pod, cpuPatch("first", "0"), metav1.PatchOptions{}, "dynamic")
+				require.NoError(t, err)
+			}
+			var attempts atomic.Int32
+			beforeQuotaAdmission(t, client, pod, func() {
+				if attempt := attempts.Add(1); attempt <= 2 {
+					_, err := patchPod(t, otherClient, pod, fmt.Sprintf(`{"metadata":{"annotations":{"attempt":"%d"}}}`, attempt), metav1.PatchOptions{})
+					assert.NoError(t, err)
 				}
 			})
-		}
-		writers.Wait()
-		var err error
-		if pod, err = client.CoreV1().Pods(ns.Name).Get(t.Context(), pod.Name, metav1.GetOptions{}); err != nil {
-			t.Fatal(err)
-		}
-		used := resource.NewMilliQuantity(int64(100*len(pod.Spec.Containers)), resource.DecimalSI)
-		t.Logf("round %d: %d containers", round, len(pod.Spec.Containers))
-		waitForUsed(used.String())
+
+			patch := cpuPatch(tc.container, "30m")
+			if tc.hasResourceVersion {
+				patch = fmt.Sprintf(`{"metadata":{"resourceVersion":%q},%s`, pod.ResourceVersion, patch[1:])
+			}
+			_, err := patchPod(t, client, pod, patch, metav1.PatchOptions{}, tc.subresource)
+			if tc.hasResourceVersion {
+				require.True(t, apierrors.IsConflict(err), "got %v, want a conflict", err)
+				require.EqualValues(t, 1, attempts.Load(), "attempts")
+			} else {
+				require.NoError(t, err)
+				require.EqualValues(t, 3, attempts.Load(), "attempts")
+			}
+			assert.Equal(t, tc.wantUsed, quota.used(), "usage right after the response")
+		})
 	}
 }
 
-// An update that races with another write is admitted again, but is charged only once.
-func TestDynamicQuotaOfRetriedUpdate(t *testing.T) {
-	client, _ := startDynamicServer(t, true)
-	ns := framework.CreateNamespaceOrDie(client, "dynamic-quota-retry", t)
-	defer framework.DeleteNamespaceOrDie(client, ns, t)
-	waitForUsed := startQuota(t, client, ns.Name, "100m")
-	pod := createRunningPodWith(t, client, ns.Name, dynamicNode, withCPURequests("2m", "3m"))
-	waitForUsed("5m")
+// createPodWithCPU creates a resizable pod whose containers a and b have the requests. Its only
+// status already has the resources, because a change of those would cause a recalculation.
+func createPodWithCPU(t *testing.T, client clientset.Interface, namespace, a, b string) *v1.Pod {
+	t.Helper()
+	return createPodWithStatus(t, client, namespace, dynamicNode, withCPURequests(a, b), reportResources)
+}
 
-	// The webhook runs just before quota admission, and makes the first two attempts conflict.
-	var attempts atomic.Int32
+// cpuPatch returns a patch that adds or resizes the container.
+func cpuPatch(container, request string) string {
+	return fmt.Sprintf(`{"spec":{"containers":[{"name":%q,"image":"image","resources":{"requests":{"cpu":%q}}}]}}`, container, request)
+}
+
+// beforeQuotaAdmission calls f from a validating webhook, in each attempt to update pods/dynamic or
+// pods/resize in the pod's namespace.
+func beforeQuotaAdmission(t *testing.T, client clientset.Interface, pod *v1.Pod, f func()) {
+	t.Helper()
 	var isActive atomic.Bool
 	url := serveWebhook(t, func(review *admissionv1.AdmissionReview) {
 		isActive.Store(true)
 		review.Response = &admissionv1.AdmissionResponse{UID: review.Request.UID, Allowed: true}
-		if *review.Request.DryRun {
-			return
-		}
-		if attempt := attempts.Add(1); attempt <= 2 {
-			if _, err := patchPod(t, client, pod, fmt.Sprintf(`{"metadata":{"annotations":{"attempt":"%d"}}}`, attempt), metav1.PatchOptions{}); err != nil {
-				t.Error(err)
-			}
+		if !*review.Request.DryRun {
+			f()
 		}
 	})
-	webhooks := client.AdmissionregistrationV1().ValidatingWebhookConfigurations()
-	configuration, err := webhooks.Create(t.Context(), &admissionregistrationv1.ValidatingWebhookConfiguration{
-		ObjectMeta: metav1.ObjectMeta{Name: ns.Name},
+	_, err := client.AdmissionregistrationV1().ValidatingWebhookConfigurations().Create(t.Context(), &admissionregistrationv1.ValidatingWebhookConfiguration{
+		ObjectMeta: metav1.ObjectMeta{Name: pod.Namespace},
 		Webhooks: []admissionregistrationv1.ValidatingWebhook{{
 			Name:                    "conflict.example.com",
 			AdmissionReviewVersions: []string{"v1"},
 			SideEffects:             new(admissionregistrationv1.SideEffectClassNoneOnDryRun),
 			ClientConfig:            admissionregistrationv1.WebhookClientConfig{URL: &url, CABundle: testutils.LocalhostCert},
+			NamespaceSelector:       metav1.SetAsLabelSelector(map[string]string{v1.LabelMetadataName: pod.Namespace}),
 			Rules: []admissionregistrationv1.RuleWithOperations{{
 				Operations: []admissionregistrationv1.OperationType{admissionregistrationv1.Update},
-				Rule:       admissionregistrationv1.Rule{APIGroups: []string{""}, APIVersions: []string{"v1"}, Resources: []string{"pods/dynamic"}},
+				Rule:       admissionregistrationv1.Rule{APIGroups: []string{""}, APIVersions: []string{"v1"}, Resources: []string{"pods/dynamic", "pods/resize"}},
 			}},
 		}},
 	}, metav1.CreateOptions{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() {
-		if err := webhooks.Delete(t.Context(), configuration.Name, metav1.DeleteOptions{}); err != nil {
-			t.Error(err)
-		}
-	}()
-	const addW = `{"spec":{"containers":[{"name":"w","image":"image","resources":{"requests":{"cpu":"60m"}}}]}}`
+	require.NoError(t, err)
 	waitFor(t, func() error {
-		if _, err := patchPod(t, client, pod, addW, dryRun, "dynamic"); err != nil || isActive.Load() {
+		if _, err := patchPod(t, client, pod, "{}", dryRun, "dynamic"); err != nil || isActive.Load() {
 			return err
 		}
 		return errors.New("the webhook is not active yet")
 	})
-
-	if _, err := patchPod(t, client, pod, addW, metav1.PatchOptions{}, "dynamic"); err != nil {
-		t.Fatal(err)
-	}
-	if got := attempts.Load(); got < 3 {
-		t.Errorf("got %d attempts, want at least 3", got)
-	}
-	waitForUsed("65m")
 }
 
 // A container that is removed before the kubelet has reported it may be running. Another pod cannot

@@ -47,6 +47,15 @@ func runningPod(tweaks ...podtest.Tweak) *core.Pod {
 	return podtest.MakePod("pod", append(all, tweaks...)...)
 }
 
+// dynamicallyUpdated sets the condition if isSet is true.
+func dynamicallyUpdated(isSet bool) podtest.Tweak {
+	return func(pod *core.Pod) {
+		if isSet {
+			pod.Status.Conditions = append(pod.Status.Conditions, core.PodCondition{Type: core.DynamicallyUpdated, Status: core.ConditionTrue})
+		}
+	}
+}
+
 // Container list tweaks.
 
 func add(name string, with ...podtest.TweakContainer) podtest.Tweak {

@@ -76,7 +76,7 @@ func validateExistingPodMetadataAndSpec(newPod, oldPod *core.Pod, opts PodValida
 // of a removed container that still has a status. The removed container may still be running and
 // would be mistaken for the ephemeral container.
 func validateAddedEphemeralContainers(newPod, oldPod *core.Pod, path *field.Path) field.ErrorList {
-	if !utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) {
+	if !podshelper.IsDynamicallyUpdated(oldPod) {
 		return nil
 	}
 	old := sets.New[string]()
@@ -98,10 +98,10 @@ func validateAddedEphemeralContainers(newPod, oldPod *core.Pod, path *field.Path
 
 // withoutRemovedStatuses returns a pod that has only the statuses of the containers in the spec,
 // for use with isPodResizeRequestSupported. The status of a removed container might not report
-// resources, which would wrongly suggest that the node does not support resize. If the feature gate
-// is disabled, the pod is returned unchanged.
+// resources, which would wrongly suggest that the node does not support resize. A pod that was not
+// dynamically updated is returned unchanged.
 func withoutRemovedStatuses(pod *core.Pod) core.Pod {
-	if !utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) {
+	if !podshelper.IsDynamicallyUpdated(pod) {
 		return *pod
 	}
 	result := core.Pod{}

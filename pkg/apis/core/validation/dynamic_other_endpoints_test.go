@@ -80,17 +80,17 @@ func TestAdviceNamesRemovedContainers(t *testing.T) {
 // An ephemeral container must not reuse the name of a removed container that may still be running.
 func TestAddedEphemeralContainerNames(t *testing.T) {
 	for name, tc := range map[string]struct {
-		enabled bool
-		name    string
-		want    []string
+		isMarked bool
+		name     string
+		want     []string
 	}{
-		"an unused name":                                 {true, "debugger", nil},
-		"the name of a removed container":                {true, "gone", []string{"spec.ephemeralContainers[0].name"}},
-		"the name of a removed container, gate disabled": {false, "gone", nil},
+		"an unused name":                      {true, "debugger", nil},
+		"the name of a removed container":     {true, "gone", []string{"spec.ephemeralContainers[0].name"}},
+		"the name of a status in a plain pod": {false, "gone", nil},
 	} {
 		t.Run(name, func(t *testing.T) {
-			featurestesting.SetDynamicContainersDuringTest(t, tc.enabled)
-			oldPod := runningPod()
+			featurestesting.SetDynamicContainersDuringTest(t, true)
+			oldPod := runningPod(dynamicallyUpdated(tc.isMarked))
 			oldPod.Status.ContainerStatuses = append(oldPod.Status.ContainerStatuses, core.ContainerStatus{Name: "gone"})
 			newPod := oldPod.DeepCopy()
 			ctr := debugger("")
@@ -114,15 +114,15 @@ func TestAddedEphemeralContainerNames(t *testing.T) {
 
 // A removed container that never reported its resources must not block resizing other containers.
 func TestResizeWhileRemovedContainerRuns(t *testing.T) {
-	for name, enabled := range map[string]bool{"gate enabled": true, "gate disabled": false} {
+	for name, isMarked := range map[string]bool{"marked pod": true, "plain pod": false} {
 		t.Run(name, func(t *testing.T) {
-			featurestesting.SetDynamicContainersDuringTest(t, enabled)
-			oldPod := runningPod(change("main", requests("cpu=1")), withTerminatingContainer)
+			featurestesting.SetDynamicContainersDuringTest(t, true)
+			oldPod := runningPod(dynamicallyUpdated(isMarked), change("main", requests("cpu=1")), withTerminatingContainer)
 			oldPod.Status.QOSClass = core.PodQOSBurstable
 			newPod := oldPod.DeepCopy()
 			change("main", requests("cpu=2"))(newPod)
 			errs := ValidatePodResize(newPod, oldPod, PodValidationOptions{})
-			if enabled && len(errs) > 0 || !enabled && len(errs) != 1 {
+			if isValid := len(errs) == 0; isValid != isMarked {
 				t.Errorf("unexpected errors: %v", errs)
 			}
 		})

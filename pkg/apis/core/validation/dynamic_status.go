@@ -20,31 +20,28 @@ import (
 	"slices"
 
 	"k8s.io/apimachinery/pkg/util/validation/field"
-	utilfeature "k8s.io/apiserver/pkg/util/feature"
 	"k8s.io/kubernetes/pkg/apis/core"
 	podshelper "k8s.io/kubernetes/pkg/apis/core/pods"
-	"k8s.io/kubernetes/pkg/features"
 )
 
 // validateContainerStateTransitions validates that regular and init containers leave the terminated
 // state only if they are allowed to restart. Contrary to the upstream comment at the call site, the
 // kubelet can report containers that are not in the spec: removed containers.
 func validateContainerStateTransitions(newPod, oldPod *core.Pod, statusPath *field.Path, opts PodValidationOptions) field.ErrorList {
-	if restartAllMayBeInProgress(newPod, oldPod, opts) {
-		return nil
+	oldStatuses := oldPod.Status.ContainerStatuses
+	if podshelper.IsDynamicallyUpdated(oldPod) {
+		if restartAllMayBeInProgress(newPod, oldPod, opts) {
+			return nil
+		}
+		oldStatuses = statusesForTransition(newPod.Status.ContainerStatuses, oldStatuses, oldPod.Spec.Containers)
 	}
-	oldStatuses := statusesForTransition(newPod.Status.ContainerStatuses, oldPod.Status.ContainerStatuses, oldPod.Spec.Containers)
 	allErrs := ValidateContainerStateTransition(newPod.Status.ContainerStatuses, oldStatuses, statusPath.Child("containerStatuses"), oldPod.Spec, opts)
 	return append(allErrs, ValidateInitContainerStateTransition(newPod.Status.InitContainerStatuses, oldPod.Status.InitContainerStatuses, statusPath.Child("initContainerStatuses"), oldPod.Spec, opts)...)
 }
 
 // restartAllMayBeInProgress returns true if a removed container's RestartAllContainers rule may be
-// restarting all containers of the pod. The rule itself is no longer in the spec. The function
-// returns false if the feature gate is disabled.
+// restarting all containers of the pod. The rule itself is no longer in the spec.
 func restartAllMayBeInProgress(newPod, oldPod *core.Pod, opts PodValidationOptions) bool {
-	if !utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) {
-		return false
-	}
 	if !opts.AllowContainerRestartPolicyRules || !opts.AllowRestartAllContainers {
 		return false
 	}
@@ -70,13 +67,7 @@ func statusesForTransition(newStatuses, oldStatuses []core.ContainerStatus, cont
 	result := slices.Clone(oldStatuses)
 	for i := range result {
 		old := &result[i]
-		// Removed containers are exempt even if the feature gate is disabled. They may have been
-		// removed while it was enabled, and validating them could reject every status update.
-		if !podshelper.HasContainer(containers, old.Name) {
-			old.State = core.ContainerState{}
-			continue
-		}
-		if utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) && isNameReused(old, newStatuses) {
+		if !podshelper.HasContainer(containers, old.Name) || isNameReused(old, newStatuses) {
 			old.State = core.ContainerState{}
 		}
 	}

@@ -57,14 +57,15 @@ func TestValidatePodStatusUpdateOfRemovedContainers(t *testing.T) {
 		opts       options
 		old, new   statuses
 		conditions []core.PodCondition
-		// wantEnabled and wantDisabled are the expected error prefixes for each state of the feature
-		// gate.
-		wantEnabled, wantDisabled []string
+		// wantMarked and wantPlain are the expected error prefixes with and without the condition
+		// DynamicallyUpdated.
+		wantMarked, wantPlain []string
 	}{
 		"a removed container restarts under its own restart policy": {
-			opts: withOrWithoutRules,
-			old:  statuses{running("main"), terminated("removed")},
-			new:  statuses{running("main"), running("removed")},
+			opts:      withOrWithoutRules,
+			old:       statuses{running("main"), terminated("removed")},
+			new:       statuses{running("main"), running("removed")},
+			wantPlain: []string{"status.containerStatuses[1].state: Forbidden"},
 		},
 		"the status of a removed container is dropped": {
 			opts: withOrWithoutRules,
@@ -72,50 +73,51 @@ func TestValidatePodStatusUpdateOfRemovedContainers(t *testing.T) {
 			new:  statuses{running("main")},
 		},
 		"an added container that reuses a name is running": {
-			opts:         withOrWithoutRules,
-			old:          statuses{withID(terminated("main"), "old")},
-			new:          statuses{withID(running("main"), "new")},
-			wantDisabled: firstIsForbidden,
+			opts:      withOrWithoutRules,
+			old:       statuses{withID(terminated("main"), "old")},
+			new:       statuses{withID(running("main"), "new")},
+			wantPlain: firstIsForbidden,
 		},
 		"an added container that reuses a name is waiting": {
-			opts:         withOrWithoutRules,
-			old:          statuses{withID(terminated("main"), "old")},
-			new:          statuses{waiting("main")},
-			wantDisabled: firstIsForbidden,
+			opts:      withOrWithoutRules,
+			old:       statuses{withID(terminated("main"), "old")},
+			new:       statuses{waiting("main")},
+			wantPlain: firstIsForbidden,
 		},
 		"a container that is in the spec may not be restarted": {
-			opts:         withOrWithoutRules,
-			old:          statuses{terminated("main")},
-			new:          statuses{running("main")},
-			wantEnabled:  firstIsForbidden,
-			wantDisabled: firstIsForbidden,
+			opts:       withOrWithoutRules,
+			old:        statuses{terminated("main")},
+			new:        statuses{running("main")},
+			wantMarked: firstIsForbidden,
+			wantPlain:  firstIsForbidden,
 		},
 		"all containers restart because of the rule of a removed container": {
-			opts:         restartAll,
-			old:          statuses{terminated("main"), terminated("side"), terminated("removed")},
-			new:          statuses{waiting("main"), running("side"), terminated("removed")},
-			wantDisabled: []string{"status.containerStatuses[0].state: Forbidden", "status.containerStatuses[1].state: Forbidden"},
+			opts:      restartAll,
+			old:       statuses{terminated("main"), terminated("side"), terminated("removed")},
+			new:       statuses{waiting("main"), running("side"), terminated("removed")},
+			wantPlain: []string{"status.containerStatuses[0].state: Forbidden", "status.containerStatuses[1].state: Forbidden"},
 		},
 		"all containers restart and the status of the container with the rule is gone": {
-			opts:         restartAll,
-			old:          statuses{terminated("main"), running("side")},
-			new:          statuses{running("main"), running("side")},
-			conditions:   []core.PodCondition{{Type: core.AllContainersRestarting, Status: core.ConditionTrue}},
-			wantDisabled: firstIsForbidden,
+			opts:       restartAll,
+			old:        statuses{terminated("main"), running("side")},
+			new:        statuses{running("main"), running("side")},
+			conditions: []core.PodCondition{{Type: core.AllContainersRestarting, Status: core.ConditionTrue}},
+			wantPlain:  firstIsForbidden,
 		},
 		"no container was removed": {
-			opts:         restartAll,
-			old:          statuses{terminated("main"), running("side")},
-			new:          statuses{running("main"), running("side")},
-			wantEnabled:  firstIsForbidden,
-			wantDisabled: firstIsForbidden,
+			opts:       restartAll,
+			old:        statuses{terminated("main"), running("side")},
+			new:        statuses{running("main"), running("side")},
+			wantMarked: firstIsForbidden,
+			wantPlain:  firstIsForbidden,
 		},
 	} {
 		for optsName, opts := range tc.opts {
-			for gate, want := range map[bool][]string{true: tc.wantEnabled, false: tc.wantDisabled} {
-				t.Run(fmt.Sprintf("%s%s, gate %v", name, optsName, gate), func(t *testing.T) {
-					featurestesting.SetDynamicContainersDuringTest(t, gate)
-					oldPod := runningPod(podtest.SetRestartPolicy(core.RestartPolicyNever))
+			for isMarked, want := range map[bool][]string{true: tc.wantMarked, false: tc.wantPlain} {
+				t.Run(fmt.Sprintf("%s%s, marked %v", name, optsName, isMarked), func(t *testing.T) {
+					// Only the condition decides.
+					featurestesting.SetDynamicContainersDuringTest(t, !isMarked)
+					oldPod := runningPod(podtest.SetRestartPolicy(core.RestartPolicyNever), dynamicallyUpdated(isMarked))
 					oldPod.Status.Conditions = append(oldPod.Status.Conditions, tc.conditions...)
 					newPod := oldPod.DeepCopy()
 					oldPod.Status.ContainerStatuses = tc.old

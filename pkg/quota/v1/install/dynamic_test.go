@@ -21,20 +21,17 @@ import (
 
 	v1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
-	featurestesting "k8s.io/kubernetes/pkg/features/testing"
 )
 
 func TestUpdateFilterOfDynamicContainers(t *testing.T) {
-	featurestesting.SetDynamicContainersDuringTest(t, true)
 	running := v1.ContainerState{Running: &v1.ContainerStateRunning{}}
-	featurestesting.SetDynamicContainersDuringTest(t, true)
 	terminated := v1.ContainerState{Terminated: &v1.ContainerStateTerminated{}}
 	memory := func(value string) v1.ResourceList {
 		return v1.ResourceList{v1.ResourceMemory: resource.MustParse(value)}
 	}
 	type statuses map[string]v1.ContainerState
 	pod := func(s statuses, names ...string) *v1.Pod {
-		p := &v1.Pod{Status: v1.PodStatus{Phase: v1.PodRunning}}
+		p := &v1.Pod{Status: v1.PodStatus{Phase: v1.PodRunning, Conditions: []v1.PodCondition{{Type: v1.DynamicallyUpdated}}}}
 		for _, name := range names {
 			p.Spec.Containers = append(p.Spec.Containers, v1.Container{Name: name})
 		}
@@ -45,7 +42,6 @@ func TestUpdateFilterOfDynamicContainers(t *testing.T) {
 	}
 	holding := func(limit string) *v1.Pod {
 		p := pod(nil, "a")
-		p.Status.Conditions = []v1.PodCondition{{Type: v1.PodResizeInProgress}}
 		p.Status.Resources = &v1.ResourceRequirements{Limits: memory(limit)}
 		return p
 	}
@@ -53,13 +49,22 @@ func TestUpdateFilterOfDynamicContainers(t *testing.T) {
 		p.Spec.Containers[len(p.Spec.Containers)-1].Resources.Requests = memory("1Mi")
 		return p
 	}
+	reported, withDeadline, completed := pod(statuses{"a": running}, "a"), pod(nil, "a"), pod(nil, "a")
+	reported.Status.ContainerStatuses[0].Resources = &v1.ResourceRequirements{Requests: memory("1Mi")}
+	withDeadline.Spec.ActiveDeadlineSeconds = new(int64(60))
+	completed.Status.Phase = v1.PodSucceeded
 	tests := map[string]struct {
 		old, new *v1.Pod
 		want     bool
 	}{
 		"the limit is lowered":                         {old: holding("76Mi"), new: holding("16Mi"), want: true},
 		"the limit stays":                              {old: holding("76Mi"), new: holding("76Mi")},
-		"container with requests added":                {old: pod(nil, "a"), new: withRequests(pod(nil, "a", "b")), want: true},
+		"container with requests added":                {old: pod(nil, "a"), new: withRequests(pod(nil, "a", "b"))},
+		"the status raises the charge":                 {old: holding("16Mi"), new: holding("76Mi")},
+		"the spec grows within the status":             {old: pod(statuses{"b": running}, "a"), new: withRequests(pod(statuses{"b": running}, "a")), want: true},
+		"a status reports its resources":               {old: pod(statuses{"a": running}, "a"), new: reported},
+		"the scope changes":                            {old: pod(nil, "a"), new: withDeadline, want: true},
+		"the pod completes":                            {old: pod(nil, "a"), new: completed, want: true},
 		"container without requests added":             {old: pod(nil, "a"), new: pod(nil, "a", "b")},
 		"removed container terminates":                 {old: pod(statuses{"b": running}, "a"), new: pod(statuses{"b": terminated}, "a"), want: true},
 		"status of a terminating container is dropped": {old: pod(statuses{"b": running}, "a"), new: pod(nil, "a"), want: true},

@@ -79,6 +79,7 @@ func (podDynamicStrategy) PrepareForUpdate(ctx context.Context, obj, old runtime
 	dropDisabledFieldsOfAddedContainers(newPod, oldPod)
 	dropDisabledFieldsOfAddedVolumes(newPod, oldPod)
 	updatePodGeneration(newPod, oldPod)
+	setDynamicallyUpdated(newPod, oldPod)
 	reportPendingResources(newPod, oldPod)
 }
 

@@ -20,11 +20,9 @@ import (
 	"slices"
 
 	v1 "k8s.io/api/core/v1"
-	utilfeature "k8s.io/apiserver/pkg/util/feature"
 	"k8s.io/component-helpers/podcontainers"
 	api "k8s.io/kubernetes/pkg/apis/core"
 	"k8s.io/kubernetes/pkg/apis/core/pods"
-	"k8s.io/kubernetes/pkg/features"
 )
 
 // Clients and policies know a removed container only from its status. The kubelet may have started
@@ -58,10 +56,7 @@ func reportPendingRemovals(newPod, oldPod *api.Pod) {
 // preservePendingRemovals prevents a stale status update from dropping what reportPendingRemovals
 // has written, while the container can still start.
 func preservePendingRemovals(newPod, oldPod *api.Pod) {
-	if !utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) {
-		return
-	}
-	if !mayPrecedeAllocation(newPod, oldPod) {
+	if !pods.IsDynamicallyUpdated(oldPod) || !mayPrecedeAllocation(newPod, oldPod) {
 		return
 	}
 	for _, old := range oldPod.Status.ContainerStatuses {

@@ -17,24 +17,25 @@ limitations under the License.
 package pod
 
 import (
-	"slices"
-
 	v1 "k8s.io/api/core/v1"
 	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
-	utilfeature "k8s.io/apiserver/pkg/util/feature"
 	resourcehelper "k8s.io/component-helpers/resource"
 	api "k8s.io/kubernetes/pkg/apis/core"
+	"k8s.io/kubernetes/pkg/apis/core/pods"
 	apiv1 "k8s.io/kubernetes/pkg/apis/core/v1"
-	"k8s.io/kubernetes/pkg/features"
 )
 
-// Quota and the scheduler charge a pod the larger of its spec and its pod-level status. The kubelet
-// may have allocated a spec without having reported that yet. If an update replaces such a spec,
-// the API server keeps its totals in the status until the kubelet has seen the update.
+// Quota and the scheduler charge a dynamically updated pod the larger of its spec and its pod-level
+// status. The kubelet may have allocated a spec without having reported that yet. If an update
+// replaces such a spec, the API server keeps its totals in the status until the kubelet has seen
+// the update.
 
 // reportPendingResources raises the pod-level status to the totals of the spec that the update
 // replaces, unless the kubelet cannot have allocated that spec.
 func reportPendingResources(newPod, oldPod *api.Pod) {
+	if !pods.IsDynamicallyUpdated(newPod) {
+		return
+	}
 	if oldPod.Status.Resources == nil || isInfeasible(oldPod) || newPod.Generation == oldPod.Generation {
 		return
 	}
@@ -49,26 +50,10 @@ func reportPendingResources(newPod, oldPod *api.Pod) {
 	raiseResources(&newPod.Status, totals.Requests, totals.Limits)
 }
 
-// reportPendingAdditions is reportPendingResources for pods/resize, which can lower the resources
-// of an added container before its first status. Any other resize is left as it is without the
-// feature.
-func reportPendingAdditions(newPod, oldPod *api.Pod) {
-	if !utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) {
-		return
-	}
-	hasUnreportedAddition := slices.ContainsFunc(oldPod.Spec.Containers, func(c api.Container) bool {
-		status := findStatus(oldPod.Status.ContainerStatuses, c.Name)
-		return status == nil || isUnallocated(status)
-	})
-	if hasUnreportedAddition {
-		reportPendingResources(newPod, oldPod)
-	}
-}
-
 // preservePendingResources prevents a stale status update from lowering what
 // reportPendingResources has written.
 func preservePendingResources(newPod, oldPod *api.Pod) {
-	if !utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) {
+	if !pods.IsDynamicallyUpdated(oldPod) {
 		return
 	}
 	if mayPrecedeAllocation(newPod, oldPod) && oldPod.Status.Resources != nil && newPod.Status.Resources != nil {

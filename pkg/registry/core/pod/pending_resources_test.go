@@ -55,20 +55,25 @@ func TestPendingResources(t *testing.T) {
 	for name, tc := range map[string]struct {
 		strategy   rest.RESTUpdateStrategy
 		containers []api.Container
+		isMarked   bool
 		infeasible bool
 		want       string
 	}{
-		"addition and pods/dynamic": {DynamicStrategy, added, false, "5"},
-		"addition and pods/resize":  {ResizeStrategy, added, false, "5"},
-		"resize and pods/dynamic":   {DynamicStrategy, resized, false, "5"},
-		"resize and pods/resize":    {ResizeStrategy, resized, false, "1"},
-		"infeasible addition":       {DynamicStrategy, added, true, "1"},
+		"addition and pods/dynamic":  {DynamicStrategy, added, true, false, "5"},
+		"addition and pods/resize":   {ResizeStrategy, added, true, false, "5"},
+		"resize and pods/dynamic":    {DynamicStrategy, resized, false, false, "5"},
+		"resize and pods/resize":     {ResizeStrategy, resized, false, false, "1"},
+		"marked pod and pods/resize": {ResizeStrategy, resized, true, false, "5"},
+		"infeasible addition":        {DynamicStrategy, added, true, true, "1"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			old := &api.Pod{Spec: api.PodSpec{Containers: tc.containers}, Status: status(1)}
 			old.Generation = 2
 			if tc.infeasible {
 				old.Status.Conditions = []api.PodCondition{{Type: api.PodResizePending, Reason: v1.PodReasonInfeasible, ObservedGeneration: 2}}
+			}
+			if tc.isMarked {
+				prependCondition(old, api.PodCondition{Type: api.DynamicallyUpdated})
 			}
 			pod := old.DeepCopy()
 			pod.Spec.Containers[len(tc.containers)-1].Resources = container("", "1").Resources

@@ -54,7 +54,7 @@ func reportVolumesOfRemovedContainers(newPod, oldPod *api.Pod) {
 // preservePendingVolumes prevents a stale status update from dropping what
 // reportVolumesOfRemovedContainers has written.
 func preservePendingVolumes(newPod, oldPod *api.Pod) {
-	if !isStaleStatus(newPod, oldPod) || newPod.Status.Phase != api.PodRunning {
+	if !pods.IsDynamicallyUpdated(oldPod) || !isStaleStatus(newPod, oldPod) || newPod.Status.Phase != api.PodRunning {
 		return
 	}
 	names := sets.New[string]()

@@ -1,5 +1,4 @@
-# A retry is not charged again, unless the controller has released the first charge. The charge of a
-# failed update is released.
+# A retry is not charged again, and a conflict is refunded.
 violation: G9/DeniedAlthoughItFits
 seed: 1
 steps:

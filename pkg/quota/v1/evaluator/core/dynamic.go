@@ -17,6 +17,7 @@ limitations under the License.
 package core
 
 import (
+	"errors"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
@@ -24,11 +25,11 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apiserver/pkg/admission"
-	"k8s.io/apiserver/pkg/util/feature"
+	quota "k8s.io/apiserver/pkg/quota/v1"
 	"k8s.io/component-helpers/podcontainers"
 	resourcehelper "k8s.io/component-helpers/resource"
 	api "k8s.io/kubernetes/pkg/apis/core"
-	"k8s.io/kubernetes/pkg/features"
+	"k8s.io/utils/clock"
 )
 
 // handlesDynamic returns true if an update to pods/dynamic may need additional quota, because it
@@ -66,7 +67,7 @@ func addedOrResized(containers, oldContainers []corev1.Container) (changed []cor
 	return changed
 }
 
-// ConstrainedPart implements resourcequota.UpdateConstrainer. For pods/dynamic, it returns a copy
+// ConstrainedPart implements resourcequota.UpdateEvaluator. For pods/dynamic, it returns a copy
 // of the pod with only the added and resized containers, so that a quota created after the pod does
 // not deny the update because an existing container lacks a request. For other requests, it returns
 // the object unchanged.
@@ -85,6 +86,49 @@ func (p *podEvaluator) ConstrainedPart(a admission.Attributes) runtime.Object {
 	return &part
 }
 
+// UpdateUsage implements resourcequota.UpdateEvaluator. An update of a dynamically updated pod pays
+// for the growth of the spec. The old status must not pay for an update, because a status can raise
+// the pod's usage without any admission.
+func (p *podEvaluator) UpdateUsage(oldItem, newItem runtime.Object) (corev1.ResourceList, error) {
+	pod, err := toExternalPodOrError(newItem)
+	if err != nil || !podcontainers.IsDynamicallyUpdated(pod) {
+		return nil, err
+	}
+	oldPod, err := toExternalPodOrError(oldItem)
+	if err != nil {
+		return nil, err
+	}
+	return specGrowth(oldPod, pod, p.clock)
+}
+
+// specGrowth returns by how much the usage of the new spec exceeds that of the old spec.
+func specGrowth(oldPod, newPod *corev1.Pod, clock clock.Clock) (corev1.ResourceList, error) {
+	specUsage := func(pod *corev1.Pod) (corev1.ResourceList, error) {
+		// A terminal pod uses nothing, whatever its spec is.
+		return PodUsageFunc(&corev1.Pod{ObjectMeta: pod.ObjectMeta, Spec: pod.Spec, Status: corev1.PodStatus{Phase: pod.Status.Phase}}, clock)
+	}
+	oldUsage, oldErr := specUsage(oldPod)
+	newUsage, newErr := specUsage(newPod)
+	return quota.SubtractWithNonNegativeResult(newUsage, oldUsage), errors.Join(oldErr, newErr)
+}
+
+// ReleasesQuota returns true if a write leaves a dynamically updated pod with less usage than it
+// was charged, or moves the pod out of a scope. No other write may cause a recalculation, because
+// each one erases the charges of the requests that the controller has not seen yet.
+func ReleasesQuota(oldPod, newPod *corev1.Pod, clock clock.Clock) bool {
+	if IsTerminating(oldPod) != IsTerminating(newPod) {
+		return true
+	}
+	oldUsage, oldErr := PodUsageFunc(oldPod, clock)
+	newUsage, newErr := PodUsageFunc(newPod, clock)
+	growth, growthErr := specGrowth(oldPod, newPod, clock)
+	if errors.Join(oldErr, newErr, growthErr) != nil {
+		return true
+	}
+	charged := quota.Add(oldUsage, growth)
+	return len(quota.IsNegative(quota.Subtract(newUsage, charged))) > 0
+}
+
 // The limits in a pod-level status come from the pod cgroup.
 const (
 	// cpuLimitRounding is the multiple of millicores to which systemd rounds up a CPU limit.
@@ -93,21 +137,16 @@ const (
 	unlimitedMemory = 1 << 62
 )
 
-// ChargesPodStatus returns true if quota charges the pod by the rule of peakResources. The status
-// identifies most such pods in a kube-controller-manager that lacks the feature gate.
-func ChargesPodStatus(pod *corev1.Pod) bool {
-	return feature.DefaultFeatureGate.Enabled(features.DynamicContainers) || podcontainers.HasChanges(pod)
-}
-
 // peakResources returns the largest requests and limits in the pod's spec and its status. Unlike
 // the scheduler, quota also charges an Infeasible spec, because a later update can make any part of
 // that spec feasible without increasing it.
 func peakResources(pod *corev1.Pod, opts resourcehelper.PodResourcesOptions) (requests, limits corev1.ResourceList) {
 	feasible := *pod
-	feasible.Status.Conditions = nil
+	feasible.Status.Conditions = slices.DeleteFunc(slices.Clone(pod.Status.Conditions), func(c corev1.PodCondition) bool {
+		return c.Type == corev1.PodResizePending
+	})
 	requests = resourcehelper.PodRequests(&feasible, opts)
 	limits = resourcehelper.PodLimits(&feasible, opts)
-	lowerToPodStatus(pod, opts, requests, limits)
 
 	// The pod-level status also includes the resources of claims. On their own, these need no quota.
 	opts.UseDRANodeAllocatableResourceClaimStatus = true
@@ -118,7 +157,7 @@ func peakResources(pod *corev1.Pod, opts resourcehelper.PodResourcesOptions) (re
 			requests[name] = allocated
 		}
 	}
-	if pod.Status.Resources == nil || !isUpdating(pod) {
+	if pod.Status.Resources == nil {
 		return requests, limits
 	}
 	if cpu := podCgroupLimit(pod, corev1.ResourceCPU); cpu.MilliValue()-expectedLimits.Cpu().MilliValue() >= cpuLimitRounding {
@@ -128,76 +167,6 @@ func peakResources(pod *corev1.Pod, opts resourcehelper.PodResourcesOptions) (re
 		limits[corev1.ResourceMemory] = memory
 	}
 	return requests, limits
-}
-
-// lowerToPodStatus lowers the totals of the containers to what the spec, the pod-level status or
-// the running containers confirm. Those totals mix the values of several generations, which never
-// apply together. A status could otherwise raise the charge above what quota has admitted, and the
-// excess would pay for the next addition.
-func lowerToPodStatus(pod *corev1.Pod, opts resourcehelper.PodResourcesOptions, requests, limits corev1.ResourceList) {
-	// Only a dynamic pod reports its cgroup while it is Pending.
-	isDynamic := podcontainers.HasChanges(pod)
-	if pod.Status.Resources == nil || (pod.Status.Phase != corev1.PodRunning && !isDynamic) {
-		return
-	}
-	// The pod-level values come from the pod cgroup only once the kubelet has seen the phase Running.
-	running := withOnlyRunningContainers(pod)
-	runningRequests, runningLimits := resourcehelper.PodRequests(running, opts), resourcehelper.PodLimits(running, opts)
-	if isDynamic {
-		// The allocated resources cover these. A container without a request can report a higher one.
-		runningRequests = nil
-	}
-	opts.UseStatusResources = false
-	specRequests, specLimits := resourcehelper.PodRequests(pod, opts), resourcehelper.PodLimits(pod, opts)
-
-	for _, name := range []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory} {
-		lower(requests, name, specRequests[name], runningRequests[name], pod.Status.AllocatedResources[name], pod.Status.Resources.Requests[name])
-		if cgroupLimit := podCgroupLimit(pod, name); !cgroupLimit.IsZero() {
-			lower(limits, name, specLimits[name], runningLimits[name], cgroupLimit)
-		}
-	}
-}
-
-// lower lowers the named resource to the largest of the bounds.
-func lower(list corev1.ResourceList, name corev1.ResourceName, bounds ...resource.Quantity) {
-	bound := slices.MaxFunc(bounds, func(a, b resource.Quantity) int { return a.Cmp(b) })
-	if bound.Cmp(list[name]) < 0 {
-		list[name] = bound
-	}
-}
-
-// withOnlyRunningContainers returns a copy of the pod with only its running containers.
-func withOnlyRunningContainers(pod *corev1.Pod) *corev1.Pod {
-	filter := func(containers []corev1.Container, statuses []corev1.ContainerStatus) ([]corev1.Container, []corev1.ContainerStatus) {
-		statuses = slices.DeleteFunc(slices.Clone(statuses), func(s corev1.ContainerStatus) bool { return s.State.Running == nil })
-		return slices.DeleteFunc(slices.Clone(containers), func(c corev1.Container) bool {
-			return !slices.ContainsFunc(statuses, func(s corev1.ContainerStatus) bool { return s.Name == c.Name })
-		}), statuses
-	}
-	running := *pod
-	running.Status.Conditions = nil
-	running.Spec.Containers, running.Status.ContainerStatuses = filter(pod.Spec.Containers, pod.Status.ContainerStatuses)
-	running.Spec.InitContainers, running.Status.InitContainerStatuses = filter(pod.Spec.InitContainers, pod.Status.InitContainerStatuses)
-	return &running
-}
-
-// isUpdating returns true unless the pod cgroup is expected to match the spec (G5).
-func isUpdating(pod *corev1.Pod) bool {
-	// The kubelet has not seen the spec yet.
-	if pod.Status.ObservedGeneration < pod.Generation {
-		return true
-	}
-	// The kubelet does not complete an update of a deleted pod.
-	if pod.DeletionTimestamp != nil {
-		return true
-	}
-	// The status shows added or removed containers.
-	if podcontainers.HasChanges(pod) {
-		return true
-	}
-	return slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
-		return c.Type == corev1.PodResizePending || c.Type == corev1.PodResizeInProgress
-	})
 }
 
 // podCgroupLimit returns the limit in the pod-level status. It returns zero if a container without

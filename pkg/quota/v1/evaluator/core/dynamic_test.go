@@ -90,7 +90,7 @@ func TestConstraintsOfDynamicUpdates(t *testing.T) {
 			// The quota was created after container a, which has no CPU request.
 			old := with("a", api.ResourceMemory)
 			attr := podadmissiontesting.DynamicUpdate(pod(old, tc.added), pod(old), nil)
-			err := evaluator.Constraints([]corev1.ResourceName{corev1.ResourceRequestsCPU}, evaluator.(resourcequota.UpdateConstrainer).ConstrainedPart(attr))
+			err := evaluator.Constraints([]corev1.ResourceName{corev1.ResourceRequestsCPU}, evaluator.(resourcequota.UpdateEvaluator).ConstrainedPart(attr))
 			if tc.want == "" && err != nil || tc.want != "" && (err == nil || err.Error() != tc.want) {
 				t.Errorf("got error %v, want %q", err, tc.want)
 			}
@@ -98,13 +98,13 @@ func TestConstraintsOfDynamicUpdates(t *testing.T) {
 	}
 }
 
-// An exhausted quota denies a replacement while the removed container is running, and the error
-// explains the fix.
+// An exhausted quota denies exactly the updates that grow the spec.
 func TestExceededQuotaOnReplacement(t *testing.T) {
 	featurestesting.SetDynamicContainersDuringTest(t, true)
 	requests := api.ResourceList{api.ResourceCPU: resource.MustParse("1")}
 	pod := func(names ...string) *api.Pod {
 		pod := &api.Pod{ObjectMeta: metav1.ObjectMeta{Name: "p", Namespace: "ns", ResourceVersion: "1"}, Status: api.PodStatus{Phase: api.PodRunning}}
+		pod.Status.Conditions = []api.PodCondition{{Type: api.DynamicallyUpdated}}
 		for _, name := range names {
 			pod.Spec.Containers = append(pod.Spec.Containers, api.Container{Name: name, Resources: api.ResourceRequirements{Requests: requests}})
 		}
@@ -122,7 +122,7 @@ func TestExceededQuotaOnReplacement(t *testing.T) {
 	// Adding both c and d is Infeasible, but both are charged.
 	infeasible := pod("a", "b", "c", "d")
 	infeasible.Generation = 2
-	infeasible.Status.Conditions = []api.PodCondition{{Type: api.PodResizePending, Status: api.ConditionTrue, Reason: corev1.PodReasonInfeasible, ObservedGeneration: 2}}
+	infeasible.Status.Conditions = append(infeasible.Status.Conditions, api.PodCondition{Type: api.PodResizePending, Reason: corev1.PodReasonInfeasible, ObservedGeneration: 2})
 	infeasible.Status.ContainerStatuses = append(infeasible.Status.ContainerStatuses, unallocated("c"), unallocated("d"))
 	feasible := pod("a", "b", "d")
 	feasible.Generation = 3
@@ -136,7 +136,7 @@ func TestExceededQuotaOnReplacement(t *testing.T) {
 		"added":                                  {old: pod("a", "b"), new: pod("a", "b", "c"), want: `pods "p" is forbidden: ` + exceeded},
 		"replaced":                               {old: pod("a", "b"), new: pod("a", "c")},
 		"replaced by more":                       {old: pod("a", "b"), new: pod("a", "c", "d"), want: `pods "p" is forbidden: ` + exceeded},
-		"added while a container is terminating": {old: pod("a"), new: pod("a", "c")},
+		"added while a container is terminating": {old: pod("a"), new: pod("a", "c"), want: `pods "p" is forbidden: ` + exceeded},
 		"removed":                                {old: pod("a", "b"), new: pod("a")},
 		"remainder of an infeasible update":      {old: infeasible, new: feasible},
 	} {
@@ -163,7 +163,7 @@ func TestPeakResources(t *testing.T) {
 	const settled = "requests 255m 32Mi, limits 255m 32Mi"
 	for name, tc := range map[string]struct {
 		change func(*corev1.Pod)
-		// wantUpstream is the result with the feature gate disabled, if it is not settled.
+		// wantUpstream is the result without the condition DynamicallyUpdated, if it is not settled.
 		want, wantUpstream string
 	}{
 		"settled": {change: func(*corev1.Pod) {}, want: settled},
@@ -182,20 +182,6 @@ func TestPeakResources(t *testing.T) {
 			change: func(pod *corev1.Pod) { pod.Status.Resources.Limits = list("255m", "96Mi") },
 			want:   "requests 255m 32Mi, limits 255m 96Mi",
 		},
-		"the cgroup differs although no update is in progress": {
-			change: func(pod *corev1.Pod) {
-				pod.Status.Resources.Limits = list("1", "96Mi")
-				pod.Status.Conditions = nil
-			},
-			want: settled,
-		},
-		"the status identifies a dynamic pod": {
-			change: func(pod *corev1.Pod) {
-				pod.Status.Resources.Limits = list("255m", "96Mi")
-				pod.Status.ContainerStatuses = append(pod.Status.ContainerStatuses, corev1.ContainerStatus{Name: "removed"})
-			},
-			want: "requests 255m 32Mi, limits 255m 96Mi", wantUpstream: "requests 255m 32Mi, limits 255m 96Mi",
-		},
 		"limits as cgroup v1 and systemd report them": {
 			change: func(pod *corev1.Pod) { pod.Status.Resources.Limits = list("260m", "9223372036854771712") },
 			want:   settled,
@@ -204,19 +190,6 @@ func TestPeakResources(t *testing.T) {
 			change: func(pod *corev1.Pod) {
 				pod.Status.InitContainerStatuses = []corev1.ContainerStatus{{Name: "init", Resources: &corev1.ResourceRequirements{}}}
 				pod.Status.Resources.Limits = list("1", "96Mi")
-			},
-			want: settled,
-		},
-		"an older resize and a newer addition never apply together": {
-			change: func(pod *corev1.Pod) {
-				pod.Status.Phase = corev1.PodPending
-				pod.Spec.Containers = []corev1.Container{
-					{Name: "a", Resources: *resources("155m", "16Mi")},
-					{Name: "b", Resources: *resources("100m", "16Mi")},
-				}
-				pod.Status.ContainerStatuses = append(pod.Status.ContainerStatuses, corev1.ContainerStatus{
-					Name: "b", State: corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: corev1.ContainerReasonUnallocated}},
-				})
 			},
 			want: settled,
 		},
@@ -242,23 +215,26 @@ func TestPeakResources(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			for enabled, want := range map[bool]string{true: tc.want, false: cmp.Or(tc.wantUpstream, settled)} {
-				featurestesting.SetDynamicContainersDuringTest(t, enabled)
+			for isMarked, want := range map[bool]string{true: tc.want, false: cmp.Or(tc.wantUpstream, settled)} {
+				// Only the condition decides.
+				featurestesting.SetDynamicContainersDuringTest(t, !isMarked)
 				pod := &corev1.Pod{
 					Spec: corev1.PodSpec{Containers: []corev1.Container{{Name: "a", Resources: *resources("255m", "32Mi")}}},
 					Status: corev1.PodStatus{
-						Conditions:         []corev1.PodCondition{{Type: corev1.PodResizeInProgress}},
 						ContainerStatuses:  []corev1.ContainerStatus{{Name: "a", AllocatedResources: list("255m", "32Mi"), Resources: resources("255m", "32Mi")}},
 						AllocatedResources: list("255m", "32Mi"),
 						Resources:          resources("255m", "32Mi"),
 					},
 				}
 				tc.change(pod)
+				if isMarked {
+					pod.Status.Conditions = append(pod.Status.Conditions, corev1.PodCondition{Type: corev1.DynamicallyUpdated})
+				}
 				usage, err := PodUsageFunc(pod, clock.RealClock{})
 				used := func(name corev1.ResourceName) *resource.Quantity { return usage.Name(name, resource.DecimalSI) }
 				got := fmt.Sprintf("requests %v %v, limits %v %v", used("requests.cpu"), used("requests.memory"), used("limits.cpu"), used("limits.memory"))
 				if err != nil || got != want {
-					t.Errorf("gate enabled=%t: got %s and error %v, want %s", enabled, got, err, want)
+					t.Errorf("marked=%t: got %s and error %v, want %s", isMarked, got, err, want)
 				}
 			}
 		})

@@ -25,7 +25,6 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/apiserver/pkg/admission/plugin/resourcequota"
 	genericapirequest "k8s.io/apiserver/pkg/endpoints/request"
 	genericregistry "k8s.io/apiserver/pkg/registry/generic/registry"
 	"k8s.io/apiserver/pkg/registry/rest"
@@ -88,11 +87,11 @@ func (r *DynamicREST) Update(ctx context.Context, name string, objInfo rest.Upda
 	if forceAllowCreate && options.FieldManager == "kubectl" {
 		objInfo = rest.WrapUpdatedObjectInfo(objInfo, skipLastAppliedSync)
 	}
-	ctx = resourcequota.WithCharges(registrypod.WithAdmissionState(ctx, state))
+	ctx = registrypod.WithAdmissionState(ctx, state)
 	update := func(objInfo rest.UpdatedObjectInfo) (runtime.Object, bool, error) {
 		// We are explicitly setting forceAllowCreate to false in the call to the underlying storage
 		// because subresources should never allow create on update.
-		return r.store.Update(ctx, name, objInfo, createValidation, updateValidation, false, options)
+		return updateAndChargeOnce(ctx, r.store, name, objInfo, createValidation, updateValidation, false, options)
 	}
 	// A dry run cannot cause a conflict, so it must not delay the writes.
 	if dryrun.IsDryRun(options.DryRun) {

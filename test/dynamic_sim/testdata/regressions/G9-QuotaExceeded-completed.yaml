@@ -1,5 +1,5 @@
 # The replacement starts with the resources of a completed container.
-violation: G9/ChargeNotAdmitted
+violation: G9/QuotaExceeded
 seed: 1
 steps:
 - {op: setQuota, memory: 112}
