@@ -133,6 +133,11 @@ test-sim: tree ## Run the kubelet simulator (FLAGS='-duration=5m -seed=1')
 	@hack/build.sh gotestsum dynamic_sim dynamic_sim_upstream
 	@hack/test-sim.sh $(FLAGS)
 
+.PHONY: test-control-plane
+test-control-plane: tree ## Compare the control plane with unpatched Kubernetes (FLAGS='-seed=1 -pods=500')
+	@hack/build.sh gotestsum dynamic_controlplane dynamic_controlplane_upstream
+	@hack/test-control-plane.sh $(FLAGS)
+
 .PHONY: test-integration
 test-integration: tree ## Run integration tests against etcd and kube-apiserver (WHAT=<packages>)
 	@hack/build.sh gotestsum etcd

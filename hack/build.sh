@@ -54,7 +54,7 @@ source "${REPO_ROOT}/hack/lib/third-party.sh"
 
 COMPONENTS=(kube-apiserver kubelet kube-controller-manager kube-scheduler kube-proxy kubectl kubectl-dynamic)
 KUBERNETES=("${COMPONENTS[@]}" kubeadm)
-TEST_BINARIES=(ginkgo e2e.test dra-test-driver dynamic_perf dynamic_model dynamic_sim dynamic_sim_upstream)
+TEST_BINARIES=(ginkgo e2e.test dra-test-driver dynamic_perf dynamic_model dynamic_{sim,controlplane}{,_upstream})
 CONTAINERD=(containerd containerd-shim-runc-v2 ctr)
 RUNTIME_TOOLS=("${CONTAINERD[@]}" runc crictl cni)
 # Built after the tree, with build::tool_in_tree.
@@ -274,10 +274,10 @@ build::test() {
   build::go "$1" test "${TREE}" -vet=off -ldflags "all=$(build::ldflags)" -c -o "${GO_OUT}/$1" "${@:3}" "$2"
 }
 
-# build::upstream_sim compiles the simulator with the unpatched kubelet and volume plugins. A Go
-# overlay replaces the patched files with upstream's, and hides the new ones.
-build::upstream_sim() {
-  local dir=${REPO_ROOT}/_output/upstream-kubelet change path entries=()
+# build::upstream_test compiles the tests in test/$1 with upstream's version of the git pathspecs
+# $2... A Go overlay replaces the patched files with upstream's, and hides the new ones.
+build::upstream_test() {
+  local name=$1 dir=${REPO_ROOT}/_output/upstream-overlays/$1 change path entries=()
   deps::tree
   while read -r change path; do
     if [[ ${change} == A ]]; then
@@ -287,9 +287,9 @@ build::upstream_sim() {
       git -C "${TREE}" show "upstream:${path}" >"${dir}/${path}"
       entries+=("\"${path}\": \"${dir}/${path}\"")
     fi
-  done < <(build::changed_files pkg/kubelet pkg/volume)
+  done < <(build::changed_files "${@:2}")
   (IFS=,; echo "{\"Replace\": {${entries[*]}}}") >"${dir}/overlay.json"
-  build::test dynamic_sim_upstream.test ./test/dynamic_sim -overlay="${dir}/overlay.json"
+  build::test "${name}_upstream.test" "./test/${name}" -overlay="${dir}/overlay.json"
 }
 
 # build::changed_files prints the files below the given directories of the tree that differ from
@@ -337,8 +337,12 @@ build::tree() {
       kubectl-dynamic) build::plugin ;;
       dra-test-driver) ln --force "${GO_OUT}"/{,dra-}test-driver ;;
       e2e.test) build::test e2e.test ./test/e2e ;;
-      dynamic_model|dynamic_sim) build::test "${name}.test" "./test/${name}" ;;
-      dynamic_sim_upstream) build::upstream_sim ;;
+      dynamic_controlplane|dynamic_model|dynamic_sim) build::test "${name}.test" "./test/${name}" ;;
+      dynamic_sim_upstream) build::upstream_test dynamic_sim pkg/kubelet pkg/volume ;;
+      # The patches to the versioned types and their clients have no logic. Reverting them would
+      # recompile almost every package.
+      dynamic_controlplane_upstream)
+        build::upstream_test dynamic_controlplane pkg plugin staging ':!staging/src/k8s.io/'{api,client-go} ;;
     esac
   done
 }

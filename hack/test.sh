@@ -19,6 +19,7 @@
 #   unit, integration   Go tests of the patched Kubernetes
 #   client-unit         the unit tests of client and integrations
 #   sim                 the kubelet simulator, with fixed seeds
+#   control-plane       the comparison of the control plane with unpatched Kubernetes
 #
 # These groups require root. Except for the first, they use the local cluster:
 #   network             how the test clusters change and isolate the network
@@ -59,6 +60,7 @@ declare -A INPUTS=(
   [integration]='test-integration etcd'
   [client-unit]='client-unit'
   [sim]='test-sim dynamic_sim dynamic_sim_upstream'
+  [control-plane]='test-control-plane dynamic_controlplane dynamic_controlplane_upstream'
   [network]='cluster-host'
   [model]='test-model cluster dynamic_model'
   [sim-runtime]='up cluster dynamic_sim'
@@ -234,6 +236,7 @@ test::group e2e-disk test::on_cluster env E2E_REPORT=e2e-disk hack/test-e2e.sh "
 cluster::release || FAILURES+=$'\n'"cleaning up the local cluster"
 test::group unit hack/test-unit.sh
 test::group client-unit env CLIENT_TESTS=unit hack/test-client.sh -short
+test::group control-plane hack/test-control-plane.sh
 test::group integration hack/test-integration.sh
 if test::enabled sim; then
   test::start_background sim hack/test-sim.sh

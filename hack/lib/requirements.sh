@@ -79,6 +79,7 @@ needs test-quick              build check:clone
 needs test-slow               up check:{root,clone}
 needs test-unit               build deb:curl disk:14
 needs test-sim                build
+needs test-control-plane      build
 needs test-integration        build disk:9
 needs test-e2e                up
 needs test-e2e-kind           kind-up

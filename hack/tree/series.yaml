@@ -165,10 +165,10 @@
 - message: |
     quota: charge for added and terminating containers
 
-    A pod must be charged for all resources that it can use. Charge an addition at admission, and
-    release the charge of a removed container only after that container terminates.
+    A pod must be charged for all resources that it can use. For a pod with the condition
+    DynamicallyUpdated, charge the growth of the spec at admission, and release the charge of a
+    removed container only after that container terminates. Refund an update that conflicts.
   files:
-  - pkg/controller/resourcequota/
   - pkg/quota/
   - staging/src/k8s.io/apiserver/pkg/admission/plugin/resourcequota/
 
@@ -578,6 +578,14 @@
     tests can run against both.
   files:
   - test/dynamic_sim/runtime_contract
+
+- message: |
+    test: compare the control plane with unpatched Kubernetes
+
+    The feature gates must change nothing for a pod that never uses pods/dynamic. Generate updates of
+    such pods, and require equal results from the registry, quota and the scheduler of both builds.
+  files:
+  - test/dynamic_controlplane/
 
 - message: |
     test: add a benchmark for dynamic containers
