@@ -39,13 +39,7 @@ var _ = SIGDescribe("Dynamic Containers memory", framework.WithFeatureGate(featu
 	f.NamespacePodSecurityLevel = admissionapi.LevelBaseline
 
 	ginkgo.BeforeEach(func(ctx context.Context) {
-		quotas := f.ClientSet.CoreV1().ResourceQuotas(f.Namespace.Name)
-		hard := v1.ResourceList{v1.ResourceRequestsMemory: resource.MustParse("1Gi"), v1.ResourceLimitsMemory: resource.MustParse("1Gi")}
-		quota, err := quotas.Create(ctx, &v1.ResourceQuota{ObjectMeta: metav1.ObjectMeta{Name: "memory"}, Spec: v1.ResourceQuotaSpec{Hard: hard}}, metav1.CreateOptions{})
-		framework.ExpectNoError(err)
-		// Quota admission denies pods until the quota controller has populated the status.
-		gomega.Eventually(ctx, framework.GetObject(quotas.Get, quota.Name, metav1.GetOptions{})).WithTimeout(f.Timeouts.PodStart).
-			Should(gomega.HaveField("Status.Used", gomega.HaveLen(2)))
+		createQuota(ctx, f, "memory", v1.ResourceList{v1.ResourceRequestsMemory: resource.MustParse("1Gi"), v1.ResourceLimitsMemory: resource.MustParse("1Gi")})
 	})
 
 	// expectCharge waits until the quota has the request and the limit, the pod cgroup has the limit,

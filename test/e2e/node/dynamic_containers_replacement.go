@@ -66,13 +66,7 @@ var _ = SIGDescribe("Dynamic Containers replacement", framework.WithFeatureGate(
 	}
 
 	ginkgo.It("should replace a container within a ResourceQuota that is in full use", func(ctx context.Context) {
-		quotas := f.ClientSet.CoreV1().ResourceQuotas(f.Namespace.Name)
-		hard := v1.ResourceList{v1.ResourceRequestsCPU: resource.MustParse("30m")}
-		quota, err := quotas.Create(ctx, &v1.ResourceQuota{ObjectMeta: metav1.ObjectMeta{Name: "cpu"}, Spec: v1.ResourceQuotaSpec{Hard: hard}}, metav1.CreateOptions{})
-		framework.ExpectNoError(err)
-		// Quota admission denies pods until the quota controller has populated the status.
-		gomega.Eventually(ctx, framework.GetObject(quotas.Get, quota.Name, metav1.GetOptions{})).WithTimeout(f.Timeouts.PodStart).
-			Should(gomega.HaveField("Status.Hard", gomega.HaveLen(1)))
+		createQuota(ctx, f, "cpu", v1.ResourceList{v1.ResourceRequestsCPU: resource.MustParse("30m")})
 		pod := createPod(ctx, nil)
 		gomega.Expect(tryToPatchDynamic(ctx, f, pod.Name, patchToAdd(containerWithCPU("extra", 10)))).To(gomega.MatchError(gomega.ContainSubstring("exceeded quota")))
 
