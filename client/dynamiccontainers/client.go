@@ -466,6 +466,9 @@ func (c Client) patchSubresource(ctx context.Context, pod *v1.Pod, subresource s
 	if err == nil {
 		return updated, nil
 	}
+	if exceedsQuota(err) {
+		return nil, c.explainQuotaDenial(ctx, pod, err)
+	}
 	// The API server's errors do not identify a recreated pod or a disabled subresource. Get the pod
 	// to detect these cases.
 	if apierrors.IsNotFound(err) || apierrors.IsConflict(err) || apierrors.IsInvalid(err) {

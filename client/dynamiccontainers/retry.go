@@ -18,10 +18,12 @@ package dynamiccontainers
 
 import (
 	"context"
+	"errors"
 	"regexp"
 	"strings"
 	"time"
 
+	v1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 )
 
@@ -55,7 +57,7 @@ func Retry(ctx context.Context, request func(context.Context) error) error {
 }
 
 // quotaReleaseTimeout covers the time from a container's termination until the quota controller has
-// released its resources, and the release of a failed update's charge.
+// released its resources.
 const quotaReleaseTimeout = 3 * time.Second
 
 // retryQuota calls request until it returns anything but a quota denial, the context is done, or
@@ -80,6 +82,23 @@ func (c Client) retryQuota(ctx context.Context, request func() error) error {
 // TestExceededQuotaOnReplacement in pkg/quota/v1/evaluator/core pins that text.
 func exceedsQuota(err error) bool {
 	return apierrors.IsForbidden(err) && strings.Contains(err.Error(), "exceeded quota: ")
+}
+
+// explainQuotaDenial adds the pod's resize error, if any, to a denial. Quota releases nothing while
+// that error lasts, for example while files in memory keep the pod's limit up.
+func (c Client) explainQuotaDenial(ctx context.Context, pod *v1.Pod, denial error) error {
+	var status *apierrors.StatusError
+	current, err := c.get(ctx, pod)
+	if err != nil || !errors.As(denial, &status) {
+		return denial
+	}
+	explained := *status
+	for _, condition := range current.Status.Conditions {
+		if condition.Type == v1.PodResizeInProgress && condition.Message != "" {
+			explained.ErrStatus.Message += "; " + explain("the pod is still charged for an incomplete resize", condition.Message)
+		}
+	}
+	return &explained
 }
 
 // transientForbidden matches the errors of authorization, and of an admission plugin that is not
