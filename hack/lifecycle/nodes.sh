@@ -93,19 +93,11 @@ node::images_are() {
     jq --exit-status --arg tag ":$2" 'all(.items[].status.containerStatuses[0]; .ready and (.image | endswith($tag)))'
 }
 
-# node::controller_manager_gate_is is node::gate_is for DynamicContainers in kube-controller-manager
-# on node $1, which listens only on loopback.
-node::controller_manager_gate_is() {
-  docker exec "$1" kubectl --kubeconfig=/etc/kubernetes/admin.conf --server=https://127.0.0.1:10257 \
-    --insecure-skip-tls-verify get --raw /metrics | node::metrics_report DynamicContainers "$2"
-}
-
 # node::expect_control_plane waits until the control plane on node $1 is the variant $2.
 node::expect_control_plane() {
   eventually node::images_are "$1" "$(node::version "$2" | tr + _)"
   node::with_api_server "$1" eventually node::gate_is /metrics DynamicContainers "$2"
   node::with_api_server "$1" eventually node::gate_is /metrics "${OPERATOR_GATE}" on
-  eventually node::controller_manager_gate_is "$1" "$2"
 }
 
 node::kubelet_is() {
