@@ -155,6 +155,8 @@ func generate(seed uint64) trace {
 		switch {
 		case op == "addInfeasible":
 			g.removeInfeasible(p, s)
+		case op == "setImage" && !g.trace.Differential && g.sometimes("rollbacks", 2):
+			g.upgradeAndRollBack(p, oneOf(g, slices.Concat(p.sidecars, p.containers[:1])...))
 		case op == "useMemory" && p.hasResources && g.IntN(2) == 0:
 			g.replaceDuringStuckResize(p)
 		case op == "shareMemory" && len(p.containers) > 1 && g.IntN(2) == 0:
@@ -384,6 +386,8 @@ func (g *generator) image() string {
 		return "slow-" + g.duration().String()
 	case !g.trace.Differential && g.sometimes("failingPulls", 8):
 		return "failing-" + oneOf(g, g.between(time.Second, 30*time.Second), time.Hour).String()
+	case !g.trace.Differential && !g.trace.Neighbors && g.sometimes("slowStartups", 5):
+		return slowStartupImage
 	default:
 		return fmt.Sprint("v", 2+g.IntN(98))
 	}
@@ -594,6 +598,14 @@ func (g *generator) removeWhileStarting(p *generatedPod, added []containerSpec) 
 	first := len(p.containers) - len(added)
 	g.append(step{Op: "remove", Pod: p.name, Names: slices.Clone(p.containers[first:])})
 	p.containers = p.containers[:first]
+}
+
+// upgradeAndRollBack appends an update of the container to an image that does not start up, and the
+// rollback of that update.
+func (g *generator) upgradeAndRollBack(p *generatedPod, name string) {
+	g.append(step{Op: "setImage", Pod: p.name, Updates: []containerSpec{{Name: name, Image: slowStartupImage}}})
+	g.now += g.between(time.Second, 15*time.Second)
+	g.append(step{Op: "setImage", Pod: p.name, Updates: []containerSpec{{Name: name, Image: "v1"}}})
 }
 
 // replaceDuringStuckResize appends a resize below the memory usage, and then replacements of a

@@ -560,8 +560,13 @@ func (a *attempt) isUnhealthy() bool {
 	if s.LivenessProbe == nil || !a.failingProbes.Has(liveness) {
 		return false
 	}
-	// A slow startup probe also delays the liveness probe.
-	return !isSlow(s.LivenessProbe) && !isSlow(s.StartupProbe)
+	return !isSlow(s.LivenessProbe) && !a.mayAwaitStartupProbe()
+}
+
+// mayAwaitStartupProbe returns true if the other probes of the attempt may not have begun.
+func (a *attempt) mayAwaitStartupProbe() bool {
+	probe := a.spec.StartupProbe
+	return isSlow(probe) || (probe != nil && a.isStartingUp())
 }
 
 func (p *podHistory) needsRestart(a *attempt) bool {
@@ -590,6 +595,9 @@ func (k *checker) expectResize(p *podHistory, a *attempt) {
 	// Kubernetes 1.37 resizes a sidecar only once it has a successful result of the startup probe.
 	var probing time.Duration
 	if a.spec.isSidecar() && a.spec.StartupProbe != nil {
+		if a.isStartingUp() {
+			return
+		}
 		probing = 2 * probePeriod
 	}
 	k.expectPromptly(p, "G2/ResizeLate", fmt.Sprintf("the resize of %s from %v to %v", a.id, current, desired), probing)
@@ -609,7 +617,7 @@ func (k *checker) expectRunningStatus(p *podHistory, a *attempt) {
 	case s.kind == podutil.EphemeralContainers:
 	case isResized && !reportsResources(status, s):
 		k.expectPromptly(p, "G2/StatusLate", "the resources in the status of "+a.id, 0)
-	case status.Ready != ready && !isSlow(s.ReadinessProbe) && !isSlow(s.StartupProbe):
+	case status.Ready != ready && !isSlow(s.ReadinessProbe) && !a.mayAwaitStartupProbe():
 		k.expectPromptly(p, "G2/StatusLate", fmt.Sprintf("ready=%t in the status of %s", ready, a.id), 2*probePeriod)
 	}
 }

@@ -103,6 +103,11 @@ func (c *container) logPath() string {
 func (c *container) isRunning() bool { return c.state == runtimeapi.ContainerState_CONTAINER_RUNNING }
 func (c *container) hasExited() bool { return c.state == runtimeapi.ContainerState_CONTAINER_EXITED }
 
+// isStartingUp returns true while a startup probe of the container would fail.
+func (c *container) isStartingUp() bool {
+	return c.image() == imageRepository+slowStartupImage && time.Since(c.startedAt) < slowStartupTime
+}
+
 func newFakeRuntime() *fakeRuntime {
 	r := &fakeRuntime{created: map[string]int{}, pulled: sets.New[string](), firstPull: map[string]time.Time{}}
 	r.start()
@@ -527,6 +532,8 @@ func (r *runtimeClient) ExecSync(ctx context.Context, id string, command []strin
 		switch {
 		case c.hasExited():
 			script.exitCode = exitCodeKilled
+		case script.name == startup && c.isStartingUp():
+			script.exitCode = 1
 		case c.failingProbes.Has(script.name):
 			script.exitCode = 1
 			r.w.checker.probeFailed(c, script.name)

@@ -116,7 +116,7 @@ type step struct {
 type containerSpec struct {
 	Name string `yaml:"name"`
 	// Image is an image tag. Pulling "slow-20s" takes 20 seconds. Pulling "failing-20s" fails until
-	// 20 seconds after the first attempt. All other images are cached.
+	// 20 seconds after the first attempt. All other images are cached. See also slowStartupImage.
 	Image string `yaml:"image,omitempty"`
 	// Volume is "config" to mount a ConfigMap, or "missing" to mount one that does not exist. The pod
 	// is created with these. A dynamic volume is named "config-X", "missing-X" or, for an emptyDir,

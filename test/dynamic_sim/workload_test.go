@@ -57,6 +57,13 @@ const (
 	mebibyte        = 1 << 20
 )
 
+// A container with this image tag fails its startup probe, if it has one, for slowStartupTime. That
+// is longer than the time limit for a restart in a dynamic pod.
+const (
+	slowStartupImage = "slowstartup"
+	slowStartupTime  = 40 * time.Second
+)
+
 // These exit codes have a meaning in a containerSpec.
 const (
 	exitCodeRestartAll = 42
@@ -141,6 +148,10 @@ func (s containerSpec) build(generation int64) v1.Container {
 			PeriodSeconds:    int32(cmp.Or(s.Periods[name], probePeriod).Seconds()),
 			FailureThreshold: 1,
 		}
+	}
+	if c.StartupProbe != nil {
+		// As in Istio's sidecar, the probe can fail for ten minutes or more.
+		c.StartupProbe.FailureThreshold = 600
 	}
 	if c.LivenessProbe != nil && s.ProbeGrace > 0 {
 		c.LivenessProbe.TerminationGracePeriodSeconds = &s.ProbeGrace

@@ -68,6 +68,24 @@ func stopsRegularContainers(pod *v1.Pod, podStatus *kubecontainer.PodStatus, cha
 	return false
 }
 
+// isChangedInDynamicPod returns true if the pod is dynamic, and the running container has an old
+// image.
+func isChangedInDynamicPod(container *v1.Container, status *kubecontainer.Status, podStatus *kubecontainer.PodStatus) bool {
+	_, _, changed := containerChanged(container, status)
+	return changed && podStatus.Dynamic
+}
+
+// restartChangedSidecar restarts the init container with the index before it has passed its startup
+// probe. Kubernetes 1.37 waits for that probe, so the rollback of a bad image can take minutes.
+func restartChangedSidecar(container *v1.Container, index int, status *kubecontainer.Status, changes *podActions) {
+	changes.ContainersToKill[status.ID] = containerToKillInfo{
+		name:      container.Name,
+		container: container,
+		message:   fmt.Sprintf("Init container %s definition changed", container.Name),
+	}
+	changes.InitContainersToStart = append(changes.InitContainersToStart, index)
+}
+
 // removedContainersToReset returns the removed containers for RestartAllContainers. If they
 // remained in the sandbox, the init containers would appear to have run already.
 func removedContainersToReset(podStatus *kubecontainer.PodStatus) (containers []containerToRemoveInfo) {

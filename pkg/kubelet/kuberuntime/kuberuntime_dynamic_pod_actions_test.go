@@ -25,6 +25,7 @@ import (
 	v1 "k8s.io/api/core/v1"
 	featurestesting "k8s.io/kubernetes/pkg/features/testing"
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
+	proberesults "k8s.io/kubernetes/pkg/kubelet/prober/results"
 	"k8s.io/kubernetes/test/utils/ktesting"
 )
 
@@ -110,6 +111,46 @@ func TestComputePodActionsForDynamicPod(t *testing.T) {
 			assert.ElementsMatch(t, tc.wantStops, stops, "stops")
 			assert.ElementsMatch(t, tc.wantDeletions, deletions, "deletions")
 			assert.Equal(t, tc.wantKillPod, actions.KillPod, "KillPod")
+		})
+	}
+}
+
+func TestImageUpdateOfStartingSidecar(t *testing.T) {
+	featurestesting.SetDynamicContainersDuringTest(t, true)
+	for name, tc := range map[string]struct {
+		isDynamic, hasNewImage, hasProbeResult bool
+		wantRestart                            bool
+	}{
+		"dynamic pod":                    {isDynamic: true, hasNewImage: true, hasProbeResult: true, wantRestart: true},
+		"dynamic pod, before the probe":  {isDynamic: true, hasNewImage: true, wantRestart: true},
+		"dynamic pod with the old image": {isDynamic: true, hasProbeResult: true},
+		"other pod":                      {hasNewImage: true, hasProbeResult: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			tCtx := ktesting.Init(t)
+			_, _, m, err := createTestRuntimeManager(tCtx)
+			require.NoError(t, err)
+			pod, status := makeBasePodAndStatus()
+			sidecar := v1.Container{Name: "sidecar", Image: "bad", RestartPolicy: new(v1.ContainerRestartPolicyAlways), StartupProbe: &v1.Probe{}}
+			running := &kubecontainer.Status{
+				ID: kubecontainer.ContainerID{ID: "sidecar"}, Name: sidecar.Name, State: kubecontainer.ContainerStateRunning, Hash: kubecontainer.HashContainer(&sidecar),
+			}
+			if tc.hasNewImage {
+				sidecar.Image = "good"
+			}
+			pod.Spec.InitContainers = []v1.Container{sidecar}
+			status.ContainerStatuses = append(status.ContainerStatuses, running)
+			status.ActiveContainerStatuses = status.ContainerStatuses
+			status.Dynamic = tc.isDynamic
+			if tc.hasProbeResult {
+				m.startupManager.Set(running.ID, proberesults.Unknown, pod)
+			}
+
+			actions := m.computePodActions(tCtx, pod, status, false)
+
+			_, isStopped := actions.ContainersToKill[running.ID]
+			assert.Equal(t, tc.wantRestart, isStopped, "the sidecar is stopped")
+			assert.Equal(t, tc.wantRestart, len(actions.InitContainersToStart) == 1, "the sidecar is started")
 		})
 	}
 }
