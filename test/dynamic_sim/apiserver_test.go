@@ -200,6 +200,8 @@ func (c podClient) Get(ctx context.Context, name string, _ metav1.GetOptions) (p
 	err = c.serve(ctx, "GetPod", name, func() (err error) {
 		pod, err = c.w.api.get(name)
 		if time.Now().Before(c.w.contendedUntil[name]) {
+			// The checker judges the stored status after each write, and needs the allocation for that.
+			c.w.checker.observeAllocations()
 			c.w.api.touch(name)
 		}
 		return err
