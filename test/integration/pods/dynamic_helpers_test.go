@@ -164,10 +164,10 @@ func containerNames(pod *v1.Pod) []string {
 // as a kubelet that supports resize does.
 func createResizablePod(t testing.TB, client clientset.Interface, namespace, node string) *v1.Pod {
 	t.Helper()
-	return createPodWithStatus(t, client, namespace, node, func(*v1.Pod) {}, reportResources)
+	return createPodWithStatus(t, client, namespace, node, func(*v1.Pod) {}, withReportedResources)
 }
 
-func reportResources(pod *v1.Pod) {
+func withReportedResources(pod *v1.Pod) {
 	for i := range pod.Status.ContainerStatuses {
 		pod.Status.ContainerStatuses[i].Resources = &pod.Spec.Containers[i].Resources
 	}

@@ -233,7 +233,7 @@ func TestDynamicQuotaOfRacingUpdate(t *testing.T) {
 // status already has the resources, because a change of those would cause a recalculation.
 func createPodWithCPU(t *testing.T, client clientset.Interface, namespace, a, b string) *v1.Pod {
 	t.Helper()
-	return createPodWithStatus(t, client, namespace, dynamicNode, withCPURequests(a, b), reportResources)
+	return createPodWithStatus(t, client, namespace, dynamicNode, withCPURequests(a, b), withReportedResources)
 }
 
 // cpuPatch returns a patch that adds or resizes the container.
