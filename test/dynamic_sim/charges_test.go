@@ -154,6 +154,9 @@ func (k *checker) observeCharge(p *podHistory, old *v1.Pod) {
 	if k.subresource == "resize" && !p.isMarked && !isReported {
 		p.overtakingResize = p.pod.Generation
 	}
+	if old.Status.ObservedGeneration == 0 && p.pod.Generation != old.Generation && k.allows(resizeBeforeStatus) {
+		p.overtakingResize = p.pod.Generation
+	}
 	p.observeStatusGaps()
 	k.observePayment(p, old)
 }

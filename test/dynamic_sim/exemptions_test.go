@@ -48,11 +48,13 @@ const (
 	forceDeletion exemption = "force-deletion"
 	// The restart of an unhealthy or updated sidecar does not wait for the regular containers.
 	sidecarRestart exemption = "sidecar-restart"
+	// Until the kubelet has reported a pod for the first time, only its spec is charged.
+	resizeBeforeStatus exemption = "resize-before-status"
 )
 
 var exemptions = []exemption{
 	readyAfterKubeletRestart, unconfirmedResize, exitBeforeStop, failedInspection,
-	interruptedEviction, pendingWhileReinitializing, forceDeletion, sidecarRestart,
+	interruptedEviction, pendingWhileReinitializing, forceDeletion, sidecarRestart, resizeBeforeStatus,
 }
 
 // allows returns true unless the trace disables the exemption.
