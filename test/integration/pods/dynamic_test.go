@@ -31,6 +31,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	clientset "k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
+	"k8s.io/component-helpers/podcontainers"
 	rbachelper "k8s.io/kubernetes/pkg/apis/rbac/v1"
 	"k8s.io/kubernetes/test/integration/authutil"
 	"k8s.io/kubernetes/test/integration/framework"
@@ -104,6 +105,10 @@ func TestDynamicUpdates(t *testing.T) {
 				if got.Generation != pod.Generation+1 {
 					t.Errorf("generation in %s: got %d, want %d", source, got.Generation, pod.Generation+1)
 				}
+				if !podcontainers.IsDynamicallyUpdated(got) {
+					t.Fatalf("the pod in %s lacks the condition %s", source, v1.DynamicallyUpdated)
+				}
+				got.Status.Conditions = got.Status.Conditions[1:]
 				if diff := cmp.Diff(pod.Status, got.Status); diff != "" {
 					t.Errorf("unexpected status change in %s (-want +got):\n%s", source, diff)
 				}
