@@ -15,8 +15,8 @@
 # limitations under the License.
 
 # Tests 'kubectl dynamic swap' on a temporary kind cluster with two workers: HAProxy under load in
-# both admission modes, the node exporter as a DaemonSet, and sidecars of Redis and Prometheus. The
-# images come from Debian's packages.
+# both admission modes, the node exporter as a DaemonSet, sidecars of Redis and Prometheus, and the
+# DNS names of a StatefulSet. The images come from Debian's packages.
 #
 # Usage: hack/test-swap.sh
 #
@@ -60,7 +60,7 @@ for release in bookworm trixie; do
 done
 load_image redis trixie redis-server
 load_image prometheus trixie prometheus
-run_tests default 'TestSwap(UnderLoad|NodeExporter|RedisExporter|PrometheusSidecar)'
+run_tests default 'TestSwap(UnderLoad|NodeExporter|RedisExporter|PrometheusSidecar|KeepsDNSNames)'
 kind::enable_create_equivalent_admission
 # In the default mode, this policy would block every update.
 "${GO_OUT}/kubectl" apply -f "${REPO_ROOT}/client/e2e/testdata/require-limits.yaml"

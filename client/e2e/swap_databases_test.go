@@ -206,7 +206,7 @@ spec:
 	stopLoad := repeat(t, query, query)
 	stopWatch := f.watchPods()
 
-	f.expectPlugin(0, "2 upgraded", "swap", "statefulset/prometheus", "proxy", "--image=localhost/haproxy:3.0")
+	f.expectPlugin(0, "the DNS name prometheus-0.prometheus-operated does not resolve(?s:.*)2 upgraded", "swap", "statefulset/prometheus", "proxy", "--image=localhost/haproxy:3.0")
 
 	if _, failures := stopLoad(); failures > 0 {
 		t.Errorf("%d queries failed", failures)

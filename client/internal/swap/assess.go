@@ -113,7 +113,7 @@ func (u *upgrade) conclude() {
 	case p.State == Returning && last.Failure != "":
 		message := last.Failure
 		if last.PodReady && !podutils.IsPodReady(u.pod) {
-			message += ", but the pod is not Ready"
+			message += "; the pod is not Ready"
 		}
 		u.enter(Failed, message)
 	case p.failure != "":

@@ -187,20 +187,3 @@ func (u *upgrade) isBackInService() bool {
 func (u *upgrade) isDrained() bool {
 	return !podutils.IsPodReady(u.pod) && !u.rollout.endpoints.lists(u.pod, true)
 }
-
-// warnings returns the harm that the upgrade of the old container can cause.
-func (u *upgrade) warnings(old *v1.Container) (warnings []string) {
-	// In an Overlap, one of the two containers always runs.
-	if u.request.Method == Overlap {
-		return nil
-	}
-	if services := u.rollout.endpoints.dependentServices(u.pod); len(services) > 0 && podutils.IsPodReady(u.pod) {
-		warnings = append(warnings, fmt.Sprintf("pod %s is the only serving endpoint of Service %s, so it is not drained, and new connections can fail until the new container is ready",
-			u.pod.Name, strings.Join(services, ", ")))
-	}
-	if name, _ := dependentLiveness(u.pod, old); name != "" {
-		warnings = append(warnings, fmt.Sprintf("the liveness probe of container %s depends on container %s, so the kubelet can restart it; "+
-			"the rollback begins if the new container is not ready within %v (--ready-timeout)", name, u.request.Old, u.readyTimeout(old)))
-	}
-	return warnings
-}

@@ -23,6 +23,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"math/rand/v2"
 	"slices"
 	"strconv"
@@ -56,6 +57,7 @@ const (
 	silentImage  = "does-not-serve" // Runs, and passes its own probe.
 	lateImage    = "crash-later"
 	trafficImage = "crash-under-traffic"
+	hookImage    = "hook-hangs" // Never returns from its postStart hook.
 	pauseImage   = "pause"
 )
 
@@ -66,8 +68,10 @@ const (
 	proxySeconds = 3
 	// livenessSeconds is the time that the application's liveness probe needs to fail.
 	livenessSeconds = 60
-	proxyPort       = 8080
-	discardPrefix   = "discard.dynamic-containers/"
+	// startupSeconds is the time that the proxy's startup probe needs to fail.
+	startupSeconds = 600
+	proxyPort      = 8080
+	discardPrefix  = "discard.dynamic-containers/"
 )
 
 var epoch = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
@@ -108,6 +112,8 @@ type node struct {
 	broken bool
 	// lacksOldImage keeps the pod Pending, because the registry has deleted that image.
 	lacksOldImage bool
+	// isDynamic is true once the kubelet has allocated an addition.
+	isDynamic bool
 	// isPrimary is true for the one pod that the Service "primary" selects.
 	isPrimary bool
 }
@@ -128,6 +134,8 @@ type cluster struct {
 	slices   []*discoveryv1.EndpointSlice
 	// outages has the seconds for which each Service has had no serving endpoint.
 	outages map[string]int
+	// drains counts the drain placeholders that the kubelets have allocated.
+	drains int
 	// violations has the guarantees that were broken.
 	violations []string
 }
@@ -159,6 +167,12 @@ func (c *cluster) createPod(startsAt int) *node {
 	app, proxy := v1.Container{Name: "app", Image: "app", ReadinessProbe: probe}, v1.Container{Name: "proxy", Image: oldImage}
 	if c.hasProbe {
 		proxy.ReadinessProbe = probe
+	}
+	if c.hasStartupProbe {
+		proxy.StartupProbe = &v1.Probe{PeriodSeconds: 1, TimeoutSeconds: 1, FailureThreshold: startupSeconds}
+	}
+	if c.image == hookImage {
+		proxy.Lifecycle = &v1.Lifecycle{PostStart: &v1.LifecycleHandler{}}
 	}
 	if c.hasLiveness {
 		app.LivenessProbe = &v1.Probe{PeriodSeconds: 10, FailureThreshold: livenessSeconds / 10}
@@ -318,6 +332,9 @@ func (c *cluster) runControllers() {
 	if c.hasPrimaryService {
 		c.publishService("primary", false, slices.DeleteFunc(slices.Clone(c.nodes), func(n *node) bool { return !n.isPrimary }))
 	}
+	if c.hasHeadlessService {
+		c.publishHeadlessService()
+	}
 	if c.hasPeerServices {
 		for i, n := range c.nodes {
 			c.publishService(n.pod.Name, true, c.nodes[i:i+1])
@@ -350,6 +367,22 @@ func (c *cluster) publishService(name string, publishNotReady bool, nodes []*nod
 	c.services = append(c.services, &v1.Service{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: v1.ServiceSpec{PublishNotReadyAddresses: publishNotReady}})
 }
 
+// publishHeadlessService publishes a Service in which each pod has its own DNS name.
+func (c *cluster) publishHeadlessService() {
+	c.publishService("members", false, c.nodes)
+	c.services[len(c.services)-1].Spec.ClusterIP = v1.ClusterIPNone
+	listed := c.slices[len(c.slices)-1].Endpoints
+	for i := range listed {
+		listed[i].Hostname = new(string(listed[i].TargetRef.UID))
+	}
+	for _, n := range c.nodes {
+		// If the pod has another Service, a drain for that one takes priority (U7).
+		if !c.hasService && n.startsAt == 0 && !n.served[len(n.served)-1] {
+			c.outages[n.pod.Name+".members"]++
+		}
+	}
+}
+
 func (c *cluster) allocate(n *node) {
 	n.observed = n.pod.Generation
 	if n.allocated == n.observed {
@@ -359,12 +392,17 @@ func (c *cluster) allocate(n *node) {
 	if c.fullNode && cpuOf(n.pod) > n.allocatedCPU {
 		return
 	}
+	isUpdate := n.allocated > 0
 	n.allocated = n.observed
 	containers := containersOf(n.pod)
 	for _, container := range containers {
 		exempt := !c.upstream && dynamiccontainers.HasReadinessExemption(n.pod, container.Name)
 		p := n.process(container.Name)
 		if p == nil {
+			n.isDynamic = n.isDynamic || isUpdate
+			if strings.HasPrefix(container.Name, "swap-drain-") {
+				c.drains++
+			}
 			n.processes = append(n.processes, &process{spec: container, exempt: exempt, waiting: "ContainerCreating"})
 			continue
 		}
@@ -398,6 +436,13 @@ func (c *cluster) terminate(n *node, p *process) {
 	if isProxy(p.spec) {
 		p.stopsAt += c.stopSeconds
 		c.checkStop(n, p)
+	}
+	// An image update waits for a hook and, as in Kubernetes 1.37, for the startup probe of a sidecar.
+	awaitsStartupProbe := p.image == unreadyImage && p.spec.StartupProbe != nil && c.native && !n.isDynamic
+	if awaitsStartupProbe {
+		p.stopsAt = p.startedAt + startupSeconds
+	} else if p.image == hookImage && !p.removed {
+		p.stopsAt = math.MaxInt
 	}
 }
 
@@ -445,7 +490,7 @@ func (c *cluster) syncProcess(n *node, p *process) {
 	if p.spec.ReadinessProbe == nil || c.passesReadinessProbe(n, p) {
 		p.failedProbes, p.ready = 0, true
 	}
-	if !p.running || p.removed || p.failedProbes >= probeSeconds {
+	if !p.running || p.removed || p.image == hookImage || p.failedProbes >= probeSeconds {
 		p.ready = false
 	}
 }
@@ -490,7 +535,7 @@ func (c *cluster) start(n *node, p *process) {
 // serves returns true if a proxy in the pod answers requests.
 func (n *node) serves() bool {
 	return slices.ContainsFunc(n.processes, func(p *process) bool {
-		return isProxy(p.spec) && p.running && !slices.Contains([]string{crashImage, unreadyImage, silentImage}, p.image)
+		return isProxy(p.spec) && p.running && !slices.Contains([]string{crashImage, unreadyImage, silentImage, hookImage}, p.image)
 	})
 }
 
@@ -506,6 +551,8 @@ func (c *cluster) containerStatusOf(p *process) v1.ContainerStatus {
 		s.ContainerID, s.ImageID = fmt.Sprint(p.spec.Name, "/", p.attempts), strings.Replace(p.image, retagImage, oldImage, 1)
 	}
 	switch {
+	case p.running && p.image == hookImage:
+		s.State.Waiting = &v1.ContainerStateWaiting{Reason: "ContainerCreating"}
 	case p.running:
 		s.State.Running = &v1.ContainerStateRunning{StartedAt: metav1.NewTime(epoch.Add(time.Duration(p.startedAt) * time.Second))}
 	case p.waiting != "" && !p.removed:

@@ -38,13 +38,18 @@ type endpoint struct {
 	service string
 	pod     types.UID
 	serving bool
+	// dnsName is the endpoint's own name in a headless Service, or "". No peer can serve that name.
+	dnsName string
 }
 
 func indexEndpoints(services []*v1.Service, endpointSlices []*discoveryv1.EndpointSlice) *endpoints {
-	ignored := sets.New[string]()
+	ignored, headless := sets.New[string](), sets.New[string]()
 	for _, service := range services {
 		if service.Spec.PublishNotReadyAddresses {
 			ignored.Insert(service.Name)
+		}
+		if service.Spec.ClusterIP == v1.ClusterIPNone {
+			headless.Insert(service.Name)
 		}
 	}
 	index := &endpoints{byPod: map[types.UID][]endpoint{}, byService: map[string][]endpoint{}}
@@ -57,6 +62,9 @@ func indexEndpoints(services []*v1.Service, endpointSlices []*discoveryv1.Endpoi
 			// A terminating pod can still be serving, but not for long.
 			serving := ptr.Deref(listed.Conditions.Serving, true) && !ptr.Deref(listed.Conditions.Terminating, false)
 			e := endpoint{service: service, pod: listed.TargetRef.UID, serving: serving}
+			if listed.Hostname != nil && headless.Has(service) {
+				e.dnsName = *listed.Hostname + "." + service
+			}
 			index.byPod[e.pod] = append(index.byPod[e.pod], e)
 			index.byService[service] = append(index.byService[service], e)
 		}
@@ -90,7 +98,20 @@ func (index *endpoints) isNeeded(pod *v1.Pod) bool {
 	return len(index.dependentServices(pod)) > 0
 }
 
-// mayDrain returns true if the pod has a Service, and other pods serve all of its Services.
+// dnsName returns the name that resolves only while the pod is Ready, or "". A pod has at most one,
+// because only the Service that is named as its subdomain lists its hostname.
+func (index *endpoints) dnsName(pod *v1.Pod) string {
+	for _, own := range index.byPod[pod.UID] {
+		if own.dnsName != "" {
+			return own.dnsName
+		}
+	}
+	return ""
+}
+
+// mayDrain returns true if a drain moves traffic to other pods, and other pods serve all of the
+// pod's Services. If each endpoint has its own DNS name, a drain only takes that name away (U7).
 func (index *endpoints) mayDrain(pod *v1.Pod) bool {
-	return len(index.byPod[pod.UID]) > 0 && !index.isNeeded(pod)
+	sharesTraffic := slices.ContainsFunc(index.byPod[pod.UID], func(e endpoint) bool { return e.dnsName == "" })
+	return sharesTraffic && !index.isNeeded(pod)
 }

@@ -21,6 +21,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	v1 "k8s.io/api/core/v1"
@@ -71,7 +72,7 @@ func (u *upgrade) exitError(status *v1.ContainerStatus) (err error) {
 		// Without the placeholder pull, the reason stays that of the old image for the whole pull.
 	case startFailureReason(status) != "" && u.elapsed() > minVerification:
 		// At first, the reason can be that of the old image.
-		err = fmt.Errorf("container %s cannot start: %s", status.Name, dynamiccontainers.Explain(u.pod, status.Name))
+		err = fmt.Errorf("container %s cannot start: %s", status.Name, explainWaiting(status))
 	}
 	return err
 }
@@ -83,6 +84,12 @@ func startFailureReason(status *v1.ContainerStatus) string {
 		return ""
 	}
 	return reason
+}
+
+// explainWaiting returns the reason and the message of a waiting container. Unlike
+// dynamiccontainers.Explain, it also works for a native sidecar.
+func explainWaiting(status *v1.ContainerStatus) string {
+	return strings.TrimSuffix(status.State.Waiting.Reason+": "+status.State.Waiting.Message, ": ")
 }
 
 // readyTimeout returns how long the new container can take to become ready, or 0 for no limit.

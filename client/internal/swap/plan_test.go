@@ -67,6 +67,10 @@ type scenario struct {
 	// The Service "primary" selects one pod. A peer Service selects one pod even if it is not Ready.
 	hasPrimaryService, hasPeerServices bool
 	hasLimitRange, oldImageIsGone      bool
+	// The headless Service gives each pod a DNS name. The startup probe is that of the proxy.
+	hasHeadlessService, hasStartupProbe bool
+	// skipsPull stands for --skip-placeholders=pull.
+	skipsPull bool
 	// These events happen at that second, if it is not 0.
 	deleteAt, scaleAt, breakAt, interruptAt int
 	// kills has the points at which the command is killed: 2n is before request n, and 2n+1 is after
@@ -141,6 +145,9 @@ func generate(r *rand.Rand) *scenario {
 		// As with the defaults, the probe fails long before the timeout.
 		s.timeoutSeconds = 2 * livenessSeconds
 	}
+	s.hasHeadlessService = oneIn(2)
+	// A Pending pod cannot become dynamic. TestRollbackOfAStuckSidecar covers such a rollback.
+	s.hasStartupProbe = s.native && !s.oldImageIsGone && oneIn(2)
 	return s
 }
 
@@ -213,6 +220,9 @@ func (j *judge) request() *Request {
 	}
 	if j.method == Restart {
 		r.New = r.Old
+	}
+	if j.skipsPull {
+		r.SkipPlaceholders = []string{pull}
 	}
 	if j.modifyRequest != nil {
 		j.modifyRequest(r)
@@ -516,7 +526,7 @@ func (c *cluster) checkStop(n *node, p *process) {
 	pulledAt, hasBegunPull := n.images[c.image]
 	hasNewImage := hasBegunPull && pulledAt <= c.seconds && c.image != missingImage
 	// If the requested image changes, the pod can be stopping for the earlier one.
-	if !hasNewImage && !c.changesMind {
+	if !hasNewImage && !c.changesMind && !c.skipsPull {
 		c.violate("pod %s stops the old version before it has the new image", n.pod.Name)
 	}
 	// prune ends a drain, and a new replica can come too late for one.
@@ -604,7 +614,10 @@ func (j *judge) checkFinalPod(p Progress) {
 		return
 	}
 	isRolledBack := p.State == Failed && proxy.Image == oldImage
-	canRecover := j.wasReady[j.nodeOf(pod)] && j.isHealthy()
+	// If the kubelet does not stop the new version, "kubectl set image" would wait too.
+	n := j.nodeOf(pod)
+	isStuck := slices.ContainsFunc(n.processes, func(p *process) bool { return p.stopsAt > j.seconds+j.stopSeconds })
+	canRecover := j.wasReady[n] && j.isHealthy() && !isStuck
 	if isRolledBack && canRecover && !podutils.IsPodReady(pod) {
 		j.violate("U3: the command exits before pod %s is restored", pod.Name)
 		return

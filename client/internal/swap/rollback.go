@@ -135,9 +135,28 @@ func (u *upgrade) awaitRestore() *v1.Pod {
 	case !u.record.OldReady || hasCompleted(u.pod, restored) || p.goal.hasReached(statusDelay, u.now):
 		return u.edit().returnToService(note)
 	case !isReady && u.hasTimedOut(0):
-		return u.edit().returnToService(note + ", which is not ready")
+		return u.edit().returnToService(note + ", which is not ready" + u.restoreObstacle(restored))
 	}
 	return nil
+}
+
+// restoreObstacle returns a clause that says why the restored container has not started, or "".
+func (u *upgrade) restoreObstacle(restored *v1.Container) string {
+	status := statusOf(u.pod, restored.Name)
+	runsNewVersion := u.record.Method == Restart && !u.hasStopped()
+	// During a hook, the status still shows the previous attempt, or the kubelet reports nothing.
+	hasNewAttempt := status.ContainerID != "" && status.ContainerID != u.record.ContainerID
+	mayRunHook := (status.State.Running == nil && !hasNewAttempt) || !isObserved(u.pod)
+	hasHook := restored.Lifecycle != nil && restored.Lifecycle.PostStart != nil
+	switch {
+	case startFailureReason(&status) != "":
+		return ": " + explainWaiting(&status)
+	case hasHook && mayRunHook:
+		return ": the kubelet is probably waiting for a postStart hook, and does not restart the container until that hook has returned"
+	case runsNewVersion && restartAwaitsStartupProbe(u.pod, restored):
+		return ": the kubelet restarts this sidecar only after the startup probe of the new version has succeeded or failed"
+	}
+	return ""
 }
 
 // awaitReturn deletes the record after the pod is back in service.
