@@ -71,6 +71,8 @@ var replaceBackoff = wait.Backoff{Steps: 20, Duration: 5 * time.Millisecond, Fac
 // Kubernetes 1.38 rejects the removal of a container that has no status yet. In that case, the
 // methods wait up to 20 seconds for the status and then retry. The quota of a removed container is
 // released asynchronously, so the methods also retry an update that exceeds a quota, for 3 seconds.
+// If an added container has the name of one that is being discarded, the methods wait for that name
+// until the context is done.
 //
 // See KEP-5972, "Dynamic Subresource".
 type Client struct {
@@ -153,9 +155,8 @@ func (c Client) Apply(ctx context.Context, pod *v1.Pod, containers ...v1.Contain
 	removed := func(current *v1.Pod) []string {
 		return slices.DeleteFunc(appliedContainers(current, c.FieldManager), isIn(containers))
 	}
-	return c.retryRemoval(ctx, pod, removed, func() (*v1.Pod, error) {
-		return c.apply(ctx, pod, c.annotationsFor(containers, nil), spec)
-	})
+	apply := func() (*v1.Pod, error) { return c.apply(ctx, pod, c.annotationsFor(containers, nil), spec) }
+	return c.retryAfterDiscard(ctx, pod, containers, func() (*v1.Pod, error) { return c.retryRemoval(ctx, pod, removed, apply) })
 }
 
 func (c Client) apply(ctx context.Context, pod *v1.Pod, annotations map[string]string, spec map[string]any) (*v1.Pod, error) {
@@ -296,7 +297,8 @@ func (r removal) patch(pod *v1.Pod) map[string]any {
 // a result, only one of two concurrent calls can replace the same container.
 func (c Client) Replace(ctx context.Context, pod *v1.Pod, names []string, containers ...v1.Container) (*v1.Pod, error) {
 	removed := func(*v1.Pod) []string { return slices.DeleteFunc(slices.Clone(names), isIn(containers)) }
-	return c.retryRemoval(ctx, pod, removed, func() (*v1.Pod, error) { return c.replace(ctx, pod, names, containers, nil) })
+	replace := func() (*v1.Pod, error) { return c.replace(ctx, pod, names, containers, nil) }
+	return c.retryAfterDiscard(ctx, pod, containers, func() (*v1.Pod, error) { return c.retryRemoval(ctx, pod, removed, replace) })
 }
 
 func (c Client) replace(ctx context.Context, pod *v1.Pod, names []string, containers []v1.Container, expiry *time.Time) (*v1.Pod, error) {

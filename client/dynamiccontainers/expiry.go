@@ -39,10 +39,15 @@ var ExpiryMarker = v1.EnvVar{Name: "DYNAMIC_CONTAINER_EXPIRES", Value: "true"}
 // Renew, so that Prune can clean up if your process is killed. The container gets the environment
 // variable DYNAMIC_CONTAINER_EXPIRES.
 func (c Client) AddUntil(ctx context.Context, pod *v1.Pod, expiry time.Time, container v1.Container) (*v1.Pod, error) {
+	added := []v1.Container{withExpiryMarker(container)}
+	return c.retryAfterDiscard(ctx, pod, added, func() (*v1.Pod, error) { return c.replace(ctx, pod, nil, added, &expiry) })
+}
+
+func withExpiryMarker(container v1.Container) v1.Container {
 	if !slices.Contains(container.Env, ExpiryMarker) {
 		container.Env = append(slices.Clip(container.Env), ExpiryMarker)
 	}
-	return c.replace(ctx, pod, nil, []v1.Container{container}, &expiry)
+	return container
 }
 
 // Renew sets the expiry of the named container.

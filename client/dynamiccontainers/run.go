@@ -47,6 +47,9 @@ const (
 // discards its status. If the container can still be running, Run also waits until it has
 // terminated. If your process is killed, the container expires.
 //
+// The node also logs the command's output. If that output passes a quarter of the pod's
+// ephemeral-storage limit, Run warns once, because the kubelet evicts a pod above its limit.
+//
 // The exit status is nil unless the container has exited. The error is one of these:
 //
 //   - nil, after the exit code 0.
@@ -67,6 +70,7 @@ func (c Client) Run(ctx context.Context, pod *v1.Pod, cmd Command) (*ExitStatus,
 		return r.attempt(ctx, r.container, noStreams)
 	}
 	defer guardWriters(&r.cmd)()
+	r.warnAboutLargeOutput()
 	if cmd.Streams == StreamsLogs {
 		return r.attempt(ctx, r.container, r.streamLogs)
 	}
@@ -186,7 +190,7 @@ func (r *run) releaseNames(ctx context.Context) error {
 	}
 	if r.cmd.Container.Name == "" {
 		r.container.Name = GenerateName(r.pod, namePrefix)
-	} else if FindStatus(r.pod, name) != nil {
+	} else if FindStatus(r.pod, name) != nil && !isBeingDiscarded(r.pod, name) {
 		r.container.Name = GenerateName(r.pod, name+"-")
 		r.warn(fmt.Errorf("the name %s is no longer available, so the container is named %s", name, r.container.Name))
 	}
@@ -207,7 +211,9 @@ func (r *run) releaseNames(ctx context.Context) error {
 // attempt adds the container, streams until it exits, and removes it.
 func (r *run) attempt(ctx context.Context, container *v1.Container, streamer streamer) (*ExitStatus, error) {
 	name := container.Name
-	pod, err := r.add(ctx, container)
+	startCtx, cancel := r.withStartTimeout(ctx)
+	defer cancel()
+	pod, err := r.client.retryAfterDiscard(startCtx, r.pod, []v1.Container{*container}, func() (*v1.Pod, error) { return r.add(ctx, container) })
 	if err != nil {
 		// The response can have been lost. A container that the pod already had is not this one.
 		if !IsRejected(err) && FindContainer(r.pod.Spec.Containers, name) == nil {
@@ -220,7 +226,7 @@ func (r *run) attempt(ctx context.Context, container *v1.Container, streamer str
 	added := cmp.Or(FindContainer(pod.Spec.Containers, name), container)
 	stopRenewing := r.renewExpiry(ctx, pod, name)
 
-	pod, err = r.awaitStart(ctx, pod)
+	pod, err = r.awaitStart(startCtx, pod)
 	if err != nil {
 		stopRenewing()
 		r.cleanUp(ctx, true)
@@ -285,9 +291,10 @@ func (r *run) addOnce(ctx context.Context, container *v1.Container) (*v1.Pod, er
 	// Do not cancel the request, because the removal could overtake it.
 	ctx = context.WithoutCancel(ctx)
 	if r.cmd.Keep {
-		return r.client.Add(ctx, r.pod, *container)
+		return r.client.replace(ctx, r.pod, nil, []v1.Container{*container}, nil)
 	}
-	return r.client.AddUntil(ctx, r.pod, r.client.Now().Add(r.cmd.Expiry), *container)
+	expiry := r.client.Now().Add(r.cmd.Expiry)
+	return r.client.replace(ctx, r.pod, nil, []v1.Container{withExpiryMarker(*container)}, &expiry)
 }
 
 // renewExpiry keeps the container from expiring until the context is done or stop is called.
@@ -321,12 +328,14 @@ func (r *run) renewExpiry(ctx context.Context, pod *v1.Pod, name string) (stop f
 	}
 }
 
-func (r *run) awaitStart(ctx context.Context, pod *v1.Pod) (*v1.Pod, error) {
+func (r *run) withStartTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
 	if timeout := r.cmd.StartTimeout; timeout > 0 {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeoutCause(ctx, timeout, fmt.Errorf("timed out after %v", timeout))
-		defer cancel()
+		return context.WithTimeoutCause(ctx, timeout, fmt.Errorf("timed out after %v", timeout))
 	}
+	return context.WithCancel(ctx)
+}
+
+func (r *run) awaitStart(ctx context.Context, pod *v1.Pod) (*v1.Pod, error) {
 	trace := &r.cmd.Trace
 	return r.client.Wait(ctx, pod, r.container.Name, func(pod *v1.Pod, name string) (bool, error) {
 		started, err := Started(pod, name)

@@ -17,6 +17,7 @@ limitations under the License.
 package e2e
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -87,6 +88,26 @@ func TestDiscard(t *testing.T) {
 	f.expectPlugin(0, "removed", "remove", pod.Name, "b", "--discard")
 	f.expectPlugin(0, "statuses marked for deletion: task", "prune", pod.Name, "--discard")
 	f.expectAllReady(pod)
+}
+
+func TestNameIsReusedAtOnce(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	if !f.canDiscard() {
+		t.Skip("Kubernetes 1.38 cannot discard a status")
+	}
+	pod := f.startPodWithLongGracePeriod()
+	for i := range repetitions(50) {
+		f.expectPlugin(0, fmt.Sprint("^step ", i, "\n"), "run", pod.Name, "step", imageFlag, "--", "echo", "step", fmt.Sprint(i))
+	}
+
+	// This container keeps its name until the test lets it exit.
+	f.expectPlugin(0, "added", "add", pod.Name, "step", imageFlag, "--wait", "--", "sh", "-c", "trap '' TERM; until [ -e /dev/shm/exit ]; do sleep 0.1; done")
+	f.expectPlugin(0, "removed", "remove", pod.Name, "step", "--discard")
+	f.expectPlugin(1, "in use until its removed container is discarded: timed out after 1s", "add", pod.Name, "step", imageFlag, "--timeout=1s")
+	f.expectPlugin(125, "timed out after 1s.*is being discarded", "run", pod.Name, "step", imageFlag, "--timeout=1s", "--", "true")
+	f.kubectl("exec", pod.Name, "--container=main", "--", "sh", "-c", "(sleep 2; touch /dev/shm/exit) >/dev/null 2>&1 &")
+	f.expectPlugin(0, "added", "add", pod.Name, "step", imageFlag, "--", "sleep", "1")
 }
 
 // On Kubernetes 1.38, the pod grows until it has ten retained statuses.

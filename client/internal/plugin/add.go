@@ -124,7 +124,7 @@ func (o *AddOptions) newCommand(f cmdutil.Factory) *cobra.Command {
 	cmd.Flags().BoolVar(&o.Client.ReadinessExempt, "readiness-exempt", o.Client.ReadinessExempt, i18n.T("If true, the container never affects the readiness of the pod."))
 	cmd.Flags().BoolVar(&o.Wait, "wait", o.Wait, i18n.T("If true, wait for the container to start, and fail if the kubelet reports an error within the next second."))
 	cmd.Flags().StringVar(&o.Restart, "restart", o.Restart, i18n.T("The restart policy of the container: Always, OnFailure or Never. The default is that of the pod."))
-	o.updateOptions.addFlags(cmd, "The length of time to wait for the container to start when --wait is set.")
+	o.updateOptions.addFlags(cmd, "The length of time to wait for a name that is being discarded and, when --wait is set, for the container to start.")
 	o.updateOptions.addOutputFlags(cmd)
 	return cmd
 }
@@ -175,6 +175,12 @@ func (o *AddOptions) Run(ctx context.Context) error {
 	}
 	if err := o.validate(ctx, o.Pod, effects, o.Container); err != nil {
 		return err
+	}
+	// The library would wait too, but without --timeout and without progress.
+	if o.DryRunStrategy != cmdutil.DryRunClient {
+		if _, err := o.wait(ctx, o.Pod, o.Container.Name, dynamiccontainers.Discarded); err != nil {
+			return fmt.Errorf("the name %s is in use until its removed container is discarded: %w", o.Container.Name, err)
+		}
 	}
 	pod, err := o.replace(ctx, nil, *o.Container)
 	if err != nil {

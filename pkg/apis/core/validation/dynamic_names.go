@@ -70,13 +70,22 @@ func statusFieldWithContainer(status *core.PodStatus, name string) string {
 
 // nameInUseError returns the error for an added container whose name is in the pod's status.
 func nameInUseError(path *field.Path, name, statusField string, pod *core.Pod) *field.Error {
-	if slices.ContainsFunc(pod.Status.ContainerStatuses, func(s core.ContainerStatus) bool {
+	isTerminating := slices.ContainsFunc(pod.Status.ContainerStatuses, func(s core.ContainerStatus) bool {
 		return s.Name == name && podshelper.StateOf(pod, &s) == podcontainers.Removing
-	}) {
-		return field.Forbidden(path, fmt.Sprintf("%q is in use: a removed container with this name is still terminating; use another name "+
-			"(a removal cannot be reverted, even before the kubelet allocates it)", name))
+	})
+	var reason string
+	switch {
+	case statusField != "containerStatuses":
+		reason = fmt.Sprintf("a container with this name still has an entry in status.%s; use another name", statusField)
+	case podcontainers.IsDiscarded(pod.Annotations, name):
+		reason = "a removed container with this name is being discarded; wait until its status is gone, or use another name"
+	case isTerminating:
+		reason = "a removed container with this name is still terminating; use another name (a removal cannot be reverted, even before the kubelet allocates it)"
+	default:
+		reason = fmt.Sprintf("a container with this name still has an entry in status.%s; use another name, or first discard the removed container with the annotation %s%s=true",
+			statusField, podcontainers.DiscardAnnotationPrefix, name)
 	}
-	return field.Forbidden(path, fmt.Sprintf("%q is in use: a container with this name still has an entry in status.%s; use another name (the kubelet retains the statuses of recently removed containers)", name, statusField))
+	return field.Forbidden(path, fmt.Sprintf("%q is in use: %s", name, reason))
 }
 
 func sameName(a, b core.Container) bool {

@@ -69,7 +69,12 @@ func TestValidatePodDynamicUpdateNames(t *testing.T) {
 					Name: "gone", State: core.ContainerState{Terminated: &core.ContainerStateTerminated{}}})
 			},
 			update:   add("gone"),
-			wantErrs: []string{`spec.containers[2].name: Forbidden: "gone" is in use: a container with this name still has an entry in status.containerStatuses; use another name`},
+			wantErrs: []string{`spec.containers[2].name: Forbidden: "gone" is in use: a container with this name still has an entry in status.containerStatuses; use another name, or first discard`},
+		},
+		"an added container reuses a name that is being discarded": {
+			old:      tweaks(withTerminatingContainer, podtest.SetAnnotations(map[string]string{"discard.dynamic-containers/gone": "true"})),
+			update:   add("gone"),
+			wantErrs: []string{`spec.containers[2].name: Forbidden: "gone" is in use: a removed container with this name is being discarded; wait`},
 		},
 		"an added container reuses the name of a terminating container": {
 			old:      withTerminatingContainer,

@@ -1,0 +1,56 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package dynamiccontainers
+
+import (
+	"fmt"
+	"io"
+	"sync"
+	"sync/atomic"
+
+	resourcehelper "k8s.io/component-helpers/resource"
+)
+
+// warnAboutLargeOutput wraps the command's writers, so that Run warns once if the output passes a
+// quarter of the pod's ephemeral-storage limit. The runtime also writes all output to the
+// container's logs, which count toward that limit. Line prefixes and other files take the rest.
+func (r *run) warnAboutLargeOutput() {
+	limits := resourcehelper.PodLimits(r.pod, resourcehelper.PodResourcesOptions{})
+	limit := limits.StorageEphemeral()
+	if limit.IsZero() {
+		return
+	}
+	warning := fmt.Errorf("the output has passed a quarter of the ephemeral-storage limit of pod %s (%v); the node also logs that output, "+
+		"so the kubelet can evict the pod; for large output, add a container, and use kubectl exec or kubectl cp", r.pod.Name, limit)
+	meter := &outputMeter{threshold: limit.Value() / 4, onExceeded: sync.OnceFunc(func() { r.warn(warning) })}
+	r.cmd.Stdout = io.MultiWriter(r.cmd.Stdout, meter)
+	r.cmd.Stderr = io.MultiWriter(r.cmd.Stderr, meter)
+}
+
+// outputMeter counts bytes, and calls onExceeded for each write beyond the threshold.
+type outputMeter struct {
+	threshold  int64
+	onExceeded func()
+	total      atomic.Int64
+}
+
+func (m *outputMeter) Write(data []byte) (int, error) {
+	if m.total.Add(int64(len(data))) > m.threshold {
+		m.onExceeded()
+	}
+	return len(data), nil
+}
