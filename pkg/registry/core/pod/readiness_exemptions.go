@@ -22,9 +22,11 @@ import (
 	"strings"
 
 	"k8s.io/apimachinery/pkg/util/validation/field"
+	utilfeature "k8s.io/apiserver/pkg/util/feature"
 	"k8s.io/component-helpers/podcontainers"
 	api "k8s.io/kubernetes/pkg/apis/core"
 	corevalidation "k8s.io/kubernetes/pkg/apis/core/validation"
+	"k8s.io/kubernetes/pkg/features"
 )
 
 // validateReadinessExemptions rejects the values that the kubelet would silently ignore.
@@ -45,6 +47,23 @@ func warningsForReadinessExemptions(newPod, oldPod *api.Pod) (warnings []string)
 		if !slices.ContainsFunc(added, func(i int) bool { return newPod.Spec.Containers[i].Name == name }) {
 			warnings = append(warnings, fmt.Sprintf("%s: this update does not add container %q, and the kubelet never exempts a container that it has already allocated",
 				field.NewPath("metadata", "annotations").Key(key), name))
+		}
+	}
+	return warnings
+}
+
+// warningsForInitialReadinessExemptions warns about exemptions of the containers that a pod is
+// created with. A restored or copied pod has those if the original had an added container. The
+// function returns nil if the feature gate is disabled.
+func warningsForInitialReadinessExemptions(pod *api.Pod) (warnings []string) {
+	if !utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) {
+		return nil
+	}
+	for _, c := range slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers) {
+		if podcontainers.HasReadinessExemption(pod.Annotations, c.Name) {
+			warnings = append(warnings, fmt.Sprintf("%s: has no effect, because the pod is created with container %q, which therefore runs and counts toward readiness; "+
+				"omit the container, and add it through pods/dynamic if you need it",
+				field.NewPath("metadata", "annotations").Key(podcontainers.ReadinessExemptAnnotationPrefix+c.Name), c.Name))
 		}
 	}
 	return warnings

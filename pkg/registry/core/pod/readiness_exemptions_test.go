@@ -59,3 +59,23 @@ func TestDynamicStrategyReadinessExemptions(t *testing.T) {
 		})
 	}
 }
+
+func TestReadinessExemptionsOnCreate(t *testing.T) {
+	for name, tc := range map[string]struct {
+		// The pod has the containers a and b.
+		exempt       string
+		gateDisabled bool
+		wantWarning  bool
+	}{
+		"container of the new pod":      {exempt: "b", wantWarning: true},
+		"container that is added later": {exempt: "c"},
+		"feature gate is disabled":      {exempt: "b", gateDisabled: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			featurestesting.SetDynamicContainersDuringTest(t, !tc.gateDisabled)
+			pod := dynamicTestPod(podtest.SetAnnotations(map[string]string{"readiness-exempt.dynamic-containers/" + tc.exempt: "true"}))
+			warnings := Strategy.WarningsOnCreate(t.Context(), pod)
+			assert.Equal(t, tc.wantWarning, len(warnings) > 0, "warnings: %v", warnings)
+		})
+	}
+}
