@@ -65,7 +65,7 @@ func TestValidatePodDynamicUpdateExistingContainers(t *testing.T) {
 			wantErrs: []string{`spec: Forbidden: resources cannot be changed: the node of this pod does not support in-place resize`},
 		},
 		"a container is resized while the status of a removed one has no resources": {
-			old:    tweaks(change("main", requests("cpu=100m")), withTerminatingContainer),
+			old:    tweaks(change("main", requests("cpu=100m")), withTerminatingContainer, dynamicallyUpdated(true)),
 			update: change("main", requests("cpu=200m")),
 		},
 		"the environment and the command of a container change": {
