@@ -80,6 +80,10 @@ func (p *podEvaluator) ConstrainedPart(a admission.Attributes) runtime.Object {
 	if err != nil || oldErr != nil {
 		return a.GetObject()
 	}
+	// As on the main resource, the whole pod must satisfy a quota whose scope it enters.
+	if IsTerminating(oldPod) != IsTerminating(pod) {
+		return a.GetObject()
+	}
 	part := *pod
 	part.Spec.Containers = addedOrResized(pod.Spec.Containers, oldPod.Spec.Containers)
 	part.Spec.InitContainers = addedOrResized(pod.Spec.InitContainers, oldPod.Spec.InitContainers)

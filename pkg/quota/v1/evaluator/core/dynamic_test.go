@@ -80,16 +80,20 @@ func TestConstraintsOfDynamicUpdates(t *testing.T) {
 	}
 	evaluator := NewPodEvaluator(nil, clock.RealClock{})
 	for name, tc := range map[string]struct {
-		added api.Container
-		want  string
+		added    api.Container
+		deadline *int64
+		want     string
 	}{
+		"the pod enters a scope":               {added: with("b", api.ResourceCPU), deadline: new(int64(60)), want: "must specify requests.cpu for: a"},
 		"the added container has all requests": {added: with("b", api.ResourceCPU, api.ResourceMemory)},
 		"the added container lacks a request":  {added: with("b", api.ResourceMemory), want: "must specify requests.cpu for: b"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			// The quota was created after container a, which has no CPU request.
 			old := with("a", api.ResourceMemory)
-			attr := podadmissiontesting.DynamicUpdate(pod(old, tc.added), pod(old), nil)
+			updated := pod(old, tc.added)
+			updated.Spec.ActiveDeadlineSeconds = tc.deadline
+			attr := podadmissiontesting.DynamicUpdate(updated, pod(old), nil)
 			err := evaluator.Constraints([]corev1.ResourceName{corev1.ResourceRequestsCPU}, evaluator.(resourcequota.UpdateEvaluator).ConstrainedPart(attr))
 			if tc.want == "" && err != nil || tc.want != "" && (err == nil || err.Error() != tc.want) {
 				t.Errorf("got error %v, want %q", err, tc.want)
