@@ -180,9 +180,18 @@ func (u *upgrade) proceed() *v1.Pod {
 		return e.save(p.State)
 	}
 	if u.record.Expiry.Sub(u.now) < lease/2 {
-		return u.edit().save(p.State)
+		return u.renew()
 	}
 	return nil
+}
+
+// renew extends the lease. Like each update while the old container runs, it records what is ready.
+func (u *upgrade) renew() *v1.Pod {
+	e := u.edit()
+	if old := find(u.pod, u.record.Old.Name); old != nil && u.progress.State.canWithdraw() {
+		e.noteHealth(old)
+	}
+	return e.save(u.progress.State)
 }
 
 // advance calls the method of the state.
