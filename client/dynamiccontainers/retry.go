@@ -19,6 +19,7 @@ package dynamiccontainers
 import (
 	"context"
 	"errors"
+	"fmt"
 	"regexp"
 	"strings"
 	"time"
@@ -84,8 +85,8 @@ func exceedsQuota(err error) bool {
 	return apierrors.IsForbidden(err) && strings.Contains(err.Error(), "exceeded quota: ")
 }
 
-// explainQuotaDenial adds the pod's resize error, if any, to a denial. Quota releases nothing while
-// that error lasts, for example while files in memory keep the pod's limit up.
+// explainQuotaDenial adds the pod's terminating containers and its resize error, if any, to a
+// denial. Quota releases nothing while that error lasts, for example because of files in memory.
 func (c Client) explainQuotaDenial(ctx context.Context, pod *v1.Pod, denial error) error {
 	var status *apierrors.StatusError
 	current, err := c.get(ctx, pod)
@@ -93,6 +94,11 @@ func (c Client) explainQuotaDenial(ctx context.Context, pod *v1.Pod, denial erro
 		return denial
 	}
 	explained := *status
+	for i := range current.Status.ContainerStatuses {
+		if removed := &current.Status.ContainerStatuses[i]; StateOf(current, removed) == StateRemoving {
+			explained.ErrStatus.Message += fmt.Sprintf("; removed container %q is charged until it has terminated", removed.Name)
+		}
+	}
 	for _, condition := range current.Status.Conditions {
 		if condition.Type == v1.PodResizeInProgress && condition.Message != "" {
 			explained.ErrStatus.Message += "; " + explain("the pod is still charged for an incomplete resize", condition.Message)

@@ -17,6 +17,7 @@ limitations under the License.
 package dynamiccontainers
 
 import (
+	"bytes"
 	"fmt"
 	"io"
 	"sync"
@@ -25,23 +26,26 @@ import (
 	resourcehelper "k8s.io/component-helpers/resource"
 )
 
+// logPrefixSize is about the size of the time and the stream name before each line of a log.
+const logPrefixSize = 40
+
 // warnAboutLargeOutput wraps the command's writers, so that Run warns once if the output passes a
 // quarter of the pod's ephemeral-storage limit. The runtime also writes all output to the
-// container's logs, which count toward that limit. Line prefixes and other files take the rest.
+// container's logs, which count toward that limit.
 func (r *run) warnAboutLargeOutput() {
 	limits := resourcehelper.PodLimits(r.pod, resourcehelper.PodResourcesOptions{})
 	limit := limits.StorageEphemeral()
 	if limit.IsZero() {
 		return
 	}
-	warning := fmt.Errorf("the output has passed a quarter of the ephemeral-storage limit of pod %s (%v); the node also logs that output, "+
+	warning := fmt.Errorf("the node also logs this output, and those logs have passed a quarter of the ephemeral-storage limit of pod %s (%v), "+
 		"so the kubelet can evict the pod; for large output, add a container, and use kubectl exec or kubectl cp", r.pod.Name, limit)
 	meter := &outputMeter{threshold: limit.Value() / 4, onExceeded: sync.OnceFunc(func() { r.warn(warning) })}
 	r.cmd.Stdout = io.MultiWriter(r.cmd.Stdout, meter)
 	r.cmd.Stderr = io.MultiWriter(r.cmd.Stderr, meter)
 }
 
-// outputMeter counts bytes, and calls onExceeded for each write beyond the threshold.
+// outputMeter estimates the size of the logs, and calls onExceeded for each write beyond the threshold.
 type outputMeter struct {
 	threshold  int64
 	onExceeded func()
@@ -49,7 +53,8 @@ type outputMeter struct {
 }
 
 func (m *outputMeter) Write(data []byte) (int, error) {
-	if m.total.Add(int64(len(data))) > m.threshold {
+	size := len(data) + logPrefixSize*bytes.Count(data, []byte{'\n'})
+	if m.total.Add(int64(size)) > m.threshold {
 		m.onExceeded()
 	}
 	return len(data), nil

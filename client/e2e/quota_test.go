@@ -35,6 +35,7 @@ func (f *fixture) startUnderQuota(containers ...string) *v1.Pod {
 		f.T.Skip("requires this project's control plane")
 	}
 	pod := framework.NewPod(containers...)
+	pod.Spec.TerminationGracePeriodSeconds = new(int64(30))
 	for i := range pod.Spec.Containers {
 		pod.Spec.Containers[i].Resources.Limits = v1.ResourceList{v1.ResourceMemory: resource.MustParse("64Mi")}
 	}
@@ -62,6 +63,16 @@ func TestConsecutiveRunsUnderQuota(t *testing.T) {
 	for i := range repetitions(100) {
 		f.expectPlugin(0, fmt.Sprint("task ", i), "run", pod.Name, imageFlag, "--limits=memory=64Mi", "--", "echo", "task", fmt.Sprint(i))
 	}
+}
+
+func TestTerminatingContainerUnderQuota(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	pod := f.startUnderQuota("main")
+	f.expectPlugin(0, "added", "add", pod.Name, "slow", imageFlag, "--limits=memory=64Mi", "--wait", "--", "sleep", "3600")
+	f.expectPlugin(0, "removed", "remove", pod.Name, "slow")
+
+	f.expectPlugin(1, `exceeded quota.*removed container "slow" is charged`, "add", pod.Name, "next", imageFlag, "--limits=memory=64Mi")
 }
 
 func TestFilesInMemoryUnderQuota(t *testing.T) {

@@ -77,7 +77,7 @@ func TestSwapKeepsDNSNames(t *testing.T) {
 
 	// As with "kubectl set image", the name can disappear while the sidecar restarts.
 	if failed := failedQueries(func() {
-		f.expectPlugin(0, `no other pod can serve the DNS name db-0\.db, so pod db-0 is not drained`, "swap", "statefulset/db", "backup", "--image="+agnhost)
+		f.expectPlugin(0, `pod db-0 is not drained, and no other pod can serve its DNS name db-0\.db`, "swap", "statefulset/db", "backup", "--image="+agnhost)
 	}); failed > 2 {
 		t.Errorf("%d queries failed, want at most 2", failed)
 	}

@@ -52,8 +52,8 @@ func (u *upgrade) serviceWarning(old *v1.Container) string {
 		return fmt.Sprintf("the DNS name %s does not resolve while pod %s is drained; to skip the drain, use --skip-placeholders=%s",
 			dnsName, u.pod.Name, strings.Join(slices.Concat(u.request.SkipPlaceholders, []string{drain}), ","))
 	}
-	return fmt.Sprintf("no other pod can serve the DNS name %s, so pod %s is not drained; new connections can fail, and the name does not resolve, until the new container is ready",
-		dnsName, u.pod.Name)
+	return fmt.Sprintf("pod %s is not drained, and no other pod can serve its DNS name %s; new connections can fail, and the name does not resolve, until the new container is ready",
+		u.pod.Name, dnsName)
 }
 
 // livenessWarning names a container that depends on the old one (U1), or returns "".

@@ -39,7 +39,7 @@ func TestDNSNames(t *testing.T) {
 	}{
 		"only DNS names": {
 			scenario:    scenario{replicas: 2, hasHeadlessService: true},
-			wantWarning: `no other pod can serve the DNS name web-0\.members, so pod web-0 is not drained`,
+			wantWarning: `pod web-0 is not drained, and no other pod can serve its DNS name web-0\.members`,
 		},
 		"a DNS name and another Service": {
 			scenario:    scenario{replicas: 2, hasHeadlessService: true, hasService: true},
