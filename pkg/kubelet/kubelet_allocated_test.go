@@ -192,6 +192,7 @@ func TestContainerTerminationRetriesDeferredUpdates(t *testing.T) {
 	require.NoError(t, kl.allocationManager.SetAllocatedResources(tCtx.Logger(), pod))
 	removed := v1.ContainerStatus{Name: "w", State: v1.ContainerState{Running: &v1.ContainerStateRunning{}}, AllocatedResources: cpuRequest("1").Requests}
 	pod.Status.ContainerStatuses = []v1.ContainerStatus{removed}
+	pod.Status.Conditions = []v1.PodCondition{{Type: v1.DynamicallyUpdated, Status: v1.ConditionTrue}}
 	kl.podManager.SetPods([]*v1.Pod{pod, other})
 	kl.allocationManager.PushPendingResize(tCtx.Logger(), other.UID)
 

@@ -350,6 +350,7 @@ func TestRemovedContainerHoldsResourcesUntilTerminated(t *testing.T) {
 				NodeName: testKubeletHostname, Containers: []v1.Container{{Name: "main", Image: "i", Resources: cpuRequest("1")}},
 			})
 			pod.Status = v1.PodStatus{Phase: v1.PodRunning, ContainerStatuses: tc.previous}
+			pod.Status.Conditions = []v1.PodCondition{{Type: v1.DynamicallyUpdated, Status: v1.ConditionTrue}}
 			kl.podManager.SetPods([]*v1.Pod{pod})
 			kl.statusManager.SetPodStatus(tCtx.Logger(), pod, pod.Status)
 

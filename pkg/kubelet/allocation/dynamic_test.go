@@ -245,6 +245,7 @@ func TestAllocateDynamicContainers(t *testing.T) {
 	replaced := func(pod *v1.Pod) { pod.Spec.Containers[1].Command = []string{"other"} }
 	withTerminating := func(name, cpu string) func(*v1.Pod) {
 		return func(pod *v1.Pod) {
+			pod.Status.Conditions = []v1.PodCondition{{Type: v1.DynamicallyUpdated, Status: v1.ConditionTrue}}
 			pod.Status.ContainerStatuses = append(pod.Status.ContainerStatuses, v1.ContainerStatus{
 				Name: name, State: v1.ContainerState{Running: &v1.ContainerStateRunning{}},
 				AllocatedResources: v1.ResourceList{v1.ResourceCPU: resource.MustParse(cpu)},

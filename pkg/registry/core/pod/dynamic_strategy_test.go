@@ -208,6 +208,8 @@ func TestDynamicStrategyPrepareForUpdate(t *testing.T) {
 				features.ContainerRestartRules:                false,
 			})
 			oldPod := dynamicTestPod(test.old...)
+			// The condition has its own tests.
+			prependCondition(oldPod, api.PodCondition{Type: api.DynamicallyUpdated, Status: api.ConditionTrue})
 			newPod := oldPod.DeepCopy()
 			want := oldPod.DeepCopy()
 			test.update(newPod)
