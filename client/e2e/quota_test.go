@@ -36,7 +36,10 @@ func (f *fixture) startUnderQuota(containers ...string) *v1.Pod {
 	}
 	pod := framework.NewPod(containers...)
 	pod.Spec.TerminationGracePeriodSeconds = new(int64(30))
+	// Unlike /dev/shm, this volume can hold more than the limit of one container.
+	pod.Spec.Volumes = []v1.Volume{{Name: "memory", VolumeSource: v1.VolumeSource{EmptyDir: &v1.EmptyDirVolumeSource{Medium: v1.StorageMediumMemory}}}}
 	for i := range pod.Spec.Containers {
+		pod.Spec.Containers[i].VolumeMounts = []v1.VolumeMount{{Name: "memory", MountPath: "/memory"}}
 		pod.Spec.Containers[i].Resources.Limits = v1.ResourceList{v1.ResourceMemory: resource.MustParse("64Mi")}
 	}
 	pod = f.Start(pod)
@@ -56,8 +59,9 @@ func repetitions(n int) int {
 	return n
 }
 
+// This test does not run in parallel. The client retries a denial for three seconds, and an
+// overloaded node can need longer to report a termination.
 func TestConsecutiveRunsUnderQuota(t *testing.T) {
-	t.Parallel()
 	f := newFixture(t)
 	pod := f.startUnderQuota("main")
 	for i := range repetitions(100) {
@@ -80,7 +84,7 @@ func TestFilesInMemoryUnderQuota(t *testing.T) {
 	f := newFixture(t)
 	pod := f.startUnderQuota("main", "task")
 	for _, name := range []string{"main", "task"} {
-		f.kubectl("exec", pod.Name, "-c", name, "--", "dd", "if=/dev/zero", "of=/dev/shm/"+name, "bs=1M", "count=40")
+		f.kubectl("exec", pod.Name, "-c", name, "--", "dd", "if=/dev/zero", "of=/memory/"+name, "bs=1M", "count=40")
 	}
 	f.expectPlugin(0, "removed", "remove", pod.Name, "task", "--wait")
 	f.kubectl("wait", `--for=jsonpath={.status.conditions[?(@.type=="PodResizeInProgress")].reason}=Error`, "pod/"+pod.Name)
