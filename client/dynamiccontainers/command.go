@@ -48,7 +48,8 @@ type Command struct {
 	Terminal func(attach func(remotecommand.TerminalSizeQueue) error) error
 
 	// StartTimeout limits the time until the container starts, including the image pull and the wait
-	// for a name that is being discarded. Zero means no limit. To limit the whole call, use its context.
+	// for a name that is being discarded. Zero means no limit. To limit the whole call, use its
+	// context.
 	StartTimeout time.Duration
 	// WaitDelay limits the time for copying the remaining output after a canceled command has
 	// terminated, in case a writer blocks. Zero means no limit.

@@ -45,7 +45,8 @@ func (r *run) warnAboutLargeOutput() {
 	r.cmd.Stderr = io.MultiWriter(r.cmd.Stderr, meter)
 }
 
-// outputMeter estimates the size of the logs, and calls onExceeded for each write beyond the threshold.
+// outputMeter estimates the size of the logs, and calls onExceeded for each write beyond the
+// threshold.
 type outputMeter struct {
 	threshold  int64
 	onExceeded func()

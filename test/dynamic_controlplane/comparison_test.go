@@ -63,7 +63,7 @@ func TestMain(m *testing.M) {
 	if !*generate {
 		os.Exit(m.Run())
 	}
-	if _, isPatched := utilfeature.DefaultMutableFeatureGate.GetAll()[gates[0]]; isPatched {
+	if _, isPatched := utilfeature.DefaultFeatureGate.DeepCopy().GetAll()[gates[0]]; isPatched {
 		panic("-upstream must name a binary that was built from unpatched Kubernetes")
 	}
 	out := json.NewEncoder(os.Stdout)

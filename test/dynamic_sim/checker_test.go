@@ -94,8 +94,8 @@ type podHistory struct {
 	// lastCharge is the pod's charge after the last write at which quota counted the pod.
 	lastCharge amounts
 	// overtakingResize is the last generation that pods/resize wrote before the pod was marked, and
-	// before the kubelet had reported the allocation of an earlier resize. Before the first status, any
-	// update counts.
+	// before the kubelet had reported the allocation of an earlier resize. Before the first status,
+	// any update counts.
 	overtakingResize int64
 	// lacksLimit is true for each limit that a status has lacked, from the last current status on.
 	lacksLimit [len(amounts{})]bool
