@@ -438,8 +438,8 @@ func (c *cluster) terminate(n *node, p *process) {
 		c.checkStop(n, p)
 	}
 	// An image update waits for a hook and, as in Kubernetes 1.37, for the startup probe of a sidecar.
-	awaitsStartupProbe := p.image == unreadyImage && p.spec.StartupProbe != nil && c.native && !n.isDynamic
-	if awaitsStartupProbe {
+	failsStartupProbe := p.image == unreadyImage && p.spec.StartupProbe != nil
+	if failsStartupProbe && c.native && !n.isDynamic {
 		p.stopsAt = p.startedAt + startupSeconds
 	} else if p.image == hookImage && !p.removed {
 		p.stopsAt = math.MaxInt
@@ -490,7 +490,8 @@ func (c *cluster) syncProcess(n *node, p *process) {
 	if p.spec.ReadinessProbe == nil || c.passesReadinessProbe(n, p) {
 		p.failedProbes, p.ready = 0, true
 	}
-	if !p.running || p.removed || p.image == hookImage || p.failedProbes >= probeSeconds {
+	canBeReady := p.running && !p.removed && p.image != hookImage
+	if !canBeReady || p.failedProbes >= probeSeconds {
 		p.ready = false
 	}
 }
