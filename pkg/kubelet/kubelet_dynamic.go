@@ -51,6 +51,14 @@ func (kl *Kubelet) newPodCache(logger klog.Logger) kubecontainer.Cache {
 	})
 }
 
+// mayWaitForPeriodicRelist returns false if the pod's worker requests the relists that it needs.
+// See newPodCache. The worker of a pod that has just become dynamic may already be waiting, so
+// call this function before the worker learns of an allocation.
+func (kl *Kubelet) mayWaitForPeriodicRelist(podUID types.UID) bool {
+	// An allocation clears the error of a resize, so any resize condition counts.
+	return !kl.podWorkers.IsDynamicPod(podUID) || len(kl.statusManager.GetPodResizeConditions(podUID)) > 0
+}
+
 // watchExitsOfDynamicPods makes an exit in a dynamic pod trigger a relist, as the EventedPLEG
 // feature does for all pods. If EventedPLEG is disabled, the first dynamic pod opens the stream.
 func (kl *Kubelet) watchExitsOfDynamicPods() {

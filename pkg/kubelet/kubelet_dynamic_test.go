@@ -17,6 +17,7 @@ limitations under the License.
 package kubelet
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"strings"
@@ -28,10 +29,13 @@ import (
 	v1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/tools/record"
 	runtimeapi "k8s.io/cri-api/pkg/apis/runtime/v1"
+	"k8s.io/klog/v2"
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
 	"k8s.io/kubernetes/pkg/kubelet/events"
+	"k8s.io/kubernetes/pkg/kubelet/pleg"
 	kubetypes "k8s.io/kubernetes/pkg/kubelet/types"
 )
 
@@ -192,4 +196,47 @@ func TestSyncPodReportsPodCgroupErrorAsFailedResize(t *testing.T) {
 	require.Equal(t, v1.PodResizeInProgress, conditions[0].Type)
 	require.Equal(t, v1.PodReasonError, conditions[0].Reason)
 	require.Equal(t, "the cgroup is read-only", conditions[0].Message)
+}
+
+// detachingPodWorkers become dynamic with their first update, as the real ones do after an addition.
+type detachingPodWorkers struct {
+	PodWorkers
+	dynamic bool
+}
+
+func (w *detachingPodWorkers) UpdatePod(context.Context, UpdatePodOptions) { w.dynamic = true }
+func (w *detachingPodWorkers) IsDynamicPod(types.UID) bool                 { return w.dynamic }
+
+type relistCounter struct {
+	pleg.PodLifecycleEventGenerator
+	requests int
+}
+
+func (c *relistCounter) RequestRelist(klog.Logger, types.UID) { c.requests++ }
+
+func TestRelistAfterAllocation(t *testing.T) {
+	for name, tc := range map[string]struct {
+		dynamic, resizing bool
+		wantRelists       int
+	}{
+		"first addition":  {wantRelists: 1},
+		"later addition":  {dynamic: true},
+		"during a resize": {dynamic: true, resizing: true, wantRelists: 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			tCtx, testKubelet := newDynamicKubelet(t, true)
+			kl := testKubelet.kubelet
+			pod := podOfContainers("main")
+			kl.podManager.SetPods([]*v1.Pod{pod})
+			relists := &relistCounter{}
+			kl.pleg = relists
+			kl.podWorkers = &detachingPodWorkers{dynamic: tc.dynamic}
+			if tc.resizing {
+				kl.statusManager.SetPodResizeInProgressCondition(pod.UID, "", "", pod.Generation)
+			}
+
+			kl.syncPodNow(tCtx, pod)
+			assert.Equal(t, tc.wantRelists, relists.requests)
+		})
+	}
 }
