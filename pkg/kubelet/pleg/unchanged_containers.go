@@ -28,43 +28,58 @@ import (
 	"k8s.io/utils/ptr"
 )
 
-// exitSettleTime is how long after an exit the status can still change. containerd can learn of an
-// OOM kill after the exit.
+// exitSettleTime is how long after a failure the status can still change. containerd can learn of
+// an OOM kill after the exit. With the exit code 0, the kill was that of a child process, and the
+// reason can remain Completed. Any pod misses a kill that is reported after its last inspection.
 const exitSettleTime = 500 * time.Millisecond
 
 // getPodStatus is Runtime.GetPodStatus. In a pod with added containers, it inspects only the
-// containers whose listed state has changed, so that an addition or a removal does not pay for its
-// neighbors. A resize changes a status without changing the state, and sets reinspect.
+// containers and sandboxes that may have changed, so that an addition or a removal does not pay for
+// its neighbors. A resize changes a status without changing the state, and sets reinspect.
 func (g *GenericPLEG) getPodStatus(ctx context.Context, pod *kubecontainer.Pod, reinspect bool) (*kubecontainer.PodStatus, error) {
-	settled := g.settledStatuses(pod)
-	if reinspect || len(settled) == 0 {
+	cached := g.reusableStatus(pod)
+	if reinspect || cached == nil {
 		return g.runtime.GetPodStatus(ctx, pod)
 	}
-	isUnchanged := func(c *kubecontainer.Container) bool { return settled[c.ID] != nil && settled[c.ID].State == c.State }
 	changed := *pod
-	changed.Containers = slices.DeleteFunc(slices.Clone(pod.Containers), isUnchanged)
+	changed.Containers = nil
+	var unchanged []*kubecontainer.Status
+	settled := settledStatuses(cached)
+	sandboxOf := map[kubecontainer.ContainerID]string{}
+	for _, c := range pod.Containers {
+		sandboxOf[c.ID] = c.PodSandboxID
+		if s := settled[c.ID]; s != nil && s.State == c.State {
+			unchanged = append(unchanged, s)
+		} else {
+			changed.Containers = append(changed.Containers, c)
+		}
+	}
+	// The list of sandboxes is older than that of containers, which may have died with their sandbox.
+	hasExited := func(c *kubecontainer.Container) bool { return c.State == kubecontainer.ContainerStateExited }
+	reusesSandbox := hasSameReadySandbox(pod, cached) && !slices.ContainsFunc(changed.Containers, hasExited)
+	if reusesSandbox {
+		changed.Sandboxes = nil
+	}
+
 	status, err := g.runtime.GetPodStatus(ctx, &changed)
 	if err != nil {
 		return status, err
 	}
-	for _, c := range pod.Containers {
-		if !isUnchanged(c) {
-			continue
-		}
-		status.ContainerStatuses = append(status.ContainerStatuses, settled[c.ID])
-		if isActiveSandbox(status, c.PodSandboxID) {
-			status.ActiveContainerStatuses = append(status.ActiveContainerStatuses, settled[c.ID])
-		}
+	if reusesSandbox {
+		status.SandboxStatuses = cached.SandboxStatuses
+		status.IPs = cached.IPs
 	}
-	newestFirst := func(a, b *kubecontainer.Status) int { return b.CreatedAt.Compare(a.CreatedAt) }
-	slices.SortStableFunc(status.ContainerStatuses, newestFirst)
-	slices.SortStableFunc(status.ActiveContainerStatuses, newestFirst)
+	status.ContainerStatuses = append(status.ContainerStatuses, unchanged...)
+	slices.SortStableFunc(status.ContainerStatuses, func(a, b *kubecontainer.Status) int { return b.CreatedAt.Compare(a.CreatedAt) })
+	status.ActiveContainerStatuses = slices.DeleteFunc(slices.Clone(status.ContainerStatuses), func(s *kubecontainer.Status) bool {
+		return !isActiveSandbox(status, sandboxOf[s.ID])
+	})
 	return status, nil
 }
 
-// settledStatuses returns the cached statuses that are valid for as long as the container keeps its
-// state. It returns nil unless the runtime has an added container of the pod, even a removed one.
-func (g *GenericPLEG) settledStatuses(pod *kubecontainer.Pod) map[kubecontainer.ContainerID]*kubecontainer.Status {
+// reusableStatus returns the cached status if the runtime has an added container of the pod, even a
+// removed one. Otherwise, it returns nil.
+func (g *GenericPLEG) reusableStatus(pod *kubecontainer.Pod) *kubecontainer.PodStatus {
 	// With EventedPLEG, one call returns all statuses.
 	if !features.AnyDynamicPodGateEnabled(utilfeature.DefaultFeatureGate) || utilfeature.DefaultFeatureGate.Enabled(features.EventedPLEG) {
 		return nil
@@ -74,14 +89,27 @@ func (g *GenericPLEG) settledStatuses(pod *kubecontainer.Pod) map[kubecontainer.
 	if err != nil || !slices.ContainsFunc(cached.ContainerStatuses, isAdded) {
 		return nil
 	}
+	return cached
+}
+
+// settledStatuses returns the statuses that are valid for as long as the container keeps its state.
+func settledStatuses(cached *kubecontainer.PodStatus) map[kubecontainer.ContainerID]*kubecontainer.Status {
 	settled := map[kubecontainer.ContainerID]*kubecontainer.Status{}
 	for _, s := range cached.ContainerStatuses {
-		exitHasSettled := s.State == kubecontainer.ContainerStateExited && cached.TimeStamp.Sub(s.FinishedAt) > exitSettleTime
-		if s.State == kubecontainer.ContainerStateRunning || exitHasSettled {
+		isFinal := s.ExitCode == 0 || cached.TimeStamp.Sub(s.FinishedAt) > exitSettleTime
+		if s.State == kubecontainer.ContainerStateRunning || (s.State == kubecontainer.ContainerStateExited && isFinal) {
 			settled[s.ID] = s
 		}
 	}
 	return settled
+}
+
+// hasSameReadySandbox returns true if the pod has one sandbox, which was ready and still is.
+func hasSameReadySandbox(pod *kubecontainer.Pod, cached *kubecontainer.PodStatus) bool {
+	if len(pod.Sandboxes) != 1 || len(cached.SandboxStatuses) != 1 {
+		return false
+	}
+	return pod.Sandboxes[0].State == kubecontainer.ContainerStateRunning && isActiveSandbox(cached, pod.Sandboxes[0].ID.ID)
 }
 
 func isActiveSandbox(status *kubecontainer.PodStatus, id string) bool {

@@ -18,6 +18,8 @@ package pleg
 
 import (
 	"context"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -29,68 +31,98 @@ import (
 	"k8s.io/kubernetes/test/utils/ktesting"
 )
 
-// inspectingRuntime returns a status with the reason "fetched" for each container.
+// inspectingRuntime returns "fetched" as the reason of each container and as the IP of a sandbox.
 type inspectingRuntime struct {
 	kubecontainer.Runtime
-	sandbox runtimeapi.PodSandboxState
 }
 
-func (r inspectingRuntime) GetPodStatus(_ context.Context, pod *kubecontainer.Pod) (*kubecontainer.PodStatus, error) {
-	status := &kubecontainer.PodStatus{SandboxStatuses: []*runtimeapi.PodSandboxStatus{{Id: "sandbox", State: r.sandbox}}}
+func (inspectingRuntime) GetPodStatus(_ context.Context, pod *kubecontainer.Pod) (*kubecontainer.PodStatus, error) {
+	status := &kubecontainer.PodStatus{}
+	for _, s := range pod.Sandboxes {
+		state := runtimeapi.PodSandboxState_SANDBOX_NOTREADY
+		if s.State == kubecontainer.ContainerStateRunning {
+			state = runtimeapi.PodSandboxState_SANDBOX_READY
+		}
+		status.SandboxStatuses = append(status.SandboxStatuses, &runtimeapi.PodSandboxStatus{Id: s.ID.ID, State: state})
+		status.IPs = []string{"fetched"}
+	}
 	for _, c := range pod.Containers {
 		status.ContainerStatuses = append(status.ContainerStatuses, &kubecontainer.Status{ID: c.ID, Reason: "fetched"})
 	}
 	return status, nil
 }
 
-func TestGetPodStatusInspectsChangedContainers(t *testing.T) {
+func TestGetPodStatusInspectsChanges(t *testing.T) {
 	const exited, running, unknown = kubecontainer.ContainerStateExited, kubecontainer.ContainerStateRunning, kubecontainer.ContainerStateUnknown
 	// The pod has an original container that keeps running, and a newer one that the case describes.
 	for name, tc := range map[string]struct {
 		original       bool
 		cached, listed kubecontainer.State
 		justExited     bool
+		exitCode       int
 		reinspect      bool
-		sandbox        runtimeapi.PodSandboxState
-		want           []string
-		wantActive     int
+		sandboxDied    bool
+		newSandbox     bool
+		// want lists the source of each status: the sandbox, and then the containers.
+		want       string
+		wantActive int
 	}{
-		"still running":      {cached: running, listed: running, want: []string{"cached", "cached"}, wantActive: 2},
-		"still exited":       {cached: exited, listed: exited, want: []string{"cached", "cached"}, wantActive: 2},
-		"still unknown":      {cached: unknown, listed: unknown, want: []string{"cached", "fetched"}, wantActive: 1},
-		"just exited":        {cached: exited, listed: exited, justExited: true, want: []string{"cached", "fetched"}, wantActive: 1},
-		"was running":        {cached: running, listed: exited, want: []string{"cached", "fetched"}, wantActive: 1},
-		"deleted":            {cached: exited, want: []string{"cached"}, wantActive: 1},
-		"sandbox died":       {cached: exited, listed: exited, sandbox: runtimeapi.PodSandboxState_SANDBOX_NOTREADY, want: []string{"cached", "cached"}},
-		"resized":            {cached: running, listed: running, reinspect: true, want: []string{"fetched", "fetched"}},
-		"no added container": {original: true, cached: running, listed: running, want: []string{"fetched", "fetched"}},
+		"still running":      {cached: running, listed: running, want: "cached cached cached", wantActive: 2},
+		"still exited":       {cached: exited, listed: exited, exitCode: 137, want: "cached cached cached", wantActive: 2},
+		"still unknown":      {cached: unknown, listed: unknown, want: "cached cached fetched", wantActive: 2},
+		"started":            {cached: unknown, listed: running, want: "cached cached fetched", wantActive: 2},
+		"just succeeded":     {cached: exited, listed: exited, justExited: true, want: "cached cached cached", wantActive: 2},
+		"just failed":        {cached: exited, listed: exited, justExited: true, exitCode: 137, want: "fetched cached fetched", wantActive: 2},
+		"was running":        {cached: running, listed: exited, want: "fetched cached fetched", wantActive: 2},
+		"deleted":            {cached: exited, want: "cached cached", wantActive: 1},
+		"sandbox died":       {cached: exited, listed: exited, sandboxDied: true, want: "fetched cached cached"},
+		"new sandbox":        {cached: exited, listed: exited, newSandbox: true, want: "fetched cached cached"},
+		"resized":            {cached: running, listed: running, reinspect: true, want: "fetched fetched fetched"},
+		"no added container": {original: true, cached: running, listed: running, want: "fetched fetched fetched"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			featurestesting.SetDynamicContainersDuringTest(t, true)
 			tCtx := ktesting.Init(t)
 			now := time.Now()
 			main := &kubecontainer.Status{ID: kubecontainer.ContainerID{ID: "main"}, State: running, CreatedAt: now.Add(-time.Hour), Reason: "cached"}
-			task := &kubecontainer.Status{ID: kubecontainer.ContainerID{ID: "task"}, State: tc.cached, CreatedAt: now.Add(-time.Minute), Reason: "cached"}
+			task := &kubecontainer.Status{ID: kubecontainer.ContainerID{ID: "task"}, State: tc.cached, ExitCode: tc.exitCode, CreatedAt: now.Add(-time.Minute), Reason: "cached"}
 			if !tc.original {
 				task.Generation = new(int64(2))
 			}
 			if tc.justExited {
 				task.FinishedAt = now
 			}
-			pleg := newTestGenericPLEGWithRuntimeMock(inspectingRuntime{sandbox: tc.sandbox})
-			pleg.cache.Set("uid", &kubecontainer.PodStatus{TimeStamp: now, ContainerStatuses: []*kubecontainer.Status{task, main}}, nil, now)
-			pod := &kubecontainer.Pod{ID: "uid", Containers: []*kubecontainer.Container{{ID: main.ID, State: running, PodSandboxID: "sandbox"}}}
+			pleg := newTestGenericPLEGWithRuntimeMock(inspectingRuntime{})
+			pleg.cache.Set("uid", &kubecontainer.PodStatus{
+				TimeStamp:         now,
+				IPs:               []string{"cached"},
+				SandboxStatuses:   []*runtimeapi.PodSandboxStatus{{Id: "sandbox", State: runtimeapi.PodSandboxState_SANDBOX_READY}},
+				ContainerStatuses: []*kubecontainer.Status{task, main},
+			}, nil, now)
+			sandbox := &kubecontainer.Container{ID: kubecontainer.ContainerID{ID: "sandbox"}, State: running}
+			if tc.sandboxDied {
+				sandbox.State = exited
+			}
+			if tc.newSandbox {
+				sandbox.ID.ID = "new"
+			}
+			pod := &kubecontainer.Pod{
+				ID:         "uid",
+				Sandboxes:  []*kubecontainer.Container{sandbox},
+				Containers: []*kubecontainer.Container{{ID: main.ID, State: running, PodSandboxID: "sandbox"}},
+			}
 			if tc.listed != "" {
 				pod.Containers = append(pod.Containers, &kubecontainer.Container{ID: task.ID, State: tc.listed, PodSandboxID: "sandbox"})
 			}
 
 			status, err := pleg.getPodStatus(tCtx, pod, tc.reinspect)
 			require.NoError(t, err)
-			var reasons []string
+			sources := slices.Clone(status.IPs)
 			for _, s := range status.ContainerStatuses {
-				reasons = append(reasons, s.Reason)
+				sources = append(sources, s.Reason)
 			}
-			assert.Equal(t, tc.want, reasons)
+			assert.Equal(t, tc.want, strings.Join(sources, " "))
+			assert.Len(t, status.SandboxStatuses, 1)
 			assert.Len(t, status.ActiveContainerStatuses, tc.wantActive)
 		})
 	}
