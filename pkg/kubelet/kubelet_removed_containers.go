@@ -48,25 +48,22 @@ func (kl *Kubelet) GetRemovedContainers(podUID types.UID) (_ *v1.Pod, retained, 
 // removeOrphanedContainerDirs cleans up after the removed containers that are not running. This
 // includes containers that failed before the runtime created them.
 func (kl *Kubelet) removeOrphanedContainerDirs(logger klog.Logger, pod *v1.Pod, podStatus *kubecontainer.PodStatus) {
-	names := sets.New[string]()
-	for _, pattern := range []string{kl.getPodContainerDir(pod.UID, "*"), filepath.Join(kl.getPodVolumeSubpathsDir(pod.UID), "*", "*")} {
-		// Glob fails only for a malformed pattern.
-		paths, _ := filepath.Glob(pattern)
-		for _, path := range paths {
-			names.Insert(filepath.Base(path))
-		}
-	}
-	for name := range names {
+	withSubPaths := baseNames(filepath.Join(kl.getPodVolumeSubpathsDir(pod.UID), "*", "*"))
+	terminating := podStatus.TerminatingStatuses()
+	for name := range baseNames(kl.getPodContainerDir(pod.UID, "*")).Union(withSubPaths) {
 		if kubecontainer.GetContainerSpec(pod, name) != nil {
 			continue
 		}
 		// A removed container uses its directories until it has exited and its operation has ended.
-		isTerminating := slices.ContainsFunc(podStatus.TerminatingStatuses(), func(s *kubecontainer.Status) bool { return s.Name == name })
+		isTerminating := slices.ContainsFunc(terminating, func(s *kubecontainer.Status) bool { return s.Name == name })
 		if isTerminating || podStatus.HasOperation(name) {
 			continue
 		}
 		// Users can read the logs for as long as the runtime container is retained.
 		keepLogs := podStatus.HasRemovedContainer(name)
+		if keepLogs && !withSubPaths.Has(name) {
+			continue
+		}
 		if err := kl.removeContainerDirs(pod, name, keepLogs); err != nil {
 			logger.Error(err, "Failed to remove the directories of a removed container", "pod", klog.KObj(pod), "containerName", name)
 			continue
@@ -75,6 +72,17 @@ func (kl *Kubelet) removeOrphanedContainerDirs(logger klog.Logger, pod *v1.Pod, 
 			logger.V(3).Info("Deleted the directories of a removed container", "pod", klog.KObj(pod), "containerName", name)
 		}
 	}
+}
+
+// baseNames returns the last elements of the paths that match the pattern.
+func baseNames(pattern string) sets.Set[string] {
+	names := sets.New[string]()
+	// Glob fails only for a malformed pattern.
+	paths, _ := filepath.Glob(pattern)
+	for _, path := range paths {
+		names.Insert(filepath.Base(path))
+	}
+	return names
 }
 
 // removeContainerDirs unmounts the container's volume subpaths. Unless keepLogs is true, it also
