@@ -193,7 +193,9 @@ func (c coreClient) Pods(string) corev1client.PodInterface {
 func (c *apiClient) serve(ctx context.Context, method, name string, effect func() error) error {
 	c.w.mu.Lock()
 	defer c.w.mu.Unlock()
-	return c.w.serve(ctx, &call{method: method, pod: name, client: c.connection, server: context.Background()}, effect)
+	call := &call{method: method, pod: name, client: c.connection, server: context.Background()}
+	c.w.meter.countCall(call)
+	return c.w.serve(ctx, call, effect)
 }
 
 func (c podClient) Get(ctx context.Context, name string, _ metav1.GetOptions) (pod *v1.Pod, err error) {

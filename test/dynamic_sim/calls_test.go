@@ -116,7 +116,7 @@ type fault struct {
 func (w *world) latency(method, subject string) (before, after time.Duration) {
 	// In each trace, some methods are much slower than the others, as on a busy node.
 	longest := latencies[method]
-	if w.hash(method)%3 == 0 {
+	if w.hash(method)%3 == 0 && !w.options.Costs {
 		longest = min(30*longest, maxLatency)
 	}
 	half := uint64(longest / 2)

@@ -110,6 +110,9 @@ func (w *world) startKubelet() {
 	runtime := &runtimeClient{w: w, connection: ctx}
 	client := &apiClient{Clientset: w.clientset, w: w, connection: ctx}
 	recorder := &record.FakeRecorder{}
+	if w.meter != nil {
+		recorder.Events = w.meter.events
+	}
 	startupTracker := util.NewPodStartupLatencyTracker()
 	deps := &kubelet.Dependencies{
 		Options:                   []kubelet.Option{disablePluginManager},

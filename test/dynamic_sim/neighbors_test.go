@@ -279,6 +279,7 @@ func (t syncTracer) Start(ctx context.Context, name string, options ...oteltrace
 	if w := t.tracing.w; name == "syncPod" {
 		w.mu.Lock()
 		defer w.mu.Unlock()
+		w.meter.count(syncs)
 		// The first attribute is the pod's UID, which is also its name.
 		config := oteltrace.NewSpanStartConfig(options...)
 		if t.tracing.connection.Err() != nil || w.checker.podSynced(config.Attributes()[0].Value.AsString()) {

@@ -187,6 +187,7 @@ type runtimeClient struct {
 func (r *runtimeClient) serve(ctx context.Context, c *call, effect func() error) error {
 	r.w.mu.Lock()
 	defer r.w.mu.Unlock()
+	r.w.meter.countCall(c)
 	c.container = r.w.runtime.container(c.subject)
 	if c.container != nil {
 		c.pod = c.container.pod()
@@ -314,6 +315,9 @@ func (r *runtimeClient) RemovePodSandbox(ctx context.Context, id string) error {
 }
 
 func (r *runtimeClient) UpdatePodSandboxResources(context.Context, *runtimeapi.UpdatePodSandboxResourcesRequest) (*runtimeapi.UpdatePodSandboxResourcesResponse, error) {
+	r.w.mu.Lock()
+	defer r.w.mu.Unlock()
+	r.w.meter.count("UpdatePodSandboxResources")
 	return &runtimeapi.UpdatePodSandboxResourcesResponse{}, nil
 }
 

@@ -69,6 +69,8 @@ type world struct {
 	// usedSubresource is true once the API server has accepted an update of pods/dynamic.
 	usedSubresource bool
 	checker         *checker
+	// meter is nil unless options.Costs is set.
+	meter *costMeter
 
 	// resultMu guards result.Timeline, to which the kubelet can log at any time.
 	resultMu sync.Mutex
@@ -90,6 +92,8 @@ type options struct {
 	// ComparedWithGates applies the exceptions to G1 in a run without the feature gates, so that the
 	// run is comparable to one with them.
 	ComparedWithGates bool
+	// Costs sets result.Costs. No method is then slow, as on an idle node.
+	Costs bool
 }
 
 // result is the outcome of a simulation.
@@ -103,6 +107,8 @@ type result struct {
 	Outcomes []outcome
 	// Neighbors has the observations after each compared step of a neighbor trace, by container.
 	Neighbors []map[string][]observation
+	// Costs has the total cost before each step.
+	Costs []cost
 }
 
 type violation struct {
@@ -152,6 +158,9 @@ func newWorld(t trace, o options, dir string) *world {
 			w.kubelet.events <- podEvent{name, pod, time.Now()}
 		}
 	}}
+	if o.Costs {
+		w.meter = newCostMeter()
+	}
 	if o.KubeletVerbosity > 0 {
 		w.logger = funcr.New(func(_, line string) { w.log("", "log", "%s", line) }, funcr.Options{Verbosity: o.KubeletVerbosity})
 	}
@@ -188,6 +197,7 @@ func (w *world) run() result {
 	w.startKubelet()
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	defer w.meter.close()
 	w.checker.checkPeriodically()
 
 	for _, s := range w.trace.Steps {
@@ -196,6 +206,9 @@ func (w *world) run() result {
 		}
 		// The offset keeps steps from coinciding with the kubelet's timers.
 		w.advance(max(s.At-time.Since(w.began), 0) + time.Microsecond)
+		if w.meter != nil {
+			w.result.Costs = append(w.result.Costs, w.meter.read(w.rootDir()))
+		}
 		switch {
 		case w.trace.Neighbors:
 			w.runNeighborStep(s)

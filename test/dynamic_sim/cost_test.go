@@ -1,0 +1,199 @@
+//go:build linux
+
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package dynamicsim
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// cost counts what the kubelet does. A key is a CRI or API method, or one of the constants below.
+type cost map[string]int
+
+const (
+	syncs            = "syncs"
+	emittedEvents    = "events"
+	checkpointWrites = "checkpoint writes"
+)
+
+// maxCycleCost is the cost of adding a container to an idle pod and removing it again. Lower a
+// number when the kubelet needs less. docs/reference/benchmarks.md says what each call is for.
+var maxCycleCost = cost{
+	"CreateContainer":           1,
+	"StartContainer":            1,
+	"StopContainer":             1,
+	"RemoveContainer":           1,
+	"UpdatePodSandboxResources": 2,
+	"ImageStatus":               2,
+	"ListPodSandbox":            4,
+	"ListContainers":            4,
+	"PodSandboxStatus":          1,
+	"ContainerStatus":           5,
+	"GetPod":                    2,
+	"PatchStatus":               2,
+	emittedEvents:               8,
+	syncs:                       5,
+	checkpointWrites:            6,
+}
+
+// TestCycleCost fails if an addition and a removal cost more than maxCycleCost, or if idle
+// containers add to that cost.
+func TestCycleCost(t *testing.T) {
+	s := newSimulator()
+	defer s.stop()
+	small, large := cycleCost(t, s, 1), cycleCost(t, s, 100)
+	t.Logf("cost of a cycle: %v", small)
+	for _, key := range slices.Sorted(maps.Keys(small)) {
+		if small[key] > maxCycleCost[key] {
+			t.Errorf("%s: got %d per cycle, want at most %d", key, small[key], maxCycleCost[key])
+		}
+	}
+	for _, key := range slices.Sorted(maps.Keys(large)) {
+		if large[key] > small[key] {
+			t.Errorf("%s: got %d per cycle with 100 idle containers, but %d with one", key, large[key], small[key])
+		}
+	}
+}
+
+// cycleCost returns the median cost of a cycle in a pod with idle containers. Single cycles differ,
+// because a periodic relist can coincide with them.
+func cycleCost(t *testing.T, s *simulator, idle int) cost {
+	const (
+		// After these cycles, each removal also deletes the oldest retained container.
+		warmupCycles   = 10
+		measuredCycles = 9
+		// The pause varies the phase of the periodic relist, and is shorter than the sync period.
+		pause = 2070 * time.Millisecond
+	)
+	create := step{Op: "create", Pod: "p"}
+	for i := range idle {
+		create.Containers = append(create.Containers, containerSpec{Name: fmt.Sprint("idle", i), CPU: 10})
+	}
+	// With an even seed, the runtime has an event stream.
+	cycles := trace{Seed: 2, Steps: []step{create}}
+	at := time.Minute
+	// One more cycle ends the last measured one.
+	for i := range warmupCycles + measuredCycles + 1 {
+		name := fmt.Sprint("task", i)
+		cycles.Steps = append(cycles.Steps,
+			step{At: at, Op: "add", Pod: "p", Containers: []containerSpec{{Name: name, CPU: 10}}},
+			step{At: at + pause, Op: "remove", Pod: "p", Names: []string{name}})
+		at += 2 * pause
+	}
+	r := s.run(cycles, options{Costs: true})
+	if len(r.Violations) > 0 || r.Operations != len(cycles.Steps) {
+		t.Fatalf("got %d of %d steps accepted, and the violations %v", r.Operations, len(cycles.Steps), r.Violations)
+	}
+
+	counts := map[string][]int{}
+	for i := range measuredCycles {
+		addition := 1 + 2*(warmupCycles+i)
+		before, after := r.Costs[addition], r.Costs[addition+2]
+		for key := range r.Costs[len(r.Costs)-1] {
+			counts[key] = append(counts[key], after[key]-before[key])
+		}
+	}
+	medians := cost{}
+	for key, values := range counts {
+		slices.Sort(values)
+		if median := values[len(values)/2]; median > 0 {
+			medians[key] = median
+		}
+	}
+	for key := range maxCycleCost {
+		if medians[key] == 0 {
+			t.Fatalf("%s: nothing was counted; fix the simulator, or delete the entry in maxCycleCost", key)
+		}
+	}
+	return medians
+}
+
+// costMeter counts the cost of a simulation in which the kubelet does not crash. Its methods do
+// nothing if it is nil. w.mu guards it.
+type costMeter struct {
+	total cost
+	// events receives the kubelet's events.
+	events chan string
+	// inotify is polled, because a goroutine that waits for a file would stop virtual time.
+	inotify int
+}
+
+func newCostMeter() *costMeter {
+	inotify, err := unix.InotifyInit1(unix.IN_NONBLOCK)
+	must(err)
+	return &costMeter{total: cost{}, events: make(chan string, 10000), inotify: inotify}
+}
+
+func (m *costMeter) count(key string) {
+	if m != nil {
+		m.total[key]++
+	}
+}
+
+// countCall omits what does not depend on the pod's activity: the watch, and the lists of all pods.
+func (m *costMeter) countCall(c *call) {
+	isList := c.method == "ListPodSandbox" || c.method == "ListContainers"
+	listsAllPods := isList && c.subject == ""
+	if !listsAllPods && c.method != "WatchPods" {
+		m.count(c.method)
+	}
+}
+
+// read returns the cost so far. Checkpoint writes count in the directories that existed below
+// rootDir at the previous call. The kubelet writes each checkpoint by renaming a temporary file.
+func (m *costMeter) read(rootDir string) cost {
+	m.total[emittedEvents] = len(m.events)
+	buffer := make([]byte, 1<<20)
+	n, err := unix.Read(m.inotify, buffer)
+	if !errors.Is(err, unix.EAGAIN) {
+		must(err)
+	}
+	for pending := bytes.NewBuffer(buffer[:max(n, 0)]); pending.Len() > 0; {
+		var event unix.InotifyEvent
+		must(binary.Read(pending, binary.NativeEndian, &event))
+		pending.Next(int(event.Len))
+		if event.Mask&unix.IN_MOVED_TO != 0 {
+			m.count(checkpointWrites)
+		}
+	}
+	must(filepath.WalkDir(rootDir, func(path string, entry fs.DirEntry, err error) error {
+		if err == nil && entry.IsDir() {
+			// Without the other half of each rename, the kernel would merge equal events.
+			_, err = unix.InotifyAddWatch(m.inotify, path, unix.IN_MOVE)
+		}
+		return err
+	}))
+	return maps.Clone(m.total)
+}
+
+func (m *costMeter) close() {
+	if m != nil {
+		must(unix.Close(m.inotify))
+	}
+}
