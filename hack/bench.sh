@@ -23,15 +23,16 @@
 #
 # Usage: hack/bench.sh [test/dynamic_perf flag...]
 #
-# Writes dynamic_perf.txt and .json (PerfData) to _output/bench/<run>. With the exit scenario,
-# also writes the round trips of a short command to round_trip.txt.
+# Prints a summary. Writes dynamic_perf.txt, dynamic_perf.json (PerfData) and summary.txt (for
+# benchstat) to BENCH_OUT, by default _output/bench/<run>. With the exit scenario, also writes the
+# round trips of a short command to round_trip.txt.
 
 set -o errexit -o nounset -o pipefail
 
 source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 
 CLUSTER=${REPO_ROOT}/hack/local-up-cluster.sh
-OUT=${REPO_ROOT}/_output/bench/$(date +%Y%m%d-%H%M%S)
+OUT=${BENCH_OUT:-${REPO_ROOT}/_output/bench/$(date +%Y%m%d-%H%M%S)}
 
 deps::built dynamic_perf
 if [[ " $* " == *" --help "* || " $* " == *" -h "* ]]; then
@@ -82,13 +83,6 @@ cluster::acquire
 # If the cluster is already running, this restarts components that were rebuilt.
 "${CLUSTER}" up
 cluster=$("${CLUSTER}" status -o json)
-# Startup work during the first minute would skew the results.
-age=$(jq --raw-output '.components[].pid' <<<"${cluster}" |
-  xargs ps -o etimes= -p | sort --numeric-sort | head --lines=1)
-if (( age < 60 )); then
-  log::step "waiting until the cluster has run for a minute"
-  run sleep $((60 - age))
-fi
 mapfile -t flags < <(jq --raw-output --from-file "${REPO_ROOT}/hack/bench/flags.jq" <<<"${cluster}")
 # The controlplane scenario looks up kwok in PATH.
 export PATH=${GO_OUT}:${PATH}

@@ -604,10 +604,12 @@
   - test/dynamic_perf/arrivals_test
   - test/dynamic_perf/baseline_test
   - test/dynamic_perf/checkpoints_test
+  - test/dynamic_perf/idle_test
   - test/dynamic_perf/parse_test
   - test/dynamic_perf/report_test
   - test/dynamic_perf/scenarios_test
   - test/dynamic_perf/stats_test
+  - test/dynamic_perf/summary_test
 
 - message: |
     test: fuzz the specs of added containers and volumes

@@ -113,6 +113,10 @@ func (b *benchmark) run(ctx context.Context) (err error) {
 	if b.watcher, err = startWatcher(ctx, b.client, b.namespace); err != nil {
 		return err
 	}
+	klog.FromContext(ctx).Info("Waiting for the node to settle")
+	if _, err := b.settle(ctx, "all scenarios"); err != nil {
+		return err
+	}
 	for _, s := range scenarios {
 		if !b.options.scenarios.Has(s.name) {
 			continue

@@ -18,6 +18,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"runtime"
@@ -47,13 +48,6 @@ func (b *benchmark) churn(ctx context.Context) error {
 			return err
 		}
 	}
-	if _, known := b.options.pids["kubelet"]; known {
-		rate, err := b.runtimeCycles(ctx)
-		if err != nil {
-			return fmt.Errorf("scenario \"churn\", runtime baseline: %w", err)
-		}
-		b.report.measure("churn by the runtime alone", "highest rate", rate, "cycles/s")
-	}
 	for _, count := range b.options.churnPods {
 		pods, err := b.createPods(ctx, count, b.options.churnSize)
 		if err != nil {
@@ -64,10 +58,12 @@ func (b *benchmark) churn(ctx context.Context) error {
 			if err := b.pause(ctx); err != nil {
 				return err
 			}
-			sustained, err := b.churnAt(ctx, fmt.Sprintf("churn of %g/s in %d pods", rate, count), pods, rate)
+			name := fmt.Sprintf("churn of %g/s in %d pods", rate, count)
+			sustained, err := b.churnAt(ctx, name, pods, rate)
 			if err != nil {
 				return err
 			}
+			b.report.summarizeLoad(fmt.Sprintf("Load/rate=%g/pods=%d", rate, count), name)
 			if sustained {
 				highest = max(highest, rate)
 			}
@@ -77,6 +73,19 @@ func (b *benchmark) churn(ctx context.Context) error {
 			return err
 		}
 	}
+	return nil
+}
+
+// throughput measures the highest rate of cycles that any kubelet could reach on this machine.
+func (b *benchmark) throughput(ctx context.Context) error {
+	if _, known := b.options.pids["kubelet"]; !known {
+		return errors.New(`scenario "throughput" requires --pid=kubelet=<pid>`)
+	}
+	rate, err := b.runtimeCycles(ctx)
+	if err != nil {
+		return fmt.Errorf(`scenario "throughput": %w`, err)
+	}
+	b.report.measure("churn by the runtime alone", "highest rate", rate, "cycles/s")
 	return nil
 }
 
@@ -143,7 +152,7 @@ func (b *benchmark) churnAt(ctx context.Context, name string, pods []string, rat
 // was dropped because of the inFlight limit.
 func (b *benchmark) atRate(ctx context.Context, name string, rate float64, inFlight int, cycle cycleFunc) (sustained bool, err error) {
 	klog.FromContext(ctx).Info("Measuring", "scenario", name, "duration", b.options.churnDuration)
-	idleCores, err := b.coresUsed(ctx, idleSampleDuration)
+	idleCores, err := b.settle(ctx, name)
 	if err != nil {
 		return false, err
 	}

@@ -58,7 +58,26 @@ func (b *benchmark) manyContainers(ctx context.Context) error {
 		}
 		// This is the serialized size in etcd, including retained statuses.
 		b.report.measure(name, "size of the pod", float64(b.watcher.latest(pods[0]).Size()), "bytes")
+		b.report.summarizeLatency(fmt.Sprintf("Add/containers=%d", size), name, opAdd, milestoneFirstInstruction)
+		if err := b.emptyInBatches(ctx, pods[0]); err != nil {
+			return err
+		}
 		if err := b.deletePods(ctx, pods...); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// emptyInBatches removes all containers of a pod but the first. The deletion of a large pod can
+// hang on Kubernetes 1.38, which stops all containers at once.
+func (b *benchmark) emptyInBatches(ctx context.Context, pod string) error {
+	var names []string
+	for _, c := range b.watcher.latest(pod).Spec.Containers[1:] {
+		names = append(names, c.Name)
+	}
+	for batch := range slices.Chunk(names, fillConcurrency) {
+		if _, err := b.remove(ctx, pod, batch...); err != nil {
 			return err
 		}
 	}

@@ -32,6 +32,7 @@ import (
 	"os"
 	"os/signal"
 	"slices"
+	"strings"
 	"syscall"
 	"time"
 
@@ -47,8 +48,8 @@ Run this benchmark through hack/bench.sh, which sets the flags that describe the
 local cluster is not running, the script starts it and shuts it down afterward.
 
 Examples:
-  # Compare an addition with a new pod and the runtime baseline (about two minutes)
-  hack/bench.sh --scenarios=plain --runs=5
+  # Compare an addition with a new pod and the runtime baseline (about a minute)
+  hack/bench.sh --scenarios=plain
 
   # Measure the cost of a steady load of two containers per second across ten pods
   hack/bench.sh --scenarios=churn --churn-pods=10 --churn-rates=2`
@@ -94,30 +95,29 @@ func parseOptions(args []string) (options, error) {
 	flags.StringVar(&o.cgroupParent, "cgroup-parent", "", "Parent cgroup for the runtime baseline's sandboxes. Must not be managed by the kubelet. Removed after the run if it is empty. Defaults to the container runtime's default.")
 	flags.StringVar(&o.node, "node", "", "Name of the node that runs the benchmark. Required if the cluster has more than one node.")
 	flags.StringVar(&o.image, "image", imageutils.GetE2EImage(imageutils.BusyBox), "Image with a shell that supports EPOCHREALTIME. This image and agnhost, which the image change uses, must be present on the node.")
-	flags.StringVar(&o.outputDir, "output-dir", "", "Directory for the report as text and as PerfData JSON. If unset, the report is only printed to standard output.")
+	flags.StringVar(&o.outputDir, "output-dir", "", "Directory for the report as text and as PerfData JSON, and for its summary in the format of benchstat. If unset, the report is printed instead of its summary.")
 	flags.StringToIntVar(&o.pids, "pid", nil, "Processes to measure during churn, as name=pid. May be repeated. The process named kubelet is paused for a few seconds during each baseline sample. The removal baseline and the containers and fill scenarios require the kubelet's PID.")
 	flags.StringVar(&o.kubeletDir, "kubelet-dir", "", "Root directory of the kubelet. If set, the churn scenario counts pod checkpoint writes.")
 	flags.DurationVar(&o.timeout, "timeout", 5*time.Minute, "How long to wait for a single operation before the run fails.")
-	defaults := slices.DeleteFunc(scenarioNames(), func(name string) bool { return slices.Contains([]string{race, controlPlane}, name) })
-	flags.StringSliceVar(&names, "scenarios", defaults, "Scenarios to run. The order is fixed. Some scenarios are compared with the runtime baseline only if plain also runs. Two more scenarios are available. "+
+	flags.StringSliceVar(&names, "scenarios", defaultScenarios, "Scenarios to run, in this fixed order: "+strings.Join(scenarioNames(), ", ")+". The summary covers only the default ones. Some scenarios are compared with the runtime baseline only if plain also runs. "+
 		race+" counts the pods that a full node rejects during --churn-duration. "+
 		controlPlane+" updates pods on --nodes simulated nodes, using --churn-rates, --churn-dwell and --churn-duration.")
 	flags.BoolVar(&o.checkOnly, "check-flags", false, "Validate the flags and exit.")
 	if err := flags.MarkHidden("check-flags"); err != nil {
 		return o, err
 	}
-	flags.IntVar(&o.runs, "runs", 20, "Number of runs of each scenario except fill, churn, race and controlplane.")
-	flags.DurationVar(&o.pause, "pause", 500*time.Millisecond, "Mean pause between samples. Each pause is randomized between 50 and 150 percent of this value.")
-	flags.IntSliceVar(&o.containers, "containers", []int{1, 30, 100, 200}, "Numbers of idle containers in the pods of the containers scenario.")
+	flags.IntVar(&o.runs, "runs", 9, "Number of runs of each scenario except fill, churn, throughput, race and controlplane.")
+	flags.DurationVar(&o.pause, "pause", 150*time.Millisecond, "Mean pause between samples. Each pause is randomized between 50 and 150 percent of this value.")
+	flags.IntSliceVar(&o.containers, "containers", []int{30}, "Numbers of idle containers in the pods of the containers scenario.")
 	flags.IntVar(&o.fill, "fill", 100, "Number of containers that the fill scenario adds to one pod.")
 	flags.IntVar(&o.nodes, "nodes", 1000, "Number of simulated nodes in the controlplane scenario. Each node has 5 pods.")
 	flags.IntVar(&o.batch, "batch", 10, "Number of containers to add in the batch scenario.")
 	flags.IntVar(&o.claims, "claims", 30, "Number of pods that concurrently receive a container in the claims scenario.")
-	flags.DurationVar(&o.churnDuration, "churn-duration", time.Minute, "How long the churn scenario starts new cycles at each rate.")
+	flags.DurationVar(&o.churnDuration, "churn-duration", 20*time.Second, "How long the churn scenario starts new cycles at each rate.")
 	flags.DurationVar(&o.churnDwell, "churn-dwell", 0, "How long the churn scenario waits before it removes a container that is reported as running.")
 	flags.IntSliceVar(&o.churnPods, "churn-pods", []int{1, 20}, "Numbers of pods across which the churn scenario spreads its cycles.")
 	flags.IntVar(&o.churnSize, "churn-containers", 1, "Number of idle containers in each pod of the churn scenario.")
-	flags.Float64SliceVar(&o.churnRates, "churn-rates", []float64{1, 2, 4}, "Rates of the churn scenario, in cycles per second across all pods. A cycle adds and removes one container. Arrivals follow a Poisson process and are identical in every run.")
+	flags.Float64SliceVar(&o.churnRates, "churn-rates", []float64{3}, "Rates of the churn scenario, in cycles per second across all pods. A cycle adds and removes one container. Arrivals follow a Poisson process and are identical in every run.")
 	if err := flags.Parse(args); err != nil {
 		return o, err
 	}

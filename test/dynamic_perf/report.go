@@ -21,7 +21,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -35,6 +34,7 @@ import (
 type report struct {
 	results  []*result
 	measures []measure
+	summary  []summaryRow
 	notes    []string
 	// baselineRetries counts the baseline samples that had to be retried.
 	baselineRetries int
@@ -225,14 +225,20 @@ func (r *report) perfData() *perftype.PerfData {
 	return data
 }
 
-// write prints the report to standard output. If directory is not empty, it also writes the report
-// files there.
+// write prints the summary, and writes all results to the directory. Without a directory, or if
+// the scenarios have no summary, it prints all results instead.
 func (r *report) write(directory string) error {
 	if r.baselineRetries > 0 {
 		r.note(fmt.Sprintf("%d baseline samples were retried because the kubelet stopped their sandbox", r.baselineRetries))
 	}
-	if err := r.writeText(os.Stdout); err != nil {
+	var text strings.Builder
+	if err := r.writeText(&text); err != nil {
 		return err
+	}
+	if directory == "" || len(r.summary) == 0 {
+		fmt.Print(text.String())
+	} else {
+		fmt.Print(r.summaryTable())
 	}
 	if directory == "" {
 		return nil
@@ -240,21 +246,16 @@ func (r *report) write(directory string) error {
 	if err := os.MkdirAll(directory, 0o755); err != nil {
 		return err
 	}
-	var text strings.Builder
-	if err := r.writeText(&text); err != nil {
-		return err
-	}
 	data, err := json.MarshalIndent(r.perfData(), "", "  ")
 	if err != nil {
 		return err
 	}
-	files := map[string]string{"dynamic_perf.txt": text.String(), "dynamic_perf.json": string(data) + "\n"}
-	for _, name := range slices.Sorted(maps.Keys(files)) {
-		path := filepath.Join(directory, name)
-		if err := os.WriteFile(path, []byte(files[name]), 0o644); err != nil {
+	files := map[string]string{"dynamic_perf.txt": text.String(), "dynamic_perf.json": string(data) + "\n", "summary.txt": r.summaryForBenchstat()}
+	for name, content := range files {
+		if err := os.WriteFile(filepath.Join(directory, name), []byte(content), 0o644); err != nil {
 			return err
 		}
-		fmt.Println("Wrote", path)
 	}
+	fmt.Println("All results are in", filepath.Join(directory, "dynamic_perf.txt"))
 	return nil
 }

@@ -50,9 +50,13 @@ var scenarios = []scenario{
 	{"exit", (*benchmark).exit},
 	{"volumes", (*benchmark).volumes},
 	{"churn", (*benchmark).churn},
+	{"throughput", (*benchmark).throughput},
 	{race, (*benchmark).race},
 	{controlPlane, (*benchmark).controlPlane},
 }
+
+// defaultScenarios are the scenarios that the summary covers.
+var defaultScenarios = []string{"plain", "containers", "batch", "churn"}
 
 func scenarioNames() []string {
 	var names []string
@@ -144,6 +148,10 @@ func (b *benchmark) plain(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	b.report.summarizeLatency("RuntimeAlone", name, opBaseline, milestoneFirstInstruction)
+	b.report.summarizeLatency("NewPod", name, opNewPod, milestoneFirstInstruction)
+	b.report.summarizeLatency("Add", name, opAdd, milestoneFirstInstruction)
+	b.report.summarizeLatency("Remove", name, opRemove, milestoneTerminated)
 	return b.deletePods(ctx, target...)
 }
 
@@ -198,6 +206,7 @@ func (b *benchmark) batch(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	b.report.summarizeLatency(fmt.Sprintf("Add/batch=%d", b.options.batch), name, opAdd, milestoneFirstInstruction)
 	return b.deletePods(ctx, target...)
 }
 

@@ -160,6 +160,9 @@ func TestScenariosTakeAllSamplesAndDeleteTheirPods(t *testing.T) {
 		if s.name == "exit" {
 			continue // The fake runtime sends no events.
 		}
+		if s.name == "throughput" {
+			continue // There is no kubelet to pause. See TestRuntimeCyclesFitEventQueue.
+		}
 		if err := s.run(b, t.Context()); err != nil {
 			t.Fatalf("%s: %v", s.name, err)
 		}
@@ -188,6 +191,14 @@ func TestScenariosTakeAllSamplesAndDeleteTheirPods(t *testing.T) {
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("samples (-want +got):\n%s", diff)
+	}
+
+	var summary []string
+	for _, row := range b.report.summary {
+		summary = append(summary, row.name)
+	}
+	if diff := cmp.Diff([]string{"RuntimeAlone", "NewPod", "Add", "Remove", "Add/containers=4", "Add/batch=5"}, summary); diff != "" {
+		t.Errorf("summary (-want +got):\n%s", diff)
 	}
 
 	if err := b.cleanup(t.Context()); err != nil {

@@ -193,11 +193,14 @@ func watchTraffic(metrics testutil.Metrics) map[string]float64 {
 	return traffic
 }
 
+// runtimeCallPrefix begins the name of each counter of CRI calls.
+const runtimeCallPrefix = "CRI "
+
 // kubeletCounters returns the kubelet's counts of CRI calls, relists and pod syncs.
 func kubeletCounters(metrics testutil.Metrics) map[string]float64 {
 	counters := map[string]float64{}
 	for _, s := range metrics["kubelet_runtime_operations_total"] {
-		counters["CRI "+string(s.Metric["operation_type"])] += float64(s.Value)
+		counters[runtimeCallPrefix+string(s.Metric["operation_type"])] += float64(s.Value)
 	}
 	counters["relists"] = sum(metrics, "kubelet_pleg_relist_duration_seconds_count")
 	counters["relists of a pod"] = sum(metrics, "kubelet_pleg_pod_relist_duration_seconds_count")
@@ -244,10 +247,6 @@ func readMachine() (processUsage, error) {
 func seconds(s float64) time.Duration {
 	return time.Duration(s * float64(time.Second))
 }
-
-// idleSampleDuration is how long idle CPU usage is measured before a load. It covers at least two
-// kubelet housekeeping passes and one node lease renewal.
-const idleSampleDuration = 10 * time.Second
 
 // coresUsed returns the average number of cores that each process uses during the given duration.
 func (b *benchmark) coresUsed(ctx context.Context, duration time.Duration) (map[string]float64, error) {
@@ -297,8 +296,13 @@ func (r *report) usage(scenario string, before, after *usage, idleCores map[stri
 		current := after.processes[name]
 		r.measure(scenario, "CPU of "+name, current.since(previous).Seconds()/elapsed.Seconds(), "cores")
 		r.measure(scenario, "CPU of "+name+" when idle", idleCores[name], "cores")
-		perCycle("CPU of "+name+" above idle", milliseconds(current.since(previous)-seconds(idleCores[name]*elapsed.Seconds())), "ms/cycle")
+		perCycle(cpuAboveIdle(name), milliseconds(current.since(previous)-seconds(idleCores[name]*elapsed.Seconds())), "ms/cycle")
 		r.measure(scenario, "memory of "+name+" before", previous.memoryBytes/mebibyte, "MiB")
 		r.measure(scenario, "memory of "+name+" after", current.memoryBytes/mebibyte, "MiB")
 	}
+}
+
+// cpuAboveIdle returns the name of the measure for the CPU time that a cycle costs the process.
+func cpuAboveIdle(process string) string {
+	return "CPU of " + process + " above idle"
 }
