@@ -34,43 +34,14 @@ set -o errexit -o nounset -o pipefail
 
 source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 source "${REPO_ROOT}/hack/lib/test.sh"
+source "${REPO_ROOT}/hack/lib/upstream.sh"
 
-VERSION=${UPSTREAM_VERSION:-v1.38.0-rc.0}
-UPSTREAM=${REPO_ROOT}/_output/upstream/${VERSION}
 PATCHED_OUT=${GO_OUT}
 RESULTS=${TEST_OUT}/upstream
 CLUSTER=${REPO_ROOT}/hack/local-up-cluster.sh
 export LOCAL_UP_CLUSTER=${CLUSTER} ISOLATED=true
 # The client's report also has unit tests, which say nothing about compatibility.
 COUNTED="[contains(@classname, 'e2e')]"
-
-# upstream::copy copies the module $1 (path@version) to the directory $2.
-upstream::copy() {
-  local module
-  module=$(go -C / mod download -json "$1") || log::die "cannot download $1: $(jq --raw-output .Error <<<"${module}")"
-  mkdir -p "$2"
-  cp --recursive --no-preserve=mode "$(jq --raw-output .Dir <<<"${module}")/." "$2"
-}
-
-# upstream::build builds the release from its Go modules, without this project's patches.
-upstream::build() {
-  local tree=${UPSTREAM}/tree module
-  local -x GOTOOLCHAIN=go1.27.3
-  log::step "downloading Kubernetes ${VERSION}"
-  rm -rf "${UPSTREAM}"
-  upstream::copy "k8s.io/kubernetes@${VERSION}" "${tree}"
-  rm -rf "${tree}/vendor"
-  # These two examples are not published for every release, and nothing imports them.
-  sed -i -E '/k8s\.io\/sample-(controller|cli-plugin)/d' "${tree}/go.mod" "${tree}/go.work"
-  sed -n 's|^\t\./staging/src/||p' "${tree}/go.work" | while read -r module; do
-    upstream::copy "${module}@v0${VERSION#v1}" "${tree}/staging/src/${module}"
-  done
-  TREE=${tree} GO_OUT=${UPSTREAM}/building KUBE_GIT_VERSION=${VERSION} KUBE_GIT_COMMIT=unknown \
-    "${REPO_ROOT}/hack/build.sh" kube-apiserver kube-controller-manager kube-scheduler kube-proxy \
-    kubelet kubectl ginkgo e2e.test
-  mv "${UPSTREAM}/building" "${UPSTREAM}/bin"
-  rm -rf "${tree}"
-}
 
 # run::e2e runs upstream's e2e specs.
 run::e2e() {
@@ -110,9 +81,7 @@ deps::built kubelet
 if cluster::exists; then
   log::die "the local cluster is running, but these tests start their own; run: make down"
 fi
-if [[ ! -d ${UPSTREAM}/bin ]]; then
-  upstream::build
-fi
+upstream::build "${UPSTREAM_COMPONENTS[@]}" ginkgo e2e.test
 trap '"${CLUSTER}" down' EXIT
 rm -rf "${RESULTS}"
 
@@ -121,4 +90,4 @@ on_cluster patched "" e2e
 on_cluster upstream "${control_plane} kubelet kube-proxy" client
 on_cluster mixed "${control_plane}" e2e client
 trap - EXIT
-test::summary "Upstream is Kubernetes ${VERSION}. The results are in ${RESULTS}."
+test::summary "Upstream is Kubernetes ${UPSTREAM_VERSION}. The results are in ${RESULTS}."
