@@ -238,6 +238,12 @@ bench: tree ## Benchmark adding and removing containers against the runtime base
 	@hack/build.sh cluster dynamic_perf
 	@hack/bench.sh $(FLAGS)
 
+.PHONY: bench-compare
+bench-compare: tree ## Compare the benchmark with another build (WITH=1.38 or WITH=<directory of binaries>)
+	$(if $(WITH),,$(error Set WITH to 1.38 or to a directory of binaries, as in 'make bench-compare WITH=1.38'))
+	@hack/build.sh cluster dynamic_perf benchstat
+	@hack/bench/compare.sh $(WITH:~/%=$(HOME)/%) $(FLAGS)
+
 ##@ Checks
 
 .PHONY: verify

@@ -26,7 +26,9 @@ updates:
   - dependency-name: github.com/rhysd/actionlint
   - dependency-name: github.com/vale-cli/vale/v3
   - dependency-name: go.etcd.io/etcd/server/v3
+  - dependency-name: golang.org/x/perf
   - dependency-name: golang.org/x/vuln
+  - dependency-name: gonum.org/v1/plot
   - dependency-name: gotest.tools/gotestsum
   - dependency-name: sigs.k8s.io/kind
   - dependency-name: sigs.k8s.io/kwok

@@ -64,6 +64,7 @@ TREE_TOOLS=(crictl metrics-server addons)
 PLAIN_TOOLS=(
   # name          module          package                                        options
   'actionlint     actionlint      github.com/rhysd/actionlint/cmd/actionlint'
+  'benchstat      bench           golang.org/x/perf/cmd/benchstat'
   'crane          kyverno-1.18    github.com/google/go-containerregistry/cmd/crane strip fast'
   'etcd           etcd            go.etcd.io/etcd/server/v3'
   'gatekeeper     gatekeeper      github.com/open-policy-agent/gatekeeper/v3     strip fast'

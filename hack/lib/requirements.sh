@@ -100,6 +100,7 @@ needs test-controllers        up check:root disk:14
 needs test-gvisor             up build/gvisor
 needs test-conformance        kind-up check:inotify disk:16
 needs bench                   up check:root
+needs bench-compare           bench disk:16
 needs verify                  build verify/{boilerplate,prose,shellcheck,upstream}
 needs verify-all              verify verify/{alerts,codegen,vulnerabilities} disk:20
 needs verify-series           build
