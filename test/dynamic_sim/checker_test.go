@@ -610,8 +610,11 @@ func (k *checker) callBegan(c *call) {
 	if a := k.attempts[c.container]; a != nil && c.method == "RemoveContainer" {
 		a.deletedInEviction = k.mayBeEvicted(p)
 		if p.mayRestartAll() {
-			p.resetAt = time.Now()
 			k.containerReset(c.container)
+		}
+		// The kubelet also deletes removed containers without such a rule.
+		if p.mayRestartAll() && !a.spec.removed {
+			p.resetAt = time.Now()
 		}
 	}
 	if a := k.attempts[c.container]; a != nil && c.isStop() {
