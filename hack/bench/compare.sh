@@ -13,6 +13,7 @@
 # WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
 # See the License for the specific language governing permissions and
 # limitations under the License.
+
 # Compares the benchmark results of this checkout with those of other builds. The builds take turns,
 # each time on a new local cluster, so that a change in the machine's speed affects all of them.
 # benchstat then prints one comparison for each other build.
