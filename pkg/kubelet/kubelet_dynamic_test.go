@@ -198,7 +198,7 @@ func TestSyncPodReportsPodCgroupErrorAsFailedResize(t *testing.T) {
 	require.Equal(t, "the cgroup is read-only", conditions[0].Message)
 }
 
-// detachingPodWorkers become dynamic with their first update, as the real ones do after an addition.
+// detachingPodWorkers become dynamic with their first update, like real ones after an addition.
 type detachingPodWorkers struct {
 	PodWorkers
 	dynamic bool
