@@ -362,7 +362,11 @@ func (b *benchmark) removeSandbox(ctx context.Context, id string) error {
 
 // removeSandboxes removes all sandboxes of this run.
 func (b *benchmark) removeSandboxes(ctx context.Context) error {
-	sandboxes, err := b.runtime.ListPodSandbox(ctx, &runtimeapi.PodSandboxFilter{LabelSelector: map[string]string{runLabel: b.namespace}})
+	return b.removeMatchingSandboxes(ctx, &runtimeapi.PodSandboxFilter{LabelSelector: map[string]string{runLabel: b.namespace}})
+}
+
+func (b *benchmark) removeMatchingSandboxes(ctx context.Context, filter *runtimeapi.PodSandboxFilter) error {
+	sandboxes, err := b.runtime.ListPodSandbox(ctx, filter)
 	if err != nil {
 		return fmt.Errorf("list the sandboxes of this run: %w", err)
 	}

@@ -18,7 +18,6 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"math"
 	"time"
 
@@ -53,19 +52,10 @@ func (b *benchmark) settle(ctx context.Context, scenario string) (map[string]flo
 // removeStoppedSandboxes removes what is left of the pods that the run has deleted. Otherwise, the
 // kubelet's garbage collection would remove it during a later measurement.
 func (b *benchmark) removeStoppedSandboxes(ctx context.Context) error {
-	sandboxes, err := b.runtime.ListPodSandbox(ctx, &runtimeapi.PodSandboxFilter{
+	return b.removeMatchingSandboxes(ctx, &runtimeapi.PodSandboxFilter{
 		State:         &runtimeapi.PodSandboxStateValue{State: runtimeapi.PodSandboxState_SANDBOX_NOTREADY},
 		LabelSelector: map[string]string{kubelettypes.KubernetesPodNamespaceLabel: b.namespace},
 	})
-	if err != nil {
-		return fmt.Errorf("list the sandboxes of deleted pods: %w", err)
-	}
-	for _, sandbox := range sandboxes {
-		if err := b.removeSandbox(ctx, sandbox.Id); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // steadyUsage takes samples until two in a row agree, or up to maxIdleSamples. It returns the mean
