@@ -91,17 +91,17 @@ type callCounts map[string]float64
 
 // Maximum call counts for a pod with eight other containers. A relist that finds a change reads the
 // status of every container. The limits allow for one more relist and sync than on an idle node.
+// Other operations must not occur. For example, an addition reuses the status of the sandbox.
 var (
 	additionCallLimits = callCounts{
-		"API PATCH pods/status":     2,
-		"checkpoint writes":         1,
-		"pod relists":               3,
-		"runtime container_status":  18,
-		"runtime create_container":  1,
-		"runtime image_status":      2,
-		"runtime podsandbox_status": 2,
-		"runtime start_container":   1,
-		"pod syncs":                 4,
+		"API PATCH pods/status":    2,
+		"checkpoint writes":        1,
+		"pod relists":              3,
+		"runtime container_status": 18,
+		"runtime create_container": 1,
+		"runtime image_status":     2,
+		"runtime start_container":  1,
+		"pod syncs":                4,
 	}
 	removalCallLimits = callCounts{
 		"API PATCH pods/status":     2,
