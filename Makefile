@@ -70,12 +70,12 @@ down: ## Stop the local cluster and revert its changes to the host
 
 .PHONY: demo
 demo: up ## Add a container to a running pod, then remove the container
-	@hack/demo.sh
+	@hack/demo/run.sh
 
 .PHONY: demo-sim
 demo-sim: tree ## Show an addition, a deferral and a removal on a simulated runtime; needs no root
 	@hack/build.sh dynamic_sim
-	@hack/demo-sim.sh
+	@hack/demo/sim.sh
 
 .PHONY: demo-slurm
 demo-slurm: up ## Start Slurm in a pod, and run a job step as an added container
@@ -112,94 +112,94 @@ vm-down: ## Delete the VM cluster
 
 .PHONY: test-quick
 test-quick: preflight ## Format-check, vet and unit-test what differs from the last commit; needs no root
-	@hack/test-quick.sh
+	@hack/testing/quick.sh
 
 .PHONY: test
 # hack/test.sh checks the machine itself, because its needs depend on the groups that can run.
 test: $(if $(WHAT),tree) ## Run the tests that this machine can run, or the unit tests of WHAT=./pkg/kubelet
-	@$(if $(WHAT),hack/test-unit.sh $(WHAT) $(KUBE_TEST_ARGS),hack/test.sh)
+	@$(if $(WHAT),hack/testing/unit.sh $(WHAT) $(KUBE_TEST_ARGS),hack/test.sh)
 
 .PHONY: test-slow
 test-slow: ## Run every slow suite in turn, or SUITES='swap slurm', and print a table
-	@hack/test-slow.sh $(SUITES)
+	@hack/testing/slow.sh $(SUITES)
 
 .PHONY: test-unit
 test-unit: tree ## Run the unit tests of every package that the overlay changes
 	@hack/build.sh gotestsum
-	@hack/test-unit.sh
+	@hack/testing/unit.sh
 
 .PHONY: test-sim
 test-sim: tree ## Run the kubelet simulator (FLAGS='-duration=5m -seed=1')
 	@hack/build.sh gotestsum dynamic_sim dynamic_sim_upstream
-	@hack/test-sim.sh $(FLAGS)
+	@hack/testing/sim.sh $(FLAGS)
 
 .PHONY: test-control-plane
 test-control-plane: tree ## Compare the control plane with unpatched Kubernetes (FLAGS='-seed=1 -pods=500')
 	@hack/build.sh gotestsum dynamic_controlplane dynamic_controlplane_upstream
-	@hack/test-control-plane.sh $(FLAGS)
+	@hack/testing/control-plane.sh $(FLAGS)
 
 .PHONY: test-integration
 test-integration: tree ## Run integration tests against etcd and kube-apiserver (WHAT=<packages>)
 	@hack/build.sh gotestsum etcd
-	@hack/test-integration.sh $(WHAT) $(KUBE_TEST_ARGS)
+	@hack/testing/integration.sh $(WHAT) $(KUBE_TEST_ARGS)
 
 .PHONY: test-e2e
 test-e2e: tree ## Run e2e specs on the local cluster (FOCUS=<regexp>)
 	@hack/build.sh cluster e2e metrics-server
-	@hack/test-e2e.sh $(if $(FOCUS),'$(FOCUS)')
+	@hack/testing/e2e/run.sh $(if $(FOCUS),'$(FOCUS)')
 
 .PHONY: test-e2e-kind
 test-e2e-kind: kind-image ## Run e2e specs on a kind cluster (FOCUS=<regexp>)
 	@hack/build.sh e2e
-	@LOCAL_UP_CLUSTER=hack/kind.sh hack/test-e2e.sh $(if $(FOCUS),'$(FOCUS)')
+	@LOCAL_UP_CLUSTER=hack/kind.sh hack/testing/e2e/run.sh $(if $(FOCUS),'$(FOCUS)')
 
 .PHONY: test-client
 test-client: tree ## Test the client library, the plugin and the integrations on the local cluster (FLAGS=<flags>)
 	@hack/build.sh cluster haproxy gotestsum
-	@hack/test-client.sh -timeout=2h $(FLAGS)
+	@hack/testing/client.sh -timeout=2h $(FLAGS)
 
 .PHONY: test-swap
 test-swap: tree ## Test sidecar and daemon upgrades under load on a temporary kind cluster
 	@hack/build.sh haproxy kubectl-dynamic gotestsum
 	@hack/kind-image.sh
-	@hack/test-swap.sh
+	@hack/testing/swap.sh
 
 .PHONY: test-docs
 test-docs: tree ## Run the commands in the documentation on the local cluster
 	@hack/build.sh cluster haproxy dra-test-driver gotestsum
-	@hack/test-docs.sh
+	@hack/testing/docs/run.sh
 
-.PHONY: test-model
-test-model: tree ## Fuzz container and volume specs on the local cluster (FLAGS=<flags>)
-	@hack/build.sh cluster dynamic_model gotestsum
-	@hack/test-model.sh $(FLAGS)
+.PHONY: test-fuzz
+test-fuzz: tree ## Fuzz container and volume specs on the local cluster (FLAGS=<flags>)
+	@hack/build.sh cluster dynamic_fuzz gotestsum
+	@hack/testing/fuzz.sh $(FLAGS)
 
 .PHONY: test-e2e-vm
 test-e2e-vm: tree ## Run e2e specs on the VM cluster (FOCUS=<regexp>)
 	@hack/build.sh cluster e2e metrics-server
-	@LOCAL_UP_CLUSTER=hack/vm.sh hack/test-e2e.sh $(if $(FOCUS),'$(FOCUS)')
+	@LOCAL_UP_CLUSTER=hack/vm.sh hack/testing/e2e/run.sh $(if $(FOCUS),'$(FOCUS)')
 
 .PHONY: test-lifecycle
 test-lifecycle: tree ## Install, upgrade and uninstall a release on an unpatched kubeadm cluster
-	@hack/test-lifecycle.sh
+	@hack/testing/lifecycle/run.sh
 
 .PHONY: test-skew
 test-skew: test-lifecycle ## The same as test-lifecycle, which includes version skew
 
-.PHONY: test-upstream
-test-upstream: tree ## Test compatibility with Kubernetes 1.38 (UPSTREAM_VERSION=<version>)
+.PHONY: test-compatibility
+test-compatibility: tree ## Test compatibility with Kubernetes 1.38 (UPSTREAM_VERSION=<version>)
 	@hack/build.sh cluster haproxy gotestsum
-	@hack/test-upstream.sh
+	@hack/testing/compatibility.sh
 
 .PHONY: test-policy-engines
 test-policy-engines: tree ## Test admission with real webhooks (ENGINES='gatekeeper kyverno kyverno-1.18 istio')
 	@hack/build.sh cluster $(or $(ENGINES),gatekeeper kyverno kyverno-1.18 istio)
-	@hack/test-policy-engines.sh $(ENGINES)
+	@hack/testing/policy-engines/run.sh $(ENGINES)
 
 .PHONY: test-mcp
 test-mcp: tree ## Test the MCP server with the official Python SDK on the local cluster
 	@hack/build.sh cluster
-	@hack/test-mcp.sh
+	@hack/testing/mcp.sh
 
 .PHONY: test-slurm
 test-slurm: tree ## Test the Slurm integration and its task page on the local cluster (FLAGS=<flags>)
@@ -221,22 +221,22 @@ test-kuberay: kind-image ## Test the Ray plugin with KubeRay and Kueue on a temp
 .PHONY: test-controllers
 test-controllers: tree ## Test the plugin with Kueue, LeaderWorkerSet and agent-sandbox (FLAGS=<flags>)
 	@hack/build.sh cluster gotestsum
-	@hack/test-controllers.sh $(FLAGS)
+	@hack/testing/controllers.sh $(FLAGS)
 
 .PHONY: test-gvisor
 test-gvisor: tree ## Build gVisor and test it on the local cluster (STEPS='page e2e')
 	@hack/build.sh cluster gvisor e2e metrics-server
-	@hack/test-gvisor.sh $(STEPS)
+	@hack/testing/gvisor/run.sh $(STEPS)
 
 .PHONY: test-conformance
 test-conformance: tree ## Compare conformance results of patched and unpatched clusters (FOCUS=<regexp>)
 	@hack/build.sh e2e
-	@hack/test-conformance.sh $(if $(FOCUS),'$(FOCUS)')
+	@hack/testing/conformance/run.sh $(if $(FOCUS),'$(FOCUS)')
 
 .PHONY: bench
 bench: tree ## Benchmark adding and removing containers against the runtime baseline (FLAGS=<flags>)
 	@hack/build.sh cluster dynamic_perf
-	@hack/bench.sh $(FLAGS)
+	@hack/bench/run.sh $(FLAGS)
 
 .PHONY: bench-compare
 bench-compare: tree ## Compare the benchmark with another build (WITH=1.38 or WITH=<directory of binaries>)
@@ -256,7 +256,7 @@ verify-all: tree ## Run all checks, including the slow ones
 
 .PHONY: verify-series
 verify-series: tree ## Verify that each commit of the series applies and builds
-	@hack/verify-series.sh
+	@hack/verify/series.sh
 
 .PHONY: update
 update: tree ## Update generated files and save them; WHAT=lint applies the linter's fixes instead

@@ -54,7 +54,7 @@ source "${REPO_ROOT}/hack/lib/third-party.sh"
 
 COMPONENTS=(kube-apiserver kubelet kube-controller-manager kube-scheduler kube-proxy kubectl kubectl-dynamic)
 KUBERNETES=("${COMPONENTS[@]}" kubeadm)
-TEST_BINARIES=(ginkgo e2e.test dra-test-driver dynamic_perf dynamic_model dynamic_{sim,controlplane}{,_upstream})
+TEST_BINARIES=(ginkgo e2e.test dra-test-driver dynamic_perf dynamic_fuzz dynamic_{sim,controlplane}{,_upstream})
 CONTAINERD=(containerd containerd-shim-runc-v2 ctr)
 RUNTIME_TOOLS=("${CONTAINERD[@]}" runc crictl cni)
 # Built after the tree, with build::tool_in_tree.
@@ -338,7 +338,7 @@ build::tree() {
       kubectl-dynamic) build::plugin ;;
       dra-test-driver) ln --force "${GO_OUT}"/{,dra-}test-driver ;;
       e2e.test) build::test e2e.test ./test/e2e ;;
-      dynamic_controlplane|dynamic_model|dynamic_sim) build::test "${name}.test" "./test/${name}" ;;
+      dynamic_controlplane|dynamic_fuzz|dynamic_sim) build::test "${name}.test" "./test/${name}" ;;
       dynamic_sim_upstream) build::upstream_test dynamic_sim pkg/kubelet pkg/volume ;;
       # The patches to the versioned types and their clients have no logic. Reverting them would
       # recompile almost every package.

@@ -116,7 +116,7 @@ release::licenses() {
 release::sbom() {
   SYFT_CHECK_FOR_APP_UPDATE=false "${GO_OUT}/syft" scan "dir:$1" --quiet \
     --source-name="kubernetes-$2" --source-version="${KUBE_GIT_VERSION}" --output=spdx-json |
-    jq --arg id "$2-$(cat "$1"/kube* | sha256sum | cut -c -32)" --from-file "${REPO_ROOT}/hack/release/sbom.jq"
+    jq --arg id "$2-$(cat "$1"/kube* | sha256sum | cut -c -32)" --from-file "${REPO_ROOT}/hack/lib/sbom.jq"
 }
 
 # release::krew archives the plugin in the directory $1, and adds platform $2 to the krew manifest.

@@ -62,7 +62,7 @@ declare -A INPUTS=(
   [sim]='test-sim dynamic_sim dynamic_sim_upstream'
   [control-plane]='test-control-plane dynamic_controlplane dynamic_controlplane_upstream'
   [network]='cluster-host'
-  [model]='test-model cluster dynamic_model'
+  [model]='test-fuzz cluster dynamic_fuzz'
   [sim-runtime]='up cluster dynamic_sim'
   [e2e]='test-e2e cluster e2e metrics-server'
   [e2e-disk]='test-e2e cluster e2e'
@@ -133,10 +133,10 @@ test::prepare_and_verify() {
     hack/kind-image.sh || true
   fi
   if test::enabled unit; then
-    COMPILE_ONLY=true hack/test-unit.sh || true
+    COMPILE_ONLY=true hack/testing/unit.sh || true
   fi
   if test::enabled integration; then
-    COMPILE_ONLY=true hack/test-integration.sh || true
+    COMPILE_ONLY=true hack/testing/integration.sh || true
   fi
   if test::enabled verify; then
     hack/verify.sh
@@ -169,7 +169,7 @@ test::model() {
   if ! cluster::exists; then
     run=(unshare --net sh -c 'ip link set lo up && exec "$@"' sh)
   fi
-  "${run[@]}" hack/test-model.sh -seed=1 -duration=1m
+  "${run[@]}" hack/testing/fuzz.sh -seed=1 -duration=1m
 }
 
 # test::on_cluster runs a command on the local cluster, and leaves the cluster running for the next
@@ -182,14 +182,14 @@ test::on_cluster() {
 test::e2e() {
   local specs=${FEATURE_SPECS} skip="--skip=\[Slow\]|${DISK_SPECS}"
   if [[ ${TEST_LONG:-} == true ]]; then
-    hack/test-e2e.sh '' "${skip}"
+    hack/testing/e2e/run.sh '' "${skip}"
     return
   fi
   if test::enabled e2e-kind; then
     specs+=".*\[Disruptive\]|$(e2e::known_failures kind | cut --fields=1 | paste --serial --delimiters='|')"
   fi
   # Skip the node failure specs explicitly. Outside the VM, they take a minute to skip themselves.
-  hack/test-e2e.sh "${specs}|(Pod InPlace Resize|Ephemeral Containers).*\[Conformance\]" \
+  hack/testing/e2e/run.sh "${specs}|(Pod InPlace Resize|Ephemeral Containers).*\[Conformance\]" \
     "${skip}|Dynamic Containers with node failures"
 }
 
@@ -198,7 +198,7 @@ test::e2e_kind() {
   if [[ ${TEST_LONG:-} != true ]]; then
     skip+='|\[Disruptive\]'
   fi
-  hack/kind-image.sh && LOCAL_UP_CLUSTER=hack/kind.sh hack/test-e2e.sh "${FEATURE_SPECS}" "${skip}"
+  hack/kind-image.sh && LOCAL_UP_CLUSTER=hack/kind.sh hack/testing/e2e/run.sh "${FEATURE_SPECS}" "${skip}"
 }
 
 test::clean_up() {
@@ -225,21 +225,21 @@ fi
 test::start_background verify test::prepare_and_verify
 test::group network hack/lib/cluster/host_test.sh network
 test::group model test::model
-test::group sim-runtime test::on_cluster hack/test-sim.sh -runtime
+test::group sim-runtime test::on_cluster hack/testing/sim.sh -runtime
 test::group e2e test::on_cluster test::e2e
-test::group client test::on_cluster env CLIENT_TESTS=e2e hack/test-client.sh -short
-test::group docs test::on_cluster hack/test-docs.sh
+test::group client test::on_cluster env CLIENT_TESTS=e2e hack/testing/client.sh -short
+test::group docs test::on_cluster hack/testing/docs/run.sh
 test::group verify test::finish_background
 # The specs for disk pressure depend on the host's free space, which builds change.
 test::finish_background
-test::group e2e-disk test::on_cluster env E2E_REPORT=e2e-disk hack/test-e2e.sh "${DISK_SPECS}"
+test::group e2e-disk test::on_cluster env E2E_REPORT=e2e-disk hack/testing/e2e/run.sh "${DISK_SPECS}"
 cluster::release || FAILURES+=$'\n'"cleaning up the local cluster"
-test::group unit hack/test-unit.sh
-test::group client-unit env CLIENT_TESTS=unit hack/test-client.sh -short
-test::group control-plane hack/test-control-plane.sh
-test::group integration hack/test-integration.sh
+test::group unit hack/testing/unit.sh
+test::group client-unit env CLIENT_TESTS=unit hack/testing/client.sh -short
+test::group control-plane hack/testing/control-plane.sh
+test::group integration hack/testing/integration.sh
 if test::enabled sim; then
-  test::start_background sim hack/test-sim.sh
+  test::start_background sim hack/testing/sim.sh
 fi
 test::group e2e-kind test::e2e_kind
 test::group sim test::finish_background

@@ -82,7 +82,7 @@ verify::client() {
   done
 }
 
-verify::preflight() { hack/preflight_test.sh; }
+verify::preflight() { hack/lib/preflight_test.sh; }
 
 verify::ownership() {
   hack/lib/cluster/host_test.sh ownership
@@ -116,7 +116,7 @@ verify::boilerplate() {
 }
 
 verify::links() {
-  files '*.md' | xargs -0 go run ./hack/links "${REPO_ROOT}"
+  files '*.md' | xargs -0 go run ./hack/verify/links "${REPO_ROOT}"
 }
 
 # verify::prose checks vocabulary and line length. It skips generated files, which have upstream's

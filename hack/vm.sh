@@ -341,7 +341,7 @@ vm::status_json() {
   fi
   jq --null-input --argjson host_status "${host_status}" --argjson vm_status "${vm_status}" --argjson pid "${pid}" \
     --arg script "${REPO_ROOT}/hack/vm.sh" --arg console "${CONSOLE}" --arg runtime "unix://${RUNTIME_SOCKET}" \
-    --from-file "${REPO_ROOT}/hack/vm/status.jq"
+    --from-file "${REPO_ROOT}/hack/lib/vm/status.jq"
   return "${result}"
 }
 

@@ -17,7 +17,7 @@ jobs:
     steps:
     - uses: actions/checkout@v6
     - id: list
-      run: echo "suites=$(hack/test-slow.sh --list | jq -Rnc '[inputs]')" >>"$GITHUB_OUTPUT"
+      run: echo "suites=$(hack/testing/slow.sh --list | jq -Rnc '[inputs]')" >>"$GITHUB_OUTPUT"
 
   suite:
     needs: list

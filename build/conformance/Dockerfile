@@ -13,7 +13,7 @@
 # limitations under the License.
 
 # Builds agnhost like test/images/agnhost/Dockerfile, but from Debian packages instead of Alpine.
-# Omits iperf, CoreDNS and the fake registry's images. See hack/test-conformance.sh.
+# Omits iperf, CoreDNS and the fake registry's images. See hack/testing/conformance/run.sh.
 
 FROM kindest/e2e:debian
 

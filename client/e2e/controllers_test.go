@@ -32,7 +32,7 @@ import (
 	"dynamic-containers/client/internal/preflight"
 )
 
-// These tests need the real controllers, which hack/test-controllers.sh installs.
+// These tests need the real controllers, which hack/testing/controllers.sh installs.
 
 // sleepers is a pod spec in YAML, with the containers main and sidecar. Only main has a request.
 const sleepers = `{terminationGracePeriodSeconds: 1, containers: [` +

@@ -15,7 +15,7 @@ limitations under the License.
 */
 
 // Package e2e tests the library, the plugin and the examples against the cluster that
-// CLIENT_KUBECONFIG names. hack/test-client.sh runs these tests.
+// CLIENT_KUBECONFIG names. hack/testing/client.sh runs these tests.
 package e2e
 
 import (

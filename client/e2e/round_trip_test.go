@@ -29,7 +29,7 @@ import (
 )
 
 // BenchmarkRoundTrip reports the median time that each way to run "sleep 0.3" needs on top of the
-// command's 300 ms, in a small and in a large pod. hack/bench.sh runs it.
+// command's 300 ms, in a small and in a large pod. hack/bench/run.sh runs it.
 func BenchmarkRoundTrip(b *testing.B) {
 	for _, size := range []int{1, 100} {
 		b.Run(fmt.Sprint("containers=", size), func(b *testing.B) { benchmarkRoundTrip(b, size) })

@@ -131,7 +131,7 @@ securityContext:
 }
 
 // TestSwapNodeExporter validates that the port of a daemon on the host network is hardly closed for
-// longer than with kubectl set image. hack/test-swap.sh provides the cluster and the images.
+// longer than with kubectl set image. hack/testing/swap.sh provides the cluster and the images.
 func TestSwapNodeExporter(t *testing.T) {
 	requireDebianImages(t)
 	const oldImage, newImage = "localhost/node-exporter:bookworm", "localhost/node-exporter:trixie"

@@ -25,7 +25,7 @@
 #
 # Environment:
 #   ROUNDS             how often to measure each build (default and minimum: 6)
-#   UPSTREAM_VERSION   the release that 1.38 stands for; see hack/test-upstream.sh
+#   UPSTREAM_VERSION   the release that 1.38 stands for; see hack/testing/compatibility.sh
 #
 # Writes _output/bench/<run>/comparison.txt. benchstat's input for a build is <build>/results.txt,
 # and the report and the log of a round are in <build>/<round>.
@@ -70,7 +70,7 @@ add_build() {
 measure() {
   local dir=${OUT}/$1/$2
   mkdir -p "${dir}"
-  GO_OUT=${OUT}/$1/bin BENCH_OUT=${dir} "${REPO_ROOT}/hack/bench.sh" "${FLAGS[@]}" >"${dir}/log" 2>&1 ||
+  GO_OUT=${OUT}/$1/bin BENCH_OUT=${dir} "${REPO_ROOT}/hack/bench/run.sh" "${FLAGS[@]}" >"${dir}/log" 2>&1 ||
     log::die "round $2 of $1 failed; see ${dir}/log"
   [[ -s ${dir}/summary.txt ]] || log::die "the scenarios have no summary; --scenarios must include a default one"
   cat "${dir}/summary.txt" >>"${OUT}/$1/results.txt"
@@ -93,7 +93,7 @@ if cluster::exists; then
 fi
 
 trap 'rm -rf "${OUT}"/*/bin' EXIT
-# hack/bench.sh stops its cluster, and must not be reported as a failed round.
+# hack/bench/run.sh stops its cluster, and must not be reported as a failed round.
 trap 'exit 130' INT
 add_build this "${GO_OUT}"
 for other in "${others[@]}"; do

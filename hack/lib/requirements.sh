@@ -75,7 +75,7 @@ needs vm-down
 # hack/test.sh adds the needs of each group that can run.
 needs test                    build
 needs test-quick              build check:clone
-# hack/test-slow.sh adds the needs of the selected suites.
+# hack/testing/slow.sh adds the needs of the selected suites.
 needs test-slow               up check:{root,clone}
 needs test-unit               build deb:curl disk:14
 needs test-sim                build
@@ -86,11 +86,11 @@ needs test-e2e-kind           kind-up
 needs test-client             up client-unit build/haproxy
 needs test-swap               kind-up build/haproxy summary
 needs test-docs               up build/haproxy deb:{python3-kubernetes,python3-venv}
-needs test-model              up
+needs test-fuzz              up
 needs test-e2e-vm             vm-up
 needs test-lifecycle          kind-up release disk:24
 needs test-skew               test-lifecycle
-needs test-upstream           test-client check:root summary disk:16
+needs test-compatibility           test-client check:root summary disk:16
 needs test-policy-engines     up check:root disk:20
 needs test-mcp                up check:root debian-image deb:python3-venv
 needs test-slurm              demo-slurm

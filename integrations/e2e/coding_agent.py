@@ -12,7 +12,7 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-"""Does the work of a coding agent through the MCP server. hack/test-mcp.sh runs this test.
+"""Does the work of a coding agent through the MCP server. hack/testing/mcp.sh runs this test.
 
 The arguments are the command of the server.
 """

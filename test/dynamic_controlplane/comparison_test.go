@@ -76,7 +76,7 @@ func TestMain(m *testing.M) {
 
 func TestSameAsUpstream(t *testing.T) {
 	if *upstreamBinary == "" {
-		t.Skip("requires -upstream; use hack/test-control-plane.sh")
+		t.Skip("requires -upstream; use hack/testing/control-plane.sh")
 	}
 	for _, gate := range gates {
 		featuregatetesting.SetFeatureGateDuringTest(t, utilfeature.DefaultFeatureGate, gate, true)

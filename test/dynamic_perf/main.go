@@ -44,15 +44,15 @@ import (
 
 const usageText = `Measures how long it takes to add a container to a running pod and to remove it.
 
-Run this benchmark through hack/bench.sh, which sets the flags that describe the cluster. If the
+Run this benchmark through hack/bench/run.sh, which sets the flags that describe the cluster. If the
 local cluster is not running, the script starts it and shuts it down afterward.
 
 Examples:
   # Compare an addition with a new pod and the runtime baseline (about a minute)
-  hack/bench.sh --scenarios=plain
+  hack/bench/run.sh --scenarios=plain
 
   # Measure the cost of a steady load of two containers per second across ten pods
-  hack/bench.sh --scenarios=churn --churn-pods=10 --churn-rates=2`
+  hack/bench/run.sh --scenarios=churn --churn-pods=10 --churn-rates=2`
 
 type options struct {
 	kubeconfig      string

@@ -67,7 +67,7 @@ func (k *checker) allows(e exemption) bool {
 // generator avoids the case.
 func TestExemptions(t *testing.T) {
 	if *upstreamBinary == "" {
-		t.Skip("without -upstream, neither G1 nor the exemptions are checked; use hack/test-sim.sh")
+		t.Skip("without -upstream, neither G1 nor the exemptions are checked; use hack/testing/sim.sh")
 	}
 	s := newSimulator()
 	defer s.stop()

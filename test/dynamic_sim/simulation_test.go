@@ -202,7 +202,7 @@ func replayTrace(t *testing.T, path string) {
 		t.Fatal(err)
 	}
 	if trace.Upstream && *upstreamBinary == "" {
-		t.Fatalf("%s: upstream: requires the flag -upstream; use hack/test-sim.sh", path)
+		t.Fatalf("%s: upstream: requires the flag -upstream; use hack/testing/sim.sh", path)
 	}
 	s := newSimulator()
 	defer s.stop()

@@ -67,7 +67,7 @@ func New(t testing.TB) *Fixture {
 	// KUBECONFIG might point to one of the user's own clusters.
 	kubeconfig := os.Getenv("CLIENT_KUBECONFIG")
 	if kubeconfig == "" {
-		t.Skip("requires a cluster; run hack/test-client.sh")
+		t.Skip("requires a cluster; run hack/testing/client.sh")
 	}
 	f := &Fixture{T: t}
 	config, err := clientcmd.BuildConfigFromFlags("", kubeconfig)

@@ -433,7 +433,7 @@ spec:
 
 @pytest.fixture
 def dra_driver(namespace):
-    with subprocess.Popen([INTEGRATION / "../../hack/dra-test-driver.sh"]) as driver:
+    with subprocess.Popen([INTEGRATION / "../../hack/demo/dra-test-driver.sh"]) as driver:
         kubectl(namespace, "apply", "-f", "-", input=GPUS)
         yield
         driver.terminate()

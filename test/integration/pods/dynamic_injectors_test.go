@@ -135,7 +135,7 @@ func hasOnlySignedImages(pod *v1.Pod) bool {
 }
 
 // TestCreateEquivalentInjectors runs imitations of real products against pods that they have
-// admitted. hack/test-policy-engines.sh runs some of the products themselves.
+// admitted. hack/testing/policy-engines/run.sh runs some of the products themselves.
 func TestCreateEquivalentInjectors(t *testing.T) {
 	client, _ := startDynamicServer(t, true, createEquivalentFlag)
 	add := func(fields string) string { return `{"spec":{"containers":[{"name":"w",` + fields + `}]}}` }

@@ -157,7 +157,7 @@ func TestDynamicPolicies(t *testing.T) {
 				setMetadata("", `"labels":{"tier":null}`)},
 			message: "cannot be changed through pods/dynamic",
 		},
-		// hack/test-controllers.sh tests both policies of this file with Kueue itself.
+		// hack/testing/controllers.sh tests both policies of this file with Kueue itself.
 		"kueue.yaml": {
 			pod:     func(pod *v1.Pod) { pod.Labels = map[string]string{"kueue.x-k8s.io/managed": "true"} },
 			denied:  []request{addW("image"), remove("b"), setImage("dynamic", "a", "other")},
