@@ -34,6 +34,16 @@
     - podCgroupConfig(pcm, pod, v1.ResourceCPU)
 
 - message: |
+    kubelet: fix a data race in the status of an evicted pod
+
+    The status manager updates the condition DisruptionTarget in its cache without holding its lock.
+  files:
+  - pkg/kubelet/status/merge_pod_status
+  changes:
+    pkg/kubelet/status/status_manager.go:
+    - newPodStatus = *newPodStatus.DeepCopy()
+
+- message: |
     e2e: fix flakes in the pod resize specs
 
     The specs race with the Priority admission plugin, remove an extended resource that parallel
