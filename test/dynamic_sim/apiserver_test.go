@@ -55,7 +55,8 @@ var strategies = map[string]rest.RESTUpdateStrategy{
 // apiServer stores pods. It runs the real defaulting, strategies and validation. The only admission
 // is that of quota, which the callers run.
 type apiServer struct {
-	// pods holds the pods by name. A stored pod is never modified.
+	// pods holds the pods by name. An update stores a new pod. Even so, a kubelet must get copies that
+	// were made under world.mu, because the strategies write to the status of the old pod.
 	pods            map[string]*v1.Pod
 	resourceVersion int
 	// changed is called after each write. The pod is nil if it was deleted.
@@ -99,6 +100,15 @@ func (a *apiServer) get(name string) (*v1.Pod, error) {
 		return pod.DeepCopy(), nil
 	}
 	return nil, apierrors.NewNotFound(v1.Resource("pods"), name)
+}
+
+// list returns a copy of each pod, by name.
+func (a *apiServer) list() map[string]*v1.Pod {
+	pods := map[string]*v1.Pod{}
+	for name, pod := range a.pods {
+		pods[name] = pod.DeepCopy()
+	}
+	return pods
 }
 
 // prepareCreation returns the pod that the creation would store.
@@ -223,9 +233,10 @@ func (c podClient) Patch(ctx context.Context, name string, patchType types.Patch
 		if apierrors.IsInvalid(err) {
 			c.w.checker.statusRejected(name, err)
 		}
+		pod = pod.DeepCopy()
 		return err
 	})
-	return ifSucceeded(pod.DeepCopy(), err)
+	return ifSucceeded(pod, err)
 }
 
 func applyPatch(original []byte, patchType types.PatchType, patch []byte) ([]byte, error) {
@@ -269,9 +280,6 @@ type podEvent struct {
 // watchPods passes all pods to send, and does so again after each event, with the latency of a
 // watch. It returns when the kubelet crashes. Like a reflector, it retries failed calls.
 func (c *apiClient) watchPods(pods map[string]*v1.Pod, events <-chan podEvent, send func([]*v1.Pod)) {
-	for name, pod := range pods {
-		pods[name] = pod.DeepCopy()
-	}
 	// The next event can replace an allocation that the checker has not seen yet.
 	observe := func() error { c.w.checker.observeAllocations(); return nil }
 	for subject, eventAt := "list", time.Now(); c.connection.Err() == nil; {
@@ -297,7 +305,7 @@ func (c *apiClient) watchPods(pods map[string]*v1.Pod, events <-chan podEvent, s
 			eventAt = event.at
 			delete(pods, event.name)
 			if event.pod != nil {
-				pods[event.name] = event.pod.DeepCopy()
+				pods[event.name] = event.pod
 				subject = event.name + strconv.FormatInt(event.pod.Generation, 10)
 			}
 		}

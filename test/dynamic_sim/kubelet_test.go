@@ -22,7 +22,6 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
-	"maps"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -145,7 +144,7 @@ func (w *world) startKubelet() {
 	defer w.mu.Unlock()
 	w.kubelet = &kubeletProcess{Kubelet: k, events: make(chan podEvent, 1000), crash: crash}
 	w.checker.kubeletStarted()
-	go client.watchPods(maps.Clone(w.api.pods), w.kubelet.events, func(pods []*v1.Pod) {
+	go client.watchPods(w.api.list(), w.kubelet.events, func(pods []*v1.Pod) {
 		select {
 		case source <- struct{ Pods []*v1.Pod }{pods}:
 		case <-ctx.Done():

@@ -191,8 +191,12 @@ func shrinkAndSave(rule string, original trace) string {
 			reproduced++
 		}
 	}
-	return fmt.Sprintf("shrunk from %d to %d steps, which violate the rule in %d of %d runs:\n\n%s\n%s\nReplay with: make test-sim FLAGS=-replay=%s",
-		len(original.Steps), len(shrunk.Steps), reproduced, replays, shrunk, timeline, path)
+	command := "make test-sim FLAGS=-replay=" + path
+	if rule == dataRace {
+		command += " KUBE_RACE=-race"
+	}
+	return fmt.Sprintf("shrunk from %d to %d steps, which violate the rule in %d of %d runs:\n\n%s\n%s\nReplay with: %s",
+		len(original.Steps), len(shrunk.Steps), reproduced, replays, shrunk, timeline, command)
 }
 
 // replayTrace prints the timeline of a trace, and fails the test for each violation.

@@ -56,6 +56,10 @@ const (
 	runsPerWorker = 40
 	// stallTimeout is how long virtual time may stand still before a simulation counts as deadlocked.
 	stallTimeout = time.Minute
+	// raceExitCode is the exit code of a worker in which the race detector has found a data race.
+	raceExitCode = 66
+	// dataRace is the rule that such a worker has violated.
+	dataRace = "Process/DataRace"
 )
 
 type workerRequest struct {
@@ -114,6 +118,7 @@ func (w *worker) run(t trace, o options) (r result) {
 	if w.cmd == nil {
 		w.start()
 	}
+	cmd := w.cmd
 	err := w.requests.Encode(workerRequest{t, o})
 	if err == nil {
 		err = w.results.Decode(&r)
@@ -123,7 +128,11 @@ func (w *worker) run(t trace, o options) (r result) {
 		w.stop()
 	}
 	if err != nil {
-		r.Violations = []violation{{Rule: "Process/PanicOrDeadlock", Message: w.output.String()}}
+		rule := "Process/PanicOrDeadlock"
+		if cmd.ProcessState.ExitCode() == raceExitCode {
+			rule = dataRace
+		}
+		r.Violations = []violation{{Rule: rule, Message: w.output.String()}}
 	}
 	return r
 }
@@ -141,6 +150,8 @@ func (w *worker) start() {
 	*w = worker{executable: w.executable, cmd: cmd, dir: dir, pipe: reader, results: gob.NewDecoder(reader)}
 	// With one thread, the kubelet's goroutines run in nearly the same order every time.
 	w.cmd.Env = append(os.Environ(), workerEnv+"="+dir, "GOMAXPROCS=1", "GODEBUG=randseednop=0", "GOGC=400")
+	// The worker never exits by itself, so the race detector would otherwise not fail any test.
+	w.cmd.Env = append(w.cmd.Env, fmt.Sprint("GORACE=halt_on_error=1 exitcode=", raceExitCode))
 	w.cmd.Stdout = &w.output
 	w.cmd.Stderr = &w.output
 	w.cmd.ExtraFiles = []*os.File{writer}
@@ -155,7 +166,7 @@ func (w *worker) stop() {
 	if w.cmd == nil {
 		return
 	}
-	// The process may have exited already, and its exit status says nothing new.
+	// The process may have exited already.
 	_ = w.cmd.Process.Kill()
 	_ = w.cmd.Wait()
 	must(w.pipe.Close())

@@ -155,7 +155,7 @@ func newWorld(t trace, o options, dir string) *world {
 			w.after(time.Nanosecond, func() { w.quota.podChanged(name, w.api.pods[name]) })
 		}
 		if w.kubelet != nil {
-			w.kubelet.events <- podEvent{name, pod, time.Now()}
+			w.kubelet.events <- podEvent{name, pod.DeepCopy(), time.Now()}
 		}
 	}}
 	if o.Costs {

@@ -24,6 +24,7 @@ import (
 	"io"
 	"reflect"
 	goruntime "runtime"
+	"runtime/debug"
 	"slices"
 	"testing"
 	"time"
@@ -87,6 +88,9 @@ const (
 //
 // TestRemovalsWhilePending in the node authorizer covers what remains after a series of writes.
 func TestDynamicUpdateGrowth(t *testing.T) {
+	if info, ok := debug.ReadBuildInfo(); ok && slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"}) {
+		t.Skip("the race detector changes the allocations that this test counts")
+	}
 	featurestesting.SetDynamicVolumesDuringTest(t, true)
 	featurestesting.SetDynamicContainersDuringTest(t, true)
 	s := newPodWriter(t)
