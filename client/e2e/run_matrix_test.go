@@ -19,7 +19,7 @@ package e2e
 import (
 	"bufio"
 	"bytes"
-	"crypto/md5"
+	"crypto/sha256"
 	"fmt"
 	"io"
 	"math/rand/v2"
@@ -89,7 +89,7 @@ func redirectionCases() (cases []runCase) {
 				"copy":           "cat 2>/dev/null || cat >/dev/null",
 				"copy to stderr": "cat >/dev/stderr 2>/dev/null || cat >/dev/null",
 				// The exit code shows lost input even if the command has no output.
-				"verify": fmt.Sprintf(`sleep 0.05; [ "$(md5sum 2>/dev/null)" = "%x  -" ] || exit 99`, md5.Sum(input)),
+				"verify": fmt.Sprintf(`sleep 0.05; [ "$(sha256sum 2>/dev/null)" = "%x  -" ] || exit 99`, sha256.Sum256(input)),
 			} {
 				cases = append(cases, runCase{name: fmt.Sprintf("redirection/%s %d bytes after %s", name, size, redirection), stdin: input,
 					command: script("exec %s; %s; exit %d", redirection, body, i%3*7), always: name == "verify" && size == 5e6 && i == 1})
@@ -178,7 +178,7 @@ func connectionCases() (cases []runCase) {
 	}
 	add("silence behind a load balancer", runCase{command: script("sleep 15; echo a"), proxy: &faultyProxy{idleTimeout: idle}, always: true})
 	add("silence between input and output", runCase{command: script("cat; sleep 15; echo a"), stdin: []byte("a"), proxy: &faultyProxy{idleTimeout: idle}})
-	add("cut during the input", runCase{command: []string{"md5sum"}, stdin: randomBytes(5e6), proxy: &faultyProxy{cutAfter: 1e6}, mayFail: true})
+	add("cut during the input", runCase{command: []string{"sha256sum"}, stdin: randomBytes(5e6), proxy: &faultyProxy{cutAfter: 1e6}, mayFail: true})
 	return cases
 }
 

@@ -16,8 +16,8 @@ limitations under the License.
 
 package e2e
 
-// The tests in this file run real software under load. hack/testing/swap.sh provides the cluster, and
-// the images from Debian's packages.
+// The tests in this file run real software under load. hack/testing/swap.sh provides the cluster,
+// and the images from Debian's packages.
 
 import (
 	"bufio"

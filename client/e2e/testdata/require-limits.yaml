@@ -1,4 +1,5 @@
-# A policy that checks only the creation of Pods, as most existing ones do. See hack/testing/swap.sh.
+# A policy that checks only the creation of Pods, as most existing ones do. See
+# hack/testing/swap.sh.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata: {name: require-limits}

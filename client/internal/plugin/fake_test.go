@@ -37,7 +37,6 @@ import (
 var (
 	unallocated = corev1.ContainerStatus{State: corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: dynamiccontainers.ReasonUnallocated}}}
 	running     = corev1.ContainerStatus{State: corev1.ContainerState{Running: &corev1.ContainerStateRunning{}}}
-	ready       = corev1.ContainerStatus{State: running.State, Ready: true}
 )
 
 func failing(reason, message string) corev1.ContainerStatus {
