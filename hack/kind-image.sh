@@ -22,35 +22,58 @@
 # With 'upstream', builds kindest/node:upstream instead. That image contains unpatched Kubernetes,
 # built with the same flags, and is otherwise identical.
 #
-# kind pulls its base image and the networking, DNS and storage images. If the registry is
-# unreachable, this script builds those images locally, which requires root.
+# Environment:
+#   KIND_BASE   the source of kind's base image and of the add-ons, such as etcd and CoreDNS:
+#                 registry   pull them, as kind does
+#                 local      build replacements, which requires root
+#               The default is registry if Docker has the base image or can pull it, and else local.
 
 set -o errexit -o nounset -o pipefail
 
 source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 source "${REPO_ROOT}/hack/lib/kind.sh"
 
-# The packages from kind's images/base/Dockerfile, except those that only storage tests use. crun
-# needs dbus to talk to systemd.
+# The packages from kind's images/base/Dockerfile, except those that only storage tests use. In
+# addition, crun needs dbus to talk to systemd, and kube-proxy needs ipset for IPVS mode.
 PACKAGES=(systemd systemd-sysv conntrack ipset iptables nftables iproute2 ethtool util-linux mount kmod libseccomp2
   dbus e2fsprogs bash ca-certificates curl jq procps)
 
 BINARIES=(kube-apiserver kubelet kube-controller-manager kube-scheduler kube-proxy kubectl kubeadm)
 
-# image::base builds kindest/base:dynamic.
-image::base() {
-  local pause
-  log::step "  building kind's base image"
+# image::select_base sets KIND_BASE, unless the user has.
+image::select_base() {
+  local error
+  [[ -z ${KIND_BASE:-} ]] || return 0
+  KIND_BASE=registry
+  if ! error=$(docker::ensure_image "$(docker::kind_base)" 2>&1); then
+    log::warn "Docker cannot pull kind's base image: ${error##*$'\n'}"
+    log::warn "using KIND_BASE=local, whose clusters support neither IPv6 nor NetworkPolicies"
+    KIND_BASE=local
+  fi
+}
+
+# image::build_local_base builds the base image $1, and the binaries for kind's other images.
+image::build_local_base() {
+  local pause old
+  kind::debian kindest/base:debian "${PACKAGES[@]}"
+  "${REPO_ROOT}/hack/build.sh" etcd runtime addons
+  log::step "building $1"
+  old=$(image::id "$1")
   pause=$(tar --extract --to-stdout --file="${IMAGES_OUT}/pause.tar" manifest.json | jq --raw-output '.[0].RepoTags[0]')
-  tar --create --directory="${REPO_ROOT}/build/kind" Dockerfile --directory="${KIND_SOURCE}/images/base" files \
+  tar --create --directory="${REPO_ROOT}/build/kind" Dockerfile --directory="$(docker::kind_source)/images/base" files \
       --directory="${GO_OUT}" containerd containerd-shim-runc-v2 ctr crictl runc cni |
-    logged "${KIND_DIR}/base.log" docker build --tag=kindest/base:dynamic --build-arg=PAUSE="${pause}" -
+    logged "${KIND_DIR}/base.log" docker build --tag="$1" --build-arg=PAUSE="${pause}" -
+  kind::remove_images "${old}"
 }
 
 # image::iptables_files lists the binaries that kube-proxy runs, and their libraries: iptables, nft,
 # and (for IPVS mode) ipset and modprobe.
 image::iptables_files() {
-  local binaries=(/usr/sbin/{ip,ip6}tables{,-save,-restore} /usr/sbin/{nft,ipset,modprobe} /usr/lib/*/xtables/*.so)
+  local binaries=(/usr/sbin/{ip,ip6}tables{,-save,-restore} /usr/sbin/{nft,modprobe} /usr/lib/*/xtables/*.so)
+  # kind's own base image lacks ipset.
+  if [[ -e /usr/sbin/ipset ]]; then
+    binaries+=(/usr/sbin/ipset)
+  fi
   { printf '%s\n' "${binaries[@]}"; ldd "${binaries[@]}" | grep -o '/[^ :]*'; } | sort -u
 }
 
@@ -58,19 +81,18 @@ image::iptables_files() {
 image::iptables() {
   docker run --rm --entrypoint=bash "$1" -c "$(declare -f image::iptables_files)
     image::iptables_files | sed 's|^/||' |
-      tar --create --dereference --ignore-failed-read --directory=/ --files-from=-"
+      tar --create --dereference --directory=/ --files-from=-"
 }
 
 # image::inputs prints a checksum of all inputs of the node image. $1 is the base image.
 image::inputs() {
   (
     cd "${REPO_ROOT}"
-    echo "$1"
-    cat hack/kind-image.sh hack/tools/kind/go.mod build/kind/* build/images/*.go "${IMAGES_OUT}"/*.tar \
+    docker image inspect --format='{{.RootFS.Layers}}' "$1"
+    cat hack/kind-image.sh hack/tools/kind/go.mod build/kind/* build/images/*.go \
       "${KUBERNETES_OUT}"/{kubeadm,kubelet,kubectl,kube-*}
-    # These binaries are built only if kind's images cannot be pulled.
-    if (( ${#addons[@]} > 0 )); then
-      cat "${GO_OUT}"/{etcd,containerd*,ctr,crictl,runc,cni/*,addons/*}
+    if [[ ${KIND_BASE} == local ]]; then
+      cat "${GO_OUT}"/{etcd,addons/*} "${IMAGES_OUT}/pause.tar"
     fi
   ) | b2sum
 }
@@ -92,48 +114,20 @@ image::upstream() {
   echo "${commit}" >"${KUBERNETES_OUT}/commit"
 }
 
+# image::id prints the ID of the image $1, if Docker has that image.
 image::id() {
-  docker image inspect --format='{{.Id}}' "${KIND_IMAGE}" 2>/dev/null || true
+  docker image inspect --format='{{.Id}}' "$1" 2>/dev/null || true
 }
 
-main() {
-  local base targets=(kind images) addons=() debian='' inputs old server pull_error
-  preflight::run kind-image
-  case "$*" in
-    "") KUBERNETES_OUT=${GO_OUT} targets+=("${BINARIES[@]}") ;;
-    upstream)
-      KIND_IMAGE=${KIND_UPSTREAM_IMAGE}
-      KIND_DIR=${REPO_ROOT}/_output/upstream
-      KUBERNETES_OUT=${KIND_DIR}/bin
-      image::upstream ;;
-    *) log::die "invalid argument '$*'; usage: hack/kind-image.sh [upstream]" ;;
-  esac
-  server=${KIND_DIR}/server
-  mkdir -p "${KIND_DIR}"
-  KIND_SOURCE=$(docker::kind_source)
-  base=$(docker::kind_base)
-  if ! pull_error=$(docker::ensure_image "${base}" 2>&1); then
-    log::step "failed to pull ${base} (${pull_error##*$'\n'}); building kind's images locally"
-    base=kindest/base:dynamic
-    targets+=(etcd runtime addons)
-    addons=(-addons "${GO_OUT}" -kind "${KIND_SOURCE}")
-    # Run concurrently with the Go build, because bootstrapping mostly waits for I/O.
-    kind::debian kindest/base:debian "${PACKAGES[@]}" &
-    debian=$!
-  fi
-  "${REPO_ROOT}/hack/build.sh" "${targets[@]}"
-  if [[ -n ${debian} ]]; then
-    wait "${debian}" || log::die "failed to build kindest/base:debian; see the error above"
-  fi
-
+# image::build_node builds KIND_IMAGE on the base image $1. The remaining arguments are flags of
+# build/images. kind pulls each image that the server archive lacks.
+image::build_node() {
+  local base=$1 server=${KIND_DIR}/server inputs old
   inputs=$(image::inputs "${base}")
-  if [[ -f ${KIND_DIR}/image && $(<"${KIND_DIR}/image") == "${inputs} $(image::id)" ]]; then
+  old=$(image::id "${KIND_IMAGE}")
+  if [[ -f ${KIND_DIR}/image && $(<"${KIND_DIR}/image") == "${inputs} ${old}" ]]; then
     log::step "${KIND_IMAGE} is up to date"
     return 0
-  fi
-  old=$(docker image inspect --format='{{.Id}}' "${KIND_IMAGE}" kindest/base:dynamic 2>/dev/null || true)
-  if (( ${#addons[@]} > 0 )); then
-    image::base
   fi
 
   log::step "building the control plane and kube-proxy images"
@@ -141,7 +135,7 @@ main() {
   mkdir -p "${server}"
   image::iptables "${base}" >"${server}/iptables.tar"
   "${IMAGES_OUT}/assemble" -out "${IMAGES_OUT}" -server "${server}" -bin "${KUBERNETES_OUT}" \
-    -iptables "${server}/iptables.tar" "${addons[@]}"
+    -iptables "${server}/iptables.tar" "${@:2}"
   # Skip compression because kind extracts the archive immediately.
   tar --create --directory="${server}" kubernetes | pigz -0 >"${server}/server.tar.gz"
   log::step "building the node image"
@@ -152,9 +146,36 @@ main() {
   TMPDIR=${server} logged "${KIND_DIR}/image.log" kind::run build node-image --type=file \
     --base-image="${base}" --image="${KIND_IMAGE}" "${server}/server.tar.gz"
   rm -rf "${server}"
-  echo "${inputs} $(image::id)" >"${KIND_DIR}/image"
+  echo "${inputs} $(image::id "${KIND_IMAGE}")" >"${KIND_DIR}/image"
   kind::remove_images "${old}"
   log::step "built ${KIND_IMAGE}"
+}
+
+main() {
+  local targets=(kind images)
+  preflight::run kind-image
+  case "$*" in
+    "") KUBERNETES_OUT=${GO_OUT} targets+=("${BINARIES[@]}") ;;
+    upstream)
+      KIND_IMAGE=${KIND_UPSTREAM_IMAGE}
+      KIND_DIR=${REPO_ROOT}/_output/upstream
+      KUBERNETES_OUT=${KIND_DIR}/bin
+      image::upstream ;;
+    *) log::die "invalid argument '$*'; usage: hack/kind-image.sh [upstream]" ;;
+  esac
+  mkdir -p "${KIND_DIR}"
+  "${REPO_ROOT}/hack/build.sh" "${targets[@]}"
+
+  image::select_base
+  if [[ ${KIND_BASE} == local ]]; then
+    image::build_local_base kindest/base:dynamic
+    image::build_node kindest/base:dynamic -addons "${GO_OUT}" -kind "$(docker::kind_source)"
+  else
+    trap 'log::warn "to build without the images from the registry, set KIND_BASE=local and run as root"' EXIT
+    docker::ensure_image "$(docker::kind_base)"
+    image::build_node "$(docker::kind_base)"
+    trap - EXIT
+  fi
 }
 
 main "$@"

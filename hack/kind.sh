@@ -139,6 +139,19 @@ kind::isolate_new_nodes() {
   cat
 }
 
+# kind::import_test_images gives each node the images of hack/build.sh. The node image omits them,
+# because busybox and agnhost differ from the published images of the same names. An isolated node
+# cannot pull an image again, so the label prevents garbage collection.
+kind::import_test_images() {
+  local node archive
+  for node in $(kind::nodes); do
+    for archive in "${IMAGES_OUT}"/*.tar; do
+      logged "${KIND_DIR}/images.log" docker exec --interactive "${node}" \
+        ctr --namespace=k8s.io images import --label=io.cri-containerd.pinned=pinned --no-unpack - <"${archive}"
+    done
+  done
+}
+
 kind::create() {
   log::step "creating a cluster of ${NODES:-1} node(s)"
   [[ ${RUNTIME} =~ ^(runc|crun)$ ]] || log::die "RUNTIME must be runc or crun, not '${RUNTIME}'"
@@ -164,6 +177,7 @@ kind::create() {
     kind::delete
     log::die "failed to create the cluster; see ${KIND_DIR}/up.log and the node logs in ${KIND_DIR}/logs"
   fi
+  kind::import_test_images
   docker exec "${KIND_CLUSTER_NAME}-control-plane" touch /kind/complete
 }
 

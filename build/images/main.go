@@ -87,7 +87,7 @@ func main() {
 	var err error
 	switch {
 	case server.out != "":
-		err = server.run(in.busybox, out)
+		err = server.run(in.busybox, filepath.Join(out, "pause.tar"))
 	case releaseTag != "":
 		err = writeReleaseImages(server.bin, out, releaseTag, releaseArch)
 	default:

@@ -42,9 +42,9 @@ type serverInputs struct {
 	kind     string // kind source directory
 }
 
-// run writes kubernetes/version and kubernetes/server/bin. The e2e images are bundled with the
-// server images so that they are preloaded on every node.
-func (in serverInputs) run(busybox, e2eImages string) error {
+// run writes kubernetes/version and kubernetes/server/bin. The arguments are the paths of the
+// busybox binary and of the pause image, which only the replacements for kind's images need.
+func (in serverInputs) run(busybox, pause string) error {
 	kubeadm := filepath.Join(in.bin, "kubeadm")
 	version, err := exec.Command(kubeadm, "version", "--output=short").Output()
 	if err != nil {
@@ -93,14 +93,8 @@ func (in serverInputs) run(busybox, e2eImages string) error {
 		if err := in.addAddons(images, refs, base, busybox); err != nil {
 			return err
 		}
-	}
-	archives, err := filepath.Glob(filepath.Join(e2eImages, "*.tar"))
-	if err != nil {
-		return err
-	}
-	for _, path := range archives {
-		if err := images.load(path); err != nil {
-			return fmt.Errorf("%s: %w", path, err)
+		if err := images.load(pause); err != nil {
+			return fmt.Errorf("%s: %w", pause, err)
 		}
 	}
 	return images.write(filepath.Join(bin, "kube-proxy.tar"))

@@ -59,9 +59,8 @@ kind::debian() (
   if [[ $(docker image inspect --format='{{.Config.Labels.packages}}' "$1" 2>/dev/null) == "${packages}" ]]; then
     return 0
   fi
-  (( EUID == 0 )) || log::die "the registry is unreachable, and building $1 locally requires root; rerun as root"
+  (( EUID == 0 )) || log::die "building $1 requires root; rerun as root"
   log::step "  bootstrapping Debian for $1"
-  # Use Debian 12 (bookworm), because systemd in Debian 13 does not boot with cgroup v1.
   image::debian "${KIND_DIR}/debian.tar" minbase bookworm "${packages}"
   docker import --change="LABEL packages='${packages}'" "${KIND_DIR}/debian.tar" "$1" >/dev/null
   rm "${KIND_DIR}/debian.tar"

@@ -124,15 +124,34 @@ check::docker() {
 # check::kind_base requires a base image for the nodes. It pulls the image, because only a pull
 # shows whether the daemon reaches the registry.
 check::kind_base() {
-  local base error
-  # Root can build the image instead.
-  [[ -n $(check::root) ]] || return 0
+  local base error can_build=false
+  if [[ ! ${KIND_BASE:-} =~ ^(registry|local)?$ ]]; then
+    echo "KIND_BASE has the unknown value '${KIND_BASE}'."
+    echo "Set it to registry or local, or unset it."
+    return
+  fi
   # The other checks report a missing Docker or Go.
   docker::ping 2>/dev/null || return 0
-  base=$(docker::kind_base 2>/dev/null) || return 0
-  if ! docker image inspect kindest/base:debian &>/dev/null && ! error=$(docker::ensure_image "${base}" 2>&1); then
-    echo "Docker cannot pull ${base}, and building that image requires root."
-    echo "Run make as root, or fix the pull: ${error##*$'\n'}"
+  # Only the Debian image below the local base image needs root.
+  if [[ -z $(check::root) ]] || docker image inspect kindest/base:debian &>/dev/null; then
+    can_build=true
+  fi
+  if [[ ${can_build} == true && ${KIND_BASE:-} != registry ]]; then
+    return
+  fi
+  if [[ ${KIND_BASE:-} == local ]]; then
+    echo "Building kind's base image requires root."
+    echo "Run make as root, or unset KIND_BASE."
+  elif base=$(docker::kind_base 2>/dev/null) && ! error=$(docker::ensure_image "${base}" 2>&1); then
+    echo "Docker cannot pull ${base}: ${error##*$'\n'}"
+    echo "Fix the pull, or run make as root with KIND_BASE=local, which builds a replacement."
+  fi
+}
+
+check::static() {
+  if [[ -n ${KUBE_RACE:-} ]]; then
+    echo "Binaries with the race detector need a C library, which the images of the components lack."
+    echo "Unset KUBE_RACE, or use the local cluster."
   fi
 }
 

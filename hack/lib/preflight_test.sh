@@ -44,7 +44,7 @@ machine::new() {
   rm -rf "${WORK:?}"/*
   mkdir -p "${WORK}"/{bin,source/hack,kind/pkg/build/nodeimage}
   cp "${REPO_ROOT}"/{Makefile,go.mod} "${WORK}/source"
-  cp --recursive "${REPO_ROOT}"/hack/{*.sh,lib} "${WORK}/source/hack"
+  cp --recursive "${REPO_ROOT}"/hack/{*.sh,lib,testing} "${WORK}/source/hack"
   for name in bash cut dirname du echo git make mkdir realpath sed sort stat tail timeout uname xargs; do
     ln --symbolic "$(type -P "${name}")" "${WORK}/bin"
   done
@@ -136,7 +136,15 @@ test::kind_does_not_need_mmdebstrap() {
 test::no_registry() {
   fake docker 'case $1 in image|pull) echo no such host >&2; exit 1 ;; *) echo Docker version 1 ;; esac'
   run kind-up
-  expect_error 'cannot pull kindest/base:test' 'no such host'
+  expect_error 'cannot pull kindest/base:test' 'no such host' KIND_BASE=local
+  run kind-up KIND_BASE=local
+  expect_error 'base image requires root'
+  run kind-up KIND_BASE=other
+  expect_error 'Set it to registry or local'
+  # An explicit choice has no fallback.
+  machine::root true
+  run kind-up KIND_BASE=registry
+  expect_error 'cannot pull kindest/base:test'
 }
 
 test::root_in_the_clone_of_another_user() {
@@ -192,7 +200,7 @@ test::root_installs_all_packages_at_once() {
 
 test::plain_user_needs_only_the_packages_of_runnable_groups() {
   run test
-  expect_error 'skipping network model sim-runtime e2e e2e-disk client docs:' 'skipping e2e-kind:' 'apt-get install'
+  expect_error 'skipping network fuzz sim-runtime e2e e2e-disk client docs:' 'skipping e2e-kind:' 'apt-get install'
   local name
   for name in busybox curl dash g++ jq python3 shellcheck xmllint; do
     fake "${name}" true
@@ -213,6 +221,29 @@ test::ci_requires_all_groups() {
   expect_error 'these groups cannot run' 'requires root'
 }
 
+test::selected_groups_must_exist_and_be_able_to_run() {
+  run test TEST_GROUPS=other
+  expect_error "unknown group 'other'"
+  run test TEST_GROUPS=e2e
+  expect_error 'these groups cannot run: e2e' 'requires root'
+}
+
+test::failed_group_has_a_log_and_a_command() {
+  local name
+  for name in cat grep renice rm sleep tee tr; do
+    ln --symbolic "$(type -P "${name}")" "${WORK}/bin"
+  done
+  for name in go jq xmllint ../source/hack/build.sh; do
+    fake "${name}" true
+  done
+  fake ../source/hack/testing/control-plane.sh 'echo a difference; exit 1'
+  run test TEST_GROUPS=control-plane TEST_REQUIRE_ALL=true
+  expect 'rerun: make test TEST_GROUPS=control-plane'
+  expect_no 'NOT RUN'
+  OUTPUT=$(<"$(sed -n 's/^  log: *//p' <<<"${OUTPUT}")")
+  expect 'a difference'
+}
+
 test::summary_says_partial() {
   OUTPUT=$(
     TEST_OUT=${WORK}/test
@@ -225,6 +256,21 @@ test::summary_says_partial() {
   expect 'e2e          No root.' 'partial: '
 }
 
+test::known_failures_depend_on_the_host() (
+  TEST_OUT=${WORK}/test
+  source "${REPO_ROOT}/hack/lib/test.sh"
+  host::cgroup_version() { echo 1; }
+  host::has_cap_sys_resource() { false; }
+  OUTPUT=$(e2e::known_failures local)
+  expect 'requires cgroup v2' CAP_SYS_RESOURCE nodes/proxy
+  host::cgroup_version() { echo 2; }
+  host::has_cap_sys_resource() { true; }
+  OUTPUT=$(e2e::known_failures local)
+  expect nodes/proxy
+  expect_no 'requires cgroup v2'
+  expect_no CAP_SYS_RESOURCE
+)
+
 test::every_target_has_requirements() {
   local name targets
   targets=$(sed -n 's/^\([a-z0-9-]*\):.*## .*/\1/p' "${REPO_ROOT}/Makefile")
@@ -236,6 +282,23 @@ test::every_target_has_requirements() {
       *) [[ -v REQUIREMENTS[${name}] ]] || log::die "add '${name}' to hack/lib/requirements.sh" ;;
     esac
   done
+}
+
+test::one_entry_declares_a_suite() {
+  cat >>"${WORK}/source/hack/testing/suites.sh" <<'END'
+suite new 'A new suite' \
+  --builds=etcd --slow
+END
+  fake go true
+  fake ../source/hack/build.sh 'echo "built $*"'
+  fake ../source/hack/testing/new.sh 'echo "ran with $*"'
+  ln --symbolic "$(type -P awk)" "${WORK}/bin"
+  run test-new FLAGS=-flag
+  expect 'built etcd' 'ran with -flag'
+  run help-all
+  expect 'A new suite'
+  run test-slow SUITES=--list
+  expect $'\nnew\n'
 }
 
 for test in $(compgen -A function test::); do
