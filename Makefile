@@ -79,12 +79,12 @@ demo-sim: tree ## Show an addition, a deferral and a removal on a simulated runt
 
 .PHONY: demo-slurm
 demo-slurm: up ## Start Slurm in a pod, and run a job step as an added container
-	@hack/slurm.sh demo
+	@hack/demo/slurm.sh
 
 .PHONY: demo-ray
 demo-ray: tree ## Start Ray on a temporary cluster, and run workers as added containers
 	@hack/build.sh cluster
-	@hack/ray.sh demo
+	@hack/demo/ray.sh
 
 .PHONY: kind-image
 kind-image: tree ## Build the kind node image kindest/node:dynamic
@@ -116,122 +116,17 @@ test-quick: preflight ## Format-check, vet and unit-test what differs from the l
 
 .PHONY: test
 # hack/test.sh checks the machine itself, because its needs depend on the groups that can run.
-test: $(if $(WHAT),tree) ## Run the tests that this machine can run, or the unit tests of WHAT=./pkg/kubelet
-	@$(if $(WHAT),hack/testing/unit.sh $(WHAT) $(KUBE_TEST_ARGS),hack/test.sh)
+test: $(if $(WHAT),tree) ## Run the tests that this machine can run, TEST_GROUPS='unit sim', or WHAT=./pkg/kubelet
+	@$(if $(WHAT),hack/testing/unit.sh $(WHAT),hack/test.sh) $(KUBE_TEST_ARGS) $(FLAGS)
 
 .PHONY: test-slow
 test-slow: ## Run every slow suite in turn, or SUITES='swap slurm', and print a table
 	@hack/testing/slow.sh $(SUITES)
 
-.PHONY: test-unit
-test-unit: tree ## Run the unit tests of every package that the overlay changes
-	@hack/build.sh gotestsum
-	@hack/testing/unit.sh
-
-.PHONY: test-sim
-test-sim: tree ## Run the kubelet simulator (FLAGS='-duration=5m -seed=1')
-	@hack/build.sh gotestsum dynamic_sim dynamic_sim_upstream
-	@hack/testing/sim.sh $(FLAGS)
-
-.PHONY: test-control-plane
-test-control-plane: tree ## Compare the control plane with unpatched Kubernetes (FLAGS='-seed=1 -pods=500')
-	@hack/build.sh gotestsum dynamic_controlplane dynamic_controlplane_upstream
-	@hack/testing/control-plane.sh $(FLAGS)
-
-.PHONY: test-integration
-test-integration: tree ## Run integration tests against etcd and kube-apiserver (WHAT=<packages>)
-	@hack/build.sh gotestsum etcd
-	@hack/testing/integration.sh $(WHAT) $(KUBE_TEST_ARGS)
-
-.PHONY: test-e2e
-test-e2e: tree ## Run e2e specs on the local cluster (FOCUS=<regexp>)
-	@hack/build.sh cluster e2e metrics-server
-	@hack/testing/e2e/run.sh $(if $(FOCUS),'$(FOCUS)')
-
-.PHONY: test-e2e-kind
-test-e2e-kind: kind-image ## Run e2e specs on a kind cluster (FOCUS=<regexp>)
-	@hack/build.sh e2e
-	@LOCAL_UP_CLUSTER=hack/kind.sh hack/testing/e2e/run.sh $(if $(FOCUS),'$(FOCUS)')
-
-.PHONY: test-client
-test-client: tree ## Test the client library, the plugin and the integrations on the local cluster (FLAGS=<flags>)
-	@hack/build.sh cluster haproxy gotestsum
-	@hack/testing/client.sh -timeout=2h $(FLAGS)
-
-.PHONY: test-swap
-test-swap: tree ## Test sidecar and daemon upgrades under load on a temporary kind cluster
-	@hack/build.sh haproxy kubectl-dynamic gotestsum
-	@hack/kind-image.sh
-	@hack/testing/swap.sh
-
-.PHONY: test-docs
-test-docs: tree ## Run the commands in the documentation on the local cluster
-	@hack/build.sh cluster haproxy dra-test-driver gotestsum
-	@hack/testing/docs/run.sh
-
-.PHONY: test-fuzz
-test-fuzz: tree ## Fuzz container and volume specs on the local cluster (FLAGS=<flags>)
-	@hack/build.sh cluster dynamic_fuzz gotestsum
-	@hack/testing/fuzz.sh $(FLAGS)
-
-.PHONY: test-e2e-vm
-test-e2e-vm: tree ## Run e2e specs on the VM cluster (FOCUS=<regexp>)
-	@hack/build.sh cluster e2e metrics-server
-	@LOCAL_UP_CLUSTER=hack/vm.sh hack/testing/e2e/run.sh $(if $(FOCUS),'$(FOCUS)')
-
-.PHONY: test-lifecycle
-test-lifecycle: tree ## Install, upgrade and uninstall a release on an unpatched kubeadm cluster
-	@hack/testing/lifecycle/run.sh
-
-.PHONY: test-skew
-test-skew: test-lifecycle ## The same as test-lifecycle, which includes version skew
-
-.PHONY: test-compatibility
-test-compatibility: tree ## Test compatibility with Kubernetes 1.38 (UPSTREAM_VERSION=<version>)
-	@hack/build.sh cluster haproxy gotestsum
-	@hack/testing/compatibility.sh
-
-.PHONY: test-policy-engines
-test-policy-engines: tree ## Test admission with real webhooks (ENGINES='gatekeeper kyverno kyverno-1.18 istio')
-	@hack/build.sh cluster $(or $(ENGINES),gatekeeper kyverno kyverno-1.18 istio)
-	@hack/testing/policy-engines/run.sh $(ENGINES)
-
-.PHONY: test-mcp
-test-mcp: tree ## Test the MCP server with the official Python SDK on the local cluster
-	@hack/build.sh cluster
-	@hack/testing/mcp.sh
-
-.PHONY: test-slurm
-test-slurm: tree ## Test the Slurm integration and its task page on the local cluster (FLAGS=<flags>)
-	@hack/build.sh cluster
-	@hack/slurm.sh test $(FLAGS)
-
-.PHONY: test-ray
-# With runc, a new actor misses the test's limit for its start time.
-test-ray: export RUNTIME ?= crun
-test-ray: tree ## Test the Ray plugin and its task page on a temporary cluster (FLAGS=<pytest flags>)
-	@hack/build.sh cluster dra-test-driver
-	@hack/ray.sh test $(FLAGS)
-
-.PHONY: test-kuberay
-test-kuberay: kind-image ## Test the Ray plugin with KubeRay and Kueue on a temporary kind cluster
-	@hack/build.sh kubectl-dynamic
-	@hack/ray.sh kuberay $(FLAGS)
-
-.PHONY: test-controllers
-test-controllers: tree ## Test the plugin with Kueue, LeaderWorkerSet and agent-sandbox (FLAGS=<flags>)
-	@hack/build.sh cluster gotestsum
-	@hack/testing/controllers.sh $(FLAGS)
-
-.PHONY: test-gvisor
-test-gvisor: tree ## Build gVisor and test it on the local cluster (STEPS='page e2e')
-	@hack/build.sh cluster gvisor e2e metrics-server
-	@hack/testing/gvisor/run.sh $(STEPS)
-
-.PHONY: test-conformance
-test-conformance: tree ## Compare conformance results of patched and unpatched clusters (FOCUS=<regexp>)
-	@hack/build.sh e2e
-	@hack/testing/conformance/run.sh $(if $(FOCUS),'$(FOCUS)')
+SUITE_TARGETS := $(shell sed -n 's/^suite \([^ ]*\) .*/test-\1/p' hack/testing/suites.sh)
+.PHONY: $(SUITE_TARGETS)
+$(SUITE_TARGETS): test-%: tree
+	@hack/suite.sh $* $(WHAT) $(KUBE_TEST_ARGS) $(FLAGS)
 
 .PHONY: bench
 bench: tree ## Benchmark adding and removing containers against the runtime baseline (FLAGS=<flags>)
@@ -288,8 +183,9 @@ help: HELP_TARGETS := tree save build up down demo demo-sim kind-up kind-down te
 help: help-all ## List the most common targets
 
 help-all: ## List all targets, including the other test suites, benchmarks and releases
-	@awk -v only='$(HELP_TARGETS)' 'BEGIN { FS = ":.*## " } \
+	@sed -e '/^SUITE_TARGETS/r hack/testing/suites.sh' Makefile | \
+		sed 's/^suite \([^ ]*\) .\(.*\). \\$$/test-\1: ## \2/' | \
+		awk -v only='$(HELP_TARGETS)' 'BEGIN { FS = ":.*## " } \
 		/^##@ / { heading = sprintf("\n\033[1m%s\033[0m\n", substr($$0, 5)) } \
 		only != "" && !index(" " only " ", " " $$1 " ") { next } \
-		/^[a-z0-9-]+:.*## / { printf "%s  \033[36mmake %-20s\033[0m %s\n", heading, $$1, $$2; heading = "" }' \
-		$(MAKEFILE_LIST)
+		/^[a-z0-9-]+:.*## / { printf "%s  \033[36mmake %-20s\033[0m %s\n", heading, $$1, $$2; heading = "" }'

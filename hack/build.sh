@@ -44,6 +44,7 @@
 #                keep debug information
 #   GOTAGS       additional comma-separated build tags
 #   GOGCFLAGS    compiler flags, as in upstream; '<packages>=-N -l' disables optimizations
+#   KUBE_RACE    -race builds Kubernetes, the plugin and the test binaries with the race detector
 #   KUBE_GIT_VERSION, KUBE_GIT_COMMIT, SOURCE_DATE_EPOCH   version stamp
 
 set -o errexit -o nounset -o pipefail
@@ -315,8 +316,9 @@ build::integrations() {
 }
 
 # build::tree builds the named Kubernetes binaries.
-build::tree() {
+build::tree() (
   local name packages=()
+  go::apply_race
   for name in "$@"; do
     case "${name}" in
       ginkgo) packages+=(github.com/onsi/ginkgo/v2/ginkgo) ;;
@@ -346,7 +348,7 @@ build::tree() {
         build::upstream_test dynamic_controlplane pkg plugin staging ':!staging/src/k8s.io/'{api,client-go} ;;
     esac
   done
-}
+)
 
 # build::target_name prints the name of the binary if $1 is upstream's spelling of a target.
 # Otherwise, it prints $1.

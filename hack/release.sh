@@ -37,12 +37,14 @@
 #   KUBE_BUILD_PLATFORMS   for example, "linux/amd64 darwin/arm64" (default: the host platform)
 #   GOTOOLCHAIN            for example, go1.26.10 (default: the Go version of the upstream release)
 #   KUBE_GIT_VERSION       the version (default: v1.37.3+dynamic.N)
+#   RELEASE_INTEGRATIONS   false omits the archives of the integrations and the wheel
 
 set -o errexit -o nounset -o pipefail
 
 source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 
 RELEASE_OUT=${REPO_ROOT}/_output/release
+RELEASE_INTEGRATIONS=${RELEASE_INTEGRATIONS:-true}
 REPOSITORY=$(sed -n 's/^module //p' "${REPO_ROOT}/go.mod")
 WORK=${REPO_ROOT}/_output/release-work
 GOTOOLCHAIN=$(version::toolchain)
@@ -171,7 +173,9 @@ release::platform() {
   cp --link "${bin}"/kubectl* "${client}/kubernetes/client/bin/"
   release::archive "kubernetes-client-${tag}" "${client}"
   release::krew "${bin}" "${platform}"
-  release::integrations "${platform}" "${bin}"
+  if [[ ${RELEASE_INTEGRATIONS} == true ]]; then
+    release::integrations "${platform}" "${bin}"
+  fi
 
   if [[ ${platform} == linux/* ]]; then
     cp -r "${client}/kubernetes/LICENSES" "${server}/kubernetes/"
@@ -186,12 +190,16 @@ release::platform() {
 
 read -ra platforms <<<"${KUBE_BUILD_PLATFORMS:-${HOST}}"
 [[ $* =~ ^(publish)?$ ]] || log::die "usage: hack/release.sh [publish]"
+[[ ${RELEASE_INTEGRATIONS} =~ ^(true|false)$ ]] ||
+  log::die "RELEASE_INTEGRATIONS must be true or false, not '${RELEASE_INTEGRATIONS}'"
 if [[ $* == publish ]]; then
   [[ ${REPOSITORY} == */* ]] || log::die "the repository has no address; see: hack/set-repository.sh"
   notes=$(awk -v heading="## ${KUBE_GIT_VERSION}" '/^## / { show = $0 == heading; next } show' \
     "${REPO_ROOT}/docs/CHANGELOG.md")
   [[ -n ${notes} ]] || log::die "docs/CHANGELOG.md has no entry '## ${KUBE_GIT_VERSION}'; add the release notes"
-  make -C "${REPO_ROOT}" kind-image # Runs here to use the same GOTOOLCHAIN as the archives.
+  # Build here to use the same GOTOOLCHAIN as the archives. Never publish the local replacements for
+  # kind's images, which have the names of the originals.
+  make -C "${REPO_ROOT}" kind-image KIND_BASE=registry
 fi
 if [[ -n $(git -C "${REPO_ROOT}" status --porcelain) ]]; then
   log::warn "the working tree has uncommitted changes, so this release is not reproducible"
@@ -201,7 +209,9 @@ log::step "building ${KUBE_GIT_VERSION} with $(go env GOVERSION)"
 rm -rf "${RELEASE_OUT}" "${WORK}"
 mkdir -p "${RELEASE_OUT}" "${WORK}"
 release::source
-release::wheel
+if [[ ${RELEASE_INTEGRATIONS} == true ]]; then
+  release::wheel
+fi
 # krew ignores build metadata after a plus sign, so it would never detect an upgrade.
 sed "s/VERSION/${KUBE_GIT_VERSION/+/-}/" "${REPO_ROOT}/build/krew.yaml" >"${RELEASE_OUT}/dynamic.yaml"
 for platform in "${platforms[@]}"; do

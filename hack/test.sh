@@ -23,7 +23,7 @@
 #
 # These groups require root. Except for the first, they use the local cluster:
 #   network             how the test clusters change and isolate the network
-#   model               the spec fuzzer with a fixed seed
+#   fuzz                the spec fuzzer with a fixed seed
 #   sim-runtime         the contract of the simulator's runtime, against containerd
 #   e2e, e2e-disk       e2e specs, and those for disk pressure
 #   client              the e2e tests of client and integrations
@@ -39,11 +39,15 @@
 # simulator and the builds for later groups run in the background meanwhile. For verify and sim, the
 # summary shows only the seconds that the script had to wait for them.
 #
+# Usage: hack/test.sh [--list]
+#
 # Environment:
-#   TEST_REQUIRE_ALL   true fails before the build unless every group can run
-#   TEST_SKIP          space-separated groups to skip, which also makes the result partial
+#   TEST_GROUPS        space-separated groups to run (default: all)
+#   TEST_REQUIRE_ALL   true fails before the build unless each of those groups can run
 #   TEST_LONG          true runs this project's specs on both clusters, and all of upstream's specs
 #                      for related features
+#
+# Writes the JUnit reports to _output/test, and each group's output to _output/test/logs.
 
 set -o errexit -o nounset -o pipefail
 
@@ -56,49 +60,93 @@ CLUSTER=hack/local-up-cluster.sh
 # For each group, its row in hack/lib/requirements.sh, followed by its targets for hack/build.sh.
 declare -A INPUTS=(
   [verify]='verify'
-  [unit]='test-unit'
-  [integration]='test-integration etcd'
   [client-unit]='client-unit'
-  [sim]='test-sim dynamic_sim dynamic_sim_upstream'
-  [control-plane]='test-control-plane dynamic_controlplane dynamic_controlplane_upstream'
   [network]='cluster-host'
-  [model]='test-fuzz cluster dynamic_fuzz'
   [sim-runtime]='up cluster dynamic_sim'
-  [e2e]='test-e2e cluster e2e metrics-server'
   [e2e-disk]='test-e2e cluster e2e'
-  [client]='test-client cluster haproxy'
-  [docs]='test-docs cluster haproxy dra-test-driver'
-  [e2e-kind]='test-e2e-kind e2e'
 )
-ROOT_GROUPS=(network model sim-runtime e2e e2e-disk client docs)
+for group in unit integration sim control-plane fuzz e2e client docs e2e-kind; do
+  INPUTS[${group}]="test-${group} ${SUITE_BUILDS[${group}]}"
+done
+ROOT_GROUPS=(network fuzz sim-runtime e2e e2e-disk client docs)
 FEATURE_SPECS='\[sig-node\] Dynamic Containers'
 DISK_SPECS='Dynamic Containers under disk pressure'
-background='' background_log=''
+LOGS=${TEST_OUT}/logs
+background='' background_log='' kind_problem=''
+
+# test::is_selected succeeds if TEST_GROUPS selects the group $1.
+test::is_selected() {
+  [[ " ${SELECTED[*]} " == *" $1 "* ]]
+}
+
+# test::enabled succeeds if the group $1 is selected, and can run on this machine.
+test::enabled() {
+  test::is_selected "$1" && [[ ! -v NOT_RUN[$1] ]]
+}
 
 # test::skip_groups records the first line of the problem $1, if any, as the reason why the groups
 # $2... do not run.
 test::skip_groups() {
-  local problem=$1 group
+  local problem=$1 group skipped=()
   [[ -n ${problem} ]] || return 0
-  if [[ ${TEST_REQUIRE_ALL:-false} != false ]]; then
-    log::die "TEST_REQUIRE_ALL is set, but these groups cannot run: ${*:2}"$'\n'"${problem}"
-  fi
   for group in "${@:2}"; do
-    NOT_RUN[${group}]=${problem%%$'\n'*}
+    if test::is_selected "${group}"; then
+      skipped+=("${group}")
+      NOT_RUN[${group}]=${problem%%$'\n'*}
+    fi
   done
-  log::warn "skipping ${*:2}:"$'\n'"$(preflight::as_item <<<"${problem}")"
+  (( ${#skipped[@]} > 0 )) || return 0
+  if [[ ${TEST_REQUIRE_ALL:-false} != false ]] || (( ${#NOT_RUN[@]} == ${#SELECTED[@]} )); then
+    log::die "these groups cannot run: ${skipped[*]}"$'\n'"${problem}"
+  fi
+  log::warn "skipping ${skipped[*]}:"$'\n'"$(preflight::as_item <<<"${problem}")"
 }
 
 test::select_groups() {
   local group
-  for group in ${TEST_SKIP:-}; do
-    [[ -v INPUTS[${group}] ]] || log::die "TEST_SKIP has the unknown group '${group}'; valid groups: ${!INPUTS[*]}"
-    test::skip_groups 'TEST_SKIP lists this group.' "${group}"
+  read -ra SELECTED <<<"${TEST_GROUPS:-}"
+  (( ${#SELECTED[@]} > 0 )) || SELECTED=("${!INPUTS[@]}")
+  for group in "${SELECTED[@]}"; do
+    [[ -v INPUTS[${group}] ]] || log::die "TEST_GROUPS has the unknown group '${group}'; valid groups: ${!INPUTS[*]}"
   done
   test::skip_groups "$(check::root)" "${ROOT_GROUPS[@]}"
-  if test::enabled e2e-kind; then
-    test::skip_groups "$(check::docker; check::kind_base)" e2e-kind
+  if test::enabled e2e || test::enabled e2e-kind; then
+    kind_problem=$(check::static; check::docker; check::kind_base)
+    test::skip_groups "${kind_problem}" e2e-kind
   fi
+}
+
+# test::report runs a command as the group $1, if that group is selected.
+test::report() {
+  test::is_selected "$1" || return 0
+  local name rerun="make test TEST_GROUPS=$1"
+  for name in TEST_LONG KUBE_RACE RUNTIME KIND_BASE; do
+    rerun+=${!name:+ ${name}=${!name}}
+  done
+  FAILURE_HINT="  log:   ${LOGS}/$1.log"$'\n'"  rerun: ${rerun}" test::group "$@"
+}
+
+# test::tee runs a command, and copies its output to the log named $1.
+test::tee() {
+  # After a signal or a hangup, the command still writes while it cleans up.
+  "${@:2}" 2>&1 | (trap '' INT TERM HUP; exec tee --output-error=warn "${LOGS}/$1.log")
+}
+
+# test::run is test::report for a command that does not write the group's log itself.
+test::run() {
+  test::report "$1" test::tee "$@"
+}
+
+# test::run_on_cluster is test::run on the local cluster, which keeps running for the next group.
+test::run_on_cluster() {
+  if test::enabled "$1"; then
+    cluster::acquire
+  fi
+  test::run "$1" test::after_cluster_up "${@:2}"
+}
+
+test::after_cluster_up() {
+  "${CLUSTER}" up && "$@"
 }
 
 # test::inputs prints the fields $1 of INPUTS for the enabled groups, one per line.
@@ -108,13 +156,13 @@ test::inputs() {
     if test::enabled "${group}"; then
       cut --delimiter=' ' --fields="$1" <<<"${INPUTS[${group}]} "
     fi
-  done | xargs --no-run-if-empty --max-args=1 | sort --unique
+  done | xargs --no-run-if-empty --max-args=1
 }
 
 # test::start_background runs a command that needs CPU time but has no deadline, at the lowest
 # priority. $1 names its log.
 test::start_background() {
-  background_log=${TEST_OUT}/$1.log
+  background_log=${LOGS}/$1.log
   : >"${background_log}"
   # Job control gives the command its own process group, which test::clean_up can terminate.
   set -o monitor
@@ -139,7 +187,7 @@ test::prepare_and_verify() {
     COMPILE_ONLY=true hack/testing/integration.sh || true
   fi
   if test::enabled verify; then
-    hack/verify.sh
+    test::tee verify hack/verify.sh
   fi
 }
 
@@ -162,8 +210,8 @@ test::finish_background() {
   wait "${pid}"
 }
 
-# test::model runs the fuzzer. Its first pod also restarts each component once.
-test::model() {
+# test::fuzz runs the fuzzer. Its first pod also restarts each component once.
+test::fuzz() {
   local run=()
   # Run in an empty network namespace to simulate an offline host.
   if ! cluster::exists; then
@@ -172,20 +220,16 @@ test::model() {
   "${run[@]}" hack/testing/fuzz.sh -seed=1 -duration=1m
 }
 
-# test::on_cluster runs a command on the local cluster, and leaves the cluster running for the next
-# group.
-test::on_cluster() {
-  cluster::acquire
-  "${CLUSTER}" up && "$@"
-}
-
 test::e2e() {
   local specs=${FEATURE_SPECS} skip="--skip=\[Slow\]|${DISK_SPECS}"
   if [[ ${TEST_LONG:-} == true ]]; then
     hack/testing/e2e/run.sh '' "${skip}"
     return
   fi
-  if test::enabled e2e-kind; then
+  # Leave most specs to e2e-kind even if that group is not selected, so that a group always has the
+  # same tests on one machine.
+  if [[ -z ${kind_problem} ]]; then
+    log::step "the group e2e-kind has this project's other specs; 'make test-e2e' runs all of them here"
     specs+=".*\[Disruptive\]|$(e2e::known_failures kind | cut --fields=1 | paste --serial --delimiters='|')"
   fi
   # Skip the node failure specs explicitly. Outside the VM, they take a minute to skip themselves.
@@ -198,7 +242,7 @@ test::e2e_kind() {
   if [[ ${TEST_LONG:-} != true ]]; then
     skip+='|\[Disruptive\]'
   fi
-  hack/kind-image.sh && LOCAL_UP_CLUSTER=hack/kind.sh hack/testing/e2e/run.sh "${FEATURE_SPECS}" "${skip}"
+  hack/testing/e2e-kind.sh "${FEATURE_SPECS}" "${skip}"
 }
 
 test::clean_up() {
@@ -208,40 +252,47 @@ test::clean_up() {
   cluster::release
 }
 
+if [[ $* == --list ]]; then
+  printf '%s\n' "${!INPUTS[@]}"
+  exit
+fi
+(( $# == 0 )) || log::die "unexpected argument '$1'; to select tests, set TEST_GROUPS, or see: make help-all"
 test::select_groups
 mapfile -t rows < <(test::inputs 1)
-mapfile -t targets < <(test::inputs 2-)
+mapfile -t targets < <({ echo gotestsum; test::inputs 2-; } | sort --unique)
 preflight::run test summary "${rows[@]}"
 go run ./hack/tree compose
-# Preserve subdirectories: conformance/ holds hours of results, and model/ and sim/ hold traces.
-rm -f "${TEST_OUT}"/*.{xml,log}
+mkdir -p "${LOGS}"
+for group in "${SELECTED[@]}"; do
+  rm -f "${TEST_OUT}/${group}"{,-controllers}.xml "${LOGS}/${group}.log"
+done
 trap test::clean_up EXIT
 
-test::group build hack/build.sh gotestsum "${targets[@]}"
+test::group build test::tee build hack/build.sh "${targets[@]}"
 if [[ -n ${FAILURES} ]]; then
-  log::die "the build failed"
+  log::die "the build failed; see ${LOGS}/build.log"
 fi
 
-test::start_background verify test::prepare_and_verify
-test::group network hack/lib/cluster/host_test.sh network
-test::group model test::model
-test::group sim-runtime test::on_cluster hack/testing/sim.sh -runtime
-test::group e2e test::on_cluster test::e2e
-test::group client test::on_cluster env CLIENT_TESTS=e2e hack/testing/client.sh -short
-test::group docs test::on_cluster hack/testing/docs/run.sh
-test::group verify test::finish_background
+test::start_background background test::prepare_and_verify
+test::run network hack/lib/cluster/host_test.sh network
+test::run fuzz test::fuzz
+test::run_on_cluster sim-runtime hack/testing/sim.sh -runtime
+test::run_on_cluster e2e test::e2e
+test::run_on_cluster client env CLIENT_TESTS=e2e hack/testing/client.sh -short -timeout=45m
+test::run_on_cluster docs hack/testing/docs/run.sh
+test::report verify test::finish_background
 # The specs for disk pressure depend on the host's free space, which builds change.
 test::finish_background
-test::group e2e-disk test::on_cluster env E2E_REPORT=e2e-disk hack/testing/e2e/run.sh "${DISK_SPECS}"
+test::run_on_cluster e2e-disk env E2E_REPORT=e2e-disk hack/testing/e2e/run.sh "${DISK_SPECS}"
 cluster::release || FAILURES+=$'\n'"cleaning up the local cluster"
-test::group unit hack/testing/unit.sh
-test::group client-unit env CLIENT_TESTS=unit hack/testing/client.sh -short
-test::group control-plane hack/testing/control-plane.sh
-test::group integration hack/testing/integration.sh
+test::run unit hack/testing/unit.sh
+test::run client-unit env CLIENT_TESTS=unit hack/testing/client.sh -short -timeout=45m
+test::run control-plane hack/testing/control-plane.sh
+test::run integration hack/testing/integration.sh
 if test::enabled sim; then
   test::start_background sim hack/testing/sim.sh
 fi
-test::group e2e-kind test::e2e_kind
-test::group sim test::finish_background
+test::run e2e-kind test::e2e_kind
+test::report sim test::finish_background
 test::summary "The results are in ${TEST_OUT}." \
   "For the suites that did not run, see docs/development/contributing.md#slow-suites."

@@ -30,7 +30,7 @@ source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 cd "${REPO_ROOT}"
 export GOGC=${COMPILER_GOGC}
 
-QUICK=(overlay tools client ownership preflight shellcheck workflows boilerplate links prose platforms
+QUICK=(overlay tools client ownership preflight shellcheck workflows boilerplate links headings prose platforms
   upstream-{pkg-names,test-featuregates,non-mutating-validation,prerelease-lifecycle-tags,fieldname-docs})
 SLOW=(upstream-{import-aliases,import-boss,testing-import,test-code}
   lint client-platforms codegen alerts repository vulnerabilities)
@@ -102,6 +102,9 @@ verify::shellcheck() {
 verify::workflows() {
   hack/build.sh actionlint
   "${GO_OUT}/actionlint" .github/workflows/*
+  diff <(hack/test.sh --list | sort) \
+    <(sed -n "s/.*TEST_GROUPS='\(.*\)'/\1/p" .github/workflows/ci.yaml | xargs --max-args=1 | sort) ||
+    log::die "give each group of hack/test.sh to one job of .github/workflows/ci.yaml"
 }
 
 # verify::boilerplate prints the files whose license header upstream's boilerplate.py rejects.
@@ -117,6 +120,16 @@ verify::boilerplate() {
 
 verify::links() {
   files '*.md' | xargs -0 go run ./hack/verify/links "${REPO_ROOT}"
+}
+
+# verify::headings checks the headings by which the life cycle suite finds its commands. The other
+# suites that run pages do not depend on the text of a heading.
+verify::headings() {
+  local OUT=${REPO_ROOT}/_output/headings
+  source "${REPO_ROOT}/hack/testing/lifecycle/pages.sh"
+  rm -rf "${OUT}"
+  page::extract
+  page::verify_references hack/testing/lifecycle/run.sh
 }
 
 # verify::prose checks vocabulary and line length. It skips generated files, which have upstream's
@@ -145,17 +158,23 @@ verify::client-platforms() {
   done
 }
 
-# verify::lint runs golangci-lint with upstream's configuration on the lines that the overlay adds.
+# verify::lint runs golangci-lint with upstream's configuration on the lines that the overlay adds,
+# and on all of client, integrations, hack and build.
 # The linters kubeapilinter and sorted are disabled, because they are not available as Go modules.
 verify::lint() {
-  local config=${REPO_ROOT}/_output/golangci.yaml
+  local config=${REPO_ROOT}/_output/golangci.yaml module status=0
   hack/build.sh golangci-lint
   cd "${TREE}"
   # Upstream loads its custom linters as Go plugins. This build has logcheck compiled in instead.
   sed -e '/^      sorted:$/,/^    depguard:$/{/^    depguard:$/!d}' -e '/^    - sorted$/d; /^    - kubeapilinter$/d' \
     -e 's|^        path: _output/local/bin/logcheck.so$|        type: module|' hack/golangci.yaml >"${config}"
   git diff --name-only --diff-filter=d upstream -- '*.go' | xargs dirname | sort -u | sed 's|^|./|' |
-    xargs "${GO_OUT}/golangci-lint" run --config="${config}" --new-from-rev=upstream ${FIX:+--fix}
+    xargs "${GO_OUT}/golangci-lint" run --config="${config}" --new-from-rev=upstream ${FIX:+--fix} || status=1
+  for module in client integrations .; do
+    log::step "linting the module ${module}"
+    env --chdir="${REPO_ROOT}/${module}" "${GO_OUT}/golangci-lint" run --config="${config}" ${FIX:+--fix} || status=1
+  done
+  return "${status}"
 }
 
 # verify::codegen runs upstream's generators on a copy of the tree. The protobuf generator runs only

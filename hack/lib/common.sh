@@ -44,8 +44,6 @@ TEST_OUT=$(realpath -m "${TEST_OUT:-${REPO_ROOT}/_output/test}")
 # The script that manages the cluster: hack/local-up-cluster.sh, hack/kind.sh or hack/vm.sh.
 CLUSTER=$(realpath -m "${LOCAL_UP_CLUSTER:-${REPO_ROOT}/hack/local-up-cluster.sh}")
 
-source "${REPO_ROOT}/hack/lib/preflight.sh"
-
 # Every cluster has this image.
 IMAGE=registry.k8s.io/e2e-test-images/busybox:1.37.0-2
 
@@ -77,6 +75,20 @@ log::warn() {
 log::die() {
   printf '[%4ds] ERROR: %s\n' $((EPOCHSECONDS - LOG_START)) "$*" >&2
   exit 1
+}
+
+# host::cgroup_version prints 1 or 2.
+host::cgroup_version() {
+  if [[ $(stat -f -c %T /sys/fs/cgroup) == cgroup2fs ]]; then echo 2; else echo 1; fi
+}
+
+# host::has_cap_sys_resource succeeds if daemons may lower OOM scores.
+host::has_cap_sys_resource() {
+  local bounding
+  # Check the bounding set because it is the same for all users. With kind, the Docker daemon needs
+  # the capability, but the user who runs this script does not.
+  bounding=$(sed -n 's/^CapBnd:[[:space:]]*//p' /proc/self/status)
+  (( (0x${bounding} >> 24) & 1 ))
 }
 
 # repo::is_clone fails in a source archive, even if another git repository contains it.
@@ -114,6 +126,16 @@ go::workspace() {
   rm -f "${workspace}"
   GOWORK=${workspace} go work init "${REPO_ROOT}"/{client,integrations}
   echo "${workspace}"
+}
+
+# go::apply_race enables the race detector for the later go commands of this shell, if KUBE_RACE is
+# -race. The detector needs cgo. Tools and images omit this call, because they must remain static.
+go::apply_race() {
+  case "${KUBE_RACE:-}" in
+    '') ;;
+    -race) CGO_ENABLED=1 GOFLAGS+=' -race' ;;
+    *) log::die "KUBE_RACE must be -race or empty, not '${KUBE_RACE}'" ;;
+  esac
 }
 
 # eventually retries a command for two minutes, and prints its output only if it never succeeds.
@@ -213,3 +235,6 @@ deps::built() {
 deps::tree() {
   [[ -f ${TREE}/go.work ]] || log::die "composed tree not found in ${TREE}; run: make tree"
 }
+
+source "${REPO_ROOT}/hack/lib/preflight.sh"
+source "${REPO_ROOT}/hack/lib/suites.sh"

@@ -53,7 +53,7 @@ needs debian-image            deb:{mmdebstrap,debian-archive-keyring,jq}
 needs sources                 check:{go,ownership,output} deb:git
 needs summary                 deb:libxml2-utils
 
-# The make targets.
+# The make targets, except those of hack/testing/suites.sh.
 needs tree                    sources disk:2
 needs save                    sources
 needs series                  tree
@@ -66,7 +66,7 @@ needs demo                    up
 needs demo-sim                build
 needs demo-slurm              up check:root debian-image
 needs demo-ray                up check:root debian-image deb:python3-venv disk:14
-needs kind-image              build build/cluster check:{docker,kind_base} deb:{jq,pigz} disk:12
+needs kind-image              build build/cluster check:{docker,kind_base,static} deb:{jq,pigz} disk:12
 needs kind-up                 kind-image
 needs kind-down
 needs vm-up                   up check:{root,x86_64} debian-image disk:14
@@ -77,35 +77,13 @@ needs test                    build
 needs test-quick              build check:clone
 # hack/testing/slow.sh adds the needs of the selected suites.
 needs test-slow               up check:{root,clone}
-needs test-unit               build deb:curl disk:14
-needs test-sim                build
-needs test-control-plane      build
-needs test-integration        build disk:9
-needs test-e2e                up
-needs test-e2e-kind           kind-up
-needs test-client             up client-unit build/haproxy
-needs test-swap               kind-up build/haproxy summary
-needs test-docs               up build/haproxy deb:{python3-kubernetes,python3-venv}
-needs test-fuzz              up
-needs test-e2e-vm             vm-up
-needs test-lifecycle          kind-up release disk:24
-needs test-skew               test-lifecycle
-needs test-compatibility           test-client check:root summary disk:16
-needs test-policy-engines     up check:root disk:20
-needs test-mcp                up check:root debian-image deb:python3-venv
-needs test-slurm              demo-slurm
-needs test-ray                demo-ray
-needs test-kuberay            demo-ray kind-up disk:20
-needs test-controllers        up check:root disk:14
-needs test-gvisor             up build/gvisor
-needs test-conformance        kind-up check:inotify disk:16
 needs bench                   up check:root
 needs bench-compare           bench disk:16
 needs verify                  build verify/{boilerplate,prose,shellcheck,upstream}
 needs verify-all              verify verify/{alerts,codegen,vulnerabilities} disk:20
 needs verify-series           build
 needs update                  build verify/codegen
-needs release                 build check:clone deb:{jq,pigz,python3-venv} disk:14
+needs release                 build check:{clone,static} deb:{jq,pigz} disk:14
 needs publish                 release kind-image deb:gh
 needs clean
 needs help
@@ -114,6 +92,12 @@ needs help-all
 # Needs that depend on the environment.
 if [[ ${RUNTIME:-} == crun ]]; then
   needs build/runc build/crun
+fi
+if [[ -n ${KUBE_RACE:-} ]]; then
+  needs build cgo
+fi
+if [[ ${RELEASE_INTEGRATIONS:-} != false ]]; then
+  needs release deb:python3-venv
 fi
 if [[ ${KUBE_PROXY_MODE:-} == nftables ]]; then
   needs cluster-host deb:nftables

@@ -27,6 +27,7 @@ gotest::run() {
     "${REPO_ROOT}/hack/build.sh" gotestsum
   fi
   deps::tree
+  go::apply_race
   if [[ ${COMPILE_ONLY:-} == true ]]; then
     log::step "compiling ${group} tests"
     GOGC=${COMPILER_GOGC} go list -C "${TREE}" -test -export "$@" >/dev/null
@@ -56,10 +57,14 @@ gotest::run_binary() {
       --junitfile="${TEST_OUT}/${group}.xml" --raw-command -- cat
 }
 
-# e2e::known_failures prints the lines of hack/e2e-known-failures.txt that apply to cluster type $1.
+# e2e::known_failures prints the lines of hack/testing/e2e/known-failures.txt that apply to
+# cluster type $1 on this host.
 e2e::known_failures() {
-  awk -F '\t' -v cluster="$1" '!/^(#|$)/ && ($2 == "any" || index("," $2 ",", "," cluster ","))' \
-    "${REPO_ROOT}/hack/e2e-known-failures.txt"
+  local hosts
+  hosts="any|cgroup-v$(host::cgroup_version)"
+  host::has_cap_sys_resource || hosts+='|no-CAP_SYS_RESOURCE'
+  awk -F '\t' -v clusters="(^|,)(any|$1)(,|$)" -v hosts="^(${hosts})$" '!/^#/ && $2 ~ clusters && $3 ~ hosts' \
+    "${REPO_ROOT}/hack/testing/e2e/known-failures.txt"
 }
 
 # test::count prints the number of tests that match the XPath predicate $1 in the given JUnit files.
@@ -91,16 +96,12 @@ ROWS=() FAILURES='' PASSED=0 FAILED=0 SKIPPED=0
 # The reason for each group that does not run.
 declare -A NOT_RUN=()
 
-# test::enabled succeeds if the group $1 runs.
-test::enabled() {
-  [[ ! -v NOT_RUN[$1] ]]
-}
-
 # test::group runs a command as the group named $1, and adds a row to the summary. The part of $1
 # after any slash names the JUnit report. The XPath predicate COUNTED can restrict what is counted.
+# If the group fails, the summary also shows FAILURE_HINT.
 test::group() {
   local group=$1 started=${SECONDS} result=ok reports=("${TEST_OUT}/${1##*/}"{,-controllers}.xml) all skip fail
-  if ! test::enabled "${group}"; then
+  if [[ -v NOT_RUN[${group}] ]]; then
     result='NOT RUN'
   elif ! "${@:2}"; then
     result=FAILED
@@ -114,6 +115,7 @@ test::group() {
   fi
   if [[ ${result} == FAILED ]]; then
     FAILURES+=$'\n'"${group}: $(test::first_failure "${reports[@]}")"
+    FAILURES+=${FAILURE_HINT:+$'\n'${FAILURE_HINT}}
   fi
   ROWS+=("${group}" "${result}" "${all}" $((all - fail - skip)) "${fail}" "${skip}" $((SECONDS - started)))
   PASSED=$((PASSED + all - fail - skip)) FAILED=$((FAILED + fail)) SKIPPED=$((SKIPPED + skip))

@@ -50,6 +50,7 @@ if [[ ${CLIENT_TESTS:-} != unit ]]; then
 fi
 GOWORK=$(go::workspace)
 export CLIENT_KUBECONFIG GO_OUT GOWORK IMAGES_OUT
+go::apply_race
 cd "${REPO_ROOT}"
 packages=$(go list ./{client,integrations}/... | "${filter[@]}")
 log::step "running the client tests"
@@ -57,4 +58,4 @@ log::step "running the client tests"
 # run more of them concurrently than there are cores.
 GOGC=${COMPILER_GOGC} "${GO_OUT}/gotestsum" --format=pkgname --format-hide-empty-pkg \
   --junitfile="${TEST_OUT}/${report}.xml" --packages="${packages}" -- \
-  -count=1 -vet=off -parallel=4 -timeout=45m "$@"
+  -count=1 -vet=off -parallel=4 -timeout=2h "$@"

@@ -28,7 +28,7 @@
 #   UPSTREAM_VERSION   the upstream release (default: v1.38.0-rc.0). The first run builds it into
 #                      _output/upstream/<version>/bin, which takes about 20 minutes on 2 cores.
 #
-# Writes JUnit reports and logs to _output/test/upstream/<cluster>.
+# Writes JUnit reports and logs to _output/test/compatibility/<cluster>.
 
 set -o errexit -o nounset -o pipefail
 
@@ -37,7 +37,7 @@ source "${REPO_ROOT}/hack/lib/test.sh"
 source "${REPO_ROOT}/hack/lib/upstream.sh"
 
 PATCHED_OUT=${GO_OUT}
-RESULTS=${TEST_OUT}/upstream
+RESULTS=${TEST_OUT}/compatibility
 CLUSTER=${REPO_ROOT}/hack/local-up-cluster.sh
 export LOCAL_UP_CLUSTER=${CLUSTER} ISOLATED=true
 # The client's report also has unit tests, which say nothing about compatibility.

@@ -26,10 +26,10 @@
 #   -timeout=2m    how long a check can fail before that is a violation
 #   -shrink=5m     how long to shrink a batch that causes a violation
 #
-# The run stops at the first violation. _output/test/model then contains a file for -replay, the
-# test log (model.log) and the component logs.
+# The run stops at the first violation. _output/test/fuzz then contains a file for -replay, the
+# test log (fuzz.log) and the component logs.
 #
-# Writes a JUnit report to _output/test/model.xml.
+# Writes a JUnit report to _output/test/fuzz.xml.
 
 set -o errexit -o nounset -o pipefail
 
@@ -50,12 +50,12 @@ gates=$(printf '%s=true,' DynamicContainers DynamicNodeLocalEphemeralVolumes Ato
 cluster::exists || export FEATURE_GATES=${FEATURE_GATES:-${gates%,}}
 deps::built dynamic_fuzz.test gotestsum
 cluster::use
-mkdir -p "${TEST_OUT}/model"
-cd "${TEST_OUT}/model"
+mkdir -p "${TEST_OUT}/fuzz"
+cd "${TEST_OUT}/fuzz"
 log::step "adding and removing random containers and volumes"
-if ! LOCAL_UP_CLUSTER=${CLUSTER} gotest::run_binary model dynamic_fuzz -test.timeout=0 "${flags[@]}" &>model.log; then
+if ! LOCAL_UP_CLUSTER=${CLUSTER} gotest::run_binary fuzz dynamic_fuzz -test.timeout=0 "${flags[@]}" &>fuzz.log; then
   cluster::get '.components[].log // empty' | xargs --no-run-if-empty --delimiter='\n' cp --target-directory=. || true
-  grep -E '_test\.go:[0-9]+: ' model.log | awk '!seen[$0]++' | cut -c 1-1000 >&2 || tail -n 20 model.log >&2
+  grep -E '_test\.go:[0-9]+: ' fuzz.log | awk '!seen[$0]++' | cut -c 1-1000 >&2 || tail -n 20 fuzz.log >&2
   log::die "the fuzzer failed; see its batch and the component logs in ${PWD}"
 fi
-grep -h ' containers accepted, ' model.log || true
+grep -h ' containers accepted, ' fuzz.log || true

@@ -17,7 +17,7 @@
 # Runs this project's integration tests against etcd and kube-apiserver, along with upstream's tests
 # in test/integration/pods.
 #
-# Usage: hack/testing/integration.sh [package...]
+# Usage: hack/testing/integration.sh [package...] [go test flag...]
 #
 # Writes JUnit reports to _output/test/integration*.xml.
 
@@ -29,13 +29,13 @@ source "${REPO_ROOT}/hack/lib/test.sh"
 deps::built etcd
 export PATH="${GO_OUT}:${PATH}" SAMPLE_POLICIES=${REPO_ROOT}/docs/operations/policies
 
-if (( $# > 0 )); then
+if [[ $# != 0 && $1 != -* ]]; then
   gotest::run integration "$@"
   exit
 fi
 status=0
-gotest::run integration ./test/integration/pods || status=$?
+gotest::run integration ./test/integration/pods "$@" || status=$?
 # Skip upstream's tests in these packages, which take many minutes.
 GOFLAGS+=" -run=DynamicContainers|RemovedContainers" gotest::run integration-controllers \
-  ./test/integration/endpointslice ./test/integration/job || status=$?
+  ./test/integration/endpointslice ./test/integration/job "$@" || status=$?
 exit "${status}"

@@ -102,7 +102,7 @@ fi
 # These packages, such as the client's, belong to several modules.
 for package in "${in_place[@]}"; do
   quick::check "${package}" .
-  go test -C "${package}" -short -vet=off .
+  (go::apply_race && go test -C "${package}" -short -vet=off .)
 done
 
 if (( ${#in_tree[@]} > 0 )); then

@@ -33,36 +33,15 @@ set -o errexit -o nounset -o pipefail
 source "$(dirname "${BASH_SOURCE[0]}")/../lib/common.sh"
 cd "${REPO_ROOT}"
 
+# The table must show exactly what has run.
+unset FLAGS FOCUS KUBE_TEST_ARGS TEST_GROUPS WHAT
+
 OUT=${TEST_OUT}/slow
 # A run gets through far fewer than 1,000 seeds per second, so later runs get new ones.
 SEED=${SEED:-${EPOCHSECONDS}000}
-NAMES=()
-declare -A COMMANDS
-
-suite() {
-  NAMES+=("$1")
-  COMMANDS[$1]=$2
-}
-
-# The shortest suites are first, so that a run finds most failures early.
-suite mcp            "make test-mcp"
-suite slurm          "make test-slurm"
-suite controllers    "make test-controllers"
-suite kuberay        "make test-kuberay"
-suite ray            "make test-ray"
-suite client         "make test-client"
-suite swap           "make test-swap"
-suite policy-engines "make test-policy-engines"
-suite verify         "make verify-all verify-series"
-suite lifecycle      "make test-lifecycle"
-suite sim            "make test-sim FLAGS='-duration=30m -seed=${SEED}'"
-suite model          "make test-fuzz FLAGS='-duration=30m -seed=${SEED}'"
-suite e2e-slow       "make test-e2e FOCUS='Dynamic Containers.*Slow'"
-suite upstream       "make test-compatibility"
-suite gvisor         "make test-gvisor"
-suite long           "make test TEST_LONG=true TEST_REQUIRE_ALL=true"
-suite vm             "make test-e2e-vm RUNTIME=crun"
-suite conformance    "make test-conformance"
+for name in "${SLOW_SUITES[@]}"; do
+  SLOW_COMMANDS[${name}]=${SLOW_COMMANDS[${name}]//@SEED@/${SEED}}
+done
 
 slow::has_passed() {
   grep --quiet --no-messages '| passed |' "${OUT}/$1.row"
@@ -74,14 +53,14 @@ slow::run() {
   commit=$(git describe --always --dirty --exclude='*')
   # shellcheck disable=SC2016 # The backticks are Markdown.
   local format='| `%s` | %s | %s | %s | %d |\n'
-  log::step "$1: ${COMMANDS[$1]} >${OUT}/$1.log"
+  log::step "$1: ${SLOW_COMMANDS[$1]} >${OUT}/$1.log"
   rm -f "${OUT}/$1.row"
   # Conformance resumes from its own results, so those must not outlast a change of the code.
   TEST_OUT=${OUT}/$1/${commit} MAKEFLAGS=--no-print-directory \
-    bash -c "${COMMANDS[$1]}" </dev/null &>"${OUT}/$1.log" || result=FAILED
+    bash -c "${SLOW_COMMANDS[$1]}" </dev/null &>"${OUT}/$1.log" || result=FAILED
   # shellcheck disable=SC2059 # The format is a constant.
-  printf "${format}" "${COMMANDS[$1]}" "${result}" "${commit}" "$(date --utc +%F)" $(((SECONDS - started + 59) / 60)) \
-    >"${OUT}/$1.row"
+  printf "${format}" "${SLOW_COMMANDS[$1]}" "${result}" "${commit}" "$(date --utc +%F)" \
+    $(((SECONDS - started + 59) / 60)) >"${OUT}/$1.row"
   log::step "$1: ${result}"
   # A failed suite can leave its cluster behind.
   if cluster::exists; then
@@ -93,21 +72,21 @@ slow::table() {
   local name
   echo '| Suite | Result | Commit | Date | Minutes |'
   echo '|---|---|---|---|---|'
-  for name in "${NAMES[@]}"; do
-    cat "${OUT}/${name}.row" 2>/dev/null || echo "| \`${COMMANDS[${name}]}\` | not run | | | |"
+  for name in "${SLOW_SUITES[@]}"; do
+    cat "${OUT}/${name}.row" 2>/dev/null || echo "| \`${SLOW_COMMANDS[${name}]}\` | not run | | | |"
   done
 }
 
 if [[ $* == --list ]]; then
-  printf '%s\n' "${NAMES[@]}"
+  printf '%s\n' "${SLOW_SUITES[@]}"
   exit
 fi
 for name in "$@"; do
-  [[ -v COMMANDS[${name}] ]] || log::die "unknown suite '${name}'; valid suites: ${NAMES[*]}"
+  [[ -v SLOW_COMMANDS[${name}] ]] || log::die "unknown suite '${name}'; valid suites: ${SLOW_SUITES[*]}"
 done
 targets=()
-for name in "${@:-${NAMES[@]}}"; do
-  read -r _ target _ <<<"${COMMANDS[${name}]}"
+for name in "${@:-${SLOW_SUITES[@]}}"; do
+  read -r _ target _ <<<"${SLOW_COMMANDS[${name}]}"
   targets+=("${target}")
 done
 preflight::run test-slow "${targets[@]}"
@@ -118,7 +97,7 @@ mkdir -p "${OUT}"
 trap 'exit 130' INT TERM HUP
 
 failed=()
-for name in "${@:-${NAMES[@]}}"; do
+for name in "${@:-${SLOW_SUITES[@]}}"; do
   if (( $# > 0 )) || ! slow::has_passed "${name}"; then
     slow::run "${name}"
   fi

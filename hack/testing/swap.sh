@@ -28,6 +28,8 @@ source "$(dirname "${BASH_SOURCE[0]}")/../lib/common.sh"
 source "${REPO_ROOT}/hack/lib/kind.sh"
 source "${REPO_ROOT}/hack/lib/test.sh"
 
+# Build before setting KIND_DIR, because hack/kind-image.sh caches its state in the default one.
+"${REPO_ROOT}/hack/kind-image.sh"
 export DYNAMIC_CLUSTER_NAME=swap KIND_DIR=${REPO_ROOT}/_output/kind-swap NODES=3 ISOLATED=true
 export CLIENT_KUBECONFIG=${KIND_DIR}/kubeconfig KUBECONFIG=${KIND_DIR}/kubeconfig DEBIAN_IMAGES=true
 RESULTS=${TEST_OUT}/swap

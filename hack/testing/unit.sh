@@ -17,7 +17,7 @@
 # Runs all unit tests, including upstream's, in every package that the overlay changes. Without
 # arguments, also runs upstream's check of the feature gate lists.
 #
-# Usage: hack/testing/unit.sh [package...]
+# Usage: hack/testing/unit.sh [package...] [go test flag...]
 #
 # Writes a JUnit report to _output/test/unit.xml.
 
@@ -38,12 +38,14 @@ test::packages() {
     done
 }
 
-packages=("$@")
-if (( $# == 0 )); then
+# As in upstream's unit tests, panic if code modifies an object in an informer's cache.
+export KUBE_CACHE_MUTATION_DETECTOR=${KUBE_CACHE_MUTATION_DETECTOR:-true}
+packages=()
+if [[ $# == 0 || $1 == -* ]]; then
   mapfile -t packages < <(test::packages)
 fi
 # Some of upstream's tests sleep for minutes, so run one more package than there are CPUs.
-gotest::run unit "-p=$(($(nproc) + 1))" "${packages[@]}"
+gotest::run unit "-p=$(($(nproc) + 1))" "${packages[@]}" "$@"
 if (( $# > 0 )) || [[ ${COMPILE_ONLY:-} == true ]]; then
   exit
 fi

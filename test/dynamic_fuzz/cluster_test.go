@@ -76,7 +76,7 @@ func newCluster(t *testing.T) *cluster {
 	c.runtime, err = cri.NewRemoteRuntimeServiceBuilder().WithEndpoint(c.RuntimeEndpoint).WithConnectionTimeout(time.Minute).WithTracerProvider(nil).Build(t.Context())
 	require.NoError(t, err)
 
-	namespace, err := c.client.CoreV1().Namespaces().Create(t.Context(), &v1.Namespace{ObjectMeta: metav1.ObjectMeta{GenerateName: "dynamic-model-"}}, metav1.CreateOptions{})
+	namespace, err := c.client.CoreV1().Namespaces().Create(t.Context(), &v1.Namespace{ObjectMeta: metav1.ObjectMeta{GenerateName: "dynamic-fuzz-"}}, metav1.CreateOptions{})
 	require.NoError(t, err)
 	c.namespace = namespace.Name
 	t.Cleanup(func() { require.NoError(t, c.cleanup()) })

@@ -14,11 +14,6 @@
 
 # Manages the local cluster's cgroups: one for all pods and one for the daemons.
 
-# host::cgroup_version prints 1 or 2.
-host::cgroup_version() {
-  if [[ $(stat -f -c %T /sys/fs/cgroup) == cgroup2fs ]]; then echo 2; else echo 1; fi
-}
-
 # host::cgroup_mounts prints the mount point of every cgroup hierarchy.
 host::cgroup_mounts() {
   awk '{ for (i = 7; $i != "-"; i++); if ($(i+1) ~ /^cgroup2?$/) print $5 }' /proc/self/mountinfo | sort -u

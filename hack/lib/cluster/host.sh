@@ -26,15 +26,6 @@ HOST_SYSCTLS=(
   net/ipv4/ip_forward net/ipv4/conf/all/route_localnet net/netfilter/nf_conntrack_tcp_be_liberal
 )
 
-# host::has_cap_sys_resource succeeds if daemons may lower OOM scores.
-host::has_cap_sys_resource() {
-  local bounding
-  # Check the bounding set because it is the same for all users. With kind, the Docker daemon needs
-  # the capability, but the user who runs this script does not.
-  bounding=$(sed -n 's/^CapBnd:[[:space:]]*//p' /proc/self/status)
-  (( (0x${bounding} >> 24) & 1 ))
-}
-
 # host::mounts prints the mount points in CLUSTER_DIR, deepest first.
 host::mounts() {
   awk -v a="${CLUSTER_DIR}" '{ gsub(/\\040/, " ", $5) } index($5, a "/") == 1 { print $5 }' \

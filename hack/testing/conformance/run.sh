@@ -19,15 +19,16 @@
 #   on         patched, with the feature gates enabled
 #   upstream   unpatched Kubernetes, which runs only the specs that failed on a patched cluster
 #
-# Usage: hack/testing/conformance/run.sh [focus]
+# Usage: hack/testing/conformance/run.sh
 #
-# The focus is a regular expression for spec names. By default, the script runs the same specs as
-# upstream's jobs: [Conformance], and sig-node's [NodeConformance] except [Slow].
+# By default, the script runs the same specs as upstream's jobs: [Conformance], and sig-node's
+# [NodeConformance] except [Slow].
 #
 # Specs that already have a result are skipped, so an interrupted run resumes. To start over, delete
 # _output/test/conformance. A spec that failed is not retried.
 #
 # Environment:
+#   FOCUS    a regular expression that selects other specs
 #   PROCS    number of parallel specs per cluster (default: 4)
 #   TIMEOUT  timeout per cluster (default: 3h); specs that have not run by then have no result
 #
@@ -43,8 +44,8 @@ source "${REPO_ROOT}/hack/testing/conformance/images.sh"
 OUT=${TEST_OUT}/conformance
 HAS_REGISTRY=true
 SELECTION=--label-filter='Conformance || sig-node && NodeConformance && !Slow'
-if (( $# > 0 )); then
-  SELECTION=--focus=$1
+if [[ -n ${FOCUS:-} ]]; then
+  SELECTION=--focus=${FOCUS}
 fi
 
 # conformance::results prints a JSON object for each completed spec in the ginkgo report $1.
@@ -164,4 +165,5 @@ main() {
   fi
 }
 
+(( $# == 0 )) || log::die "unexpected argument '$1'; to select specs, set FOCUS"
 main

@@ -14,7 +14,8 @@ See the License for the specific language governing permissions and
 limitations under the License.
 */
 
-// Package docs tests the documentation. hack/testing/docs/run.sh runs these tests against a cluster.
+// Package docs tests the documentation. hack/testing/docs/run.sh runs these tests against a
+// cluster.
 package docs
 
 import (
@@ -84,7 +85,7 @@ func TestCommands(t *testing.T) {
 	if os.Getenv("DOCS_KUBECONFIG") == "" {
 		t.Skip("requires a cluster; run hack/testing/docs/run.sh")
 	}
-	root, err := filepath.Abs("../..")
+	root, err := filepath.Abs("../../..")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -91,7 +91,7 @@ func TestMetrics(t *testing.T) {
 	if os.Getenv("DOCS_KUBECONFIG") == "" {
 		t.Skip("requires a cluster; run hack/testing/docs/run.sh")
 	}
-	root, err := filepath.Abs("../..")
+	root, err := filepath.Abs("../../..")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -14,9 +14,9 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# Tests the alerting rules, then runs the tests in hack/testing/docs on the local cluster. Those tests run
-# the documentation's bash code blocks and check that the metrics used by the alerts exist. If the
-# cluster is not running, the script starts it and stops it afterward.
+# Tests the alerting rules, then runs the tests in hack/testing/docs on the local cluster. Those
+# tests run the documentation's bash code blocks and check that the metrics used by the alerts
+# exist. If the cluster is not running, the script starts it and stops it afterward.
 #
 # Usage: hack/testing/docs/run.sh [go test flag...]
 #

@@ -29,7 +29,7 @@ var examples = []string{"client/examples/run/main.go", "client/dynamiccontainers
 
 // TestGoSnippets validates that each Go code block of the documentation is a part of an example.
 func TestGoSnippets(t *testing.T) {
-	const root = "../.."
+	const root = "../../.."
 	read := func(path string) string {
 		data, err := os.ReadFile(filepath.Join(root, path))
 		if err != nil {

@@ -17,13 +17,13 @@
 # Runs the Dynamic Containers e2e specs and upstream's specs for related features. If the cluster is
 # not running, the script starts it and stops it afterward.
 #
-# Usage: hack/testing/e2e/run.sh [focus [ginkgo flag...]]
+# Usage: hack/testing/e2e/run.sh [focus] [ginkgo flag...]
 #
-# The focus is a regular expression for spec names; '' selects the default focus. Without arguments,
-# the script skips [Slow] specs, and on kind also upstream's. It always skips the specs in
-# hack/e2e-known-failures.txt.
+# The focus is a regular expression for spec names. Without a focus, the script skips [Slow] specs,
+# and on kind also upstream's. It always skips the specs in known-failures.txt.
 #
 # Environment:
+#   FOCUS              the focus, unless an argument sets it
 #   LOCAL_UP_CLUSTER   the script that manages the cluster: hack/local-up-cluster.sh (default),
 #                      hack/kind.sh or hack/vm.sh. Specs also use it to stop node components.
 #   E2E_REPORT         the name of the JUnit report and the log in _output/test (default: e2e,
@@ -51,7 +51,7 @@ e2e::run() {
   local log=${TEST_OUT}/$1.log result=0
   log::step "running e2e specs on the ${TYPE} cluster: $2"
   ginkgo run --procs="${PROCESSES}" --timeout=5h --no-color --silence-skips --fail-on-empty \
-    --focus="$2" "${@:3}" "${known[@]/#/--skip=}" \
+    --focus="$2" "${@:3}" "${GINKGO_FLAGS[@]}" "${known[@]/#/--skip=}" \
     --output-dir="${TEST_OUT}" --junit-report="$1.xml" "${GO_OUT}/e2e.test" -- \
     --kubeconfig="${E2E_KUBECONFIG:-${KUBECONFIG}}" --kubectl-path="${GO_OUT}/kubectl" \
     --provider=local --num-nodes="${nodes}" \
@@ -62,9 +62,19 @@ e2e::run() {
     sed -n '/^  \[FAILED\] in \[/d; /^  \[FAILED\]/,/^  In \[/p' "${log}" | cut -c 1-300 | sed -n 1,200p
     log::warn "e2e specs failed; see ${log}"
     status=1
+    # The logs of kind's nodes would be deleted with the cluster.
+    if [[ ${TYPE} == kind ]]; then
+      "${GO_OUT}/kind" export logs --name="${DYNAMIC_CLUSTER_NAME:-dynamic}" "${TEST_OUT}/logs/$1-nodes" || true
+    fi
   fi
 }
 
+focus=${FOCUS:-}
+if [[ $# != 0 && $1 != -* ]]; then
+  focus=$1
+  shift
+fi
+GINKGO_FLAGS=("$@")
 deps::built e2e.test ginkgo kubectl
 cluster::use
 nodes=$(cluster::get .nodes)
@@ -74,12 +84,12 @@ if (( nodes > 1 )) || [[ ${TYPE} == kind && ${EUID} != 0 ]]; then
   LOCAL_UP_CLUSTER=
 fi
 mapfile -t known < <(e2e::known_failures "${TYPE}" | cut --fields=1)
-log::step "skipping the specs that match the ${#known[@]} known failures in hack/e2e-known-failures.txt"
+log::step "skipping the specs that match the ${#known[@]} known failures in hack/testing/e2e/known-failures.txt"
 
-case "$#:${TYPE}" in
-  0:local) e2e::run "${REPORT}" "${ALL}" '--skip=\[Slow\]' ;;
-  0:kind) e2e::run "${REPORT}" "\[sig-node\] ${OWN}" '--skip=\[Slow\]' ;;
-  0:vm)
+case "${focus}:${TYPE}" in
+  :local) e2e::run "${REPORT}" "${ALL}" '--skip=\[Slow\]' ;;
+  :kind) e2e::run "${REPORT}" "\[sig-node\] ${OWN}" '--skip=\[Slow\]' ;;
+  :vm)
     e2e::run "${REPORT}" "\[sig-node\] (${OWN}|${OTHERS})" '--skip=\[Slow\]'
     # These specs request most of the node's CPU, which would defer the resizes of the others.
     large="${RESIZE} Container \((resource-quota|limit-ranger)\)"
@@ -88,6 +98,6 @@ case "$#:${TYPE}" in
     # concurrently.
     e2e::run "${REPORT}-resize" "\[sig-node\] ${RESIZE}" "--skip=\[Slow\]|${large}" --procs=12
     e2e::run "${REPORT}-resize-large" "${large}" ;;
-  *) e2e::run "${REPORT}" "${1:-${ALL}}" "${@:2}" ;;
+  *) e2e::run "${REPORT}" "${focus}" ;;
 esac
 exit "${status}"

@@ -1,6 +1,6 @@
-# Runs the pods of hack/testing/gvisor/run.sh's e2e specs with gVisor, without affecting other e2e runs.
-# The first policy labels the namespaces that the script's user creates. The second policy sets the
-# RuntimeClass of all pods in these namespaces, including the pods that controllers create.
+# Runs the pods of hack/testing/gvisor/run.sh's e2e specs with gVisor, without affecting other e2e
+# runs. The first policy labels the namespaces that the script's user creates. The second policy
+# sets the RuntimeClass of all pods in these namespaces, including the pods that controllers create.
 apiVersion: admissionregistration.k8s.io/v1
 kind: MutatingAdmissionPolicy
 metadata: {name: test-gvisor-namespaces}

@@ -40,10 +40,11 @@ has_handler() {
   kubectl get nodes -o jsonpath='{.items[*].status.runtimeHandlers[*].name}' | grep --word-regexp runsc
 }
 
-# page::blocks prints the page's code blocks in language $1, except those that set up the cluster.
+# page::blocks prints the page's code blocks in language $1, except those of the first section,
+# which sets up the cluster.
 page::blocks() {
   awk -v fence="\`\`\`$1" '
-    /^## / { setup = /Before you begin/ }
+    /^## / { setup = ++section == 1 }
     /^```/ { show = !setup && $0 == fence; next }
     show' "${PAGE}"
 }
@@ -75,8 +76,9 @@ gvisor::e2e() {
   KUBECONFIG=${OUT}/e2e.kubeconfig eventually e2e::selects_gvisor
   mapfile -t known < <(e2e::known_failures gvisor | cut --fields=1)
   printf 'Skipping a known failure with gVisor: %s\n' "${known[@]}"
-  LOCAL_UP_CLUSTER=${CLUSTER} TEST_OUT=${OUT} E2E_KUBECONFIG=${OUT}/e2e.kubeconfig "${REPO_ROOT}/hack/testing/e2e/run.sh" \
-    "Dynamic Containers.*(${FOCUS:-})" --procs=2 '--skip=\[(Disruptive|Serial|Slow)\]' "${known[@]/#/--skip=}"
+  LOCAL_UP_CLUSTER=${CLUSTER} TEST_OUT=${OUT} E2E_KUBECONFIG=${OUT}/e2e.kubeconfig \
+    "${REPO_ROOT}/hack/testing/e2e/run.sh" "Dynamic Containers.*(${FOCUS:-})" \
+    --procs=2 '--skip=\[(Disruptive|Serial|Slow)\]' "${known[@]/#/--skip=}"
 }
 
 cleanup() {

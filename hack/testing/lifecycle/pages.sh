@@ -45,6 +45,15 @@ page::run() {
   logged "${OUT}/commands/${EPOCHSECONDS} $*.log" page::try "$@"
 }
 
+# page::verify_references exits unless the script $1 names exactly the blocks of the pages. Unlike
+# page::verify_coverage, it does not need a run of the suite.
+page::verify_references() {
+  local call="page::(run|try) [^ ]+ '([^']+)'"
+  diff <(find "${OUT}/blocks" -type f -printf '%f\n' | sort) \
+    <(sed -nE "s/.*${call} ([0-9]+)( .*)?$/\2 \3/p; s/.*${call}.*/\2 1/p" "$1" | sort --unique) ||
+    log::die "the shell blocks of the pages (<) differ from those that $1 runs (>); update that script"
+}
+
 # page::verify_coverage exits if the pages have a block that the suite has not run.
 page::verify_coverage() {
   diff <(find "${OUT}/blocks" -type f -printf '%f\n' | sort) <(sort --unique "${OUT}/blocks-run.txt") ||

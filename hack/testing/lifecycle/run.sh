@@ -49,7 +49,7 @@ export KUBECONFIG=${OUT}/kubeconfig PATH=${OUT}/workstation/kubernetes/client/bi
 
 # release::build builds the release with the version $2 into the directory ${OUT}/$1.
 release::build() {
-  KUBE_BUILD_PLATFORMS=${PLATFORM/-//} KUBE_GIT_VERSION=$2 "${REPO_ROOT}/hack/release.sh"
+  KUBE_BUILD_PLATFORMS=${PLATFORM/-//} KUBE_GIT_VERSION=$2 RELEASE_INTEGRATIONS=true "${REPO_ROOT}/hack/release.sh"
   cp --recursive --preserve=mode "${REPO_ROOT}/_output/release" "${OUT}/$1"
 }
 
@@ -294,7 +294,7 @@ lifecycle::clean_up() {
 
 main() {
   local step version
-  "${REPO_ROOT}/hack/build.sh" crane kubectl
+  deps::built crane kubectl
   "${REPO_ROOT}/hack/kind-image.sh" upstream
   # Set KIND_DIR only now, because hack/kind-image.sh caches its state in the default KIND_DIR.
   export DYNAMIC_CLUSTER_NAME=lifecycle KIND_DIR=${OUT} ISOLATED=true

@@ -1,5 +1,5 @@
-# The workloads of hack/testing/lifecycle/run.sh. Each Service has one backend, on the node whose kubelet
-# is replaced, so a request fails whenever that backend is not Ready.
+# The workloads of hack/testing/lifecycle/run.sh. Each Service has one backend, on the node whose
+# kubelet is replaced, so a request fails whenever that backend is not Ready.
 apiVersion: v1
 kind: List
 items:

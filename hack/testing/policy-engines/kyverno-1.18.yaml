@@ -1,6 +1,6 @@
-# Policies for hack/testing/policy-engines/run.sh, which fills in the public key. They do not mention
-# pods/dynamic. Kyverno 1.18 verifies images in its mutating webhook, and writes the verdict to the
-# annotation kyverno.io/verify-images. Its validating webhook reads that annotation.
+# Policies for hack/testing/policy-engines/run.sh, which fills in the public key. They do not
+# mention pods/dynamic. Kyverno 1.18 verifies images in its mutating webhook, and writes the verdict
+# to the annotation kyverno.io/verify-images. Its validating webhook reads that annotation.
 apiVersion: kyverno.io/v1
 kind: ClusterPolicy
 metadata:

@@ -16,8 +16,8 @@
 
 # Tests admission of pods/dynamic with unmodified Gatekeeper, Kyverno and Istio on the local
 # cluster. Each engine runs on the host, with its stock manifests and the policies in
-# hack/testing/policy-engines. The script enters an empty network namespace, so no engine is reachable from
-# the network.
+# hack/testing/policy-engines. The script enters an empty network namespace, so no engine is
+# reachable from the network.
 #
 # Usage: hack/testing/policy-engines/run.sh [gatekeeper] [kyverno] [kyverno-1.18] [istio]
 #
@@ -285,7 +285,8 @@ test::image_verification() {
 # annotation.
 add_with_verdict() {
   patch_dynamic "$(kubectl get pod "${POD}" -o json |
-    jq --argjson added "$(sleeper forged "$1")" --from-file "${REPO_ROOT}/hack/testing/policy-engines/forged-verdict.jq")"
+    jq --argjson added "$(sleeper forged "$1")" \
+      --from-file "${REPO_ROOT}/hack/testing/policy-engines/forged-verdict.jq")"
 }
 
 # test::injection tests Istio's sidecar injector, which redirects network probes to its proxy.
@@ -347,12 +348,12 @@ if (( $# == 0 )); then
 fi
 for ENGINE in "$@"; do
   [[ " ${ENGINES[*]} " == *" ${ENGINE} "* ]] || log::die "unknown engine '${ENGINE}'; valid engines: ${ENGINES[*]}"
-  command -v "${ENGINE}" >/dev/null || log::die "${ENGINE} not found; run: hack/build.sh ${ENGINE}"
 done
 if cluster::exists; then
   log::die "this test needs its own cluster; run: make down"
 fi
 if [[ -z ${IN_NETWORK_NAMESPACE:-} ]]; then
+  "${REPO_ROOT}/hack/build.sh" "$@"
   IN_NETWORK_NAMESPACE=true exec unshare --net "$0" "$@"
 fi
 ip link set lo up

@@ -12,7 +12,7 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-"""Fixtures for the tests on a cluster. hack/ray.sh starts that cluster."""
+"""Fixtures for the tests on a cluster. hack/testing/ray.sh starts that cluster."""
 
 import json
 import os

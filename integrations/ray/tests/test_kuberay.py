@@ -12,7 +12,7 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-"""Tests with the KubeRay operator and Kueue, on the kind cluster of hack/ray.sh."""
+"""Tests with the KubeRay operator and Kueue, on the kind cluster of hack/testing/kuberay.sh."""
 
 import base64
 import json

@@ -1,5 +1,3 @@
-#!/usr/bin/env bash
-
 # Copyright The Kubernetes Authors.
 #
 # Licensed under the Apache License, Version 2.0 (the "License");
@@ -14,18 +12,8 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# Builds the Slurm image and imports it into the local cluster, then runs a demo or the tests.
-#
-# Usage: hack/slurm.sh demo
-#        hack/slurm.sh test [go test flag...]
-#
-# 'demo' starts Slurm in the namespace slurm of the running cluster, runs a job step, and leaves
-# Slurm running. 'test' runs the Slurm tests in integrations/e2e, which include
-# docs/tasks/run-slurm.md. If the cluster is not running, 'test' starts it and stops it afterward.
+# Builds the Slurm image, for the demo and the tests.
 
-set -o errexit -o nounset -o pipefail
-
-source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 source "${REPO_ROOT}/hack/lib/image.sh"
 
 # slurm::image builds _output/slurm/image.tar from Debian's Slurm packages and
@@ -71,32 +59,15 @@ SCRIPT
   "${tar[@]}" --owner=0 --group=0 --exclude=var/lib/slurm -cf "${work}/hook.tar" etc run usr var
   "${tar[@]}" --owner=64030 --group=64030 --mode=700 -rf "${work}/hook.tar" var/lib/slurm
 
-  cd "${work}"
+  cd "${work}" || exit
   ln -s "${out}/debian.tar" .
   image::write "${out}/image.tar" localhost/slurm:24.11 \
     '{"Env": ["PATH=/usr/local/bin:/usr/sbin:/usr/bin"]}' debian.tar hook.tar
 )
 
-[[ ${1:-} == demo || ${1:-} == test ]] || log::die "usage: hack/slurm.sh demo | test [go test flag...]"
-if [[ $1 == demo ]]; then
-  cluster::exists || log::die "the local cluster is not running; run: make up"
-fi
-slurm::image
-if [[ $1 == demo ]]; then cluster::connect; else cluster::use; fi
-log::step "importing the image"
-cluster::ctr images import "${REPO_ROOT}/_output/slurm/image.tar" >/dev/null
-
-if [[ $1 == test ]]; then
-  CLIENT_KUBECONFIG=${KUBECONFIG} SLURM_RUNTIME_ENDPOINT=$(cluster::get .runtimeEndpoint) GO_OUT=${GO_OUT} \
-    go test -C "${REPO_ROOT}/integrations" -count=1 -vet=off -timeout=30m -v -run=TestSlurm "${@:2}" ./e2e
-  exit
-fi
-
-kubectl create namespace slurm --dry-run=client -o yaml | kubectl apply -f -
-kubectl apply --namespace=slurm --filename="${REPO_ROOT}"/integrations/{broker/rbac,slurm/slurm}.yaml
-kubectl wait --namespace=slurm --for=condition=Ready pod/slurm --timeout=3m
-set -o xtrace
-kubectl exec --namespace=slurm slurm -- run-as alice \
-  srun --container="${IMAGE}" --mem=64M -c1 id
-{ set +o xtrace; } 2>/dev/null
-log::step "Slurm is running; see docs/tasks/run-slurm.md; to remove it, run: kubectl delete namespace slurm"
+# slurm::import_image builds the image, and imports it into the local cluster.
+slurm::import_image() {
+  slurm::image
+  log::step "importing the image"
+  cluster::ctr images import "${REPO_ROOT}/_output/slurm/image.tar" >/dev/null
+}

@@ -1,5 +1,3 @@
-#!/usr/bin/env bash
-
 # Copyright The Kubernetes Authors.
 #
 # Licensed under the Apache License, Version 2.0 (the "License");
@@ -14,27 +12,18 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# Builds the Ray images, starts the local cluster, runs a demo, the tests or a shell, and stops the
-# cluster. Ray contacts cloud metadata addresses when it starts, so the cluster runs in a network
-# namespace that has no route out.
-#
-# Usage: hack/ray.sh demo | shell | test [pytest flag...] | kuberay [pytest flag...]
-#
-# 'kuberay' tests KubeRay and Kueue on a temporary kind cluster, whose nodes have no route out.
+# Builds the Ray images and starts a cluster for them, for the demo and the tests.
 #
 # Environment:
 #   RAY_VERSION   the release from PyPI (default: 2.61.0)
 
-set -o errexit -o nounset -o pipefail
-
-source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
-source "${REPO_ROOT}/hack/lib/controllers.sh"
-source "${REPO_ROOT}/hack/lib/kind.sh"
+source "${REPO_ROOT}/hack/lib/image.sh"
 
 RAY_VERSION=${RAY_VERSION:-2.61.0}
 OTHER_RAY_VERSION=2.59.0
 INTEGRATION=${REPO_ROOT}/integrations/ray
 OUT=${REPO_ROOT}/_output/ray/${RAY_VERSION}
+# shellcheck disable=SC2034 # Used by cluster::use.
 CLUSTER=${REPO_ROOT}/hack/local-up-cluster.sh
 SITE=usr/local/lib/python3.11/dist-packages
 
@@ -53,8 +42,13 @@ ray::pack() {
   mv "$1.tar.next" "$1.tar"
 }
 
-ray::build() {
+# ray::build writes the images, and a Python environment for the tests, to ${OUT}.
+ray::build() (
   local config='{"User": "1000", "Env": ["PATH=/usr/bin:/bin", "HOME=/tmp"]}'
+  preflight::run demo-ray
+  mkdir -p "${OUT}"
+  cd "${OUT}" || exit
+  umask 022
   if [[ ! -x venv/bin/pytest ]]; then
     /usr/bin/python3 -m venv venv &&
       venv/bin/pip install --quiet --no-compile "ray==${RAY_VERSION}" --editable="${INTEGRATION}[test]"
@@ -91,75 +85,29 @@ ray::build() {
   if [[ ! -f image-other.tar ]]; then
     image::write image-other.tar "localhost/ray:${OTHER_RAY_VERSION}" "${config}" debian.tar other-ray.tar
   fi
-}
+)
 
-ray::demo() {
-  kubectl create namespace ray
-  kubectl label namespace ray pod-security.kubernetes.io/enforce=restricted
-  kubectl create secret generic ray-token --namespace=ray --from-literal=token="$(</proc/sys/kernel/random/uuid)"
-  kubectl apply --namespace=ray --filename="${INTEGRATION}"/{../broker/rbac,ray}.yaml
-  kubectl wait --namespace=ray --for=condition=Ready pod/ray --timeout=5m
-  log::step "running integrations/ray/demo.py"
-  kubectl exec --stdin --namespace=ray ray -- python -u - <"${INTEGRATION}/demo.py"
-  kubectl dynamic list --namespace=ray ray
-}
-
-ray::shell() {
-  log::step "the cluster runs until you exit this shell"
-  "${SHELL:-bash}"
-}
-
-ray::test() {
-  local -x PATH=${OUT}/venv/bin:${PATH} PYTHONDONTWRITEBYTECODE=1
-  cd "${INTEGRATION}"
-  ruff check --no-cache
-  ruff format --no-cache --check
-  mypy --cache-dir="${OUT}/mypy"
-  pytest -p no:cacheprovider --verbose -rP --durations=0 --ignore=tests/test_kuberay.py "$@"
-}
-
-ray::kuberay() {
-  export DYNAMIC_CLUSTER_NAME=kuberay KIND_DIR=${REPO_ROOT}/_output/kind-kuberay NODES=3 ISOLATED=true
-  export KUBECONFIG=${KIND_DIR}/kubeconfig PATH=${OUT}/venv/bin:${GO_OUT}:${PATH} KUBERAY=true PYTHONDONTWRITEBYTECODE=1
+# ray::use_cluster starts the local cluster with the images, until the script exits. Ray contacts
+# cloud metadata addresses when it starts. The function therefore first restarts the script, with
+# the given arguments, in a network namespace that has no route out.
+ray::use_cluster() {
   local archive
-  controllers::build kuberay kueue
-  trap '"${REPO_ROOT}/hack/kind.sh" down' EXIT
-  "${REPO_ROOT}/hack/kind.sh" up
-  kind::enable_create_equivalent_admission
+  if [[ -z ${IN_NETWORK_NAMESPACE:-} ]]; then
+    if cluster::exists; then
+      log::die "the local cluster is running, but Ray needs one without a route out; run: make down"
+    fi
+    ray::build
+    IN_NETWORK_NAMESPACE=true exec unshare --net "$0" "$@"
+  fi
+  if [[ -n $(ip route) ]]; then
+    log::die "this network namespace has routes; unset IN_NETWORK_NAMESPACE"
+  fi
+  ip link set lo up
+  cluster::use
+  RAY_RUNTIME_ENDPOINT=$(cluster::get .runtimeEndpoint)
+  export RAY_RUNTIME_ENDPOINT
   log::step "importing the images"
-  for archive in "${OUT}"/image-{node,humanize}.tar "${CONTROLLERS_OUT}"/{kuberay,kueue}.tar; do
-    kind::run load image-archive --name=kuberay --nodes=kuberay-worker,kuberay-worker2 "${archive}"
+  for archive in "${OUT}"/image-*.tar; do
+    cluster::ctr images import "${archive}" >/dev/null
   done
-  # Kueue looks for KubeRay's CRDs when it starts.
-  controllers::install kuberay kueue
-  pytest -p no:cacheprovider --verbose --durations=0 "${INTEGRATION}/tests/test_kuberay.py" "$@"
 }
-
-if [[ ${1:-} != --isolated ]]; then
-  [[ ${1:-} =~ ^(demo|shell|test|kuberay)$ ]] || log::die "usage: hack/ray.sh demo | shell | test | kuberay"
-  preflight::run demo-ray
-  mkdir -p "${OUT}"
-  (cd "${OUT}"; umask 022; ray::build)
-  if [[ $1 == kuberay ]]; then
-    ray::kuberay "${@:2}"
-    exit
-  fi
-  if cluster::exists; then
-    log::die "the local cluster is running, but Ray needs one without a route out; run: make down"
-  fi
-  exec unshare --net "$0" --isolated "$@"
-fi
-shift
-
-if [[ -n $(ip route) ]]; then
-  log::die "this network namespace has routes; omit --isolated"
-fi
-ip link set lo up
-cluster::use
-RAY_RUNTIME_ENDPOINT=$(cluster::get .runtimeEndpoint)
-export RAY_RUNTIME_ENDPOINT
-log::step "importing the images"
-for archive in "${OUT}"/image-*.tar; do
-  cluster::ctr images import "${archive}" >/dev/null
-done
-("ray::$1" "${@:2}")
