@@ -12,28 +12,60 @@ concurrency:
   group: ${{ github.workflow }}-${{ github.ref }}
   cancel-in-progress: true
 
-# The targets need root to install packages and to start clusters.
 jobs:
-  verify:
-    runs-on: ubuntu-24.04
-    timeout-minutes: 120
-    steps:
-    - uses: actions/checkout@v6
-    - uses: actions/setup-go@v6
-      with:
-        go-version: '1.26'
-        check-latest: true
-        cache: false
-    - run: sudo --preserve-env env "PATH=$PATH" make verify-all verify-series
-
   test:
+    name: ${{ matrix.name }}
     runs-on: ubuntu-24.04
     timeout-minutes: 90
+    strategy:
+      fail-fast: false
+      matrix:
+        # Together, the jobs run every group of hack/test.sh. 'make verify' checks that.
+        include:
+        - name: checks
+          make: test TEST_GROUPS='verify'
+        - name: lint
+          make: verify WHAT='lint codegen'
+        - name: unit-and-integration
+          make: test TEST_GROUPS='unit integration sim control-plane'
+        - name: local-cluster
+          make: test TEST_GROUPS='network fuzz sim-runtime e2e e2e-disk docs'
+        - name: kind
+          make: test TEST_GROUPS='e2e-kind'
+        - name: client-and-integrations
+          make: test TEST_GROUPS='client-unit client'
+    env:
+      GOCACHE: /tmp/go-build
+      TEST_REQUIRE_ALL: 'true'
     steps:
     - uses: actions/checkout@v6
-    - uses: actions/setup-go@v6
+    - id: go
+      uses: actions/setup-go@v6
       with:
         go-version: '1.26'
         check-latest: true
+        # That cache has one key for all jobs, but each job builds other packages.
         cache: false
-    - run: sudo --preserve-env env "PATH=$PATH" make test TEST_REQUIRE_ALL=true
+    - uses: actions/cache@v4
+      with:
+        path: ${{ env.GOCACHE }}
+        key: ${{ matrix.name }}-${{ steps.go.outputs.go-version }}-${{ hashFiles('**/go.sum', 'staging/**', 'pkg/**') }}
+        restore-keys: ${{ matrix.name }}-${{ steps.go.outputs.go-version }}-
+    # The targets need root to install packages and to start clusters.
+    - run: sudo --preserve-env env "PATH=$PATH" make ${{ matrix.make }}
+    - name: Let the later steps read root's files
+      if: always()
+      run: sudo chown --recursive "$USER" _output "$GOCACHE"
+    - if: failure() || cancelled()
+      uses: actions/upload-artifact@v4
+      with:
+        name: ${{ matrix.name }}
+        path: |
+          _output/test/*.xml
+          _output/test/*.log
+          _output/test/logs
+          _output/test/fuzz
+          _output/test/sim
+          _output/cluster/logs
+          _output/kind/*.log
+          _output/kind/logs

@@ -39,3 +39,13 @@ jobs:
       run: |
         cat _output/test/slow/${{ matrix.suite }}.log
         grep -v 'not run' _output/test/slow/results.md >>"$GITHUB_STEP_SUMMARY"
+    # The other files can hold credentials and large binaries.
+    - if: failure()
+      run: |
+        sudo find _output/test/slow _output/cluster/logs -type f '(' -name '*.log' -o -name '*.xml' \
+          -o -name '*.yaml' -o -name 'report.*' ')' | sudo tar --create --file=logs.tar --files-from=-
+    - if: failure()
+      uses: actions/upload-artifact@v4
+      with:
+        name: ${{ matrix.suite }}
+        path: logs.tar
