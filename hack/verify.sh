@@ -33,7 +33,7 @@ export GOGC=${COMPILER_GOGC}
 QUICK=(overlay tools client ownership preflight shellcheck workflows boilerplate links headings prose platforms
   upstream-{pkg-names,test-featuregates,non-mutating-validation,prerelease-lifecycle-tags,fieldname-docs})
 SLOW=(upstream-{import-aliases,import-boss,testing-import,test-code}
-  lint client-platforms codegen alerts repository vulnerabilities)
+  lint client-platforms codegen alerts fork repository vulnerabilities)
 
 # files prints the repository's files that match the patterns, separated by NUL.
 files() {
@@ -120,6 +120,15 @@ verify::boilerplate() {
 
 verify::links() {
   files '*.md' | xargs -0 go run ./hack/verify/links "${REPO_ROOT}"
+}
+
+# verify::fork checks the links of this project's pages in an exported fork.
+verify::fork() {
+  local fork=${REPO_ROOT}/_output/fork
+  rm -rf "${fork}"
+  go run ./hack/tree fork "${fork}"
+  git -C "${fork}" diff --name-only -z upstream -- '*.md' | xargs -0 go run ./hack/verify/links "${fork}"
+  rm -rf "${fork}"
 }
 
 # verify::headings checks the headings by which the life cycle suite finds its commands. The other

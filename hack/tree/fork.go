@@ -25,8 +25,8 @@ import (
 )
 
 // fork exports a standalone git repository to the new directory dir: upstream with vendor, followed
-// by the series. It returns an error if dir exists or the tree has unsaved edits. After an error,
-// dir is unchanged.
+// by the series and the documentation. It returns an error if dir exists or the tree has unsaved
+// edits. After an error, dir is unchanged.
 func (w *workspace) fork(dir string) error {
 	dir, err := filepath.Abs(dir)
 	if err != nil {
@@ -60,7 +60,8 @@ func (w *workspace) fork(dir string) error {
 	})
 }
 
-// cloneSeries creates a repository in dir that has only the series, and no reference to the tree.
+// cloneSeries creates a repository in dir that has the series and the documentation, and no
+// reference to the tree.
 func (w *workspace) cloneSeries(t *tree, dir string) error {
 	if err := os.Mkdir(dir, 0o777); err != nil {
 		return err
@@ -75,6 +76,9 @@ func (w *workspace) cloneSeries(t *tree, dir string) error {
 		if _, err := g.run(args...); err != nil {
 			return err
 		}
+	}
+	if err := w.commitDocs(g); err != nil {
+		return err
 	}
 	return w.tagVersion(g, "HEAD")
 }

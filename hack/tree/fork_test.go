@@ -28,10 +28,14 @@ import (
 func TestForkIsStandalone(t *testing.T) {
 	h := withOverlay(t)
 	h.write(seriesFile, testSeries)
+	h.write("docs/README.md", "# Documentation\n")
 	exported := filepath.Join(t.TempDir(), "new parent", "fork")
 	h.must(func() error { return h.fork(exported) })
-	if diff := cmp.Diff(h.files(h.tree("")), h.files(exported)); diff != "" {
-		t.Errorf("the fork differs from the composed tree (-want +got):\n%s", diff)
+	want := h.files(h.tree(""))
+	want["README.md"] = forkNotice + want["README.md"]
+	want["docs/README.md"] = "# Documentation\n"
+	if diff := cmp.Diff(want, h.files(exported)); diff != "" {
+		t.Errorf("the fork differs from the composed tree and the documentation (-want +got):\n%s", diff)
 	}
 	if entries, _ := os.ReadDir(filepath.Dir(exported)); len(entries) != 1 {
 		t.Errorf("the export left %v", entries)
@@ -41,7 +45,7 @@ func TestForkIsStandalone(t *testing.T) {
 	}
 
 	for command, want := range map[string]string{
-		"log --format=%s upstream..": "Test it\nAdd the rest\nFix ten\n",
+		"log --format=%s upstream..": "docs: describe dynamic containers\nTest it\nAdd the rest\nFix ten\n",
 		"describe":                   "v1.37.2+dynamic.1\n",
 		"status --porcelain":         "",
 		"remote":                     "",
@@ -50,6 +54,22 @@ func TestForkIsStandalone(t *testing.T) {
 		if got, err := gitAt(exported).run(strings.Fields(command)...); err != nil || got != want {
 			t.Errorf("git %s: got %q and error %v, want %q", command, got, err, want)
 		}
+	}
+}
+
+func TestForkAdaptsLinks(t *testing.T) {
+	h := withOverlay(t)
+	h.write(seriesFile, testSeries)
+	// Upstream has a different file with this name.
+	h.write("hack/run.sh", "")
+	const unchanged = "[page](page.md#top) [site](https://example.com/a.patch) `handlers[0](event)`\n"
+	h.write("docs/page.md", unchanged+"[numbers.go.patch](../pkg/numbers.go.patch) [the\nscript](../hack/run.sh)\n")
+	exported := filepath.Join(t.TempDir(), "fork")
+	h.must(func() error { return h.fork(exported) })
+
+	want := unchanged + "[numbers.go](../pkg/numbers.go) the\nscript\n"
+	if diff := cmp.Diff(want, h.files(exported)["docs/page.md"]); diff != "" {
+		t.Errorf("unexpected page (-want +got):\n%s", diff)
 	}
 }
 

@@ -82,6 +82,7 @@ use (
 	./staging/src/k8s.io/sample-controller
 )
 `,
+			"README.md":                    "# Kubernetes\n",
 			".gitattributes":               "* text=auto eol=lf\n",
 			".gitignore":                   "*.out\n/pkg/ignored-but-there.txt\n",
 			"pkg/ignored-but-there.txt":    "upstream ships a file that it ignores\n",
