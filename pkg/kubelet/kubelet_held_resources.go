@@ -94,7 +94,7 @@ func (h heldResourcesAdmitHandler) Admit(ctx context.Context, attrs *lifecycle.P
 }
 
 // reportHeldRequests sets the allocated resources in a dynamic pod's status to what admission
-// charges, so that quota and the scheduler charge the same (G9).
+// charges, so that quota and the scheduler charge the same.
 func (kl *Kubelet) reportHeldRequests(pod *v1.Pod, podStatus *kubecontainer.PodStatus, s *v1.PodStatus) {
 	if podStatus.Dynamic && s.Resources != nil {
 		s.AllocatedResources = kubecontainer.PodRequests(withHeldRequests(pod, kl.dynamicRuntime.GetHeldResources(pod)))

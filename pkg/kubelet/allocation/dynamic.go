@@ -558,7 +558,7 @@ func (h *podResizesAdmitHandler) disallowContainerChanges(pod, allocatedPod *v1.
 	}
 
 	// After a restart, the kubelet admits the whole pod again. Its containers keep their NUMA nodes,
-	// so an addition that was aligned on its own could then make the pod fail (G10).
+	// so an addition that was aligned on its own could then make the pod fail.
 	nodeConfig := h.containerManager.GetNodeConfig()
 	if requiresPodAlignment(nodeConfig) && (hasExclusiveResources(nodeConfig, pod) || hasExclusiveResources(nodeConfig, allocatedPod)) {
 		return true, fmt.Sprintf("Container %q cannot be added: the pod has or would get exclusive CPUs or memory, and the topology manager has the scope %q and the policy %q; use a node with the scope %q",

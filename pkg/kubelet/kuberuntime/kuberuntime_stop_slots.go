@@ -31,9 +31,9 @@ import (
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
 )
 
-// Stop slots limit the rate at which the runtime signals the containers of a pod (G6). The
-// containerd shim buffers 32 process exits, and each stop causes at least two. If the buffer
-// overflows, the shim blocks for minutes.
+// Stop slots limit the rate at which the runtime signals the containers of a pod. The containerd
+// shim buffers 32 process exits, and each stop causes at least two. If the buffer overflows, the
+// shim blocks for minutes.
 
 const (
 	// maxConcurrentStops limits the containers per pod that the runtime signals at a time.
