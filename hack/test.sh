@@ -295,4 +295,4 @@ fi
 test::run e2e-kind test::e2e_kind
 test::report sim test::finish_background
 test::summary "The results are in ${TEST_OUT}." \
-  "For the suites that did not run, see docs/development/contributing.md#slow-suites."
+  "For the suites that did not run, see docs/development/testing.md#slow-suites."
