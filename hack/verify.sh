@@ -168,7 +168,7 @@ verify::client-platforms() {
 }
 
 # verify::lint runs golangci-lint with upstream's configuration on the lines that the overlay adds,
-# and on all of client, integrations, hack and build.
+# and on client, integrations, hack and build, apart from the separate modules in hack/tools.
 # The linters kubeapilinter and sorted are disabled, because they are not available as Go modules.
 verify::lint() {
   local config=${REPO_ROOT}/_output/golangci.yaml module status=0

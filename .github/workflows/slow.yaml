@@ -35,6 +35,8 @@ jobs:
         check-latest: true
         cache: false
     - run: sudo --preserve-env env "PATH=$PATH" make test-slow SUITES=${{ matrix.suite }}
+      # Leave time to upload the logs.
+      timeout-minutes: 350
     - if: always()
       run: |
         cat _output/test/slow/${{ matrix.suite }}.log

@@ -36,6 +36,8 @@ source "$(dirname "${BASH_SOURCE[0]}")/../lib/common.sh"
 source "${REPO_ROOT}/hack/lib/test.sh"
 source "${REPO_ROOT}/hack/lib/upstream.sh"
 
+(( $# == 0 )) || log::die "unexpected argument '$1'; this suite takes neither WHAT nor FLAGS"
+
 PATCHED_OUT=${GO_OUT}
 RESULTS=${TEST_OUT}/compatibility
 CLUSTER=${REPO_ROOT}/hack/local-up-cluster.sh

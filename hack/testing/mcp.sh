@@ -25,6 +25,8 @@ set -o errexit -o nounset -o pipefail
 source "$(dirname "${BASH_SOURCE[0]}")/../lib/common.sh"
 source "${REPO_ROOT}/hack/lib/image.sh"
 
+(( $# == 0 )) || log::die "unexpected argument '$1'; this suite takes neither WHAT nor FLAGS"
+
 OUT=${REPO_ROOT}/_output/mcp
 NAMESPACE=test-mcp-${RANDOM}
 

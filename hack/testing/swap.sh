@@ -28,6 +28,8 @@ source "$(dirname "${BASH_SOURCE[0]}")/../lib/common.sh"
 source "${REPO_ROOT}/hack/lib/kind.sh"
 source "${REPO_ROOT}/hack/lib/test.sh"
 
+(( $# == 0 )) || log::die "unexpected argument '$1'; this suite takes neither WHAT nor FLAGS"
+
 # Build before setting KIND_DIR, because hack/kind-image.sh caches its state in the default one.
 "${REPO_ROOT}/hack/kind-image.sh"
 export DYNAMIC_CLUSTER_NAME=swap KIND_DIR=${REPO_ROOT}/_output/kind-swap NODES=3 ISOLATED=true

@@ -38,6 +38,8 @@ test::packages() {
     done
 }
 
+# With this variable, the package of the spec fuzzer would run the fuzzer on a cluster.
+unset LOCAL_UP_CLUSTER
 # As in upstream's unit tests, panic if code modifies an object in an informer's cache.
 export KUBE_CACHE_MUTATION_DETECTOR=${KUBE_CACHE_MUTATION_DETECTOR:-true}
 packages=()

@@ -34,6 +34,8 @@ source "${REPO_ROOT}/hack/testing/lifecycle/pages.sh"
 source "${REPO_ROOT}/hack/testing/lifecycle/skew.sh"
 source "${REPO_ROOT}/hack/testing/lifecycle/workloads.sh"
 
+(( $# == 0 )) || log::die "unexpected argument '$1'; this suite takes neither WHAT nor FLAGS"
+
 OUT=${TEST_OUT}/lifecycle
 PLATFORM=linux-$(go env GOARCH)
 # kind creates the second control plane node as a worker, because it would otherwise pull the image
