@@ -97,13 +97,22 @@ func newKubeletConfig(t trace) *kubeletconfig.KubeletConfiguration {
 	return c
 }
 
+// setNeverStop replaces the channel on which many of the kubelet's loops wait. The original was
+// created outside the bubble, so waiting for it would stop virtual time.
+//
+// The previous kubelet has read the variable at an earlier virtual time, but the race detector does
+// not know of that order.
+//
+//go:norace
+func setNeverStop(stop <-chan struct{}) {
+	wait.NeverStop = stop
+}
+
 // startKubelet runs a new kubelet on a copy of the previous kubelet's root directory. The caller
 // must not hold w.mu.
 func (w *world) startKubelet() {
 	ctx, crash := context.WithCancel(klog.NewContext(context.Background(), w.logger))
-	// Many of the kubelet's loops run until this channel is closed. The original was created outside
-	// the bubble, so waiting for it would stop virtual time.
-	wait.NeverStop = ctx.Done()
+	setNeverStop(ctx.Done())
 	renameCollectedMetrics()
 
 	runtime := &runtimeClient{w: w, connection: ctx}

@@ -250,8 +250,9 @@ func (k *checker) isIdle(p *podHistory) bool {
 // startup probe also delays the other probes of its container.
 func countSlowProbes(pod *v1.Pod) (count int) {
 	for c := range podutil.ContainerIter(&pod.Spec, podutil.Containers) {
+		startsSlowly := isSlow(c.StartupProbe) || (c.StartupProbe != nil && c.Image == imageRepository+slowStartupImage)
 		for _, probe := range []*v1.Probe{c.StartupProbe, c.LivenessProbe, c.ReadinessProbe} {
-			if probe != nil && (isSlow(probe) || isSlow(c.StartupProbe)) {
+			if probe != nil && (isSlow(probe) || startsSlowly) {
 				count++
 			}
 		}

@@ -688,14 +688,23 @@ func (k *checker) lostRestart(p *podHistory, s *specHistory) bool {
 		return false
 	}
 	interruptedAt := p.sandboxLostAt
-	// Kubernetes 1.37 gives up on such a restart after any failure.
+	// Kubernetes 1.37 gives up on such a restart after any failure, including a restart backoff.
 	if !p.isDynamic() || last.stopBeganAt.Before(p.dynamicAt) {
+		if s.hasRestartedWith(s.Image) {
+			return false
+		}
 		interruptedAt = latest(interruptedAt, k.disruptedUntil, k.kubeletStartedAt)
 		for _, failures := range p.pullFailures {
 			interruptedAt = latest(interruptedAt, failures.last.Add(maxImageBackoff))
 		}
 	}
 	return interruptedAt.Before(last.stopBeganAt)
+}
+
+// hasRestartedWith returns true if an attempt after the first had the image. The kubelet has a
+// separate restart backoff for each image.
+func (s *specHistory) hasRestartedWith(image string) bool {
+	return slices.ContainsFunc(s.attempts[1:], func(a *attempt) bool { return a.image() == image })
 }
 
 // mayDelayStart returns true if the kubelet has a reason not to start the container yet.
