@@ -63,6 +63,7 @@ e2e::known_failures() {
   local hosts
   hosts="any|cgroup-v$(host::cgroup_version)"
   host::has_cap_sys_resource || hosts+='|no-CAP_SYS_RESOURCE'
+  [[ -w /dev/kvm ]] || hosts+='|no-KVM'
   awk -F '\t' -v clusters="(^|,)(any|$1)(,|$)" -v hosts="^(${hosts})$" '!/^#/ && $2 ~ clusters && $3 ~ hosts' \
     "${REPO_ROOT}/hack/testing/e2e/known-failures.txt"
 }

@@ -84,7 +84,8 @@ if (( nodes > 1 )) || [[ ${TYPE} == kind && ${EUID} != 0 ]]; then
   LOCAL_UP_CLUSTER=
 fi
 mapfile -t known < <(e2e::known_failures "${TYPE}" | cut --fields=1)
-log::step "skipping the specs that match the ${#known[@]} known failures in hack/testing/e2e/known-failures.txt"
+log::step "skipping the specs that match these lines of hack/testing/e2e/known-failures.txt:"
+e2e::known_failures "${TYPE}" | awk -F '\t' '{ print "  " $1 ": " $4 }'
 
 case "${focus}:${TYPE}" in
   :local) e2e::run "${REPORT}" "${ALL}" '--skip=\[Slow\]' ;;
