@@ -45,7 +45,10 @@ image::select_base() {
   local error
   [[ -z ${KIND_BASE:-} ]] || return 0
   KIND_BASE=registry
-  if ! error=$(docker::ensure_image "$(docker::kind_base)" 2>&1); then
+  if [[ ${RUNTIME:-} == crun ]]; then
+    log::step "using KIND_BASE=local, because crun needs D-Bus"
+    KIND_BASE=local
+  elif ! error=$(docker::ensure_image "$(docker::kind_base)" 2>&1); then
     log::warn "Docker cannot pull kind's base image: ${error##*$'\n'}"
     log::warn "using KIND_BASE=local, whose clusters support neither IPv6 nor NetworkPolicies"
     KIND_BASE=local

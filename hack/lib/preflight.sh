@@ -130,6 +130,11 @@ check::kind_base() {
     echo "Set it to registry or local, or unset it."
     return
   fi
+  if [[ ${KIND_BASE:-} == registry && ${RUNTIME:-} == crun ]]; then
+    echo "RUNTIME=crun needs D-Bus, which kind's own base image lacks."
+    echo "Set KIND_BASE=local, or unset RUNTIME."
+    return
+  fi
   # The other checks report a missing Docker or Go.
   docker::ping 2>/dev/null || return 0
   # Only the Debian image below the local base image needs root.

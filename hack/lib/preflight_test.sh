@@ -141,6 +141,8 @@ test::no_registry() {
   expect_error 'base image requires root'
   run kind-up KIND_BASE=other
   expect_error 'Set it to registry or local'
+  run kind-up KIND_BASE=registry RUNTIME=crun
+  expect_error 'needs D-Bus'
   # An explicit choice has no fallback.
   machine::root true
   run kind-up KIND_BASE=registry
