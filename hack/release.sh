@@ -43,6 +43,9 @@ set -o errexit -o nounset -o pipefail
 
 source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 
+[[ $* =~ ^(publish)?$ ]] || log::die "usage: hack/release.sh [publish]"
+deps::tree
+
 RELEASE_OUT=${REPO_ROOT}/_output/release
 RELEASE_INTEGRATIONS=${RELEASE_INTEGRATIONS:-true}
 REPOSITORY=$(sed -n 's/^module //p' "${REPO_ROOT}/go.mod")
@@ -189,7 +192,6 @@ release::platform() {
 }
 
 read -ra platforms <<<"${KUBE_BUILD_PLATFORMS:-${HOST}}"
-[[ $* =~ ^(publish)?$ ]] || log::die "usage: hack/release.sh [publish]"
 [[ ${RELEASE_INTEGRATIONS} =~ ^(true|false)$ ]] ||
   log::die "RELEASE_INTEGRATIONS must be true or false, not '${RELEASE_INTEGRATIONS}'"
 if [[ $* == publish ]]; then

@@ -23,3 +23,4 @@ jobs:
         GH_TOKEN: ${{ github.token }}
         KUBE_GIT_VERSION: ${{ github.ref_name }}
         KUBE_BUILD_PLATFORMS: linux/amd64 darwin/arm64 windows/amd64
+        RELEASE_INTEGRATIONS: 'true'

@@ -51,7 +51,7 @@ export KUBECONFIG=${OUT}/kubeconfig PATH=${OUT}/workstation/kubernetes/client/bi
 
 # release::build builds the release with the version $2 into the directory ${OUT}/$1.
 release::build() {
-  KUBE_BUILD_PLATFORMS=${PLATFORM/-//} KUBE_GIT_VERSION=$2 RELEASE_INTEGRATIONS=true "${REPO_ROOT}/hack/release.sh"
+  KUBE_BUILD_PLATFORMS=${PLATFORM/-//} KUBE_GIT_VERSION=$2 "${REPO_ROOT}/hack/release.sh"
   cp --recursive --preserve=mode "${REPO_ROOT}/_output/release" "${OUT}/$1"
 }
 
@@ -59,7 +59,9 @@ release::build() {
 release::verify() {
   local archive unpacked=${OUT}/unpacked
   env --chdir="${OUT}/$1" sha256sum --check --quiet SHA256SUMS
-  [[ $(stat --format=%a "${OUT}/$1"/*.whl) == 644 ]] || log::die "the wheel's mode is not 644"
+  if [[ ${RELEASE_INTEGRATIONS:-true} == true ]]; then
+    [[ $(stat --format=%a "${OUT}/$1"/*.whl) == 644 ]] || log::die "the wheel's mode is not 644"
+  fi
   for archive in "${OUT}/$1"/*.tar.gz; do
     mkdir "${unpacked}"
     tar --extract --file="${archive}" --directory="${unpacked}" --exclude=LICENSES
