@@ -117,6 +117,7 @@ test-quick: preflight ## Format-check, vet and unit-test what differs from the l
 .PHONY: test
 # hack/test.sh checks the machine itself, because its needs depend on the groups that can run.
 test: $(if $(WHAT),tree) ## Run the tests that this machine can run, TEST_GROUPS='unit sim', or WHAT=./pkg/kubelet
+	$(if $(and $(WHAT),$(TEST_GROUPS)),$(error WHAT selects unit tests and TEST_GROUPS selects groups; set only one))
 	@$(if $(WHAT),hack/testing/unit.sh $(WHAT),hack/test.sh) $(KUBE_TEST_ARGS) $(FLAGS)
 
 .PHONY: test-slow
@@ -184,7 +185,7 @@ help: help-all ## List the most common targets
 
 help-all: ## List all targets, including the other test suites, benchmarks and releases
 	@sed -e '/^SUITE_TARGETS/r hack/testing/suites.sh' Makefile | \
-		sed 's/^suite \([^ ]*\) .\(.*\). \\$$/test-\1: ## \2/' | \
+		sed "s/^suite \([^ ]*\) '\([^']*\)'.*/test-\1: ## \2/" | \
 		awk -v only='$(HELP_TARGETS)' 'BEGIN { FS = ":.*## " } \
 		/^##@ / { heading = sprintf("\n\033[1m%s\033[0m\n", substr($$0, 5)) } \
 		only != "" && !index(" " only " ", " " $$1 " ") { next } \

@@ -253,10 +253,10 @@ test::clean_up() {
 }
 
 if [[ $* == --list ]]; then
-  printf '%s\n' "${!INPUTS[@]}"
+  printf '%s\n' "${!INPUTS[@]}" | sort
   exit
 fi
-(( $# == 0 )) || log::die "unexpected argument '$1'; to select tests, set TEST_GROUPS, or see: make help-all"
+(( $# == 0 )) || log::die "unexpected argument '$1'; to select tests, set TEST_GROUPS to groups from: $0 --list"
 test::select_groups
 mapfile -t rows < <(test::inputs 1)
 mapfile -t targets < <({ echo gotestsum; test::inputs 2-; } | sort --unique)

@@ -102,7 +102,7 @@ verify::shellcheck() {
 verify::workflows() {
   hack/build.sh actionlint
   "${GO_OUT}/actionlint" .github/workflows/*
-  diff <(hack/test.sh --list | sort) \
+  diff <(hack/test.sh --list) \
     <(sed -n "s/.*TEST_GROUPS='\(.*\)'/\1/p" .github/workflows/ci.yaml | xargs --max-args=1 | sort) ||
     log::die "give each group of hack/test.sh to one job of .github/workflows/ci.yaml"
 }

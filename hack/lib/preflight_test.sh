@@ -288,8 +288,7 @@ test::every_target_has_requirements() {
 
 test::one_entry_declares_a_suite() {
   cat >>"${WORK}/source/hack/testing/suites.sh" <<'END'
-suite new 'A new suite' \
-  --builds=etcd --slow
+suite new 'A new suite' --builds=etcd --slow
 END
   fake go true
   fake ../source/hack/build.sh 'echo "built $*"'

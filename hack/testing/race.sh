@@ -87,7 +87,8 @@ rm -rf "${TEST_OUT}"
 mkdir -p "${TEST_OUT}"
 race::build
 for group in "${@:-${ALL_GROUPS[@]}}"; do
-  FAILURE_HINT="  rerun: make test-race WHAT=${group}" test::group "${group}" "race::${group}"
+  FAILURE_HINT="  rerun: make test-race WHAT=${group}${FOCUS:+ FOCUS=${FOCUS@Q}}" \
+    test::group "${group}" "race::${group}"
 done
-test::group reports race::check_reports
+FAILURE_HINT="  files: ${TEST_OUT}/report.*" test::group reports race::check_reports
 test::summary "The results are in ${TEST_OUT}."

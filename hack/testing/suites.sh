@@ -13,8 +13,7 @@
 # limitations under the License.
 
 # Declares the test suites. To add the suite X, write X.sh or X/run.sh in this directory, and add an
-# entry here. The entry defines 'make test-X' and its line in 'make help-all'. The options
-# follow on the next line:
+# entry here. The entry defines 'make test-X' and its line in 'make help-all'. The options are:
 #
 #   --needs=<needs>       what the machine must have besides Go; see hack/lib/requirements.sh
 #   --builds=<targets>    what hack/build.sh builds first
