@@ -132,8 +132,11 @@ func (m *manager) stopWorkers(podUID types.UID, selected func(probeKey) bool) {
 // isReplaced returns true if a new container with the same name has its own worker. The stopped
 // worker must not probe that container, because it would delete the results when it exits.
 func (w *worker) isReplaced() bool {
+	if !kubecontainer.AllocatesPodSpec(w.pod) {
+		return false
+	}
 	current, ok := w.probeManager.getWorker(w.pod.UID, w.container.Name, w.probeType)
-	return ok && current != w && kubecontainer.AllocatesPodSpec(w.pod)
+	return ok && current != w
 }
 
 // removeExitedWorker removes the worker, unless a new worker has replaced it.
