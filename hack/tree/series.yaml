@@ -44,6 +44,14 @@
     - newPodStatus = *newPodStatus.DeepCopy()
 
 - message: |
+    kubelet: register the volume manager's metrics before they are used
+
+    The reconciler counts reconstructed volumes while the registration still writes that counter.
+  changes:
+    pkg/kubelet/volumemanager/volume_manager.go:
+    - metrics.Register(
+
+- message: |
     e2e: fix flakes in the pod resize specs
 
     The specs race with the Priority admission plugin, remove an extended resource that parallel
