@@ -24,7 +24,6 @@ source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 source "${REPO_ROOT}/hack/lib/image.sh"
 source "${REPO_ROOT}/hack/lib/cluster/commands.sh"
 
-VM_DIR=${REPO_ROOT}/_output/vm
 VM_IMAGE=${VM_DIR}/debian.img
 # Copy-on-write layer that receives the VM's writes. VM_IMAGE is never modified.
 VM_DISK_LAYER=${VM_DIR}/written.qcow2

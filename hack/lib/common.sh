@@ -36,6 +36,8 @@ fi
 unset CDPATH
 REPO_ROOT=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd -P)
 
+VM_DIR=${REPO_ROOT}/_output/vm
+
 # The environment can override these paths. They are absolute, because tests change directories.
 TREE=$(realpath -m "${TREE:-${REPO_ROOT}/_output/tree}")
 GO_OUT=$(realpath -m "${GO_OUT:-${REPO_ROOT}/_output/bin}")

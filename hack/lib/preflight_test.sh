@@ -273,6 +273,18 @@ test::known_failures_depend_on_the_host() (
   expect_no CAP_SYS_RESOURCE
 )
 
+test::known_failures_depend_on_the_accelerator_of_the_vm() (
+  TEST_OUT=${WORK}/test
+  source "${REPO_ROOT}/hack/lib/test.sh"
+  VM_DIR=${WORK}
+  echo tcg >"${VM_DIR}/accel"
+  OUTPUT=$(e2e::known_failures vm)
+  expect no-KVM
+  echo kvm >"${VM_DIR}/accel"
+  OUTPUT=$(e2e::known_failures vm)
+  expect_no no-KVM
+)
+
 test::every_target_has_requirements() {
   local name targets
   targets=$(sed -n 's/^\([a-z0-9-]*\):.*## .*/\1/p' "${REPO_ROOT}/Makefile")

@@ -63,7 +63,8 @@ e2e::known_failures() {
   local hosts
   hosts="any|cgroup-v$(host::cgroup_version)"
   host::has_cap_sys_resource || hosts+='|no-CAP_SYS_RESOURCE'
-  [[ -w /dev/kvm ]] || hosts+='|no-KVM'
+  # /dev/kvm can exist without working, so use the accelerator that hack/vm.sh has chosen.
+  grep --quiet --no-messages kvm "${VM_DIR}/accel" || hosts+='|no-KVM'
   awk -F '\t' -v clusters="(^|,)(any|$1)(,|$)" -v hosts="^(${hosts})$" '!/^#/ && $2 ~ clusters && $3 ~ hosts' \
     "${REPO_ROOT}/hack/testing/e2e/known-failures.txt"
 }
