@@ -788,7 +788,8 @@ func (k *checker) containerExited(c *container) {
 	needsStop := !a.sandbox.isReady() || a.failedLiveness
 	mayWaitForStopSlot := a.stopBeganAt.IsZero() && p.stopDelay() > 0
 	if needsStop && mayWaitForStopSlot {
-		// See "Exceptions to G6". If the kubelet crashes, the runtime never sees the delayed stop.
+		// See docs/reference/guarantees.md#termination. If the kubelet crashes, the runtime never sees
+		// the delayed stop.
 		a.stoppedAfterExit = true
 	}
 }

@@ -156,7 +156,8 @@ func (k *checker) observeNeighbor(c *call) {
 	if isRejected || c.method == "RemoveContainer" {
 		return
 	}
-	// See "Exceptions to G7". Stopping a container that has died with its sandbox has no effect.
+	// See docs/reference/guarantees.md#status. Stopping a container that has died with its sandbox has
+	// no effect.
 	diedWithSandbox := c.container != nil && c.container.hasExited() && !c.container.sandbox.isReady()
 	if c.isStop() && diedWithSandbox {
 		return
