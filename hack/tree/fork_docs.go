@@ -38,11 +38,27 @@ Start with docs/README.md. The pages are exported from the overlay repository, s
 const forkNotice = `> This fork adds Dynamic Containers (KEP-5972) to Kubernetes. Read
 > [how it works](docs/development/how-it-works.md), its [guarantees](docs/reference/guarantees.md),
 > the [map from the KEP to the code](docs/reference/kep-5972.md), or [all pages](docs/README.md).
-> The make targets and the kubectl plugin on those pages, and in test/dynamic_*, belong to the
-> overlay repository from which this fork was exported. To build the fork and start a cluster, use
+> The commands on those pages, and in test/dynamic_*, belong to the overlay repository from which
+> this fork was exported. To build the fork and start a cluster, use
 > [upstream's commands](docs/development/fork.md#upstreams-commands).
 
 `
+
+// forkPage is the only page whose commands are meant for the fork.
+const forkPage = docsDir + "/development/fork.md"
+
+// pageNotice returns the text that precedes a page in the fork. A reader can arrive at any page, and
+// in the fork, commands such as 'make release' run upstream's scripts of the same name.
+func pageNotice(page string) string {
+	if page == forkPage {
+		return ""
+	}
+	root := strings.Repeat("../", strings.Count(page, "/"))
+	return `> This page was exported from the overlay repository. Only that repository has its make targets,
+> scripts, kubectl plugin and integrations. See [Work in a fork](` + root + forkPage + `).
+
+`
+}
 
 // markdownLink matches an inline link. The groups are its text, its path and its fragment.
 var markdownLink = regexp.MustCompile(`\[([^\[\]]*)\]\(([^()#\s]+)(#[^()\s]*)?\)`)
@@ -57,7 +73,7 @@ func (w *workspace) commitDocs(fork git) error {
 			return err
 		}
 		return editFile(fork.dir, page, func(text []byte) ([]byte, error) {
-			return []byte(w.adaptLinks(page, string(text))), nil
+			return []byte(pageNotice(page) + w.adaptLinks(page, string(text))), nil
 		})
 	})
 	if err != nil {

@@ -33,7 +33,7 @@ func TestForkIsStandalone(t *testing.T) {
 	h.must(func() error { return h.fork(exported) })
 	want := h.files(h.tree(""))
 	want["README.md"] = forkNotice + want["README.md"]
-	want["docs/README.md"] = "# Documentation\n"
+	want["docs/README.md"] = pageNotice("docs/README.md") + "# Documentation\n"
 	if diff := cmp.Diff(want, h.files(exported)); diff != "" {
 		t.Errorf("the fork differs from the composed tree and the documentation (-want +got):\n%s", diff)
 	}
@@ -67,7 +67,7 @@ func TestForkAdaptsLinks(t *testing.T) {
 	exported := filepath.Join(t.TempDir(), "fork")
 	h.must(func() error { return h.fork(exported) })
 
-	want := unchanged + "[numbers.go](../pkg/numbers.go) the\nscript\n"
+	want := pageNotice("docs/page.md") + unchanged + "[numbers.go](../pkg/numbers.go) the\nscript\n"
 	if diff := cmp.Diff(want, h.files(exported)["docs/page.md"]); diff != "" {
 		t.Errorf("unexpected page (-want +got):\n%s", diff)
 	}
