@@ -33,6 +33,8 @@ if [[ -z ${IN_NETWORK_NAMESPACE:-} ]]; then
     log::die "this test needs its own cluster; run: make down"
   fi
   controllers::build "${NAMES[@]}"
+  # Download the modules of the tests while there is a route out.
+  GOWORK=$(go::workspace) go list -C "${REPO_ROOT}" -deps -test ./{client,integrations}/... >/dev/null
   IN_NETWORK_NAMESPACE=true exec unshare --net "$0" "$@"
 fi
 ip link set lo up
