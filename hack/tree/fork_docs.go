@@ -47,8 +47,8 @@ const forkNotice = `> This fork adds Dynamic Containers (KEP-5972) to Kubernetes
 // forkPage is the only page whose commands are meant for the fork.
 const forkPage = docsDir + "/development/fork.md"
 
-// pageNotice returns the text that precedes a page in the fork. A reader can arrive at any page, and
-// in the fork, commands such as 'make release' run upstream's scripts of the same name.
+// pageNotice returns the text that precedes a page in the fork. A reader can arrive at any page,
+// and in the fork, commands such as 'make release' run upstream's scripts of the same name.
 func pageNotice(page string) string {
 	if page == forkPage {
 		return ""
