@@ -401,7 +401,35 @@ func (k *checker) isInitialized(p *podHistory) bool {
 			sidecarsRun = false
 		}
 	}
-	return created && sidecarsRun
+	return (created || p.waitsOnlyForVolumes(sandbox)) && sidecarsRun
+}
+
+// waitsOnlyForVolumes returns true if the regular init containers have completed in the sandbox,
+// and a missing volume prevents the creation of every regular container.
+func (p *podHistory) waitsOnlyForVolumes(sandbox *sandbox) bool {
+	for _, s := range p.specs {
+		if s.kind == podutil.Containers && !s.removed && !s.mountsMissingVolume() {
+			return false
+		}
+		if s.isRegularInit() && !p.hasCompletedIn(sandbox, s.last()) {
+			return false
+		}
+	}
+	return true
+}
+
+// hasCompletedIn returns true if the attempt, which can be nil, has exited with code 0 in the
+// sandbox, and no restart of all containers has followed.
+func (p *podHistory) hasCompletedIn(sandbox *sandbox, a *attempt) bool {
+	if a == nil || a.sandbox != sandbox || a.createdAt.Before(p.resetAt) {
+		return false
+	}
+	return a.hasExited() && a.exitCode == 0
+}
+
+// mountsMissingVolume returns true if the container's ConfigMap does not exist.
+func (s *specHistory) mountsMissingVolume() bool {
+	return len(s.VolumeMounts) > 0 && strings.HasPrefix(s.VolumeMounts[0].Name, missingVolume)
 }
 
 func (k *checker) expectCleanup(p *podHistory) {
@@ -726,8 +754,7 @@ func (k *checker) mayDelayStart(p *podHistory, s *specHistory) bool {
 	if time.Since(s.createFailedAt) < backoff {
 		return true
 	}
-	// The container's ConfigMap does not exist.
-	if len(s.VolumeMounts) > 0 && strings.HasPrefix(s.VolumeMounts[0].Name, missingVolume) {
+	if s.mountsMissingVolume() {
 		return true
 	}
 	if p.inImageBackoff(s.Image) {
