@@ -106,17 +106,22 @@ func totalAmounts(pod *v1.Pod) amounts {
 // runningAmounts adds up the running containers, except for the values that the pod's cgroup sets
 // instead.
 func (p *podHistory) runningAmounts(cgroup limits) (total amounts) {
+	anyRuns := false
 	for _, s := range p.specs {
 		a := s.running()
 		if a == nil {
 			continue
 		}
+		anyRuns = true
 		held := a.heldLimits()
 		total = total.plus(amounts{held.cpuRequest, 0, held.cpuLimit, held.memoryLimit * mebibyte})
 		// Memory requests do not cross the CRI, but they are either 0 or half of the limits.
 		if !s.Resources.Requests.Memory().IsZero() {
 			total[requestsMemory] += held.memoryLimit * mebibyte / 2
 		}
+	}
+	if !anyRuns {
+		return amounts{}
 	}
 	applied := amounts{cgroup.cpuRequest, 0, cgroup.cpuLimit, cgroup.memoryLimit * mebibyte}
 	for i, value := range amountsOf(p.allocated().Spec.Resources) {
