@@ -267,10 +267,8 @@
     kubelet: add metrics and events for dynamic containers
 
     Operators need to see slow additions, overdue removals and sync errors. Later commits record
-    these metrics. Rate-limit warnings per container, so that one failing container cannot suppress
-    the warnings of the others.
+    these metrics.
   files:
-  - cmd/kubelet/
   - pkg/kubelet/container/sync_result_errors
   - pkg/kubelet/events/
   - pkg/kubelet/metrics/
