@@ -201,7 +201,7 @@ func (p *podHistory) observeStatusGaps() {
 // hasUnreportedLimit returns true if a resize of a plain pod has raised the limit amounts[i], and
 // neither the spec nor the status shows that limit. See docs/reference/guarantees.md#quota.
 func (p *podHistory) hasUnreportedLimit(i int) bool {
-	if !p.hasPlainStatus || p.resizePending() == nil {
+	if !p.hasPlainStatus {
 		return false
 	}
 	allocated := totalAmounts(p.allocated())[i]
