@@ -303,7 +303,7 @@ func (k *checker) checkProgress(p *podHistory) {
 	case p.isComplete() && !slices.ContainsFunc(specs, func(s *specHistory) bool { return k.awaitsRestart(p, s) }):
 		k.expectEventually(p, "Progress/TerminalPhaseLate", "a terminal phase")
 	case !k.isInitialized(p):
-		if !slices.ContainsFunc(specs, func(s *specHistory) bool { return p.inImageBackoff(s.Image) }) && time.Since(p.lastCallAt) > checkPeriod {
+		if !slices.ContainsFunc(specs, p.blocksInitialization) && time.Since(p.lastCallAt) > checkPeriod {
 			k.expectEventually(p, "Progress/InitializationLate", "a sandbox and the init containers")
 		}
 	case !p.mayBeTerminal:
@@ -319,6 +319,15 @@ func (k *checker) checkProgress(p *podHistory) {
 	case !slices.ContainsFunc(specs, func(s *specHistory) bool { return k.awaitsStart(p, s) }):
 		k.expectEventually(p, "Progress/TerminalPhaseLate", "a terminal phase or a start")
 	}
+}
+
+// blocksInitialization returns true if the kubelet must wait for the container's image, or for an
+// init container that never exits. The shrinker produces the latter, which would hide the real bug.
+func (p *podHistory) blocksInitialization(s *specHistory) bool {
+	if a := s.running(); a != nil && s.isRegularInit() && a.script.duration == forever {
+		return true
+	}
+	return p.inImageBackoff(s.Image)
 }
 
 // outlivesCompletion returns true if the container shows that the kubelet has not seen the pod
