@@ -612,8 +612,8 @@ func (k *checker) callBegan(c *call) {
 		if p.mayRestartAll() {
 			k.containerReset(c.container)
 		}
-		// The kubelet also deletes removed containers without such a rule.
-		if p.mayRestartAll() && !a.spec.removed {
+		// The kubelet also deletes removed containers and earlier attempts without such a rule.
+		if p.mayRestartAll() && !a.spec.removed && a == a.spec.last() {
 			p.resetAt = time.Now()
 		}
 	}
