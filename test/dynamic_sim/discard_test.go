@@ -114,10 +114,16 @@ func (k *checker) checkDiscards(p *podHistory) {
 		}
 		// As documented, the kubelet may have dropped the status for the limit, before it saw a late
 		// annotation. expectDiscard still applies.
-		isAtLimit := len(podcontainers.Statuses(p.pod, podcontainers.Removed)) >= maxRetained
-		mayReturn := isAtLimit && !p.discardedWithRemoval.Has(specID(s.Container))
+		mayReturn := p.isAtRetentionLimit() && !p.discardedWithRemoval.Has(specID(s.Container))
 		if podcontainers.FindStatus(p.pod, s.Name) == nil && !mayReturn {
 			s.statusDiscarded = true
 		}
 	}
+}
+
+// isAtRetentionLimit returns true if the status shows that the kubelet may retain no more removed
+// containers. A container that has exited counts even while its canceled start shows it as waiting.
+func (p *podHistory) isAtRetentionLimit() bool {
+	statuses := podcontainers.Statuses(p.pod, podcontainers.Removed, podcontainers.Removing)
+	return len(slices.DeleteFunc(statuses, func(s *v1.ContainerStatus) bool { return s.State.Running != nil })) >= maxRetained
 }
