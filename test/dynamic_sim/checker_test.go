@@ -667,6 +667,10 @@ func (k *checker) callReturned(c *call, err error) {
 	case c.method == "PullImage" && err != nil:
 		p.pullFailures[c.subject] = period{cmp.Or(p.pullFailures[c.subject].first, time.Now()), time.Now()}
 	case c.method == "PullImage" || c.method == "CreateContainer":
+		// The kubelet has not yet seen that the sandbox is lost, which can end the pod.
+		if k.w.runtime.readySandbox(p.name) == nil {
+			break
+		}
 		// Only a call that began after the last allocation shows that the kubelet has acted on it.
 		// Unless the pod is dynamic, no sync can see an allocation during a call.
 		if n := len(p.allocations); n < 2 || !p.isDynamic() || !c.began.Before(p.allocations[n-2].replacedAt) {
