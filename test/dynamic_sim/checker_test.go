@@ -585,6 +585,13 @@ func (p *podHistory) status(a *attempt) *v1.ContainerStatus {
 }
 
 func (k *checker) statusRejected(pod string, err error) {
+	// The API server rejects the status of an ephemeral container that runs again.
+	for _, a := range k.attempts {
+		isRerun := a.lostInEviction && a != a.spec.last()
+		if isRerun && a.pod() == pod && a.spec.kind == podutil.EphemeralContainers {
+			return
+		}
+	}
 	k.report(pod, "G5/StatusRejected", "the API server rejected the status: %v", err)
 }
 
