@@ -114,11 +114,16 @@ func (p *podHistory) runningAmounts(cgroup limits) (total amounts) {
 		}
 		anyRuns = true
 		held := a.heldLimits()
-		total = total.plus(amounts{held.cpuRequest, 0, held.cpuLimit, held.memoryLimit * mebibyte})
+		values := amounts{held.cpuRequest, 0, held.cpuLimit, held.memoryLimit * mebibyte}
 		// Memory requests do not cross the CRI, but they are either 0 or half of the limits.
 		if !s.Resources.Requests.Memory().IsZero() {
-			total[requestsMemory] += held.memoryLimit * mebibyte / 2
+			values[requestsMemory] = held.memoryLimit * mebibyte / 2
 		}
+		// An init container is charged only its allocation. See docs/reference/guarantees.md#quota.
+		if s.isRegularInit() {
+			values = values.atMost(amountsOf(&s.Resources))
+		}
+		total = total.plus(values)
 	}
 	if !anyRuns {
 		return amounts{}
