@@ -24,6 +24,7 @@ import (
 	"time"
 
 	v1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
 	resourcehelper "k8s.io/component-helpers/resource"
 	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
 	"k8s.io/utils/ptr"
@@ -297,7 +298,21 @@ func (k *checker) checkReasonToStop(p *podHistory, a *attempt) {
 
 // hasReasonToRestart returns true if the attempt was updated, or its probe or hook has failed.
 func (p *podHistory) hasReasonToRestart(a *attempt) bool {
-	return p.wasStale(a) || a.failedLiveness || a.postStartFailed
+	wasUpdated := p.wasStale(a) || p.restartsForMemoryRequest(a)
+	return wasUpdated || a.failedLiveness || a.postStartFailed
+}
+
+// restartsForMemoryRequest returns true if the container restarts on a resize, and its memory
+// request has changed since the attempt was created. The CRI does not show that request.
+func (p *podHistory) restartsForMemoryRequest(a *attempt) bool {
+	requests := sets.New[int64]()
+	for _, allocation := range p.allocations {
+		hasApplied := allocation.replacedAt.IsZero() || allocation.replacedAt.After(a.createdAt)
+		if spec := findSpec(allocation.pod, a.script.name); hasApplied && spec != nil {
+			requests.Insert(spec.Resources.Requests.Memory().Value())
+		}
+	}
+	return len(a.spec.ResizePolicy) > 0 && requests.Len() > 1
 }
 
 // mustStopGracefully returns true if the attempt must get its hook, signal and grace period. G4
