@@ -52,6 +52,17 @@
     - metrics.Register(
 
 - message: |
+    quota: do not reverse a denial after a conflict on another quota
+
+    The retry evaluates the whole batch against only the quotas whose writes have failed, and so
+    admits the requests that another quota has denied. Retry only the undecided requests.
+  files:
+  - staging/src/k8s.io/apiserver/pkg/admission/plugin/resourcequota/conflicts
+  changes:
+    staging/src/k8s.io/apiserver/pkg/admission/plugin/resourcequota/controller.go:
+    - undecided(admissionAttributes)
+
+- message: |
     e2e: fix flakes in the pod resize specs
 
     The specs race with the Priority admission plugin, remove an extended resource that parallel
@@ -185,7 +196,7 @@
 
     A pod must be charged for all resources that it can use. For a pod with the condition
     DynamicallyUpdated, charge the growth of the spec at admission, and release the charge of a
-    removed container only after that container terminates. Refund an update that conflicts.
+    removed container only after that container terminates. Refund an update that is rejected.
   files:
   - pkg/quota/
   - staging/src/k8s.io/apiserver/pkg/admission/plugin/resourcequota/
