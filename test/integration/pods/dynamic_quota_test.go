@@ -33,6 +33,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apiserver/pkg/quota/v1/generic"
 	"k8s.io/client-go/informers"
 	clientset "k8s.io/client-go/kubernetes"
@@ -225,6 +226,39 @@ func TestDynamicQuotaOfRacingUpdate(t *testing.T) {
 				require.EqualValues(t, 3, attempts.Load(), "attempts")
 			}
 			assert.Equal(t, tc.wantUsed, quota.used(), "usage right after the response")
+		})
+	}
+}
+
+// After a lost race, the retry of an update that was admitted and charged can be rejected.
+func TestDynamicQuotaOfRejectedRetry(t *testing.T) {
+	client, _ := startDynamicServer(t, true)
+	startQuotaController(t, client, informers.NewSharedInformerFactory(client, 0))
+
+	// Each pod requests 20m of 50m, and each update first adds 30m.
+	const addW = `{"op":"add","path":"/spec/containers/-","value":{"name":"w","image":"image","resources":{"requests":{"cpu":"30m"}}}}`
+	for name, tc := range map[string]struct {
+		// operation depends on the annotation "cpu", which another write changes from 30m to 40m.
+		operation string
+		isWanted  func(error) bool
+	}{
+		"invalid":   {operation: `{"op":"test","path":"/metadata/annotations/cpu","value":"30m"}`, isWanted: apierrors.IsInvalid},
+		"forbidden": {operation: `{"op":"copy","from":"/metadata/annotations/cpu","path":"/spec/containers/2/resources/requests/cpu"}`, isWanted: apierrors.IsForbidden},
+	} {
+		t.Run(name, func(t *testing.T) {
+			ns := framework.CreateNamespaceOrDie(client, name, t)
+			quota := newCPUQuota(t, client, ns.Name, "50m")
+			pod, err := patchPod(t, client, createPodWithCPU(t, client, ns.Name, "0", "20m"), `{"metadata":{"annotations":{"cpu":"30m"}}}`, metav1.PatchOptions{})
+			require.NoError(t, err)
+			beforeQuotaAdmission(t, client, pod, func() {
+				_, err := patchPod(t, client, pod, `{"metadata":{"annotations":{"cpu":"40m"}}}`, metav1.PatchOptions{})
+				assert.NoError(t, err)
+			})
+
+			_, err = client.CoreV1().Pods(ns.Name).Patch(t.Context(), pod.Name, types.JSONPatchType, []byte("["+addW+","+tc.operation+"]"), metav1.PatchOptions{}, "dynamic")
+
+			require.True(t, tc.isWanted(err), "got the error %v", err)
+			assert.Equal(t, "20m", quota.used(), "usage right after the response")
 		})
 	}
 }

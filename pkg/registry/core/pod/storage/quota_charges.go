@@ -32,7 +32,7 @@ import (
 
 // updateAndChargeOnce is store.Update for a subresource that changes a pod's resources. Updates of
 // a dynamically updated pod race with its kubelet all the time. For such a pod, quota therefore
-// charges a retried update only once, and does not charge an update that ends with a conflict.
+// charges a retried update only once, and does not charge an update that is rejected.
 func updateAndChargeOnce(ctx context.Context, store *genericregistry.Store, name string, objInfo rest.UpdatedObjectInfo, createValidation rest.ValidateObjectFunc, updateValidation rest.ValidateObjectUpdateFunc, forceAllowCreate bool, options *metav1.UpdateOptions) (runtime.Object, bool, error) {
 	var charges resourcequota.Charges
 	admit := func(ctx context.Context, obj, old runtime.Object) error {
@@ -45,7 +45,8 @@ func updateAndChargeOnce(ctx context.Context, store *genericregistry.Store, name
 		return updateValidation(ctx, obj, old)
 	}
 	obj, created, err := store.Update(ctx, name, objInfo, createValidation, admit, forceAllowCreate, options)
-	if apierrors.IsConflict(err) {
+	// After any other error, such as a timeout, the update may have been stored.
+	if apierrors.IsConflict(err) || apierrors.IsForbidden(err) || apierrors.IsInvalid(err) {
 		charges.Refund(klog.FromContext(ctx))
 	}
 	return obj, created, err
