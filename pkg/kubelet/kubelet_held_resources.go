@@ -21,8 +21,11 @@ import (
 	"slices"
 
 	v1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
 	quota "k8s.io/apiserver/pkg/quota/v1"
 	"k8s.io/component-helpers/podcontainers"
+	"k8s.io/klog/v2"
+	"k8s.io/kubernetes/pkg/kubelet/cm"
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
 	"k8s.io/kubernetes/pkg/kubelet/lifecycle"
 )
@@ -99,6 +102,33 @@ func (kl *Kubelet) reportHeldRequests(pod *v1.Pod, podStatus *kubecontainer.PodS
 	if podStatus.Dynamic && s.Resources != nil {
 		s.AllocatedResources = kubecontainer.PodRequests(withHeldRequests(pod, kl.dynamicRuntime.GetHeldResources(pod)))
 	}
+}
+
+// reportHeldLimits raises the limits in the status of a Pending pod to those of its cgroup, if
+// quota charges the pod for them. For such a pod, the status otherwise has only the allocation, but
+// the memory usage of a sidecar or an init container can keep the cgroup from shrinking.
+func (kl *Kubelet) reportHeldLimits(logger klog.Logger, pod *v1.Pod, s *v1.PodStatus) {
+	if pod.Status.Phase != v1.PodPending || s.Resources == nil || !podcontainers.IsDynamicallyUpdated(pod) {
+		return
+	}
+	pcm := kl.containerManager.NewPodContainerManager()
+	if !pcm.Exists(pod) {
+		return
+	}
+	raise := func(name v1.ResourceName, limitOf func(*cm.ResourceConfig) *resource.Quantity) {
+		config, err := pcm.GetPodCgroupConfig(pod, name)
+		if err != nil {
+			logger.Error(err, "Failed to read the limit of the pod cgroup", "pod", klog.KObj(pod), "resource", name)
+			return
+		}
+		// A missing limit is the highest one.
+		allocated, hasLimit := s.Resources.Limits[name]
+		if held := limitOf(config); hasLimit && held != nil && held.Cmp(allocated) > 0 {
+			s.Resources.Limits[name] = *held
+		}
+	}
+	raise(v1.ResourceCPU, cm.CPULimitsFromConfig)
+	raise(v1.ResourceMemory, cm.MemoryLimitsFromConfig)
 }
 
 // withHeldRequests returns a pod whose requests are the larger of the allocated and held requests.

@@ -178,6 +178,7 @@ func (p *podHistory) observeStatusGaps() {
 		clear(p.lacksLimit[:])
 		p.inPlainResize = false
 		p.hasPlainStatus = false
+		p.hasUnmarkedStatus = false
 	}
 	reported := amountsOf(p.pod.Status.Resources)
 	statuses := slices.Concat(p.pod.Status.InitContainerStatuses, p.pod.Status.ContainerStatuses)
@@ -192,6 +193,9 @@ func (p *podHistory) observeStatusGaps() {
 	}
 	if !p.isDynamic() {
 		p.hasPlainStatus = true
+	}
+	if !p.isMarked {
+		p.hasUnmarkedStatus = true
 	}
 	_, resizing := podutil.GetPodCondition(&p.pod.Status, v1.PodResizeInProgress)
 	// If a plain pod gets its first pod-level resources while it initializes, no condition shows that.
@@ -247,7 +251,7 @@ func (k *checker) checkCharge(p *podHistory) {
 	if !p.inPlainResize {
 		check("G9/RunningUncharged", "the running containers have", p.runningAmounts(cgroup))
 	}
-	if !p.hasPlainStatus {
+	if !p.hasUnmarkedStatus {
 		check("G9/CgroupUncharged", "the pod cgroup has", amounts{limitsMemory: cgroup.memoryLimit * mebibyte})
 	}
 }

@@ -103,6 +103,8 @@ type podHistory struct {
 	inPlainResize bool
 	// hasPlainStatus is true while the status is from before the pod was dynamic.
 	hasPlainStatus bool
+	// hasUnmarkedStatus is true while the status is from before the pod was marked.
+	hasUnmarkedStatus bool
 	// dynamicAt is when the kubelet first allocated an addition or a removal.
 	dynamicAt     time.Time
 	deletedAt     time.Time
