@@ -29,6 +29,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+	clientset "k8s.io/client-go/kubernetes"
 	"k8s.io/component-helpers/podcontainers"
 	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
 	"k8s.io/kubernetes/pkg/features"
@@ -76,6 +77,78 @@ var _ = SIGDescribe("Dynamic Containers with a ResourceQuota", framework.WithFea
 		}
 		clients.Wait()
 		gomega.Expect(admitted.Load()).To(gomega.BeEquivalentTo(20))
+	})
+
+	ginkgo.It("should deny additions while the writes of another quota conflict", func(ctx context.Context) {
+		var pods []*v1.Pod
+		for i := range 3 {
+			pods = append(pods, dynamicPod())
+			pods[i].Spec.Containers = []v1.Container{containerWithMemory("main", "1Mi", "16Mi")}
+			pods[i].Spec.Containers[0].Resources.Requests = cpuAndMemory("10m", "1Mi")
+		}
+		pods = e2epod.NewPodClient(f).CreateBatch(ctx, pods)
+		createQuota(ctx, f, "memory", v1.ResourceList{v1.ResourceLimitsMemory: resource.MustParse("48Mi")})
+		createQuota(ctx, f, "cpu", v1.ResourceList{v1.ResourceRequestsCPU: resource.MustParse("100")})
+		config := f.ClientConfig()
+		config.QPS = 200
+		client := clientset.NewForConfigOrDie(config).CoreV1().Pods(f.Namespace.Name)
+		update := func(ctx context.Context, pod *v1.Pod, container string) error {
+			_, err := client.Patch(ctx, pod.Name, types.StrategicMergePatchType, []byte(`{"spec": {"containers": [`+container+`]}}`), metav1.PatchOptions{}, "dynamic")
+			return err
+		}
+
+		// Each increase writes the CPU quota in admission, and each decrease in the controller.
+		var resizes sync.WaitGroup
+		defer resizes.Wait()
+		resizing, stop := context.WithCancel(ctx)
+		defer stop()
+		for _, pod := range pods[1:] {
+			resizes.Go(func() {
+				for i := 0; resizing.Err() == nil; i++ {
+					// A resize can run out of retries.
+					_ = update(resizing, pod, fmt.Sprintf(`{"name": "main", "resources": {"requests": {"cpu": "%dm"}}}`, 9+i%2))
+				}
+			})
+		}
+		gomega.Consistently(ctx, func(ctx context.Context) error {
+			return update(ctx, pods[0], `{"name": "task", "image": "unused", "resources": {"requests": {"cpu": "0", "memory": "1Mi"}, "limits": {"memory": "64Mi"}}}`)
+		}).WithTimeout(20 * time.Second).WithPolling(time.Millisecond).Should(gomega.MatchError(gomega.ContainSubstring("exceeded quota: memory")))
+	})
+
+	ginkgo.It("should charge a Pending pod for the limit that its memory usage keeps up", func(ctx context.Context) {
+		pod = dynamicPod("main")
+		pod.Spec.Resources = &v1.ResourceRequirements{
+			Requests: v1.ResourceList{v1.ResourceMemory: resource.MustParse("1Mi")},
+			Limits:   v1.ResourceList{v1.ResourceMemory: resource.MustParse("32Mi")},
+		}
+		pod.Spec.InitContainers = []v1.Container{sleepingContainer("sidecar"), sleepingContainer("init")}
+		pod.Spec.InitContainers[0].RestartPolicy = new(v1.ContainerRestartPolicyAlways)
+		other := e2epod.NewPodClient(f).Create(ctx, pod.DeepCopy())
+		pod = e2epod.NewPodClient(f).Create(ctx, pod)
+		framework.ExpectNoError(e2epod.WaitForPodInitContainerStarted(ctx, f.ClientSet, pod.Namespace, pod.Name, 1, f.Timeouts.PodStart))
+		createQuota(ctx, f, "quota", v1.ResourceList{v1.ResourceLimitsMemory: resource.MustParse("160Mi")})
+		limit := func(value string) []byte {
+			return fmt.Appendf(nil, `{"spec": {"resources": {"limits": {"memory": %q}}}}`, value)
+		}
+		resize := func(value string, isDone func(inProgress *v1.PodCondition) bool) {
+			ginkgo.GinkgoHelper()
+			framework.ExpectNoError(patch(ctx, string(limit(value)), "dynamic"))
+			framework.ExpectNoError(e2epod.WaitForPodCondition(ctx, f.ClientSet, pod.Namespace, pod.Name, "resized", f.Timeouts.PodStart, func(pod *v1.Pod) (bool, error) {
+				_, inProgress := podutil.GetPodCondition(&pod.Status, v1.PodResizeInProgress)
+				return pod.Status.ObservedGeneration == pod.Generation && isDone(inProgress), nil
+			}))
+		}
+
+		resize("128Mi", func(inProgress *v1.PodCondition) bool { return inProgress == nil })
+		e2epod.ExecCommandInContainer(f, pod.Name, "sidecar", "dd", "if=/dev/zero", "of=/dev/shm/file", "bs=1M", "count=50")
+		resize("32Mi", func(inProgress *v1.PodCondition) bool {
+			return inProgress != nil && inProgress.Reason == v1.PodReasonError
+		})
+
+		gomega.Consistently(ctx, func(ctx context.Context) error {
+			_, err := f.ClientSet.CoreV1().Pods(other.Namespace).Patch(ctx, other.Name, types.StrategicMergePatchType, limit("128Mi"), metav1.PatchOptions{}, "dynamic")
+			return err
+		}).WithTimeout(3 * time.Second).WithPolling(200 * time.Millisecond).Should(exceedQuota)
 	})
 
 	ginkgo.Context("and a plain pod whose cgroup has missed a resize", func() {

@@ -44,6 +44,17 @@ func TestPodEvaluatorHandlesDynamic(t *testing.T) {
 	pod := func(deadline *int64, containers ...api.Container) *api.Pod {
 		return &api.Pod{Spec: api.PodSpec{ActiveDeadlineSeconds: deadline, Containers: containers}}
 	}
+	withSidecar := func(cpu string) *api.Pod {
+		p := pod(nil, with("a", "1"))
+		p.Spec.InitContainers = []api.Container{with("sidecar", cpu)}
+		p.Spec.InitContainers[0].RestartPolicy = new(api.ContainerRestartPolicyAlways)
+		return p
+	}
+	withPodLevel := func(cpu string) *api.Pod {
+		p := pod(nil, with("a", "1"))
+		p.Spec.Resources = new(with("", cpu).Resources)
+		return p
+	}
 	type test struct {
 		old, new *api.Pod
 		want     bool
@@ -52,6 +63,8 @@ func TestPodEvaluatorHandlesDynamic(t *testing.T) {
 		"added":                     {old: pod(nil, with("a", "1")), new: pod(nil, with("a", "1"), with("b", "1")), want: true},
 		"replaced":                  {old: pod(nil, with("a", "1"), with("b", "1")), new: pod(nil, with("a", "1"), with("c", "1")), want: true},
 		"resized":                   {old: pod(nil, with("a", "1")), new: pod(nil, with("a", "2")), want: true},
+		"sidecar resized":           {old: withSidecar("1"), new: withSidecar("2"), want: true},
+		"pod resized":               {old: withPodLevel("1"), new: withPodLevel("2"), want: true},
 		"scope changes":             {old: pod(nil, with("a", "1")), new: pod(ptr.To[int64](60), with("a", "1")), want: true},
 		"removed and scope changes": {old: pod(nil, with("a", "1"), with("b", "1")), new: pod(ptr.To[int64](60), with("a", "1")), want: true},
 		"removed":                   {old: pod(nil, with("a", "1"), with("b", "1")), new: pod(nil, with("b", "1"))},
