@@ -67,17 +67,16 @@ func isInitializing(pod *v1.Pod, podStatus *kubecontainer.PodStatus) bool {
 }
 
 // reportPendingStarts updates the statuses of a dynamic pod's containers that are about to start.
-func reportPendingStarts(pod *v1.Pod, podStatus *kubecontainer.PodStatus, statuses []v1.ContainerStatus) {
+func reportPendingStarts(pod *v1.Pod, podStatus *kubecontainer.PodStatus, apiStatus *v1.PodStatus) {
 	if !podStatus.Dynamic {
 		return
 	}
-	for i := range statuses {
-		s := &statuses[i]
-		if s.State.Terminated != nil && isAboutToRestart(podStatus, s.Name) {
-			// Depending on the restart policy, a terminated state would be final.
-			s.LastTerminationState = s.State
-			s.State = v1.ContainerState{Waiting: &v1.ContainerStateWaiting{Reason: ContainerCreating}}
-		}
+	for i := range apiStatus.InitContainerStatuses {
+		reportPendingRestart(podStatus, &apiStatus.InitContainerStatuses[i])
+	}
+	for i := range apiStatus.ContainerStatuses {
+		s := &apiStatus.ContainerStatuses[i]
+		reportPendingRestart(podStatus, s)
 		if waiting := s.State.Waiting; waiting != nil && len(waiting.Message) > maxWaitingMessageLength {
 			s.State.Waiting = &v1.ContainerStateWaiting{Reason: waiting.Reason, Message: strings.ToValidUTF8(waiting.Message[:maxWaitingMessageLength], "") + "..."}
 		}
@@ -90,6 +89,15 @@ func reportPendingStarts(pod *v1.Pod, podStatus *kubecontainer.PodStatus, status
 		if message := podStatus.ResourceWaits[s.Name]; message != "" {
 			s.State.Waiting = &v1.ContainerStateWaiting{Reason: podcontainers.ReasonWaitingForResources, Message: message}
 		}
+	}
+}
+
+// reportPendingRestart reports a container that is about to restart as waiting. A terminated state
+// could be final, or could match a restart rule.
+func reportPendingRestart(podStatus *kubecontainer.PodStatus, s *v1.ContainerStatus) {
+	if s.State.Terminated != nil && isAboutToRestart(podStatus, s.Name) {
+		s.LastTerminationState = s.State
+		s.State = v1.ContainerState{Waiting: &v1.ContainerStateWaiting{Reason: ContainerCreating}}
 	}
 }
 
@@ -132,7 +140,9 @@ func dynamicPodPhase(logger klog.Logger, pod *v1.Pod, podStatus *kubecontainer.P
 	}
 
 	isBusy := len(podStatus.Operations.InProgress()) > 0 || len(podStatus.TerminatingStatuses()) > 0
-	hasPendingStarts := s.Phase == v1.PodPending || podStatus.PendingRestarts.Len() > 0
+	// The restart of a sidecar does not keep a pod from completing.
+	hasPendingRestarts := slices.ContainsFunc(pod.Spec.Containers, func(c v1.Container) bool { return podStatus.PendingRestarts.Has(c.Name) })
+	hasPendingStarts := s.Phase == v1.PodPending || hasPendingRestarts
 	isIdle := !isBusy && len(podStatus.GetRunningContainerStatuses()) == 0
 	isStopped := podIsTerminal || (isIdle && !canStartContainers(pod, podStatus, oldPodStatus))
 	if isStopped {

@@ -520,7 +520,7 @@ func TestWaitingMessagesAreTruncated(t *testing.T) {
 	message := prefix + strings.Repeat("\u00e9", 100)
 	for dynamic, want := range map[bool]string{false: message, true: prefix + "..."} {
 		statuses := []v1.ContainerStatus{{Name: "w", State: v1.ContainerState{Waiting: &v1.ContainerStateWaiting{Message: message}}}}
-		reportPendingStarts(podOfContainers("w"), &kubecontainer.PodStatus{DynamicStatus: kubecontainer.DynamicStatus{Dynamic: dynamic}}, statuses)
+		reportPendingStarts(podOfContainers("w"), &kubecontainer.PodStatus{DynamicStatus: kubecontainer.DynamicStatus{Dynamic: dynamic}}, &v1.PodStatus{ContainerStatuses: statuses})
 		assert.Equal(t, want, statuses[0].State.Waiting.Message, "dynamic: %t", dynamic)
 	}
 }

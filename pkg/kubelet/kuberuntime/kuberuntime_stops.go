@@ -209,12 +209,15 @@ func hasProbeGracePeriod(c *v1.Container) bool {
 	})
 }
 
-// pendingRestarts returns the regular containers whose last attempt was stopped for a restart.
+// pendingRestarts returns the containers whose last attempt was stopped for a restart. A plain pod
+// stops and starts such a container in one sync, so neither its policy nor its rules see that exit.
 func (m *kubeGenericRuntimeManager) pendingRestarts(logger klog.Logger, pod *v1.Pod, podStatus *kubecontainer.PodStatus, reported *v1.PodStatus) sets.Set[string] {
 	pending := sets.New[string]()
 	seen := sets.New[string]()
+	reportedStatuses := slices.Concat(reported.InitContainerStatuses, reported.ContainerStatuses)
 	for _, s := range podStatus.ContainerStatuses {
-		if s.State == kubecontainer.ContainerStateCreated || seen.Has(s.Name) || podcontainers.Find(pod.Spec.Containers, s.Name) == nil {
+		isEphemeral := podcontainers.Find(pod.Spec.Containers, s.Name) == nil && podcontainers.Find(pod.Spec.InitContainers, s.Name) == nil
+		if s.State == kubecontainer.ContainerStateCreated || seen.Has(s.Name) || isEphemeral {
 			continue
 		}
 		seen.Insert(s.Name)
@@ -223,7 +226,7 @@ func (m *kubeGenericRuntimeManager) pendingRestarts(logger klog.Logger, pod *v1.
 		}
 		// If a restart failed before the pod became dynamic, the container may have been reported as
 		// terminated. From then on, only its restart policy applies.
-		last, ok := podutil.GetContainerStatus(reported.ContainerStatuses, s.Name)
+		last, ok := podutil.GetContainerStatus(reportedStatuses, s.Name)
 		if ok && last.State.Terminated != nil && last.ContainerID == s.ID.String() {
 			continue
 		}
