@@ -32,6 +32,7 @@ import (
 	"k8s.io/klog/v2"
 	"k8s.io/kubernetes/pkg/features"
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
+	runtimeutil "k8s.io/kubernetes/pkg/kubelet/kuberuntime/util"
 	"k8s.io/kubernetes/pkg/kubelet/metrics"
 	"k8s.io/kubernetes/pkg/kubelet/operations"
 	"k8s.io/utils/ptr"
@@ -197,7 +198,7 @@ func runOperation(ctx context.Context, pod *v1.Pod, podStatus *kubecontainer.Pod
 		return run(ctx, nil)
 	}
 	ctx = kubecontainer.WithOperationLogger(ctx, ops, pod, operation.Name)
-	if !podStatus.Dynamic && ops.IsDetached() {
+	if !podStatus.Dynamic && ops.IsDetached() && !isFirstInNewSandbox(pod, podStatus, operation) {
 		kubecontainer.OperationLogger(ctx).V(4).Info("Leaving container action to the next sync because the pod has become dynamic", "action", operation.Action)
 		return errInterrupted
 	}
@@ -216,6 +217,14 @@ func runOperation(ctx context.Context, pod *v1.Pod, podStatus *kubecontainer.Pod
 	}
 	syncResult.AddSyncResult(operation.Result)
 	return err
+}
+
+// isFirstInNewSandbox returns true for the start of the first init container, in a sync that has
+// created the sandbox. That start cannot be left to the next sync, because this one has deleted the
+// earlier attempts, and only its podStatus still has their restart count.
+func isFirstInNewSandbox(pod *v1.Pod, podStatus *kubecontainer.PodStatus, operation *kubecontainer.ContainerOperation) bool {
+	isNewSandbox, _, _, _ := runtimeutil.PodSandboxChanged(pod, podStatus)
+	return isNewSandbox && podcontainers.Find(pod.Spec.InitContainers, operation.Name) != nil
 }
 
 func logOperationBegin(ctx context.Context, operation *kubecontainer.ContainerOperation) {
