@@ -24,16 +24,14 @@ import (
 
 	v1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/wait"
-	utilfeature "k8s.io/apiserver/pkg/util/feature"
 	runtimeapi "k8s.io/cri-api/pkg/apis/runtime/v1"
 	"k8s.io/klog/v2"
-	"k8s.io/kubernetes/pkg/features"
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
 )
 
-// Stop slots limit the rate at which the runtime signals the containers of a pod. The containerd
-// shim buffers 32 process exits, and each stop causes at least two. If the buffer overflows, the
-// shim blocks for minutes.
+// Stop slots limit the rate at which the runtime signals the containers of a dynamic pod. The
+// containerd shim buffers 32 process exits, and each stop causes at least two. If the buffer
+// overflows, the shim blocks for minutes.
 
 const (
 	// maxConcurrentStops limits the containers per pod that the runtime signals at a time.
@@ -47,9 +45,9 @@ const (
 
 // acquireStopSlot blocks until the runtime can signal another container of the pod, or until ctx is
 // done. The slot is released by the returned function, or once the signal counts as delivered. It
-// returns immediately if the feature gates are disabled. ordering can be nil.
+// returns immediately unless the pod is dynamic. ordering can be nil.
 func (m *kubeGenericRuntimeManager) acquireStopSlot(ctx context.Context, pod *v1.Pod, id kubecontainer.ContainerID, ordering *terminationOrdering) (release func()) {
-	if !features.AnyDynamicPodGateEnabled(utilfeature.DefaultFeatureGate) {
+	if !m.runtimeHelper.IsDynamicPod(pod.UID) {
 		return func() {}
 	}
 	if ordering != nil {
@@ -59,9 +57,7 @@ func (m *kubeGenericRuntimeManager) acquireStopSlot(ctx context.Context, pod *v1
 	key := string(pod.UID)
 	free, err := m.stopSlots.Acquire(ctx, key, maxConcurrentStops, func() {
 		// The termination of a pod is not an operation, so it has no OperationLogger.
-		if loggerV := klog.FromContext(ctx).V(4); loggerV.Enabled() && m.runtimeHelper.IsDynamicPod(pod.UID) {
-			loggerV.Info("Waiting for a stop slot", "pod", klog.KObj(pod), "containerID", id.String(), "limit", maxConcurrentStops)
-		}
+		klog.FromContext(ctx).V(4).Info("Waiting for a stop slot", "pod", klog.KObj(pod), "containerID", id.String(), "limit", maxConcurrentStops)
 	})
 	if err != nil {
 		// The caller's next runtime call fails with the same error.

@@ -27,6 +27,7 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	v1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
 	internalapi "k8s.io/cri-api/pkg/apis"
 	runtimeapi "k8s.io/cri-api/pkg/apis/runtime/v1"
 	featurestesting "k8s.io/kubernetes/pkg/features/testing"
@@ -47,12 +48,19 @@ func (r *slowRuntime) ListContainerStats(context.Context, *runtimeapi.ContainerS
 	return nil, nil
 }
 
+type stopSlotsHelper struct {
+	containertest.FakeRuntimeHelper
+	isDynamic bool
+}
+
+func (h *stopSlotsHelper) IsDynamicPod(types.UID) bool { return h.isDynamic }
+
 func TestAcquireStopSlot(t *testing.T) {
 	const ms = time.Millisecond
 	for name, tc := range map[string]struct {
-		gateDisabled bool
-		containers   int
-		latency      time.Duration
+		isPlain    bool
+		containers int
+		latency    time.Duration
 		// stopTime is the time from a signal to the end of its stop.
 		stopTime time.Duration
 		// wantLast is the time of the last signal.
@@ -60,7 +68,7 @@ func TestAcquireStopSlot(t *testing.T) {
 		wantProbes bool
 	}{
 		"few containers":                  {containers: maxConcurrentStops, latency: time.Second, stopTime: time.Minute},
-		"the gates are disabled":          {containers: 100, latency: time.Second, stopTime: time.Minute, gateDisabled: true},
+		"the pod is not dynamic":          {containers: 100, latency: time.Second, stopTime: time.Minute, isPlain: true},
 		"containers exit at once":         {containers: 100, stopTime: 100 * ms, wantLast: 900 * ms},
 		"containers use the grace period": {containers: 100, stopTime: time.Minute, wantLast: 4500 * ms, wantProbes: true},
 		"the runtime is slow":             {containers: 100, latency: time.Second, stopTime: 10 * time.Second, wantLast: 90 * time.Second, wantProbes: true},
@@ -69,10 +77,10 @@ func TestAcquireStopSlot(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			featurestesting.SetDynamicContainersDuringTest(t, !tc.gateDisabled)
+			featurestesting.SetDynamicContainersDuringTest(t, true)
 			synctest.Test(t, func(t *testing.T) {
 				runtime := &slowRuntime{latency: tc.latency}
-				m := &kubeGenericRuntimeManager{runtimeService: runtime, runtimeHelper: &containertest.FakeRuntimeHelper{}}
+				m := &kubeGenericRuntimeManager{runtimeService: runtime, runtimeHelper: &stopSlotsHelper{isDynamic: !tc.isPlain}}
 				pod := makeTestPod("pod", "ns", "uid", nil)
 				began := time.Now()
 				var last atomic.Int64

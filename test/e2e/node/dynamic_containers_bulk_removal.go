@@ -110,6 +110,9 @@ var _ = SIGDescribe("Dynamic Containers with many terminating containers", frame
 	const n = 100
 	ginkgo.It(fmt.Sprintf("should delete a pod with %d containers", n), func(ctx context.Context) {
 		pod := createPod(ctx, n, exitOnSIGTERM)
+		// The limit applies only to a dynamic pod.
+		patchDynamic(ctx, f, pod.Name, patchToAdd(sleepingContainer("added")))
+		waitForContainer(ctx, f, pod.Name, "added", isRunning)
 		start := time.Now()
 		framework.ExpectNoError(podClient.Delete(ctx, pod.Name, metav1.DeleteOptions{}))
 		framework.ExpectNoError(e2epod.WaitForPodNotFoundInNamespace(ctx, f.ClientSet, pod.Name, f.Namespace.Name, grace+margin))
