@@ -18,6 +18,7 @@ package kubelet
 
 import (
 	"context"
+	"slices"
 
 	v1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
@@ -36,6 +37,16 @@ func (kl *Kubelet) GetAllocatedPod(pod *v1.Pod) *v1.Pod {
 		pod, _ = kl.allocationManager.UpdatePodFromAllocation(pod)
 	}
 	return pod
+}
+
+// originalContainers returns the allocated regular containers that the pod was created with.
+func (kl *Kubelet) originalContainers(podUID types.UID) []v1.Container {
+	pod, ok := kl.podManager.GetPodByUID(podUID)
+	if !ok {
+		return nil
+	}
+	pod, added, _ := kl.allocationManager.GetDynamicAllocation(pod)
+	return slices.DeleteFunc(slices.Clone(pod.Spec.Containers), func(c v1.Container) bool { return added[c.Name] != 0 })
 }
 
 // isAllocated returns true if the pod has an allocation or the feature gate is disabled.
@@ -78,6 +89,8 @@ type statusPodManager struct {
 	kl *Kubelet
 }
 
+var _ status.DynamicPodManager = &statusPodManager{}
+
 // GetPodByUID implements status.PodManager.
 func (m *statusPodManager) GetPodByUID(uid types.UID) (*v1.Pod, bool) {
 	pod, ok := m.PodManager.GetPodByUID(uid)
@@ -85,6 +98,11 @@ func (m *statusPodManager) GetPodByUID(uid types.UID) (*v1.Pod, bool) {
 		return pod, ok
 	}
 	return m.kl.GetAllocatedPod(pod), true
+}
+
+// OriginalContainers implements status.DynamicPodManager.
+func (m *statusPodManager) OriginalContainers(uid types.UID) []v1.Container {
+	return m.kl.originalContainers(uid)
 }
 
 // TranslatePodUID returns the UID of the static pod if podUID belongs to a mirror pod and

@@ -19,7 +19,6 @@ package kubelet
 import (
 	"context"
 	"fmt"
-	"slices"
 
 	v1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
@@ -44,7 +43,8 @@ func (kl *Kubelet) waitForPodVolumes(ctx context.Context, pod *v1.Pod, podStatus
 	return kl.volumeManager.WaitForAttachAndMount(ctx, pod)
 }
 
-// prepareContainerVolumes waits until the container's volumes are mounted and current.
+// prepareContainerVolumes waits until the container's volumes are mounted. In a dynamic pod, it
+// also waits until they are current.
 func (kl *Kubelet) prepareContainerVolumes(ctx context.Context, pod *v1.Pod, container *v1.Container) error {
 	if !kubecontainer.AllocatesPodSpec(pod) {
 		return nil
@@ -59,8 +59,7 @@ func (kl *Kubelet) prepareContainerVolumes(ctx context.Context, pod *v1.Pod, con
 	}
 	// Every sync requests an asynchronous remount. If a ConfigMap has changed, that remount deletes
 	// the file that a subPath has just been bound to, and the container fails to start.
-	hasSubPath := slices.ContainsFunc(container.VolumeMounts, func(m v1.VolumeMount) bool { return m.SubPath != "" || m.SubPathExpr != "" })
-	if mounts.Len() > 0 && (hasSubPath || kl.IsDynamicPod(pod.UID)) {
+	if mounts.Len() > 0 && kl.IsDynamicPod(pod.UID) {
 		kl.volumeManager.RefreshVolumes(ctx, pod, mounts)
 	}
 	return nil
@@ -97,10 +96,5 @@ func (kvh *kubeletVolumeHost) IsDynamicPod(podUID types.UID) bool {
 
 // OriginalContainers implements volumeutil.DynamicPodHost.
 func (kvh *kubeletVolumeHost) OriginalContainers(podUID types.UID) []v1.Container {
-	pod, ok := kvh.kubelet.podManager.GetPodByUID(podUID)
-	if !ok {
-		return nil
-	}
-	pod, added, _ := kvh.kubelet.allocationManager.GetDynamicAllocation(pod)
-	return slices.DeleteFunc(slices.Clone(pod.Spec.Containers), func(c v1.Container) bool { return added[c.Name] != 0 })
+	return kvh.kubelet.originalContainers(podUID)
 }

@@ -88,7 +88,7 @@ func TestVolumesAreRefreshedBeforeStart(t *testing.T) {
 	}{
 		"dynamic pod":              {dynamic: true, want: []string{"data"}},
 		"other pod":                {},
-		"other pod with a subPath": {subPath: "key", want: []string{"data"}},
+		"other pod with a subPath": {subPath: "key"},
 		"gate disabled":            {gateDisabled: true, subPath: "key"},
 	} {
 		t.Run(name, func(t *testing.T) {

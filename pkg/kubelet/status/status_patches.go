@@ -79,6 +79,7 @@ func (m *manager) patchPodStatus(ctx context.Context, pod *v1.Pod, status v1.Pod
 		return statusutil.PatchPodStatus(ctx, m.kubeClient, pod.Namespace, pod.Name, pod.UID, pod.Status, status)
 	}
 	logger := klog.FromContext(ctx)
+	status.ContainerStatuses = m.withOriginalContainersFirst(pod, status.ContainerStatuses)
 	if FailIfContainersNeverRan(pod, &status) {
 		logger.V(4).Info("Reporting the pod as failed, because added containers never ran", "pod", klog.KObj(pod), "message", status.Message)
 		m.failCachedStatus(pod)
