@@ -207,17 +207,6 @@ func (p *podHistory) observeStatusGaps() {
 	}
 }
 
-// hasUnreportedLimit returns true if a resize of a plain pod has raised the limit amounts[i], and
-// neither the spec nor the status shows that limit. See docs/reference/guarantees.md#quota.
-func (p *podHistory) hasUnreportedLimit(i int) bool {
-	if !p.hasPlainStatus {
-		return false
-	}
-	allocated := totalAmounts(p.allocated())[i]
-	wasRaised := slices.ContainsFunc(p.allocations, func(a allocation) bool { return totalAmounts(a.pod)[i] < allocated })
-	return wasRaised && allocated > max(totalAmounts(p.pod)[i], amountsOf(p.pod.Status.Resources)[i])
-}
-
 // checkCharge checks that the pod is charged for what it can use. It runs after every write to the
 // pod, allocation, start, resize and change of the pod cgroup.
 func (k *checker) checkCharge(p *podHistory) {
@@ -231,11 +220,6 @@ func (k *checker) checkCharge(p *podHistory) {
 	cgroup := limitsOfPodCgroup(k.w.cgroups[p.pod.UID])
 	// A pod without a limit can use any amount. expectCharge checks the limits of its containers.
 	isBounded := [len(amounts{})]bool{true, true, cgroup.cpuLimit > 0 && !p.lacksLimit[limitsCPU], cgroup.memoryLimit > 0 && !p.lacksLimit[limitsMemory]}
-	for _, i := range []int{limitsCPU, limitsMemory} {
-		if p.hasUnreportedLimit(i) {
-			isBounded[i] = false
-		}
-	}
 	quota, scheduler := quotaCharge(p.pod), schedulerCharge(p.pod)
 	check := func(rule, subject string, usable amounts) {
 		for i, value := range usable {

@@ -109,12 +109,8 @@ type podHistory struct {
 	dynamicAt     time.Time
 	deletedAt     time.Time
 	sandboxLostAt time.Time
-	lastCallAt    time.Time
 	// recentStops has the beginnings of the last preStop and StopContainer calls.
 	recentStops []time.Time
-	// changedAt is the time of the last write to the pod, exit or mutating call.
-	changedAt time.Time
-	idleSyncs []time.Time
 	// restartAllUntil is the end of the period in which a RestartAllContainers rule may take effect.
 	restartAllUntil time.Time
 	// restartAllCause is the last attempt whose exit matched such a rule.
@@ -228,9 +224,13 @@ func (k *checker) report(pod, rule, format string, args ...any) {
 	if slices.Contains(violatedUpstream, rule) && !k.pods[pod].isDynamic() {
 		return
 	}
+	if only := k.w.options.Pod; only != "" && pod != only {
+		return
+	}
 	if _, reported := k.w.result.violation(rule); !reported {
 		message := fmt.Sprintf(format, args...)
-		k.w.result.Violations = append(k.w.result.Violations, violation{Rule: rule, Pod: pod, Message: message})
+		mayBeInherited := k.pods[pod] != nil && k.pods[pod].mayBeInherited(rule, message)
+		k.w.result.Violations = append(k.w.result.Violations, violation{Rule: rule, Pod: pod, Message: message, MayBeInherited: mayBeInherited})
 		k.w.log(pod, violationSource, "%s: %s", rule, message)
 	}
 }
@@ -277,7 +277,7 @@ func (p *podHistory) restartPolicy(s *specHistory) v1.RestartPolicy {
 }
 
 func (s *specHistory) isSidecar() bool {
-	return s.kind == podutil.InitContainers && s.RestartPolicy != nil
+	return s.kind == podutil.InitContainers && podutil.IsRestartableInitContainer(s.Container)
 }
 
 // isRegularInit returns true for an init container that runs to completion.
@@ -351,22 +351,12 @@ func (p *podHistory) needsStart(s *specHistory) bool {
 }
 
 func (p *podHistory) restarts(s *specHistory, exitCode int32) bool {
-	// A restart rule takes precedence over the policy.
-	if s.restartsAll(exitCode) {
-		return true
-	}
-	switch p.restartPolicy(s) {
-	case v1.RestartPolicyAlways:
-		return true
-	case v1.RestartPolicyOnFailure:
-		return exitCode != 0
-	default:
-		return false
-	}
+	return podutil.ContainerShouldRestart(*s.Container, p.pod.Spec, exitCode)
 }
 
 func (s *specHistory) restartsAll(exitCode int32) bool {
-	return len(s.RestartPolicyRules) > 0 && exitCode == exitCodeRestartAll
+	rule, matches := podutil.FindMatchingContainerRestartRule(*s.Container, exitCode)
+	return matches && rule.Action == v1.ContainerRestartRuleActionRestartAllContainers
 }
 
 // mayRestartAll returns true if the kubelet may kill and delete all containers of the pod. If the
@@ -509,7 +499,6 @@ func (k *checker) podChanged(name string, pod *v1.Pod) {
 	}
 	old := p.pod
 	p.pod = pod
-	p.changedAt = time.Now()
 	if pod.Status.Reason == "Evicted" {
 		p.evicted = true
 	}
@@ -587,13 +576,6 @@ func (p *podHistory) status(a *attempt) *v1.ContainerStatus {
 }
 
 func (k *checker) statusRejected(pod string, err error) {
-	// The API server rejects the status of an ephemeral container that runs again.
-	for _, a := range k.attempts {
-		isRerun := a.lostInEviction && a != a.spec.last()
-		if isRerun && a.pod() == pod && a.spec.kind == podutil.EphemeralContainers {
-			return
-		}
-	}
 	k.report(pod, "G5/StatusRejected", "the API server rejected the status: %v", err)
 }
 
@@ -605,7 +587,6 @@ func (k *checker) callBegan(c *call) {
 	if p == nil {
 		return
 	}
-	p.changedAt = time.Now()
 	k.observeNeighbor(c)
 	k.checkConcurrency(c)
 	if c.method == "RunPodSandbox" {
@@ -661,7 +642,6 @@ func (k *checker) callReturned(c *call, err error) {
 	if p == nil {
 		return
 	}
-	p.lastCallAt = time.Now()
 	if c.began.Before(k.evictionsUntil) && time.Since(c.began) > promptBound {
 		// An eviction waits for the sync that is in progress.
 		k.evictionsUntil = latest(k.evictionsUntil, time.Now().Add(recoveryBound))
@@ -789,7 +769,6 @@ func (k *checker) containerExited(c *container) {
 		return
 	}
 	p.mayBeTerminal = p.mayBeTerminal || p.isComplete()
-	p.changedAt = time.Now()
 	a := k.attempts[c]
 	if a == nil {
 		return

@@ -63,10 +63,22 @@ var maxCycleCost = cost{
 }
 
 // TestCycleCost fails if an addition and a removal cost more than maxCycleCost, or if idle
-// containers add to that cost.
+// containers add to that cost. It also fails if an idle pod costs more after such a cycle.
 func TestCycleCost(t *testing.T) {
 	s := newSimulator()
 	defer s.stop()
+	idle := idleCost(t, s)
+	t.Logf("cost of an idle pod in %v: %v", idleTime, idle)
+	// The periodic sync of any pod has a period of 60 to 90 seconds.
+	if limit := int(idleTime / time.Minute); idle[syncs] == 0 || idle[syncs] > limit {
+		t.Errorf("%s: got %d in %v without changes, want 1 to %d", syncs, idle[syncs], idleTime, limit)
+	}
+	for _, key := range []string{"GetPod", "PatchStatus"} {
+		if idle[key] > 0 {
+			t.Errorf("%s: got %d in %v without changes, want none", key, idle[key], idleTime)
+		}
+	}
+
 	small, large := cycleCost(t, s, 1), cycleCost(t, s, 100)
 	t.Logf("cost of a cycle: %v", small)
 	for _, key := range slices.Sorted(maps.Keys(small)) {
@@ -79,6 +91,32 @@ func TestCycleCost(t *testing.T) {
 			t.Errorf("%s: got %d per cycle with 100 idle containers, but %d with one", key, large[key], small[key])
 		}
 	}
+}
+
+const idleTime = 10 * time.Minute
+
+// idleCost returns the cost of idleTime in a pod with a running and a retained added container.
+// Their names precede that of the original container, so the statuses are not sorted by name.
+func idleCost(t *testing.T, s *simulator) cost {
+	const wantStatus = "server=Ready added=Ready retained=Exited(0)"
+	probes := []string{startup, liveness, readiness}
+	r := s.run(trace{Seed: 2, Steps: []step{
+		{Op: "create", Pod: "p", Containers: []containerSpec{{Name: "server", Probes: probes}}},
+		{At: 20 * time.Second, Op: "add", Pod: "p", Containers: []containerSpec{{Name: "retained"}, {Name: "added", Probes: probes}}},
+		{At: 30 * time.Second, Op: "remove", Pod: "p", Names: []string{"retained"}},
+		{At: time.Minute, Op: "expect", Pod: "p", Status: wantStatus},
+		{At: time.Minute + idleTime, Op: "expect", Pod: "p", Status: wantStatus},
+	}}, options{Costs: true})
+	if len(r.Violations) > 0 {
+		t.Fatalf("got the violations %v", r.Violations)
+	}
+	idle := cost{}
+	for key, total := range r.Costs[4] {
+		if count := total - r.Costs[3][key]; count > 0 {
+			idle[key] = count
+		}
+	}
+	return idle
 }
 
 // cycleCost returns the median cost of a cycle in a pod with idle containers. Single cycles differ,

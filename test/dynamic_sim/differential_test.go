@@ -178,6 +178,10 @@ func (k *checker) comparedStatuses() (lines []string) {
 			// With the feature gate, every update triggers the retry that refreshes this field.
 			pending.ObservedGeneration = 0
 		}
+		if k.w.hasG1Exceptions() {
+			// The feature gate for volumes adds this field to every pod.
+			status.VolumeStatuses = nil
+		}
 		if podutil.IsPodPhaseTerminal(status.Phase) {
 			// These values depend on whether the cleanup of the pod cgroup precedes the last status.
 			status.Resources = nil
@@ -267,10 +271,10 @@ func compareRuns(t trace, patched, upstream []result) []violation {
 		prefix = "G1/GateDisabled/"
 	}
 	for i, s := range steps {
-		got, want := t.outcomesOf(patched, i), t.outcomesOf(upstream, i)
+		got, want := outcomesOf(patched, i), outcomesOf(upstream, i)
 		rule, message := compareLines(got, want)
 		if rule == "" {
-			rule, message = compareTimes(got, want, pollingDelay+t.allowedStopDelay())
+			rule, message = compareTimes(got, want)
 		}
 		if rule != "" {
 			return []violation{{Rule: prefix + rule, Pod: s.Pod, Message: fmt.Sprintf("after step %d (%s), %s", i+1, s.Op, message)}}
@@ -280,39 +284,11 @@ func compareRuns(t trace, patched, upstream []result) []violation {
 }
 
 // outcomesOf returns the outcome of a step in each run.
-func (t trace) outcomesOf(runs []result, step int) (outcomes []outcome) {
+func outcomesOf(runs []result, step int) (outcomes []outcome) {
 	for _, r := range runs {
-		o := r.Outcomes[step]
-		if t.allowedStopDelay() > 0 {
-			o.Lines = t.withoutSidecarTimeouts(o.Lines)
-		}
-		outcomes = append(outcomes, o)
+		outcomes = append(outcomes, r.Outcomes[step])
 	}
 	return outcomes
-}
-
-// withoutSidecarTimeouts omits the grace periods that G6 extends.
-func (t trace) withoutSidecarTimeouts(lines []string) []string {
-	lines = slices.Clone(lines)
-	for _, s := range t.Steps {
-		for _, sidecar := range s.Init {
-			for i, line := range lines {
-				if strings.HasPrefix(line, fmt.Sprintf("StopContainer %s.%s.", s.Pod, sidecar.Name)) {
-					lines[i], _, _ = strings.Cut(line, " timeout=")
-				}
-			}
-		}
-	}
-	return lines
-}
-
-// allowedStopDelay returns the time by which G6 can delay the stops in the trace.
-func (t trace) allowedStopDelay() time.Duration {
-	isLarge := func(s step) bool { return len(s.Init)+len(s.Containers) > stopSlots }
-	if !t.GateDisabled && slices.ContainsFunc(t.Steps, isLarge) {
-		return maxStopDelay
-	}
-	return 0
 }
 
 func compareLines(patched, upstream []outcome) (rule, message string) {
@@ -343,7 +319,7 @@ func compareLines(patched, upstream []outcome) (rule, message string) {
 	}
 }
 
-func compareTimes(patched, upstream []outcome, tolerance time.Duration) (rule, message string) {
+func compareTimes(patched, upstream []outcome) (rule, message string) {
 	timesOf := func(outcomes []outcome, event string) (times []time.Duration) {
 		for _, o := range outcomes {
 			if at, ok := o.Times[event]; ok {
@@ -352,7 +328,7 @@ func compareTimes(patched, upstream []outcome, tolerance time.Duration) (rule, m
 		}
 		return times
 	}
-	worst := tolerance
+	worst := pollingDelay
 	for _, event := range slices.Sorted(maps.Keys(patched[0].Times)) {
 		got, want := timesOf(patched, event), timesOf(upstream, event)
 		// A run can skip a transient status.

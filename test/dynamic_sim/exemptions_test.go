@@ -72,12 +72,8 @@ func TestExemptions(t *testing.T) {
 	s := newSimulator()
 	defer s.stop()
 	violates := func(t trace) bool {
-		for range runsPerTrace {
-			if _, violated := s.run(t, options{StopAt: t.Violation}).violation(t.Violation); violated {
-				return true
-			}
-		}
-		return false
+		_, violated := s.findViolation(t)
+		return violated
 	}
 	paths, err := filepath.Glob("testdata/exemptions/*.yaml")
 	must(err)

@@ -31,8 +31,6 @@ import (
 const (
 	stepsPerTrace             = 100
 	stepsPerDifferentialTrace = 6
-	// stepsPerNeighborTrace counts the steps after the creation that are compared.
-	stepsPerNeighborTrace = 5
 	// One in differentialEvery seeds has a differential trace, and one has a neighbor trace.
 	differentialEvery = 5
 )
@@ -93,6 +91,7 @@ var operations = []operation{
 	{name: "stopSandbox", weight: 4, comparable: true},
 	{name: "memoryPressure", weight: 1},
 	{name: "crashKubelet", weight: 12, comparable: true},
+	{name: "reboot", weight: 4, comparable: true},
 	{name: "crashRuntime", weight: 4},
 	{name: "fail", weight: 15},
 	{name: "loseResponse", weight: 10},
@@ -236,72 +235,6 @@ func (g *generator) largeTrace() {
 	g.append(step{Op: oneOf(g, "delete", "delete", "evict", "setDeadline", "killSandbox"), Pod: create.Pod})
 }
 
-// neighborTrace appends the steps of a trace for G7. It avoids the exceptions of that guarantee:
-// added containers have no resources and no RestartAllContainers rule, and are too few for G6.
-func (g *generator) neighborTrace() {
-	p := &generatedPod{name: g.name("p")}
-	create := step{Op: "create", Pod: p.name, Grace: oneOf[int64](g, 3, 30)}
-	// These durations and the longest backoff must fit into neighborPeriod.
-	brief := func(feature string) time.Duration {
-		if g.sometimes(feature, 2) {
-			return g.between(time.Millisecond, 2*time.Second)
-		}
-		return 0
-	}
-	var originals []string
-	for i := range 1 + g.IntN(3) {
-		c := containerSpec{Name: g.name("c"), CPU: 125, Memory: 100, Probes: []string{liveness, readiness}}
-		c.PostStart = brief(postStart)
-		c.PreStop = brief(preStop)
-		c.StopAfter = brief("slowStops")
-		c.RestartOnResize = g.sometimes("restartOnResize", 2)
-		if i > 0 && g.sometimes("sidecars", 2) {
-			c.Restart = v1.ContainerRestartPolicyAlways
-			create.Init = append(create.Init, c)
-		} else {
-			create.Containers = append(create.Containers, c)
-		}
-		originals = append(originals, c.Name)
-	}
-	g.append(create)
-	for range stepsPerNeighborTrace {
-		for range 1 + g.IntN(2) {
-			s := step{Op: "add", Pod: p.name, For: g.between(time.Millisecond, 3*time.Second)}
-			if len(p.containers) > 0 && g.IntN(2) == 0 {
-				s.Op = "remove"
-				s.Names = p.containers
-				p.containers = nil
-			} else {
-				c := g.container(p)
-				if g.uses("killSandbox") {
-					// The kubelet stops all containers before it replaces their sandbox.
-					c.PreStop = 0
-					c.StopAfter = 0
-				}
-				s.Containers = []containerSpec{c}
-				p.containers = append(p.containers, c.Name)
-			}
-			g.append(s)
-		}
-		s := step{Op: oneOf(g, "failProbe", "failProbe", "failProbe", "exit", "exit", "setImage", "resize", "stopSandbox"), Pod: p.name}
-		switch name := oneOf(g, originals[0], oneOf(g, originals...)); s.Op {
-		case "failProbe":
-			s.Names = []string{name}
-			s.Call = liveness
-		case "exit":
-			s.Names = []string{name}
-		case "setImage":
-			s.Updates = []containerSpec{{Name: name, Image: g.name("v")}}
-		case "resize":
-			s.Updates = []containerSpec{{Name: name, Memory: g.memory()}}
-		}
-		if g.sometimes("killSandbox", 4) {
-			s = step{Op: "killSandbox", Pod: p.name}
-		}
-		g.append(s)
-	}
-}
-
 func (g *generator) append(s step) {
 	if !g.trace.Differential {
 		s.At = g.now
@@ -414,6 +347,9 @@ func (g *generator) container(p *generatedPod) containerSpec {
 	if g.sometimes("slowStops", 3) {
 		c.StopAfter = oneOf(g, g.duration(), time.Hour)
 	}
+	if g.sometimes("stopCodes", 2) {
+		c.StopCode = exitCodeTerminated
+	}
 	if g.sometimes(postStart, 3) {
 		c.PostStart = g.duration()
 	}
@@ -482,7 +418,7 @@ func (g *generator) create() *generatedPod {
 			c.Image, c.PostStart, c.PostStartFails, c.ExitAfter = "", min(c.PostStart, time.Second), false, 0
 		}
 		c.CPU = min(c.CPU, 250)
-		// See testdata/exemptions/restart-policy-in-new-sandbox.yaml.
+		// Only the comparisons can judge this field. See varyPod.
 		c.Restart = ""
 		if restart == "failProbe" && !slices.Contains(c.Probes, liveness) {
 			c.Probes = append(c.Probes, liveness)
@@ -501,6 +437,10 @@ func (g *generator) create() *generatedPod {
 		c := original()
 		s.Containers = append(s.Containers, c)
 		p.containers = append(p.containers, c.Name)
+	}
+	if g.trace.Differential {
+		g.varyPod(&s, original)
+		p.sidecars = sidecarsOf(s)
 	}
 	if first := &s.Containers[0]; p.hasResources {
 		first.CPU = 125
@@ -715,6 +655,9 @@ func (g *generator) step(op string, p *generatedPod) step {
 	case "exit":
 		s.Names = oneOf(g, g.some(all), g.some(all), all)
 		s.ExitCode = oneOf[int32](g, 0, 0, 1)
+		if g.trace.Differential && g.sometimes("restartRules", 2) {
+			s.ExitCode = exitCodeRestartAll
+		}
 	case "failProbe":
 		s.Names = g.some(all)
 		s.Call = oneOf(g, liveness, liveness, readiness)
@@ -729,7 +672,7 @@ func (g *generator) step(op string, p *generatedPod) step {
 	case "memoryPressure":
 		s.Pod = ""
 		s.For = 10 * time.Second
-	case "crashKubelet", "crashRuntime":
+	case "crashKubelet", "reboot", "crashRuntime":
 		s.Pod = ""
 		s.For = g.between(100*time.Millisecond, 8*time.Second)
 	case "fail", "loseResponse", "stall":

@@ -129,7 +129,7 @@ func (w *world) startKubelet() {
 		KubeClient:                client,
 		HeartbeatClient:           client,
 		Mounter:                   &mount.FakeMounter{},
-		HostUtil:                  hostutil.NewFakeHostUtil(nil),
+		HostUtil:                  fakeHostUtil{hostutil.NewFakeHostUtil(nil)},
 		OOMAdjuster:               oom.NewFakeOOMAdjuster(),
 		OSInterface:               confinedOS{dir: w.dir, connection: ctx},
 		PodConfig:                 config.NewPodConfig(recorder, startupTracker),
@@ -200,6 +200,13 @@ type noPluginManager struct{}
 
 func (noPluginManager) Run(context.Context, config.SourcesReady, <-chan struct{}) {}
 func (noPluginManager) AddHandler(string, cache.PluginHandler)                    {}
+
+// fakeHostUtil adds what the kubelet needs for a subPath.
+type fakeHostUtil struct {
+	*hostutil.FakeHostUtil
+}
+
+func (fakeHostUtil) GetMode(string) (os.FileMode, error) { return 0o755, nil }
 
 // confinedOS ignores changes outside the simulation's directory, such as /var/log/containers, and
 // all changes by a kubelet that has crashed.

@@ -21,24 +21,26 @@ package dynamicsim
 import (
 	"context"
 	"fmt"
-	"maps"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
+	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
 	oteltrace "go.opentelemetry.io/otel/trace"
 	"go.opentelemetry.io/otel/trace/noop"
 
 	v1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/component-helpers/podcontainers"
-	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
 )
 
 // G7 compares two runs of a trace, with and without its additions and removals. Each other step has
 // a period of its own, in which the pod's original containers must get the same calls and reach the
-// same statuses in both runs.
+// same statuses in both runs. The pod must also reach the same phase and conditions.
 
 const (
 	// neighborPeriod covers the longest backoff that stepsPerNeighborTrace restarts can cause. All
@@ -103,7 +105,11 @@ func (s step) isRemoval() bool {
 // runNeighborStep applies a step of a neighbor trace.
 func (w *world) runNeighborStep(s step) {
 	if s.isAdditionOrRemoval() {
-		if !w.options.Baseline {
+		switch {
+		case w.options.Baseline:
+		case s.Delay > 0:
+			w.after(s.Delay, func() { w.apply(s) })
+		default:
 			w.apply(s)
 		}
 		w.advance(s.For)
@@ -115,6 +121,10 @@ func (w *world) runNeighborStep(s step) {
 	w.apply(s)
 	w.advance(neighborPeriod)
 	for _, p := range k.pods {
+		k.observed[p.name] = observePod(p)
+		if p.gone {
+			continue
+		}
 		for _, status := range containerStatuses(p.pod) {
 			if findSpec(p.pod, newSpecID(status.Name, 0)) == nil {
 				continue
@@ -135,6 +145,21 @@ func (w *world) runNeighborStep(s step) {
 	}
 	w.result.Neighbors = append(w.result.Neighbors, k.observed)
 	k.observed = nil
+}
+
+// observePod returns the pod's phase and conditions.
+func observePod(p *podHistory) []observation {
+	if p.gone {
+		return []observation{{Detail: "no pod"}}
+	}
+	status := &p.pod.Status
+	observations := []observation{{Detail: fmt.Sprintf("phase=%s reason=%q", status.Phase, status.Reason)}}
+	for _, c := range status.Conditions {
+		if c.Type != v1.DynamicallyUpdated {
+			observations = append(observations, observation{Detail: fmt.Sprintf("%s=%s reason=%q message=%q", c.Type, c.Status, c.Reason, c.Message)})
+		}
+	}
+	return observations
 }
 
 // observeNeighbor records a call, if it starts, stops or resizes an original container.
@@ -180,7 +205,7 @@ func compareNeighbors(t trace, disturbed, baseline []map[string][]observation) [
 	// extraDoublings counts how often each container's backoff has doubled only with additions.
 	extraDoublings := map[string]int{}
 	for i := range min(len(disturbed), len(baseline)) {
-		for _, name := range slices.Sorted(maps.Keys(baseline[i])) {
+		for _, name := range sets.List(sets.KeySet(disturbed[i]).Union(sets.KeySet(baseline[i]))) {
 			got := append(disturbed[i][name], observation{Detail: "nothing"})
 			want := append(baseline[i][name], observation{Detail: "nothing"})
 			doublings := 0
@@ -208,57 +233,11 @@ func compareNeighbors(t trace, disturbed, baseline []map[string][]observation) [
 	return nil
 }
 
-// podSynced checks that a pod in which nothing changes syncs only periodically. It returns true if
-// the syncs are in a loop.
+// podSynced returns true if the syncs of the pod are in a loop.
 func (k *checker) podSynced(name string) bool {
-	p := k.pods[name]
 	k.checkCallRate(&call{method: "SyncPod", pod: name, subject: name})
-	if !k.isIdle(p) {
-		p.changedAt = time.Now()
-	}
-	idleSince := latest(p.changedAt, p.lastCallAt, k.kubeletStartedAt).Add(syncBackoff)
-	p.idleSyncs = slices.DeleteFunc(append(p.idleSyncs, time.Now()), idleSince.After)
-	if idleFor := time.Since(idleSince); len(p.idleSyncs) > 2+int(idleFor/time.Minute)+2*countSlowProbes(p.pod) {
-		k.report(name, "G7/IdleSyncs", "the pod has synced %d times in %v, although nothing has changed", len(p.idleSyncs), idleFor.Round(time.Second))
-	}
 	_, isLooping := k.w.result.violation(hotLoop)
 	return isLooping
-}
-
-// isIdle returns true if the kubelet has nothing to retry for the pod.
-func (k *checker) isIdle(p *podHistory) bool {
-	if p.gone || k.isRecovering() {
-		return false
-	}
-	if _, resizing := podutil.GetPodCondition(&p.pod.Status, v1.PodResizeInProgress); resizing != nil {
-		return false
-	}
-	// Each retry of a deferred resize causes a sync, and an update of any pod causes a retry.
-	if pending := p.resizePending(); pending != nil && pending.Reason == v1.PodReasonDeferred {
-		return false
-	}
-	// A sidecar that has exited with code 0 stays terminated in the status while its restart fails.
-	isExitedSidecar := func(s v1.ContainerStatus) bool {
-		return s.State.Terminated != nil && podutil.IsRestartableInitContainer(podcontainers.Find(p.pod.Spec.InitContainers, s.Name))
-	}
-	if p.pod.Status.Phase == v1.PodRunning && slices.ContainsFunc(p.pod.Status.InitContainerStatuses, isExitedSidecar) {
-		return false
-	}
-	return !slices.ContainsFunc(containerStatuses(p.pod), func(s v1.ContainerStatus) bool { return s.State.Waiting != nil })
-}
-
-// countSlowProbes counts the probes whose first results, which cause a sync, can come late. A slow
-// startup probe also delays the other probes of its container.
-func countSlowProbes(pod *v1.Pod) (count int) {
-	for c := range podutil.ContainerIter(&pod.Spec, podutil.Containers) {
-		startsSlowly := isSlow(c.StartupProbe) || (c.StartupProbe != nil && c.Image == imageRepository+slowStartupImage)
-		for _, probe := range []*v1.Probe{c.StartupProbe, c.LivenessProbe, c.ReadinessProbe} {
-			if probe != nil && (isSlow(probe) || startsSlowly) {
-				count++
-			}
-		}
-	}
-	return count
 }
 
 // syncTracing reports the syncs of one kubelet to the checker.
@@ -290,4 +269,23 @@ func (t syncTracer) Start(ctx context.Context, name string, options ...oteltrace
 		}
 	}
 	return t.Tracer.Start(ctx, name, options...)
+}
+
+// TestDifferences checks that each documented difference between a dynamic and a plain pod still
+// exists. The generator avoids these cases.
+func TestDifferences(t *testing.T) {
+	paths, err := filepath.Glob("testdata/differences/*.yaml")
+	require.NoError(t, err)
+	require.NotEmpty(t, paths)
+	s := newSimulator()
+	defer s.stop()
+	for _, path := range paths {
+		t.Run(filepath.Base(path), func(t *testing.T) {
+			trace, err := readTrace(path)
+			require.NoError(t, err)
+			v, violated := s.findViolation(trace)
+			require.True(t, violated, "the difference is gone; delete it from the generator and from guarantees.md")
+			t.Log(v.Message)
+		})
+	}
 }

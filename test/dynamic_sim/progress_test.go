@@ -303,9 +303,7 @@ func (k *checker) checkProgress(p *podHistory) {
 	case p.isComplete() && !slices.ContainsFunc(specs, func(s *specHistory) bool { return k.awaitsRestart(p, s) }):
 		k.expectEventually(p, "Progress/TerminalPhaseLate", "a terminal phase")
 	case !k.isInitialized(p):
-		if !slices.ContainsFunc(specs, p.blocksInitialization) && time.Since(p.lastCallAt) > checkPeriod {
-			k.expectEventually(p, "Progress/InitializationLate", "a sandbox and the init containers")
-		}
+		// The comparisons cover the sandbox and the init containers.
 	case !p.mayBeTerminal:
 		k.expectAllocation(p)
 		for _, s := range specs {
@@ -319,15 +317,6 @@ func (k *checker) checkProgress(p *podHistory) {
 	case !slices.ContainsFunc(specs, func(s *specHistory) bool { return k.awaitsStart(p, s) }):
 		k.expectEventually(p, "Progress/TerminalPhaseLate", "a terminal phase or a start")
 	}
-}
-
-// blocksInitialization returns true if the kubelet must wait for the container's image, or for an
-// init container that never exits. The shrinker produces the latter, which would hide the real bug.
-func (p *podHistory) blocksInitialization(s *specHistory) bool {
-	if a := s.running(); a != nil && s.isRegularInit() && a.script.duration == forever {
-		return true
-	}
-	return p.inImageBackoff(s.Image)
 }
 
 // outlivesCompletion returns true if the container shows that the kubelet has not seen the pod
@@ -410,30 +399,7 @@ func (k *checker) isInitialized(p *podHistory) bool {
 			sidecarsRun = false
 		}
 	}
-	return (created || p.waitsOnlyForVolumes(sandbox)) && sidecarsRun
-}
-
-// waitsOnlyForVolumes returns true if the regular init containers have completed in the sandbox,
-// and a missing volume prevents the creation of every regular container.
-func (p *podHistory) waitsOnlyForVolumes(sandbox *sandbox) bool {
-	for _, s := range p.specs {
-		if s.kind == podutil.Containers && !s.removed && !s.mountsMissingVolume() {
-			return false
-		}
-		if s.isRegularInit() && !p.hasCompletedIn(sandbox, s.last()) {
-			return false
-		}
-	}
-	return true
-}
-
-// hasCompletedIn returns true if the attempt, which can be nil, has exited with code 0 in the
-// sandbox, and no restart of all containers has followed.
-func (p *podHistory) hasCompletedIn(sandbox *sandbox, a *attempt) bool {
-	if a == nil || a.sandbox != sandbox || a.createdAt.Before(p.resetAt) {
-		return false
-	}
-	return a.hasExited() && a.exitCode == 0
+	return created && sidecarsRun
 }
 
 // mountsMissingVolume returns true if the container's ConfigMap does not exist.
@@ -578,9 +544,7 @@ func (k *checker) expectStart(p *podHistory, s *specHistory) {
 
 // expectTerminalStatus checks the last attempt of a container that has completed on its own.
 func (k *checker) expectTerminalStatus(p *podHistory, a *attempt) {
-	// Kubernetes 1.37 reports the error of an ephemeral container's start forever.
-	keepsError := a.startFailed && a.spec.kind == podutil.EphemeralContainers && !p.isDynamic()
-	if keepsError || a.wasStopped() || a.startedAt.IsZero() {
+	if a.wasStopped() || a.startedAt.IsZero() {
 		return
 	}
 	if status := p.status(a); status == nil || status.State.Terminated == nil {

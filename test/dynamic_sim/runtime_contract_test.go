@@ -76,6 +76,11 @@ var runtimeContract = map[string]func(*testSandbox){
 		s.Equal(exited, s.status(id).State)
 		s.exitsWith(id, 0, "Completed")
 	},
+	"a container chooses its exit code after SIGTERM": func(s *testSandbox) {
+		id := s.run(containerSpec{StopCode: exitCodeTerminated})
+		s.NoError(s.runtime.StopContainer(s.ctx, id, 60))
+		s.exitsWith(id, exitCodeTerminated, "Error")
+	},
 	"a stop sends SIGKILL after the timeout": func(s *testSandbox) {
 		id := s.run(containerSpec{StopAfter: time.Hour})
 		s.takes(2*time.Second, func() { s.NoError(s.runtime.StopContainer(s.ctx, id, 2)) })

@@ -43,6 +43,8 @@ import (
 const (
 	exitCodeStartError = 128
 	exitCodeKilled     = 137
+	// exitCodeUnknown is what containerd reports for a container that was running at a reboot.
+	exitCodeUnknown = 255
 )
 
 // fakeRuntime is the state of an in-memory container runtime that behaves like containerd.
@@ -473,7 +475,7 @@ func (r *runtimeClient) StopContainer(ctx context.Context, id string, timeout in
 			if c.sigtermAt.IsZero() {
 				c.sigtermAt = time.Now()
 				r.w.checker.containerSignaled(c)
-				r.w.after(c.script.stopAfter+time.Millisecond, func() { r.w.exit(c, 0) })
+				r.w.after(c.script.stopAfter+time.Millisecond, func() { r.w.exit(c, c.script.stopCode) })
 			}
 			// If the call is canceled, the container keeps running.
 			if err := call.wait(time.Duration(timeout)*time.Second, c.exited); err != nil {

@@ -24,7 +24,6 @@ import (
 	"time"
 
 	v1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/util/sets"
 	resourcehelper "k8s.io/component-helpers/resource"
 	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
 	"k8s.io/utils/ptr"
@@ -83,7 +82,7 @@ func cpuRequest(pod *v1.Pod) int64 {
 func (k *checker) checkConcurrency(c *call) {
 	rules := map[string]string{"CreateContainer": "G6/TooManyStarts", "StartContainer": "G6/TooManyStarts", "StopContainer": "G6/TooManyStops"}
 	rule := rules[c.method]
-	if rule == "" || k.isRecovering() || k.w.trace.GateDisabled {
+	if rule == "" || k.isRecovering() || !k.pods[c.pod].isDynamic() {
 		return
 	}
 	concurrent := 0
@@ -173,14 +172,8 @@ func (p *podHistory) mayRunAgain(previous *attempt) bool {
 	if previous.lostInEviction || previous.reset {
 		return true
 	}
-	switch p.restartPolicy(previous.spec) {
-	case v1.RestartPolicyNever:
-		return false
-	case v1.RestartPolicyOnFailure:
-		return previous.exitCode != 0 || previous.wasStopped()
-	default:
-		return true
-	}
+	wasInterrupted := previous.wasStopped() && p.restartPolicy(previous.spec) != v1.RestartPolicyNever
+	return wasInterrupted || p.restarts(previous.spec, previous.exitCode)
 }
 
 // checkWithinAllocation checks G3 after the attempt's limits have changed from old. The kubelet
@@ -298,21 +291,7 @@ func (k *checker) checkReasonToStop(p *podHistory, a *attempt) {
 
 // hasReasonToRestart returns true if the attempt was updated, or its probe or hook has failed.
 func (p *podHistory) hasReasonToRestart(a *attempt) bool {
-	wasUpdated := p.wasStale(a) || p.restartsForMemoryRequest(a)
-	return wasUpdated || a.failedLiveness || a.postStartFailed
-}
-
-// restartsForMemoryRequest returns true if the container restarts on a resize, and its memory
-// request has changed since the attempt was created. The CRI does not show that request.
-func (p *podHistory) restartsForMemoryRequest(a *attempt) bool {
-	requests := sets.New[int64]()
-	for _, allocation := range p.allocations {
-		hasApplied := allocation.replacedAt.IsZero() || allocation.replacedAt.After(a.createdAt)
-		if spec := findSpec(allocation.pod, a.script.name); hasApplied && spec != nil {
-			requests.Insert(spec.Resources.Requests.Memory().Value())
-		}
-	}
-	return len(a.spec.ResizePolicy) > 0 && requests.Len() > 1
+	return p.wasStale(a) || a.failedLiveness || a.postStartFailed
 }
 
 // mustStopGracefully returns true if the attempt must get its hook, signal and grace period. G4

@@ -64,7 +64,7 @@ type finding struct {
 	seeds     int
 }
 
-// TestSimulation runs random traces. It fails if one violates a rule.
+// TestSimulation runs random traces. It fails if one violates a rule, unless that is inherited.
 func TestSimulation(t *testing.T) {
 	if dir := os.Getenv(workerEnv); dir != "" {
 		serveRequests(t, dir)
@@ -115,6 +115,7 @@ func search(t *testing.T) map[string]*finding {
 		mu                sync.Mutex
 		wg                sync.WaitGroup
 		seeds, operations int
+		inherited         int
 		findings          = map[string]*finding{}
 		loggedAt          = began
 	)
@@ -137,18 +138,20 @@ func search(t *testing.T) map[string]*finding {
 		seeds++
 		return *firstSeed + uint64(seeds-1), true
 	}
-	record := func(seed uint64, r result) {
+	record := func(seed uint64, v violation, isInherited bool) {
 		mu.Lock()
 		defer mu.Unlock()
-		operations += r.Operations
-		for _, v := range r.Violations {
-			if findings[v.Rule] == nil {
-				findings[v.Rule] = &finding{firstSeed: seed, message: v.Message, foundIn: time.Since(began)}
-			}
-			findings[v.Rule].seeds++
-			if findings[v.Rule].seeds <= loggedSeeds {
-				t.Logf("seed %d violates %s: %s", seed, v.Rule, v.Message)
-			}
+		if isInherited {
+			inherited++
+			t.Logf("seed %d inherits %s from the unpatched kubelet: %s", seed, v.Rule, v.Message)
+			return
+		}
+		if findings[v.Rule] == nil {
+			findings[v.Rule] = &finding{firstSeed: seed, message: v.Message, foundIn: time.Since(began)}
+		}
+		findings[v.Rule].seeds++
+		if findings[v.Rule].seeds <= loggedSeeds {
+			t.Logf("seed %d violates %s: %s", seed, v.Rule, v.Message)
 		}
 	}
 	for range workers {
@@ -156,7 +159,14 @@ func search(t *testing.T) map[string]*finding {
 			s := newSimulator()
 			defer s.stop()
 			for seed, ok := next(); ok; seed, ok = next() {
-				record(seed, s.run(generate(seed), options{}))
+				trace := generate(seed)
+				r := s.run(trace, options{})
+				for _, v := range r.Violations {
+					record(seed, v, s.isInherited(trace, v))
+				}
+				mu.Lock()
+				operations += r.Operations
+				mu.Unlock()
 			}
 		})
 	}
@@ -164,6 +174,7 @@ func search(t *testing.T) map[string]*finding {
 	elapsed := time.Since(began)
 	t.Logf("seeds %d to %d, %d accepted user operations in %v on %d CPUs: %.0f operations per second per CPU",
 		*firstSeed, *firstSeed+uint64(seeds-1), operations, elapsed.Round(time.Second), workers, float64(operations)/elapsed.Seconds()/float64(workers))
+	t.Logf("%d violations were inherited", inherited)
 	if operations == 0 {
 		t.Error("no user operation ran")
 	}
@@ -175,8 +186,8 @@ func shrinkAndSave(rule string, original trace) string {
 	s := newSimulator()
 	defer s.stop()
 	shrunk := shrink(original, func(candidate trace) bool {
-		_, violated := s.run(candidate, options{StopAt: rule}).violation(rule)
-		return violated
+		v, violated := s.run(candidate, options{StopAt: rule}).violation(rule)
+		return violated && !s.isInherited(candidate, v)
 	})
 	shrunk.Violation = rule
 	path := filepath.Join(*outputDir, strings.ReplaceAll(rule, "/", "-")+".yaml")

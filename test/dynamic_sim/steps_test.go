@@ -152,12 +152,20 @@ var nodeEvents = map[string]func(*world, step){
 		w.checker.memoryPressureBegan(s.For)
 	},
 	// crashKubelet kills the kubelet, and starts a new one after For.
-	"crashKubelet": func(w *world, s step) {
-		if w.kubelet != nil {
-			w.checker.kubeletCrashed()
-			w.crashKubelet()
-			time.AfterFunc(s.For+time.Millisecond, w.startKubelet)
+	"crashKubelet": (*world).restartKubelet,
+	// reboot kills the kubelet and every container and sandbox, and starts a new kubelet after For.
+	"reboot": func(w *world, s step) {
+		w.restartKubelet(s)
+		for _, sandbox := range w.runtime.sandboxes {
+			w.loseSandbox(sandbox.config.Metadata.Name, false)
 		}
+		for _, c := range w.runtime.containers {
+			if c.isRunning() {
+				w.exit(c, exitCodeUnknown)
+			}
+		}
+		clear(w.cgroups)
+		clear(w.sharedMemory)
 	},
 	// crashRuntime kills the container runtime, and starts it again after For.
 	"crashRuntime": func(w *world, s step) {
@@ -339,6 +347,14 @@ func inContainers(event func(*world, step, *container)) func(*world, step) {
 				event(w, s, c)
 			}
 		}
+	}
+}
+
+func (w *world) restartKubelet(s step) {
+	if w.kubelet != nil {
+		w.checker.kubeletCrashed()
+		w.crashKubelet()
+		time.AfterFunc(s.For+time.Millisecond, w.startKubelet)
 	}
 }
 

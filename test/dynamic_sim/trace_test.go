@@ -46,7 +46,8 @@ type trace struct {
 	// disabled. Each step then also waits for the previous one to take effect.
 	Differential bool `yaml:"differential,omitempty"`
 	// Neighbors runs the steps with and without the additions and removals, and compares the original
-	// containers. At is ignored, and For is the pause after an addition or a removal.
+	// containers, the phase and the conditions. At is ignored, and For is the pause after an addition
+	// or a removal.
 	Neighbors bool `yaml:"neighbors,omitempty"`
 	// CRIO makes the runtime differ from containerd as CRI-O does. The runtime ends the event stream
 	// at once, reports a missing command from CreateContainer, and deletes a container whose start
@@ -80,7 +81,8 @@ type step struct {
 	CPU    int64 `yaml:"cpu,omitempty"`
 	Memory int64 `yaml:"memory,omitempty"`
 	// Guaranteed creates the pod with requests that equal its limits. Resizes keep them equal.
-	Guaranteed bool `yaml:"guaranteed,omitempty"`
+	Guaranteed  bool `yaml:"guaranteed,omitempty"`
+	HostNetwork bool `yaml:"hostNetwork,omitempty"`
 
 	// Names are existing containers.
 	Names      []string        `yaml:"names,omitempty"`
@@ -109,6 +111,8 @@ type step struct {
 	// Call is a key of latencies. For failProbe, it is the probe.
 	Call string        `yaml:"call,omitempty"`
 	For  time.Duration `yaml:"for,omitempty"`
+	// Delay postpones an addition in a neighbor trace, so that it races with the next step's effects.
+	Delay time.Duration `yaml:"delay,omitempty"`
 }
 
 // containerSpec describes a container and its behavior. By default, a container has a cached image
@@ -118,10 +122,13 @@ type containerSpec struct {
 	// Image is an image tag. Pulling "slow-20s" takes 20 seconds. Pulling "failing-20s" fails until
 	// 20 seconds after the first attempt. All other images are cached. See also slowStartupImage.
 	Image string `yaml:"image,omitempty"`
-	// Volume is "config" to mount a ConfigMap, or "missing" to mount one that does not exist. The pod
-	// is created with these. A dynamic volume is named "config-X", "missing-X" or, for an emptyDir,
-	// "scratch-X".
+	// PullAlways sets the image pull policy Always.
+	PullAlways bool `yaml:"pullAlways,omitempty"`
+	// Volume is "config" to mount a ConfigMap, "missing" to mount one that does not exist, or
+	// "scratch" to mount an emptyDir. The pod is created with these. A dynamic volume is named
+	// "config-X", "missing-X" or "scratch-X".
 	Volume  string                    `yaml:"volume,omitempty"`
+	SubPath string                    `yaml:"subPath,omitempty"`
 	Restart v1.ContainerRestartPolicy `yaml:"restart,omitempty"`
 	// CPU is the request in millicores. The limit is twice the request. More than the node has makes
 	// an update Infeasible.
@@ -132,14 +139,18 @@ type containerSpec struct {
 	ZeroRequests    bool `yaml:"zeroRequests,omitempty"`
 	RestartOnResize bool `yaml:"restartOnResize,omitempty"`
 
-	// RestartAll adds a RestartAllContainers rule for exitCodeRestartAll.
-	RestartAll bool `yaml:"restartAll,omitempty"`
+	// RestartAll adds a RestartAllContainers rule for exitCodeRestartAll, and RestartRule adds a
+	// Restart rule. With RuleOnAnyFailure, the rule matches every exit code but 0.
+	RestartAll       bool `yaml:"restartAll,omitempty"`
+	RestartRule      bool `yaml:"restartRule,omitempty"`
+	RuleOnAnyFailure bool `yaml:"ruleOnAnyFailure,omitempty"`
 
 	ExitAfter time.Duration `yaml:"exitAfter,omitempty"`
 	// ExitCode can also be exitCodeCannotStart or exitCodeMissingCommand.
 	ExitCode int32 `yaml:"exitCode,omitempty"`
-	// StopAfter is how long the container keeps running after SIGTERM.
+	// StopAfter is how long the container keeps running after SIGTERM. It then exits with StopCode.
 	StopAfter time.Duration `yaml:"stopAfter,omitempty"`
+	StopCode  int32         `yaml:"stopCode,omitempty"`
 
 	// PostStart and PreStop are the durations of the hooks, if any.
 	PostStart      time.Duration `yaml:"postStart,omitempty"`
@@ -237,7 +248,7 @@ func (s step) validate(earlier []step) error {
 	}
 
 	checkOneOf("op", s.Op, slices.Concat(slices.Sorted(maps.Keys(userOperations)), slices.Sorted(maps.Keys(nodeEvents)))...)
-	checkDurations(s.At, s.For)
+	checkDurations(s.At, s.For, s.Delay)
 	check(len(earlier) == 0 || s.At >= earlier[len(earlier)-1].At, "at: must not be before the previous step")
 	switch s.Op {
 	case "setQuota":
@@ -256,7 +267,7 @@ func (s step) validate(earlier []step) error {
 		check(!strings.Contains(c.Image, "-") || pullTime+outage > 0, "image: %q must end in a duration, such as slow-20s", c.Image)
 		checkDurations(c.ExitAfter, c.StopAfter, c.PostStart, c.PreStop)
 		if s.Op == "create" || !dynamicVolumeName.MatchString(c.Volume) {
-			checkOneOf("volume", c.Volume, "", "config", missingVolume)
+			checkOneOf("volume", c.Volume, "", "config", "scratch", missingVolume)
 		}
 		check(c.Volume != missingVolume || s.Op != "create", "volume: a pod never starts if its own containers mount %q", missingVolume)
 		for _, probe := range c.Probes {

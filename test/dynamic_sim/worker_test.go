@@ -96,6 +96,14 @@ func (s *simulator) run(t trace, o options) result {
 	return r
 }
 
+// findViolation runs a saved trace until it violates its rule, at most runsPerTrace times.
+func (s *simulator) findViolation(t trace) (v violation, violated bool) {
+	for i := 0; i < runsPerTrace && !violated; i++ {
+		v, violated = s.run(t, options{StopAt: t.Violation}).violation(t.Violation)
+	}
+	return v, violated
+}
+
 func (s *simulator) stop() {
 	s.patched.stop()
 	s.upstream.stop()

@@ -35,7 +35,7 @@ import (
 // Containers, hooks and probes are shell scripts whose arguments determine their behavior. The fake
 // runtime interprets the arguments, and a real runtime runs the script with the same result.
 const (
-	mainScript  = `trap 'sleep $3 & wait $!; exit 0' TERM; sleep $1 & wait $!; exit $2`
+	mainScript  = `trap 'sleep $3 & wait $!; exit $4' TERM; sleep $1 & wait $!; exit $2`
 	hookScript  = `sleep $1; exit $2`
 	probeScript = `test ! -e /tmp/$0`
 )
@@ -67,6 +67,8 @@ const (
 // These exit codes have a meaning in a containerSpec.
 const (
 	exitCodeRestartAll = 42
+	// exitCodeTerminated is that of a process without a handler for SIGTERM.
+	exitCodeTerminated = 143
 	// With these exit codes, the runtime fails to run the container.
 	exitCodeCannotStart    = 126
 	exitCodeMissingCommand = 127
@@ -79,11 +81,12 @@ type script struct {
 	duration  time.Duration
 	exitCode  int32
 	stopAfter time.Duration
+	stopCode  int32
 }
 
 func (s script) command(text string) []string {
 	seconds := func(d time.Duration) string { return strconv.FormatFloat(d.Seconds(), 'f', -1, 64) }
-	return []string{"sh", "-c", text, s.name, seconds(s.duration), strconv.Itoa(int(s.exitCode)), seconds(s.stopAfter)}
+	return []string{"sh", "-c", text, s.name, seconds(s.duration), strconv.Itoa(int(s.exitCode)), seconds(s.stopAfter), strconv.Itoa(int(s.stopCode))}
 }
 
 func parseScript(command []string) script {
@@ -93,7 +96,9 @@ func parseScript(command []string) script {
 	must(err)
 	stopAfter, err := time.ParseDuration(command[6] + "s")
 	must(err)
-	return script{name: command[3], duration: duration, exitCode: int32(exitCode), stopAfter: stopAfter}
+	stopCode, err := strconv.ParseInt(command[7], 10, 32)
+	must(err)
+	return script{name: command[3], duration: duration, exitCode: int32(exitCode), stopAfter: stopAfter, stopCode: int32(stopCode)}
 }
 
 // specID identifies a container from its addition to its removal. Unlike its name, the ID is never
@@ -114,6 +119,7 @@ func (s containerSpec) build(generation int64) v1.Container {
 		duration:  cmp.Or(s.ExitAfter, forever),
 		exitCode:  s.ExitCode,
 		stopAfter: s.StopAfter,
+		stopCode:  s.StopCode,
 	}
 	c := v1.Container{Name: s.Name, Image: imageRepository + cmp.Or(s.Image, "v1"), Command: main.command(mainScript)}
 	setResources(&c.Resources, s.CPU, s.Memory)
@@ -125,18 +131,18 @@ func (s containerSpec) build(generation int64) v1.Container {
 	if s.Restart != "" {
 		c.RestartPolicy = &s.Restart
 	}
-	if s.RestartAll {
+	if s.RestartAll || s.RestartRule {
 		c.RestartPolicy = new(cmp.Or(s.Restart, v1.ContainerRestartPolicyNever))
-		c.RestartPolicyRules = []v1.ContainerRestartRule{{
-			Action:    v1.ContainerRestartRuleActionRestartAllContainers,
-			ExitCodes: &v1.ContainerRestartRuleOnExitCodes{Operator: v1.ContainerRestartRuleOnExitCodesOpIn, Values: []int32{exitCodeRestartAll}},
-		}}
+		c.RestartPolicyRules = []v1.ContainerRestartRule{s.rule()}
+	}
+	if s.PullAlways {
+		c.ImagePullPolicy = v1.PullAlways
 	}
 	if s.RestartOnResize {
 		c.ResizePolicy = []v1.ContainerResizePolicy{{ResourceName: v1.ResourceMemory, RestartPolicy: v1.RestartContainer}}
 	}
 	if s.Volume != "" {
-		c.VolumeMounts = []v1.VolumeMount{{Name: s.Volume, MountPath: "/" + s.Volume}}
+		c.VolumeMounts = []v1.VolumeMount{{Name: s.Volume, MountPath: "/" + s.Volume, SubPath: s.SubPath}}
 	}
 	if s.PostStart > 0 || s.PreStop > 0 {
 		c.Lifecycle = &v1.Lifecycle{PostStart: hook(postStart, s.PostStart, s.PostStartFails), PreStop: hook(preStop, s.PreStop, false)}
@@ -157,6 +163,21 @@ func (s containerSpec) build(generation int64) v1.Container {
 		c.LivenessProbe.TerminationGracePeriodSeconds = &s.ProbeGrace
 	}
 	return c
+}
+
+// rule returns the container's restart rule.
+func (s containerSpec) rule() v1.ContainerRestartRule {
+	rule := v1.ContainerRestartRule{
+		Action:    v1.ContainerRestartRuleActionRestart,
+		ExitCodes: &v1.ContainerRestartRuleOnExitCodes{Operator: v1.ContainerRestartRuleOnExitCodesOpIn, Values: []int32{exitCodeRestartAll}},
+	}
+	if s.RestartAll {
+		rule.Action = v1.ContainerRestartRuleActionRestartAllContainers
+	}
+	if s.RuleOnAnyFailure {
+		rule.ExitCodes = &v1.ContainerRestartRuleOnExitCodes{Operator: v1.ContainerRestartRuleOnExitCodesOpNotIn, Values: []int32{0}}
+	}
+	return rule
 }
 
 // isSlow returns true if the probe's period is too long for a deadline on its result.
@@ -213,11 +234,11 @@ func setResources(r *v1.ResourceRequirements, cpu, memory int64) {
 	}
 }
 
-// buildPod returns the pod of a create step. The pod declares the given ConfigMap volumes.
+// buildPod returns the pod of a create step. The pod declares the given volumes.
 func buildPod(s step, volumes []string) *v1.Pod {
 	pod := &v1.Pod{
 		ObjectMeta: metav1.ObjectMeta{Name: s.Pod, Namespace: metav1.NamespaceDefault, UID: types.UID(s.Pod)},
-		Spec:       v1.PodSpec{NodeName: nodeName, RestartPolicy: s.Restart, EnableServiceLinks: ptr.To(false)},
+		Spec:       v1.PodSpec{NodeName: nodeName, RestartPolicy: s.Restart, HostNetwork: s.HostNetwork, EnableServiceLinks: ptr.To(false)},
 	}
 	if s.Grace > 0 {
 		pod.Spec.TerminationGracePeriodSeconds = &s.Grace

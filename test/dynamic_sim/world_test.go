@@ -85,6 +85,8 @@ type options struct {
 	KubeletVerbosity int
 	// StopAt ends the simulation as soon as this rule is violated.
 	StopAt string
+	// Pod limits the violations to one pod, if it is set.
+	Pod string
 	// Baseline omits the additions and removals of a neighbor trace.
 	Baseline bool
 	// Jitter numbers the repetitions of a differential trace, which differ in their timing.
@@ -105,7 +107,8 @@ type result struct {
 	Timeline   []event
 	// Outcomes has the outcome of each step and of the final deletion, if the trace is differential.
 	Outcomes []outcome
-	// Neighbors has the observations after each compared step of a neighbor trace, by container.
+	// Neighbors has the observations after each compared step of a neighbor trace, by the name
+	// of the container or the pod.
 	Neighbors []map[string][]observation
 	// Costs has the total cost before each step.
 	Costs []cost
@@ -113,6 +116,8 @@ type result struct {
 
 type violation struct {
 	Rule, Pod, Message string
+	// MayBeInherited is true if the violation does not count in case the unpatched kubelet has it too.
+	MayBeInherited bool
 }
 
 // event is an entry in the timeline. Pod is empty if the event affects all pods.

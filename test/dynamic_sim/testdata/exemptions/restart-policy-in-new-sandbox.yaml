@@ -1,5 +1,5 @@
-# In a new sandbox, the kubelet ignores the restart policy of a container. In generated traces, a
-# pod's original regular containers therefore have no restart policy of their own.
+# In a new sandbox, the kubelet ignores the restart policy of a container. Outside the
+# comparisons, a pod's original regular containers therefore have no restart policy of their own.
 violation: Lifecycle/RanTwice
 seed: 1
 upstream: true

@@ -1,4 +1,4 @@
-# The pod is marked while it has the gap of exemptions/unreported-limit.yaml.
+# The status of a plain pod omits an allocated limit until the kubelet has applied it.
 violation: G9/AllocatedUncharged
 seed: 1799068177972
 steps:

@@ -1,9 +1,6 @@
-# If the start of an ephemeral container returns an error, its status can keep that error. The rule
-# therefore applies only to dynamic pods.
+# If the start of an ephemeral container returns an error, its status can keep that error.
 violation: Progress/UpdateLate
 seed: 1
-upstream: true
-asDynamic: true
 steps:
 - {op: create, pod: p1, containers: [{name: a}]}
 - {at: 5s, op: loseResponse, call: StartContainer, for: 5s}

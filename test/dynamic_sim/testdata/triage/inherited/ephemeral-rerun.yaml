@@ -2,8 +2,6 @@
 violation: G5/StatusRejected
 seed: 1799071320447
 crio: true
-upstream: true
-without: interrupted-eviction
 steps:
 - {op: create, pod: p1, containers: [{name: c3, preStop: 33s}]}
 - {at: 28.902s, op: debug, pod: p1, containers: [{name: debug28, exitAfter: 1s}]}
