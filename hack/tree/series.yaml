@@ -576,6 +576,7 @@
   - test/e2e/node/dynamic_containers_disruptive
   - test/e2e/node/dynamic_containers_interactions
   - test/e2e/node/dynamic_containers_node_failures
+  - test/e2e/node/dynamic_containers_reboot
   - test/e2e/node/dynamic_containers_soak
 
 - message: |

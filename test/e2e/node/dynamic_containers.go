@@ -97,6 +97,30 @@ var _ = SIGDescribe("Dynamic Containers", framework.WithFeatureGate(features.Dyn
 			gomega.Equal(pod.Status.InitContainerStatuses[0].ContainerID), "init containers must not run again")
 	})
 
+	ginkgo.It("should restart only a sidecar whose update makes it exit with the code of its restart rule", func(ctx context.Context) {
+		sidecar := sleepingContainer("sidecar")
+		sidecar.Command = []string{"sh", "-c", "trap 'exit 143' TERM; sleep 86400 & wait"}
+		sidecar.RestartPolicy = new(v1.ContainerRestartPolicyAlways)
+		sidecar.RestartPolicyRules = []v1.ContainerRestartRule{{
+			Action:    v1.ContainerRestartRuleActionRestartAllContainers,
+			ExitCodes: &v1.ContainerRestartRuleOnExitCodes{Operator: v1.ContainerRestartRuleOnExitCodesOpNotIn, Values: []int32{0}},
+		}}
+		pod := dynamicPod("main")
+		pod.Spec.InitContainers = []v1.Container{sidecar}
+		pod = podClient.CreateSync(ctx, pod)
+		patchDynamic(ctx, f, pod.Name, patchToAdd(sleepingContainer("added")))
+		before := waitForContainer(ctx, f, pod.Name, "added", isRunning)
+
+		podClient.Update(ctx, pod.Name, func(pod *v1.Pod) { pod.Spec.InitContainers[0].Image = imageutils.GetE2EImage(imageutils.Agnhost) })
+
+		framework.ExpectNoError(e2epod.WaitForPodCondition(ctx, f.ClientSet, pod.Namespace, pod.Name, "sidecar restarted", f.Timeouts.PodStart, func(current *v1.Pod) (bool, error) {
+			pod = current
+			return pod.Status.InitContainerStatuses[0].RestartCount > 0 && podutil.IsPodReady(pod), nil
+		}))
+		expectUntouched(before, pod, "main", "added")
+		gomega.Expect(pod.Status.ContainerStatuses[0].Name).To(gomega.Equal("main"), "the first container status")
+	})
+
 	ginkgo.It("should retain the statuses of the most recently terminated containers", func(ctx context.Context) {
 		pod := podClient.CreateSync(ctx, dynamicPod("main"))
 		const count = maxRemovedContainerStatuses + 3
