@@ -1,0 +1,153 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package kuberuntime
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	v1 "k8s.io/api/core/v1"
+	"k8s.io/client-go/util/flowcontrol"
+	internalapi "k8s.io/cri-api/pkg/apis"
+	runtimeapi "k8s.io/cri-api/pkg/apis/runtime/v1"
+	featurestesting "k8s.io/kubernetes/pkg/features/testing"
+	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
+	"k8s.io/kubernetes/pkg/kubelet/operations"
+	"k8s.io/kubernetes/test/utils/ktesting"
+)
+
+// listDynamicPod returns the status that the pod worker passes to the sync of a dynamic pod.
+func listDynamicPod(tCtx ktesting.TContext, m *kubeGenericRuntimeManager, pod *v1.Pod, added map[string]int64, ops *kubecontainer.Operations) *kubecontainer.PodStatus {
+	runtimePod, err := m.GetPod(tCtx, pod.UID)
+	require.NoError(tCtx, err)
+	status, err := m.GetPodStatus(tCtx, runtimePod)
+	require.NoError(tCtx, err)
+	ops.Detach()
+	return status.WithAllocation(pod, added, ops)
+}
+
+// syncAndWait syncs a dynamic pod, and waits for the operations that the sync has begun.
+func syncAndWait(tCtx ktesting.TContext, m *kubeGenericRuntimeManager, pod *v1.Pod, status *kubecontainer.PodStatus, restartAllContainers bool) {
+	result := m.SyncPod(tCtx, pod, status, nil, flowcontrol.NewBackOff(time.Second, time.Minute), restartAllContainers)
+	require.NoError(tCtx, result.Error())
+	waitForOperations(tCtx, status.Operations)
+}
+
+func waitForOperations(tCtx ktesting.TContext, ops *kubecontainer.Operations) {
+	require.Eventually(tCtx, func() bool {
+		ops.Collect(time.Now())
+		return len(ops.InProgress()) == 0
+	}, time.Minute, time.Millisecond)
+}
+
+// Any regular container in the sandbox, even a removed one, implies that the init containers have
+// completed.
+func TestRestartAllContainersRerunsInitContainersAfterRemoval(t *testing.T) {
+	featurestesting.SetDynamicContainersDuringTest(t, true)
+	for name, state := range map[string]runtimeapi.ContainerState{
+		"the removed container is terminating": runtimeapi.ContainerState_CONTAINER_RUNNING,
+		"the removed container has exited":     runtimeapi.ContainerState_CONTAINER_EXITED,
+	} {
+		t.Run(name, func(t *testing.T) {
+			tCtx := ktesting.Init(t)
+			runtime, _, m, err := createTestRuntimeManager(tCtx)
+			require.NoError(t, err)
+			m.runtimeHelper = &fakeStopHelper{RuntimeHelper: m.runtimeHelper, dir: t.TempDir()}
+			pod := makeTestPod("pod", "ns", "uid", []v1.Container{{Name: "main", Image: "busybox"}, {Name: "removed", Image: "busybox"}})
+			pod.Spec.InitContainers = []v1.Container{{Name: "init", Image: "busybox"}}
+			_, containers := makeAndSetFakePod(tCtx, m, runtime, pod)
+			for _, c := range containers {
+				c.State = runtimeapi.ContainerState_CONTAINER_EXITED
+				if c.Metadata.Name == "removed" {
+					c.State = state
+				}
+			}
+			pod.Spec.Containers = pod.Spec.Containers[:1]
+			ops := operations.NewTracker[*kubecontainer.ContainerOperation](func() {})
+
+			// The first sync deletes the containers, and the second one begins the restart.
+			syncAndWait(tCtx, m, pod, listDynamicPod(tCtx, m, pod, nil, ops), true)
+			syncAndWait(tCtx, m, pod, listDynamicPod(tCtx, m, pod, nil, ops), false)
+
+			got := map[string]runtimeapi.ContainerState{}
+			for _, c := range runtime.Containers {
+				got[c.Metadata.Name] = c.State
+			}
+			assert.Equal(t, map[string]runtimeapi.ContainerState{"init": runtimeapi.ContainerState_CONTAINER_RUNNING}, got)
+		})
+	}
+}
+
+// interceptedRuntime calls intercept while a CreateContainer or StartContainer call is in progress.
+type interceptedRuntime struct {
+	internalapi.RuntimeService
+	intercept func(ctx context.Context, call string)
+}
+
+func (r interceptedRuntime) CreateContainer(ctx context.Context, sandboxID string, config *runtimeapi.ContainerConfig, sandboxConfig *runtimeapi.PodSandboxConfig) (string, error) {
+	r.intercept(ctx, "CreateContainer")
+	return r.RuntimeService.CreateContainer(ctx, sandboxID, config, sandboxConfig)
+}
+
+func (r interceptedRuntime) StartContainer(ctx context.Context, id string) error {
+	r.intercept(ctx, "StartContainer")
+	return r.RuntimeService.StartContainer(ctx, id)
+}
+
+// A canceled call can leave the container's cgroup frozen. See commitStart.
+func TestRemovalDoesNotCancelRuntimeCalls(t *testing.T) {
+	featurestesting.SetDynamicContainersDuringTest(t, true)
+	for _, removedDuring := range []string{"CreateContainer", "StartContainer"} {
+		t.Run(removedDuring, func(t *testing.T) {
+			tCtx := ktesting.Init(t)
+			runtime, _, m, err := createTestRuntimeManager(tCtx)
+			require.NoError(t, err)
+			m.runtimeHelper = &fakeStopHelper{RuntimeHelper: m.runtimeHelper, dir: t.TempDir()}
+			original := makeTestPod("pod", "ns", "uid", []v1.Container{{Name: "main", Image: "busybox"}})
+			makeAndSetFakePod(tCtx, m, runtime, original)
+			pod := original.DeepCopy()
+			pod.Spec.Containers = append(pod.Spec.Containers, v1.Container{Name: "added", Image: "busybox"})
+			ops := operations.NewTracker[*kubecontainer.ContainerOperation](func() {})
+			reached, removed := make(chan struct{}), make(chan struct{})
+			contextErrors := map[string]error{}
+			m.runtimeService = interceptedRuntime{m.runtimeService, func(ctx context.Context, call string) {
+				if call == removedDuring {
+					close(reached)
+					<-removed
+				}
+				contextErrors[call] = ctx.Err()
+			}}
+
+			result := m.SyncPod(tCtx, pod, listDynamicPod(tCtx, m, pod, map[string]int64{"added": 2}, ops), nil, flowcontrol.NewBackOff(time.Second, time.Minute), false)
+			require.NoError(t, result.Error())
+			select {
+			case <-reached:
+			case <-time.After(time.Minute):
+				t.Fatalf("the kubelet did not call %s", removedDuring)
+			}
+			m.PreparePodSync(tCtx, original, listDynamicPod(tCtx, m, original, nil, ops), &original.Status)
+			assert.True(t, ops.Get("added").IsCanceled(), "the removal should cancel the operation")
+			close(removed)
+			waitForOperations(tCtx, ops)
+
+			assert.Equal(t, map[string]error{"CreateContainer": nil, "StartContainer": nil}, contextErrors)
+		})
+	}
+}
