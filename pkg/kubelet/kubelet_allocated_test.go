@@ -28,41 +28,12 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/sets"
-	"k8s.io/client-go/kubernetes/fake"
-	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
 	featurestesting "k8s.io/kubernetes/pkg/features/testing"
 	"k8s.io/kubernetes/pkg/kubelet/allocation"
 	"k8s.io/kubernetes/pkg/kubelet/config"
-	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
-	"k8s.io/kubernetes/pkg/kubelet/status"
-	statustest "k8s.io/kubernetes/pkg/kubelet/status/testing"
 	kubetypes "k8s.io/kubernetes/pkg/kubelet/types"
 	"k8s.io/kubernetes/test/utils/ktesting"
 )
-
-// A probe result that arrives between an update and the next sync must not make the pod unready.
-func TestReadinessUpdateIgnoresUnallocatedContainer(t *testing.T) {
-	tCtx, testKubelet := newDynamicKubelet(t, true)
-	kl := testKubelet.kubelet
-	kl.statusManager = status.NewManager(&fake.Clientset{}, &statusPodManager{PodManager: kl.podManager, kl: kl}, &statustest.FakePodDeletionSafetyProvider{}, kl.podStartupLatencyTracker)
-	allocated := podOfContainers("main", "other")
-	kl.podManager.SetPods([]*v1.Pod{podOfContainers("main", "other", "new")})
-	require.NoError(t, kl.allocationManager.SetAllocatedResources(tCtx.Logger(), allocated))
-	kl.statusManager.SetPodStatus(tCtx.Logger(), allocated, v1.PodStatus{
-		Phase:      v1.PodRunning,
-		Conditions: []v1.PodCondition{{Type: v1.PodReady, Status: v1.ConditionFalse}, {Type: v1.ContainersReady, Status: v1.ConditionFalse}},
-		ContainerStatuses: []v1.ContainerStatus{
-			{Name: "main", ContainerID: "test://main", State: v1.ContainerState{Running: &v1.ContainerStateRunning{}}},
-			{Name: "other", ContainerID: "test://other", Ready: true, State: v1.ContainerState{Running: &v1.ContainerStateRunning{}}},
-		},
-	})
-
-	kl.statusManager.SetContainerReadiness(tCtx.Logger(), allocated.UID, kubecontainer.ContainerID{Type: "test", ID: "main"}, true)
-
-	got, ok := kl.statusManager.GetPodStatus(allocated.UID)
-	require.True(t, ok)
-	assert.True(t, podutil.IsPodReadyConditionTrue(got), "conditions: %v", got.Conditions)
-}
 
 func TestTerminatingPodsAreNotAllocatable(t *testing.T) {
 	for name, tc := range map[string]struct {

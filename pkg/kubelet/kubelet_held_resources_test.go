@@ -28,6 +28,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 	featurestesting "k8s.io/kubernetes/pkg/features/testing"
 	"k8s.io/kubernetes/pkg/kubelet/allocation"
+	"k8s.io/kubernetes/pkg/kubelet/cm"
 	"k8s.io/kubernetes/pkg/kubelet/cm/containermap"
 	"k8s.io/kubernetes/pkg/kubelet/cm/cpumanager"
 	"k8s.io/kubernetes/pkg/kubelet/cm/topologymanager"
@@ -94,7 +95,7 @@ func guaranteed(name string, cpu string) v1.Container {
 
 // startStaticCPUManager starts a manager with the static policy on a node with four cores, one of
 // which is reserved for the system.
-func startStaticCPUManager(tCtx ktesting.TContext, kl *Kubelet, stateDir string) cpumanager.Manager {
+func startStaticCPUManager(tCtx ktesting.TContext, kl *Kubelet, activePods cm.ActivePodsFunc, stateDir string) cpumanager.Manager {
 	machine := &cadvisorapi.MachineInfo{NumCores: 4, Topology: []cadvisorapi.Node{{}}}
 	for i := range machine.NumCores {
 		machine.Topology[0].Cores = append(machine.Topology[0].Cores, cadvisorapi.Core{Id: i, Threads: []int{i}})
@@ -102,7 +103,7 @@ func startStaticCPUManager(tCtx ktesting.TContext, kl *Kubelet, stateDir string)
 	manager, err := cpumanager.NewManager(tCtx.Logger(), string(cpumanager.PolicyStatic), nil, time.Hour, machine, cpuset.New(),
 		v1.ResourceList{v1.ResourceCPU: resource.MustParse("1")}, stateDir, topologymanager.NewFakeManager(tCtx.Logger()))
 	require.NoError(tCtx, err)
-	require.NoError(tCtx, manager.Start(tCtx, kl.getPodsWithHeldContainers, kl.sourcesReady, kl.statusManager, nil, containermap.NewContainerMap()))
+	require.NoError(tCtx, manager.Start(tCtx, cpumanager.ActivePodsFunc(activePods), kl.sourcesReady, kl.statusManager, nil, containermap.NewContainerMap()))
 	return manager
 }
 
@@ -140,7 +141,7 @@ func newKubeletWithExclusiveCPUs(t *testing.T) (ktesting.TContext, *Kubelet, cpu
 	pod.Status.QOSClass = v1.PodQOSGuaranteed
 	kl.podManager.SetPods([]*v1.Pod{pod})
 	require.NoError(t, kl.allocationManager.SetAllocatedResources(tCtx.Logger(), pod))
-	manager := startStaticCPUManager(tCtx, kl, t.TempDir())
+	manager := startStaticCPUManager(tCtx, kl, startContainerManager(tCtx, kl), t.TempDir())
 	require.NoError(t, allocateCPUs(tCtx, manager, pod, lifecycle.AddOperation))
 	kl.allocationManager.AddPodAdmitHandlers(lifecycle.PodAdmitHandlers{lifecycle.WithAddedContainers(&cpuAllocator{manager})})
 	return tCtx, kl, manager, pod
@@ -215,7 +216,8 @@ func TestRemovedContainerHoldsExclusiveCPUs(t *testing.T) {
 	other.Status = v1.PodStatus{Phase: v1.PodRunning, QOSClass: v1.PodQOSGuaranteed}
 
 	stateDir := t.TempDir()
-	start := func() cpumanager.Manager { return startStaticCPUManager(tCtx, kl, stateDir) }
+	activePods := startContainerManager(tCtx, kl)
+	start := func() cpumanager.Manager { return startStaticCPUManager(tCtx, kl, activePods, stateDir) }
 	allocate := func(manager cpumanager.Manager, pod *v1.Pod) error {
 		return allocateCPUs(tCtx, manager, pod, lifecycle.AddOperation)
 	}
