@@ -22,6 +22,7 @@ import (
 	"time"
 
 	v1 "k8s.io/api/core/v1"
+	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
 )
 
 // A comparison needs no model of the kubelet, so its pods can use every field that decides what the
@@ -38,7 +39,9 @@ func (g *generator) varyPod(create *step, newContainer func() containerSpec) {
 		c := newContainer()
 		c.Restart = v1.ContainerRestartPolicyAlways
 		if g.sometimes("initContainers", 2) {
-			c = containerSpec{Name: c.Name, CPU: c.CPU, Memory: c.Memory, ExitAfter: g.between(time.Millisecond, time.Second)}
+			// Every kubelet must see the container run, or only some runs inherit the resulting violation.
+			// See testdata/triage/inherited/init-container-rerun.yaml.
+			c = containerSpec{Name: c.Name, CPU: c.CPU, Memory: c.Memory, ExitAfter: g.between(3*time.Second, 4*time.Second)}
 			c.Restart = oneOf(g, "", v1.ContainerRestartPolicyNever, v1.ContainerRestartPolicyOnFailure)
 		}
 		create.Init = append(create.Init, c)
@@ -178,7 +181,7 @@ func (g *generator) neighborStep(create step, isLast bool) step {
 		s.Names = []string{name}
 		s.ExitCode = oneOf[int32](g, 0, 0, 1, exitCodeRestartAll)
 	case "setImage":
-		s.Updates = []containerSpec{{Name: name, Image: g.name("v")}}
+		s.Updates = []containerSpec{{Name: name, Image: g.neighborImage(create, name)}}
 	case "resize":
 		s.Updates = []containerSpec{{Name: name, Memory: g.memory()}}
 	case "crashKubelet", "reboot":
@@ -188,8 +191,36 @@ func (g *generator) neighborStep(create step, isLast bool) step {
 	return s
 }
 
-// differsInNewSandbox returns true if the step op has an outcome for the pod that
-// docs/reference/guarantees.md#a-new-sandbox lists. testdata/differences has a trace for each.
+// neighborImage returns a new image for an original container.
+func (g *generator) neighborImage(create step, name string) string {
+	duration := g.between(time.Second, 8*time.Second).String()
+	switch {
+	case g.sometimes("slowPulls", 2):
+		return "slow-" + duration
+	case g.sometimes("failingPulls", 2) && !differsInDelayedRestart(create, name):
+		return "failing-" + duration
+	default:
+		return g.name("v")
+	}
+}
+
+// The next functions return true for the cases that guarantees.md lists under "Differences from a
+// plain Pod". testdata/differences has a trace for each.
+
+// differsInDelayedRestart returns true if a plain pod does not simply restart the container after
+// its exit on SIGTERM. See delayed-restart.yaml and delayed-restart-rule.yaml.
+func differsInDelayedRestart(create step, name string) bool {
+	return slices.ContainsFunc(slices.Concat(create.Init, create.Containers), func(spec containerSpec) bool {
+		restarts := podutil.ContainerShouldRestart(spec.build(0), v1.PodSpec{RestartPolicy: create.Restart}, spec.StopCode)
+		return spec.Name == name && (!restarts || spec.restartsAllOnSIGTERM())
+	})
+}
+
+func (s containerSpec) restartsAllOnSIGTERM() bool {
+	return s.RestartAll && s.RuleOnAnyFailure && s.StopCode != 0
+}
+
+// differsInNewSandbox returns true if the pods can differ after op has ended their sandbox.
 func differsInNewSandbox(create step, op string) bool {
 	return slices.ContainsFunc(create.Containers, func(c containerSpec) bool {
 		policy := cmp.Or(v1.RestartPolicy(c.Restart), create.Restart)
@@ -208,7 +239,7 @@ func differsInNewSandbox(create step, op string) bool {
 			return isInterrupted && policy == v1.RestartPolicyOnFailure
 		default:
 			// See interrupted-restart-rule.yaml.
-			return isInterrupted && c.RestartAll && c.RuleOnAnyFailure
+			return isInterrupted && c.restartsAllOnSIGTERM()
 		}
 	})
 }
@@ -238,7 +269,8 @@ func (g *generator) addOrRemoveNeighbors(p *generatedPod) {
 func (g *generator) neighborAddition(p *generatedPod) step {
 	c := g.container(p)
 	if slices.ContainsFunc([]string{"killSandbox", "restartRules", "termination"}, g.uses) {
-		// If the kubelet stops all containers, the original ones can wait for the added ones.
+		// If the kubelet stops all containers, the original ones can wait for the added ones. See
+		// testdata/differences/all-containers-stop.yaml.
 		c.PreStop = 0
 		c.StopAfter = 0
 	}

@@ -68,8 +68,8 @@ func (s *simulator) isInherited(t trace, v violation) bool {
 	plain := t.withoutFeature()
 	// The rules of G9 apply only to marked pods.
 	plain.AsDynamic = slices.Contains(listedQuotaGaps, v.Rule)
-	for range runsPerTrace {
-		if _, violated := s.upstream.run(plain, options{Baseline: true, StopAt: v.Rule, Pod: v.Pod}).violation(v.Rule); violated {
+	for i := range runsPerTrace {
+		if _, violated := s.upstream.run(plain, options{Baseline: true, Jitter: i, StopAt: v.Rule, Pod: v.Pod}).violation(v.Rule); violated {
 			return true
 		}
 	}
