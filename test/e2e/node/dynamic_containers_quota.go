@@ -90,7 +90,8 @@ var _ = SIGDescribe("Dynamic Containers with a ResourceQuota", framework.WithFea
 		createQuota(ctx, f, "memory", v1.ResourceList{v1.ResourceLimitsMemory: resource.MustParse("48Mi")})
 		createQuota(ctx, f, "cpu", v1.ResourceList{v1.ResourceRequestsCPU: resource.MustParse("100")})
 		config := f.ClientConfig()
-		config.QPS = 200
+		// A rate limit would keep the requests from forming batches in admission.
+		config.QPS = -1
 		client := clientset.NewForConfigOrDie(config).CoreV1().Pods(f.Namespace.Name)
 		update := func(ctx context.Context, pod *v1.Pod, container string) error {
 			_, err := client.Patch(ctx, pod.Name, types.StrategicMergePatchType, []byte(`{"spec": {"containers": [`+container+`]}}`), metav1.PatchOptions{}, "dynamic")
@@ -116,39 +117,26 @@ var _ = SIGDescribe("Dynamic Containers with a ResourceQuota", framework.WithFea
 	})
 
 	ginkgo.It("should charge a Pending pod for the limit that its memory usage keeps up", func(ctx context.Context) {
-		pod = dynamicPod("main")
-		pod.Spec.Resources = &v1.ResourceRequirements{
-			Requests: v1.ResourceList{v1.ResourceMemory: resource.MustParse("1Mi")},
-			Limits:   v1.ResourceList{v1.ResourceMemory: resource.MustParse("32Mi")},
+		create := func(limit string) *v1.Pod {
+			pod := dynamicPod("main")
+			pod.Spec.Resources = new(containerWithMemory("", "1Mi", limit).Resources)
+			pod.Spec.InitContainers = []v1.Container{sleepingContainer("sidecar"), sleepingContainer("init")}
+			pod.Spec.InitContainers[0].RestartPolicy = new(v1.ContainerRestartPolicyAlways)
+			pod = e2epod.NewPodClient(f).Create(ctx, pod)
+			framework.ExpectNoError(e2epod.WaitForPodInitContainerStarted(ctx, f.ClientSet, pod.Namespace, pod.Name, 1, f.Timeouts.PodStart))
+			return pod
 		}
-		pod.Spec.InitContainers = []v1.Container{sleepingContainer("sidecar"), sleepingContainer("init")}
-		pod.Spec.InitContainers[0].RestartPolicy = new(v1.ContainerRestartPolicyAlways)
-		other := e2epod.NewPodClient(f).Create(ctx, pod.DeepCopy())
-		pod = e2epod.NewPodClient(f).Create(ctx, pod)
-		framework.ExpectNoError(e2epod.WaitForPodInitContainerStarted(ctx, f.ClientSet, pod.Namespace, pod.Name, 1, f.Timeouts.PodStart))
+		setLimit := func(ctx context.Context, pod *v1.Pod, limit string) error {
+			return tryToPatchDynamic(ctx, f, pod.Name, map[string]any{"spec": map[string]any{"resources": containerWithMemory("", "1Mi", limit).Resources}})
+		}
+		large, small := create("128Mi"), create("32Mi")
 		createQuota(ctx, f, "quota", v1.ResourceList{v1.ResourceLimitsMemory: resource.MustParse("160Mi")})
-		limit := func(value string) []byte {
-			return fmt.Appendf(nil, `{"spec": {"resources": {"limits": {"memory": %q}}}}`, value)
-		}
-		resize := func(value string, isDone func(inProgress *v1.PodCondition) bool) {
-			ginkgo.GinkgoHelper()
-			framework.ExpectNoError(patch(ctx, string(limit(value)), "dynamic"))
-			framework.ExpectNoError(e2epod.WaitForPodCondition(ctx, f.ClientSet, pod.Namespace, pod.Name, "resized", f.Timeouts.PodStart, func(pod *v1.Pod) (bool, error) {
-				_, inProgress := podutil.GetPodCondition(&pod.Status, v1.PodResizeInProgress)
-				return pod.Status.ObservedGeneration == pod.Generation && isDone(inProgress), nil
-			}))
-		}
 
-		resize("128Mi", func(inProgress *v1.PodCondition) bool { return inProgress == nil })
-		e2epod.ExecCommandInContainer(f, pod.Name, "sidecar", "dd", "if=/dev/zero", "of=/dev/shm/file", "bs=1M", "count=50")
-		resize("32Mi", func(inProgress *v1.PodCondition) bool {
-			return inProgress != nil && inProgress.Reason == v1.PodReasonError
-		})
+		e2epod.ExecCommandInContainer(f, large.Name, "sidecar", "dd", "if=/dev/zero", "of=/dev/shm/file", "bs=1M", "count=50")
+		framework.ExpectNoError(setLimit(ctx, large, "32Mi"))
+		framework.ExpectNoError(e2epod.WaitForPodCondition(ctx, f.ClientSet, large.Namespace, large.Name, "stuck", f.Timeouts.PodStart, isResizeStuck))
 
-		gomega.Consistently(ctx, func(ctx context.Context) error {
-			_, err := f.ClientSet.CoreV1().Pods(other.Namespace).Patch(ctx, other.Name, types.StrategicMergePatchType, limit("128Mi"), metav1.PatchOptions{}, "dynamic")
-			return err
-		}).WithTimeout(3 * time.Second).WithPolling(200 * time.Millisecond).Should(exceedQuota)
+		gomega.Consistently(ctx, setLimit).WithArguments(small, "128Mi").WithTimeout(3 * time.Second).WithPolling(200 * time.Millisecond).Should(exceedQuota)
 	})
 
 	ginkgo.Context("and a plain pod whose cgroup has missed a resize", func() {
@@ -211,10 +199,7 @@ var _ = SIGDescribe("Dynamic Containers with a ResourceQuota", framework.WithFea
 
 			e2epod.ExecCommandInContainer(f, pod.Name, "main", "dd", "if=/dev/zero", "of=/dev/shm/file", "bs=1M", "count=40")
 			framework.ExpectNoError(setMemoryLimit(ctx, "containers", "main", "16Mi"))
-			framework.ExpectNoError(e2epod.WaitForPodCondition(ctx, f.ClientSet, pod.Namespace, pod.Name, "stuck", f.Timeouts.PodStart, func(pod *v1.Pod) (bool, error) {
-				_, inProgress := podutil.GetPodCondition(&pod.Status, v1.PodResizeInProgress)
-				return inProgress != nil && inProgress.Reason == v1.PodReasonError, nil
-			}))
+			framework.ExpectNoError(e2epod.WaitForPodCondition(ctx, f.ClientSet, pod.Namespace, pod.Name, "stuck", f.Timeouts.PodStart, isResizeStuck))
 		})
 
 		ginkgo.It("should not let a terminating container pay for an increase", func(ctx context.Context) {
@@ -230,6 +215,11 @@ var _ = SIGDescribe("Dynamic Containers with a ResourceQuota", framework.WithFea
 		})
 	})
 })
+
+func isResizeStuck(pod *v1.Pod) (bool, error) {
+	_, inProgress := podutil.GetPodCondition(&pod.Status, v1.PodResizeInProgress)
+	return inProgress != nil && inProgress.Reason == v1.PodReasonError, nil
+}
 
 func cpuAndMemory(cpu, memory string) v1.ResourceList {
 	return v1.ResourceList{v1.ResourceCPU: resource.MustParse(cpu), v1.ResourceMemory: resource.MustParse(memory)}
