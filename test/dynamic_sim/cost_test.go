@@ -93,6 +93,44 @@ func TestCycleCost(t *testing.T) {
 	}
 }
 
+// TestFailingStartCost checks that the early retries of a first start end. With CRI-O, a missing
+// command fails each creation, so no restart backoff applies.
+func TestFailingStartCost(t *testing.T) {
+	const (
+		containers = 2
+		minutes    = 10
+		// retryPeriod is the kubelet's delay after any failed operation.
+		retryPeriod = 10 * time.Second
+	)
+	s := newSimulator()
+	defer s.stop()
+	r := s.run(trace{Seed: 2, CRIO: true, Steps: []step{
+		{Op: "create", Pod: "p", Containers: []containerSpec{{Name: "main"}}},
+		{At: time.Minute, Op: "add", Pod: "p", Containers: []containerSpec{{Name: "a", ExitCode: exitCodeMissingCommand}, {Name: "b", ExitCode: exitCodeMissingCommand}}},
+		{At: 2 * time.Minute, Op: "expect", Pod: "p", Status: "a=CreateContainerError b=CreateContainerError"},
+		{At: (2 + minutes) * time.Minute, Op: "expect", Pod: "p", Status: "a=CreateContainerError b=CreateContainerError"},
+	}}, options{Costs: true})
+	if len(r.Violations) > 0 {
+		t.Fatalf("got the violations %v", r.Violations)
+	}
+	later := r.Costs[3].minus(r.Costs[2])
+	t.Logf("cost of %d minutes after the first: %v", minutes, later)
+	if got, limit := later["CreateContainer"], containers*int(minutes*time.Minute/retryPeriod); got == 0 || got > limit {
+		t.Errorf("got %d calls of CreateContainer, want 1 to %d", got, limit)
+	}
+}
+
+// minus returns the cost since an earlier total.
+func (c cost) minus(earlier cost) cost {
+	difference := cost{}
+	for key, total := range c {
+		if total > earlier[key] {
+			difference[key] = total - earlier[key]
+		}
+	}
+	return difference
+}
+
 const idleTime = 10 * time.Minute
 
 // idleCost returns the cost of idleTime in a pod with a running and a retained added container.
@@ -110,13 +148,7 @@ func idleCost(t *testing.T, s *simulator) cost {
 	if len(r.Violations) > 0 {
 		t.Fatalf("got the violations %v", r.Violations)
 	}
-	idle := cost{}
-	for key, total := range r.Costs[4] {
-		if count := total - r.Costs[3][key]; count > 0 {
-			idle[key] = count
-		}
-	}
-	return idle
+	return r.Costs[4].minus(r.Costs[3])
 }
 
 // cycleCost returns the median cost of a cycle in a pod with idle containers. Single cycles differ,

@@ -94,6 +94,10 @@ type ContainerOperation struct {
 	// Resources is what the container holds once it starts. It is nil for an ephemeral container.
 	Resources *v1.ResourceRequirements
 
+	// RetryDelay is the time until a start is retried if it cannot create its container. It is zero
+	// unless this is the first start of an added container.
+	RetryDelay time.Duration
+
 	// Result must not be read while the operation is in progress.
 	Result *SyncResult
 }

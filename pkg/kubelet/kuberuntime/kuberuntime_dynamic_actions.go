@@ -17,6 +17,7 @@ limitations under the License.
 package kuberuntime
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -37,6 +38,9 @@ const (
 	// backoff after a failed sync. The end of any operation triggers a sync, so without this delay,
 	// two failing operations would retry each other in a loop.
 	operationRetryDelay = 10 * time.Second
+	// firstStartRetryDelay is the initial delay for the first start of an added container, whose
+	// Secret or ConfigMap is often readable a moment later. It doubles up to operationRetryDelay.
+	firstStartRetryDelay = time.Second
 )
 
 // computeRemovedContainerActions stops the removed containers that may be running, and deletes
@@ -474,10 +478,33 @@ func failureOf(op *kubecontainer.Operation) (_ *kubecontainer.SyncResult, retryA
 	}
 	retryAt, hasOwnBackoff := kubecontainer.MinBackoffExpiration(failure.Error)
 	if !hasOwnBackoff {
-		retryAt = op.EndedAt().Add(operationRetryDelay)
+		retryAt = op.EndedAt().Add(retryDelayOf(op.Value))
 	}
 	failure.Error = kubecontainer.NewBackoffError(failure.Error, retryAt)
 	return &failure, retryAt
+}
+
+// retryDelayOf returns the time from the end of a failed operation to its retry.
+func retryDelayOf(failed *kubecontainer.ContainerOperation) time.Duration {
+	// A pull is not retried early, because it has a backoff of its own.
+	err := failed.Result.Error
+	isNotCreated := errors.Is(err, ErrCreateContainerConfig) || errors.Is(err, ErrCreateContainer)
+	if isNotCreated && failed.RetryDelay > 0 {
+		return failed.RetryDelay
+	}
+	return operationRetryDelay
+}
+
+// nextRetryDelay returns the RetryDelay of a start that is about to begin.
+func nextRetryDelay(podStatus *kubecontainer.PodStatus, start *kubecontainer.ContainerOperation) time.Duration {
+	if start.Generation == 0 || !start.ContainerID.IsEmpty() {
+		return 0
+	}
+	last := podStatus.Operations.Get(start.Name)
+	if last == nil || !isSameOperation(last.Value, start) {
+		return firstStartRetryDelay
+	}
+	return min(2*last.Value.RetryDelay, operationRetryDelay)
 }
 
 // isSameOperation returns true if a and b do the same to the same container.

@@ -319,6 +319,7 @@ func (m *kubeGenericRuntimeManager) runDeletions(ctx context.Context, pod *v1.Po
 // runStart starts a container through runOperation. start must store any failure in its argument.
 func (m *kubeGenericRuntimeManager) runStart(ctx context.Context, pod *v1.Pod, podStatus *kubecontainer.PodStatus, spec *startSpec, backOff *flowcontrol.Backoff, syncResult *kubecontainer.PodSyncResult, start func(context.Context, *kubecontainer.SyncResult) error) error {
 	operation := newStartOperation(pod, podStatus, spec)
+	operation.RetryDelay = nextRetryDelay(podStatus, operation)
 	isNew := isNewContainer(pod, podStatus, spec)
 	resetBackoff := func() { backOff.DeleteEntry(GetBackoffKey(pod, spec.container)) }
 	if isNew || failedInPreviousSandbox(podStatus, operation) {
