@@ -18,6 +18,7 @@ package dynamiccontainers
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -40,9 +41,37 @@ import (
 //
 // Wait returns a *Failure if the container fails to reach the milestone, and a NotFound error if
 // the pod is deleted. If the context is done first, the error wraps the context's cause and
-// explains why the container is waiting.
+// explains why the container is waiting. A CreateContainerConfigError counts as a failure only if
+// it lasts for eight seconds, because a new Secret or ConfigMap can reach the node late.
 func (c Client) Wait(ctx context.Context, pod *v1.Pod, name string, milestone Milestone) (*v1.Pod, error) {
-	// Wait handles or returns every error, which the retrying watcher would also log.
+	pod, err := c.watchUntil(ctx, pod, name, milestone)
+	if failure, ok := errors.AsType[*Failure](err); !ok || !failure.Retryable || !hasConfigError(pod, name) {
+		return pod, err
+	}
+	graceCtx, cancel := context.WithTimeoutCause(ctx, configErrorGrace, errConfigErrorLasts)
+	defer cancel()
+	pod, err = c.watchUntil(graceCtx, pod, name, func(pod *v1.Pod, name string) (bool, error) { return !hasConfigError(pod, name), nil })
+	if err != nil && !errors.Is(err, errConfigErrorLasts) {
+		return pod, err
+	}
+	return c.watchUntil(ctx, pod, name, milestone)
+}
+
+// configErrorGrace covers the kubelet's first two retries of a start, and usually the third.
+const configErrorGrace = 8 * time.Second
+
+var errConfigErrorLasts = errors.New("the configuration error has not resolved")
+
+// hasConfigError returns true if the kubelet retries a start whose configuration it cannot build.
+func hasConfigError(pod *v1.Pod, name string) bool {
+	status := FindStatus(pod, name)
+	failure, ok := errors.AsType[*Failure](startFailure(pod, name, status))
+	return ok && failure.Retryable && status.State.Waiting.Reason == reasonConfigError
+}
+
+// watchUntil is Wait without the tolerance for a CreateContainerConfigError.
+func (c Client) watchUntil(ctx context.Context, pod *v1.Pod, name string, milestone Milestone) (*v1.Pod, error) {
+	// This function handles or returns every error, which the retrying watcher would also log.
 	logger, silent := klog.FromContext(ctx), klog.NewContext(ctx, klog.Logger{})
 	watcher := &cache.ListWatch{WatchFuncWithContext: func(ctx context.Context, options metav1.ListOptions) (watch.Interface, error) {
 		options.FieldSelector = fields.OneTermEqualSelector(metav1.ObjectNameField, pod.Name).String()
@@ -191,11 +220,13 @@ func hasRun(status *v1.ContainerStatus) bool {
 	return exit.StartedAt.IsZero() || exit.StartedAt.Unix() > 0
 }
 
+const reasonConfigError = "CreateContainerConfigError"
+
 // startFailureReasons are the waiting reasons that mean that a container failed to start. The
 // kubelet retries, but these failures usually require intervention.
 var startFailureReasons = []string{
 	"ErrImagePull", "ImagePullBackOff", "ErrImageNeverPull", "InvalidImageName", "ImageInspectError", "RegistryUnavailable", "SignatureValidationFailed",
-	"CreateContainerConfigError", "PreCreateHookError", "CreateContainerError", "PreStartHookError", "PostStartHookError", "RunContainerError",
+	reasonConfigError, "PreCreateHookError", "CreateContainerError", "PreStartHookError", "PostStartHookError", "RunContainerError",
 }
 
 // startFailure returns a Failure if a container that has not run yet is not expected to start

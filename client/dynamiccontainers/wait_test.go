@@ -174,7 +174,7 @@ func TestWait(t *testing.T) {
 		pod.ResourceVersion = version
 		return pod
 	}
-	creating := waiting("ContainerCreating")
+	creating, configError := waiting("ContainerCreating"), waiting("CreateContainerConfigError")
 	for name, tc := range map[string]struct {
 		pod     *v1.Pod
 		current *v1.Pod
@@ -189,6 +189,17 @@ func TestWait(t *testing.T) {
 		"reached during the watch": {pod: withStatus(creating), events: []watch.Event{{Type: watch.Modified, Object: version(withStatus(creating), "2")}, {Type: watch.Modified, Object: version(withStatus(running), "3")}}, want: "3"},
 		"container fails to start": {pod: withStatus(creating), events: []watch.Event{{Type: watch.Modified, Object: version(withStatus(waiting("ErrImagePull")), "2")}}, want: "2", wantError: `container "w" failed: ErrImagePull`},
 		"pod deleted":              {pod: withStatus(creating), events: []watch.Event{{Type: watch.Deleted, Object: version(withStatus(creating), "2")}}, want: "1", wantError: `pods "p" not found`},
+		"configuration error resolves": {
+			pod:    withStatus(configError),
+			events: []watch.Event{{Type: watch.Modified, Object: version(withStatus(configError), "2")}, {Type: watch.Modified, Object: version(withStatus(running), "3")}},
+			want:   "3",
+		},
+		"configuration error lasts": {pod: withStatus(configError), want: "1", wantError: `container "w" failed: CreateContainerConfigError`},
+		"container removed during a configuration error": {
+			pod:    withStatus(configError),
+			events: []watch.Event{{Type: watch.Modified, Object: version(with(withStatus(configError), removed), "2")}},
+			want:   "2", wantError: `container "w" failed: the container is no longer in the pod spec`,
+		},
 		"pod terminated": {
 			pod:    withStatus(creating),
 			events: []watch.Event{{Type: watch.Modified, Object: version(with(withStatus(creating), func(pod *v1.Pod, _ *v1.ContainerStatus) { pod.Status.Phase = v1.PodFailed }), "2")}},

@@ -40,15 +40,17 @@ const manifestType = "application/vnd.oci.image.manifest.v1+json"
 type registry struct {
 	f          *fixture
 	repository string
+	// credentials is the "user:password" that each request needs. If it is empty, none does.
+	credentials string
 	// contents has the manifests by tag and digest, and the blobs by digest.
 	contents sync.Map
 }
 
-func startRegistry(f *fixture) *registry {
+func startRegistry(f *fixture, credentials string) *registry {
 	if !strings.HasPrefix(f.kubectl("get", "nodes", `-o=jsonpath={..addresses[?(@.type=="InternalIP")].address}`), "127.") {
 		f.T.Skip("requires the local cluster")
 	}
-	r := &registry{f: f}
+	r := &registry{f: f, credentials: credentials}
 	server := httptest.NewServer(r)
 	f.T.Cleanup(server.Close)
 	r.repository = server.Listener.Addr().String() + "/" + f.Namespace
@@ -56,6 +58,11 @@ func startRegistry(f *fixture) *registry {
 }
 
 func (r *registry) ServeHTTP(w http.ResponseWriter, request *http.Request) {
+	if user, password, _ := request.BasicAuth(); r.credentials != "" && user+":"+password != r.credentials {
+		w.Header().Set("WWW-Authenticate", `Basic realm="test"`)
+		w.WriteHeader(http.StatusUnauthorized)
+		return
+	}
 	content, ok := r.contents.Load(path.Base(request.URL.Path))
 	if !ok {
 		http.NotFound(w, request)

@@ -56,8 +56,6 @@ type runCase struct {
 	// env is passed with --env, or with envFrom from a ConfigMap.
 	env     map[string]string
 	envFrom bool
-	// configMap is the name of that ConfigMap, which createConfigMaps sets.
-	configMap string
 	// readDelay is how long the reader of stdout stalls after its first bytes.
 	readDelay time.Duration
 
@@ -281,7 +279,7 @@ func (c runCase) throughRun(f *fixture, pod *v1.Pod) outcome {
 	}
 	if c.envFrom {
 		args = append(args, "-f", "-")
-		stdin = fmt.Appendf(nil, "envFrom: [{configMapRef: {name: %s}}]", c.configMap)
+		stdin = fmt.Appendf(nil, "envFrom: [{configMapRef: {name: %s}}]", c.createConfigMap(f))
 	} else {
 		for name, value := range c.env {
 			args = append(args, "--env="+name+"="+value)
@@ -297,22 +295,10 @@ func (c runCase) throughRun(f *fixture, pod *v1.Pod) outcome {
 	return result
 }
 
-// createConfigMaps creates the ConfigMaps of the cases that use envFrom, and lets the node read
-// them. If an added container had the first reference to one, the kubelet's request could precede
-// the node authorizer's update. See docs/operations/troubleshooting.md#known-issues.
-func createConfigMaps(f *fixture, cases []runCase) {
-	pod := framework.NewPod("main")
-	for i, c := range cases {
-		if !c.envFrom {
-			continue
-		}
-		configMap, err := f.Client.CoreV1().ConfigMaps(f.Namespace).Create(f.T.Context(), &v1.ConfigMap{ObjectMeta: metav1.ObjectMeta{GenerateName: "env-"}, Data: c.env}, metav1.CreateOptions{})
-		f.Must(err)
-		cases[i].configMap = configMap.Name
-		source := &v1.ConfigMapVolumeSource{LocalObjectReference: v1.LocalObjectReference{Name: configMap.Name}}
-		pod.Spec.Volumes = append(pod.Spec.Volumes, v1.Volume{Name: configMap.Name, VolumeSource: v1.VolumeSource{ConfigMap: source}})
-	}
-	f.Start(pod)
+func (c runCase) createConfigMap(f *fixture) (name string) {
+	configMap, err := f.Client.CoreV1().ConfigMaps(f.Namespace).Create(f.T.Context(), &v1.ConfigMap{ObjectMeta: metav1.ObjectMeta{GenerateName: "env-"}, Data: c.env}, metav1.CreateOptions{})
+	f.Must(err)
+	return configMap.Name
 }
 
 // needsPlugin returns true if the case tests a flag, a file or the local terminal.
@@ -328,7 +314,7 @@ func (c runCase) throughLibrary(f *fixture, pod *v1.Pod) outcome {
 		cmd.Stdin = bytes.NewReader(c.stdin)
 	}
 	if c.envFrom {
-		cmd.Container.EnvFrom = []v1.EnvFromSource{{ConfigMapRef: &v1.ConfigMapEnvSource{LocalObjectReference: v1.LocalObjectReference{Name: c.configMap}}}}
+		cmd.Container.EnvFrom = []v1.EnvFromSource{{ConfigMapRef: &v1.ConfigMapEnvSource{LocalObjectReference: v1.LocalObjectReference{Name: c.createConfigMap(f)}}}}
 	} else {
 		for name, value := range c.env {
 			cmd.Container.Env = append(cmd.Container.Env, v1.EnvVar{Name: name, Value: value})
@@ -371,7 +357,6 @@ func TestRunMatrix(t *testing.T) {
 
 	cases := slices.Concat(redirectionCases(), processCases(), environmentCases(), terminalCases(), connectionCases(), flagCases(t))
 	slices.SortFunc(cases, func(a, b runCase) int { return strings.Compare(a.name, b.name) })
-	createConfigMaps(f, cases)
 	for i, c := range cases {
 		for offset, way := range []struct {
 			name string

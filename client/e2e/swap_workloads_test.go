@@ -280,7 +280,7 @@ func TestSwapRollsBackByDigest(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
 	f := newFixture(t)
-	registry := startRegistry(f)
+	registry := startRegistry(f, "")
 	stable, goodDigest := registry.push("stable", "busybox")
 	pod := framework.NewPod("main", "sidecar")
 	pod.Spec.Containers[1].Image, pod.Spec.Containers[1].ImagePullPolicy = stable, v1.PullAlways
