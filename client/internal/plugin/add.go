@@ -176,6 +176,9 @@ func (o *AddOptions) Run(ctx context.Context) error {
 	if err := o.validate(ctx, o.Pod, effects, o.Container); err != nil {
 		return err
 	}
+	if err := o.rejectRisk(o.Pod, findJobRisk(o.Pod, effects)); err != nil {
+		return err
+	}
 	// The library would wait too, but without --timeout and without progress.
 	if o.DryRunStrategy != cmdutil.DryRunClient {
 		if _, err := o.wait(ctx, o.Pod, o.Container.Name, dynamiccontainers.Discarded); err != nil {
@@ -186,7 +189,7 @@ func (o *AddOptions) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	o.warnAboutReadiness()
+	o.warnAboutEffects()
 	if o.Wait {
 		if pod, err = o.waitForStart(ctx, pod); err != nil {
 			return fmt.Errorf("%w%s", err, removalAdvice(err, pod, o.Container.Name))
@@ -199,13 +202,17 @@ func (o *AddOptions) Run(ctx context.Context) error {
 	return o.print(pod, "container %s added%s", o.Container.Name, withVolumes(volumes))
 }
 
-// warnAboutReadiness warns if the addition can take the pod out of its Services.
-func (o *AddOptions) warnAboutReadiness() {
-	const effect = "pod %s is not ready whenever container %s is not ready; "
-	switch {
-	case o.Client.ReadinessExempt:
+// warnAboutEffects warns if the addition can affect the pod's Job, or else if it can take the pod
+// out of its Services.
+func (o *AddOptions) warnAboutEffects() {
+	if o.Client.ReadinessExempt {
 		o.warnIfExemptionsAreIgnored()
-	case !podutils.IsPodReady(o.Pod):
+	}
+	const effect = "pod %s is not ready whenever container %s is not ready; "
+	switch job := jobOf(o.Pod); {
+	case job != "":
+		o.warn("Job %s waits for container %s to exit, and a failure of that container fails the pod; to prevent that, remove the container when you are done, or use \"kubectl dynamic run\"", job, o.Container.Name)
+	case o.Client.ReadinessExempt || !podutils.IsPodReady(o.Pod):
 	case o.DryRunStrategy != cmdutil.DryRunNone:
 		o.warn(effect+"to prevent that, use --readiness-exempt", o.Pod.Name, o.Container.Name)
 	default:

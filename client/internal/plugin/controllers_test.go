@@ -22,6 +22,7 @@ import (
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 
 	"dynamic-containers/client/dynamiccontainers"
@@ -49,18 +50,25 @@ func TestNoUpdateIfTheControllerWouldDeleteThePod(t *testing.T) {
 	for name, test := range map[string]struct {
 		labels, annotations metadata
 		restartPolicy       corev1.RestartPolicy
-		allow               bool
-		wantRejected        string
+		// jobAPIVersion is that of the Job that controls the pod, if any.
+		jobAPIVersion string
+		allow         bool
+		wantRejected  string
 	}{
-		"no controller":                {},
-		"Kueue":                        {labels: metadata{managed: "true"}, wantRejected: "add add-never add-exempt remove remove-main prune"},
-		"Kueue, with the flag":         {labels: metadata{managed: "true"}, allow: true},
-		"Kueue group in a label":       {labels: metadata{managed: "true", group: "g"}},
-		"Kueue group in an annotation": {labels: metadata{managed: "true"}, annotations: metadata{group: "g"}},
-		"Kueue StatefulSet":            {labels: metadata{podSet: "main"}, wantRejected: "add add-never remove-main"},
-		"Kueue Job":                    {labels: metadata{podSet: "main"}, restartPolicy: corev1.RestartPolicyNever, wantRejected: "add add-never add-exempt remove-main"},
-		"LeaderWorkerSet":              {labels: metadata{"leaderworkerset.sigs.k8s.io/name": "a"}, wantRejected: "add add-exempt"},
-		"agent-sandbox":                {labels: metadata{"agents.x-k8s.io/warm-pool-sandbox": "a"}, wantRejected: "add add-never remove-main"},
+		"no controller":                     {},
+		"Kueue":                             {labels: metadata{managed: "true"}, wantRejected: "add add-never add-exempt remove remove-main prune"},
+		"Kueue, with the flag":              {labels: metadata{managed: "true"}, allow: true},
+		"Kueue group in a label":            {labels: metadata{managed: "true", group: "g"}},
+		"Kueue group in an annotation":      {labels: metadata{managed: "true"}, annotations: metadata{group: "g"}},
+		"Kueue StatefulSet":                 {labels: metadata{podSet: "main"}, wantRejected: "add add-never remove-main"},
+		"Kueue Job":                         {labels: metadata{podSet: "main"}, restartPolicy: corev1.RestartPolicyNever, wantRejected: "add add-never add-exempt remove-main"},
+		"Job with OnFailure":                {jobAPIVersion: "batch/v1", restartPolicy: corev1.RestartPolicyOnFailure, wantRejected: "add add-exempt"},
+		"Job with OnFailure, with the flag": {jobAPIVersion: "batch/v1", restartPolicy: corev1.RestartPolicyOnFailure, allow: true},
+		"Job with Never":                    {jobAPIVersion: "batch/v1", restartPolicy: corev1.RestartPolicyNever},
+		"Job of another API group":          {jobAPIVersion: "batch.volcano.sh/v1alpha1", restartPolicy: corev1.RestartPolicyOnFailure},
+		"no Job, with OnFailure":            {restartPolicy: corev1.RestartPolicyOnFailure},
+		"LeaderWorkerSet":                   {labels: metadata{"leaderworkerset.sigs.k8s.io/name": "a"}, wantRejected: "add add-exempt"},
+		"agent-sandbox":                     {labels: metadata{"agents.x-k8s.io/warm-pool-sandbox": "a"}, wantRejected: "add add-never remove-main"},
 	} {
 		for command, run := range commands {
 			t.Run(name+"/"+command, func(t *testing.T) {
@@ -71,6 +79,9 @@ func TestNoUpdateIfTheControllerWouldDeleteThePod(t *testing.T) {
 				pod.Labels, pod.Annotations = test.labels, metadata{
 					dynamiccontainers.ReadinessExemptAnnotationPrefix + "sidecar": "true",
 					dynamiccontainers.ExpiryAnnotationPrefix + "sidecar":          "2000-01-01T00:00:00Z",
+				}
+				if test.jobAPIVersion != "" {
+					pod.OwnerReferences = []metav1.OwnerReference{{APIVersion: test.jobAPIVersion, Kind: "Job", Name: "job", Controller: new(true)}}
 				}
 				maps.Copy(pod.Annotations, test.annotations)
 				node := newFakeNode(t, pod)

@@ -218,13 +218,21 @@ func (o *updateOptions) completeOutput(cmd *cobra.Command) error {
 // validate returns an error for an update that the API server would accept, but that would not do
 // what the user expects. added can be nil.
 func (o *updateOptions) validate(ctx context.Context, pod *corev1.Pod, effects dynamiccontainers.Effects, added *corev1.Container) error {
-	if risk := dynamiccontainers.FindDeletionRisk(pod, effects); risk != nil && !o.AllowPodDeletion {
-		return fmt.Errorf("pod %s was not updated: %w; to proceed anyway, use --allow-pod-deletion", pod.Name, risk)
+	if err := o.rejectRisk(pod, dynamiccontainers.FindDeletionRisk(pod, effects)); err != nil {
+		return err
 	}
 	if added == nil {
 		return nil
 	}
 	return o.validateClaims(ctx, pod, added)
+}
+
+// rejectRisk returns an error unless risk is nil, or the user has accepted it.
+func (o *updateOptions) rejectRisk(pod *corev1.Pod, risk *dynamiccontainers.DeletionRisk) error {
+	if risk == nil || o.AllowPodDeletion {
+		return nil
+	}
+	return fmt.Errorf("pod %s was not updated: %w; to proceed anyway, use --allow-pod-deletion", pod.Name, risk)
 }
 
 // replace removes and adds containers in a single update. A client-side dry run returns a modified
