@@ -39,7 +39,7 @@ func TestLateSecret(t *testing.T) {
 	const readSecret = "envFrom: [{secretRef: {name: %s}}]"
 
 	for name, args := range map[string][]string{
-		"run": {"run", pod.Name, "run", imageFlag, "-f", "-", "--", "printenv", "TOKEN"},
+		"run": {"run", pod.Name, "run", imageFlag, "-f", "-", "--", "sh", "-c", `test "$TOKEN" = late`},
 		"add": {"add", pod.Name, "add", imageFlag, "-f", "-", "--wait", "--", "sleep", "3600"},
 	} {
 		command := f.Command("kubectl-dynamic", args...)
