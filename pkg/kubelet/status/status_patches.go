@@ -27,7 +27,6 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
-	"k8s.io/apimachinery/pkg/util/strategicpatch"
 	"k8s.io/component-helpers/podcontainers"
 	"k8s.io/klog/v2"
 	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
@@ -155,27 +154,7 @@ func (m *manager) failCachedStatus(pod *v1.Pod) {
 	}
 }
 
-// patch sends the same request as statusutil.PatchPodStatus, but preserves the type of the error.
-// If resourceVersion is set and the pod has another version, that error is a conflict.
+// patch replaces the pod's status. If resourceVersion is set, it is a precondition.
 func (m *manager) patch(ctx context.Context, pod *v1.Pod, status v1.PodStatus, resourceVersion string) (*v1.Pod, []byte, bool, error) {
-	oldData, err := json.Marshal(v1.Pod{Status: pod.Status})
-	if err != nil {
-		return nil, nil, false, err
-	}
-	newData, err := json.Marshal(v1.Pod{ObjectMeta: metav1.ObjectMeta{UID: pod.UID, ResourceVersion: resourceVersion}, Status: status})
-	if err != nil {
-		return nil, nil, false, err
-	}
-	patch, err := strategicpatch.CreateTwoWayMergePatch(oldData, newData, v1.Pod{})
-	if err != nil {
-		return nil, nil, false, err
-	}
-	if string(patch) == fmt.Sprintf(`{"metadata":{"uid":%q}}`, pod.UID) {
-		return nil, patch, true, nil
-	}
-	newPod, err := m.kubeClient.CoreV1().Pods(pod.Namespace).Patch(ctx, pod.Name, types.StrategicMergePatchType, patch, metav1.PatchOptions{}, "status")
-	if err != nil {
-		return nil, nil, false, fmt.Errorf("failed to patch status %q for pod %q/%q: %w", patch, pod.Namespace, pod.Name, err)
-	}
-	return newPod, patch, false, nil
+	return statusutil.PatchPodStatusAtVersion(ctx, m.kubeClient, pod.Namespace, pod.Name, pod.UID, resourceVersion, pod.Status, status)
 }
