@@ -356,6 +356,7 @@
     beginning of a start or a stop, because the next status usually replaces it.
   files:
   - pkg/kubelet/status/
+  - pkg/util/pod/
 
 - message: |
     kubelet: probe added containers and stop probing removed ones
@@ -560,7 +561,7 @@
     the helpers that the other specs share.
   files:
   - test/e2e/node/dynamic_containers.go
-  - test/e2e/node/dynamic_containers_call_counts
+  - test/e2e/node/dynamic_containers_kubelet
   - test/e2e/node/dynamic_containers_cgroups
   - test/e2e/node/dynamic_containers_daemons
   - test/e2e/node/dynamic_containers_lifecycle
