@@ -1,6 +1,9 @@
-# The commits that 'make series' writes, in dependency order. Upstream bug fixes come first.
+# The commits that 'make series' writes, in dependency order. The fixes of upstream bugs come first,
+# unless they need a feature gate, or are part of the code that the feature replaces.
 #
-#   message   The commit message. The 'Why:' and 'KEP:' headers of its patches are appended.
+#   message   The commit message. The 'Why:' and 'KEP:' headers of its patches are appended. Its
+#             last line says whether the commit is a candidate for upstream, or is carried here.
+#             Kubernetes 1.38 has its own alpha, so only what that lacks is a candidate.
 #   files     Path prefixes of the commit's files in this repository. The longest match wins.
 #   changes   Changes to split out of patches that belong to other commits. Each key is an
 #             upstream file, and each value is a list of substrings that identify the changes.
@@ -14,6 +17,8 @@
 
     If the manifest of a static pod sets a UID, changing the manifest updates the pod instead of
     replacing it. If the update drops a container or an init container, the sync loop panics.
+
+    Upstream: carried
   files:
   - pkg/kubelet/kubelet_resize_operations_test.go
   - staging/src/k8s.io/component-helpers/nodedeclaredfeatures/features/inplacepodresize/dropped_initcontainers_test.go
@@ -26,6 +31,8 @@
     kubelet: fix panic when resizing a pod that has no cgroup
 
     With --cgroups-per-qos=false, pods have no cgroup configuration and an in-place resize panics.
+
+    Upstream: candidate
   files:
   - pkg/kubelet/kuberuntime/kuberuntime_pod_cgroup
   changes:
@@ -37,6 +44,8 @@
     kubelet: fix a data race in the status of an evicted pod
 
     The status manager updates the condition DisruptionTarget in its cache without holding its lock.
+
+    Upstream: candidate
   files:
   - pkg/kubelet/status/merge_pod_status
   changes:
@@ -47,6 +56,8 @@
     kubelet: register the volume manager's metrics before they are used
 
     The reconciler counts reconstructed volumes while the registration still writes that counter.
+
+    Upstream: candidate
   changes:
     pkg/kubelet/volumemanager/volume_manager.go:
     - metrics.Register(
@@ -56,6 +67,8 @@
 
     The retry evaluates the whole batch against only the quotas whose writes have failed, and so
     admits the requests that another quota has denied. Retry only the undecided requests.
+
+    Upstream: candidate
   files:
   - staging/src/k8s.io/apiserver/pkg/admission/plugin/resourcequota/conflicts
   changes:
@@ -67,6 +80,8 @@
 
     The specs race with the Priority admission plugin, remove an extended resource that parallel
     specs use, and count the terminating pods of earlier specs.
+
+    Upstream: candidate
   files:
   - test/e2e/common/
   - test/e2e/node/pod_resize
@@ -80,6 +95,8 @@
     A container starts faster in a running pod than in a new pod. Add the DynamicContainers and
     DynamicNodeLocalEphemeralVolumes feature gates, status.volumeStatuses, and the generator tags
     for the pods/dynamic and pods/allocated subresources.
+
+    Upstream: carried
   files:
   - pkg/api/
   - pkg/apis/core/pod_subresources.go
@@ -92,6 +109,8 @@
     Update generated code for the dynamic containers API
 
     Only the test of the typed client is handwritten.
+
+    Upstream: carried
   files:
   - api/
   - pkg/apis/core/v1/
@@ -106,6 +125,8 @@
     The spec and the status of a pod can now list different containers. All components must agree on
     whether a container is unallocated, allocated, terminating or removed, and on what an update
     changes. The pods package has the equivalents for internal types.
+
+    Upstream: carried
   files:
   - pkg/apis/core/pods/
   - staging/src/k8s.io/component-helpers/podcontainers/
@@ -115,6 +136,8 @@
 
     A removed container uses its resources until it terminates, so the scheduler must not assign
     them to another pod. An added container counts even if pod-level resources omit its request.
+
+    Upstream: carried
   files:
   - pkg/scheduler/
   - staging/src/k8s.io/component-helpers/resource/
@@ -124,6 +147,8 @@
 
     An older kubelet cannot add or remove containers and volumes, so the API server must know which
     nodes can. An added container can also require a node feature that its pod did not.
+
+    Upstream: carried
   files:
   - staging/src/k8s.io/component-helpers/
 
@@ -135,6 +160,8 @@
     An update to pods/dynamic can add and remove regular containers and node-local ephemeral
     volumes, but most of the spec stays immutable. The other endpoints must accept a pod whose
     status lists removed containers. The next commit has the remaining test cases.
+
+    Upstream: carried
   files:
   - pkg/apis/core/validation/dynamic.go
   - pkg/apis/core/validation/dynamic_added.go
@@ -159,6 +186,8 @@
 
     Cover added, removed and existing containers, names, resources, volumes and the state of the
     pod. A fuzz test covers combinations that the tables miss.
+
+    Upstream: carried
   files:
   - pkg/apis/core/
 
@@ -170,6 +199,8 @@
     The kubelet may have started a container without having reported it. If an update removes such a
     container, keep the container, its resources and its volumes in the status until the kubelet has
     seen the update. Serve logs, exec and attach for removed containers.
+
+    Upstream: carried
   files:
   - pkg/registry/core/pod/
 
@@ -178,6 +209,8 @@
 
     Most built-in plugins ignore subresources. An update to pods/dynamic would otherwise bypass
     LimitRanges, image policies, toleration restrictions and the checks against the pod's node.
+
+    Upstream: carried
   files:
   - pkg/kubeapiserver/admission/podadmission/
   - plugin/pkg/admission/
@@ -187,6 +220,8 @@
 
     An addition must not obtain privileges or credentials that a new pod could not. Evaluate Pod
     Security, enforce mountable secrets, and authorize added tokens and certificates.
+
+    Upstream: carried
   files:
   - plugin/pkg/admission/serviceaccount/
   - staging/src/k8s.io/pod-security-admission/
@@ -197,6 +232,8 @@
     A pod must be charged for all resources that it can use. For a pod with the condition
     DynamicallyUpdated, charge the growth of the spec at admission, and release the charge of a
     removed container only after that container terminates. Refund an update that is rejected.
+
+    Upstream: carried
   files:
   - pkg/quota/
   - staging/src/k8s.io/apiserver/pkg/admission/plugin/resourcequota/
@@ -207,6 +244,8 @@
     An update to pods/dynamic would bypass a webhook or policy that matches pod creation but not the
     subresource. Let a server declare equivalent requests, and deny a request if a webhook or policy
     matches only an equivalent one.
+
+    Upstream: candidate
   files:
   - staging/src/k8s.io/apiserver/
 
@@ -216,6 +255,8 @@
     Fail-closed admission requires a change to every webhook and policy for pods. As an alternative,
     send them the requests that they already match: an update of the pod, a resize, and the creation
     of the resulting pod.
+
+    Upstream: carried
   files:
   - pkg/kubeapiserver/admission/createequivalent/
   - pkg/registry/core/pod/admission_state
@@ -230,6 +271,8 @@
     Use fail-closed admission unless --enable-create-equivalent-admission is set. Tests check that
     no built-in plugin overlooks the subresource, and that a large update does not cost
     disproportionately more than other requests.
+
+    Upstream: carried
   files:
   - pkg/kubeapiserver/
 
@@ -239,6 +282,8 @@
     A node needs the objects that an added container references, and those of a removed container
     until it terminates. The view role can read pods/allocated. The edit and admin roles do not
     grant pods/dynamic.
+
+    Upstream: carried
   files:
   - plugin/
 
@@ -247,6 +292,8 @@
 
     The spec of a pod can be ahead of what its node has admitted. pods/allocated reads the allocated
     spec from the kubelet, and never falls back to the desired spec.
+
+    Upstream: candidate
   files:
   - pkg/printers/internalversion/allocated_pods
   - pkg/registry/core/pod/rest/
@@ -257,6 +304,8 @@
     An update to pods/dynamic atomically adds and removes containers and volumes in a running pod.
     The writes to a pod are queued, so that frequent updates cannot starve its status updates.
     --disable-pod-subresources disables subresources regardless of feature gates.
+
+    Upstream: carried
   files:
   - cmd/kube-apiserver/
   - pkg/controlplane/
@@ -271,6 +320,8 @@
     A pod worker must not wait for one container's image pull or grace period before it handles the
     next container. The tracker runs such work in the background, and reports it as in progress
     until the worker has observed its effects. The limiter bounds its concurrency.
+
+    Upstream: carried
   files:
   - pkg/kubelet/operations/
 
@@ -279,6 +330,8 @@
 
     Operators need to see slow additions, overdue removals and sync errors. Later commits record
     these metrics.
+
+    Upstream: carried
   files:
   - pkg/kubelet/container/sync_result_errors
   - pkg/kubelet/events/
@@ -290,6 +343,8 @@
     A runtime container can outlive its entry in the spec, and a new container can reuse its name.
     Identify a container by name and generation, and separate the runtime containers of removed
     containers from those of the allocated spec.
+
+    Upstream: carried
   files:
   - pkg/kubelet/container/
 
@@ -299,6 +354,8 @@
     After a restart, the kubelet must distinguish the containers that it has admitted from a pending
     update. Keep writing the shared checkpoint, so that a kubelet without this feature can still
     read the allocated resources.
+
+    Upstream: carried
   files:
   - pkg/kubelet/allocation/state/
 
@@ -308,6 +365,8 @@
     The admission handlers and the CPU and memory managers assume that a pod's containers are all
     admitted together. Check added containers, ignore failures that the update did not cause, and do
     not reuse the resources of init containers twice.
+
+    Upstream: carried
   files:
   - pkg/kubelet/cm/admission/
   - pkg/kubelet/cm/cpumanager/
@@ -319,6 +378,8 @@
 
     A partial update could run a combination of containers that the user never requested. As for a
     resize, allocate the entire update, defer it, or report it as infeasible.
+
+    Upstream: carried
   files:
   - pkg/kubelet/allocation/
 
@@ -327,6 +388,8 @@
 
     Added containers start concurrently. Their pod must neither pull one image many times nor fill
     the node's pull queue. A pull that a removal cancels is not a failure.
+
+    Upstream: carried
   files:
   - pkg/kubelet/images/
 
@@ -335,6 +398,8 @@
 
     An added container can mount a volume that other containers are reading. Its mount points, its
     user and a failed refresh must not change what those containers read.
+
+    Upstream: carried
   files:
   - pkg/volume/
 
@@ -344,6 +409,8 @@
     Let a container start wait for only its own volumes, so that a failed mount does not block the
     pod. Keep a removed volume mounted while a terminating container uses it, also across a kubelet
     restart.
+
+    Upstream: carried
   files:
   - pkg/kubelet/podcertificate/
   - pkg/kubelet/volumemanager/
@@ -354,6 +421,8 @@
     Unallocated, removed and exempt containers must not affect pod readiness, and a pod must not
     succeed if one of its containers never ran. Briefly delay a status that only reports the
     beginning of a start or a stop, because the next status usually replaces it.
+
+    Upstream: carried
   files:
   - pkg/kubelet/status/
   - pkg/util/pod/
@@ -363,6 +432,8 @@
 
     Probe workers used to last as long as their pod. A container that reuses a name must not inherit
     the workers or the results of its predecessor.
+
+    Upstream: carried
   files:
   - pkg/kubelet/prober/
 
@@ -371,6 +442,8 @@
 
     A pod worker needs a new runtime status after each start, stop and exit. Add a pod cache and an
     evented PLEG that request a relist, so that the worker does not wait for the periodic one.
+
+    Upstream: carried
   files:
   - pkg/kubelet/container/cache_on_demand
   - pkg/kubelet/pleg/evented
@@ -383,6 +456,8 @@
 
     Also add the steps that use the view to collect results, prepare volumes and clean up after
     removed containers. Later commits call these steps. Let users attach to a terminating container.
+
+    Upstream: carried
   files:
   - pkg/kubelet/container/testing/
   - pkg/kubelet/kubelet_allocated.go
@@ -406,6 +481,8 @@
     was admitted for. Compute which starts and resizes fit the allocation, and size the pod cgroup
     for the larger of the allocated and the held resources. The next commit uses both, and the
     manager's other new fields.
+
+    Upstream: carried
   files:
   - pkg/kubelet/cm/
   - pkg/kubelet/kuberuntime/kuberuntime_dynamic_cgroup
@@ -422,6 +499,8 @@
     Containers must not wait for each other's image pulls, hooks or grace periods. After a pod's
     first addition or removal, its sync no longer waits for its operations. Stops are checkpointed,
     so that a kubelet restart does not extend a grace period.
+
+    Upstream: carried
   files:
   - pkg/kubelet/kuberuntime/
 
@@ -430,6 +509,8 @@
 
     Users can read the logs of a removed container while the pod's status lists it. Retain such
     containers, but delete them first if the node or the pod runs out of storage.
+
+    Upstream: carried
   files:
   - pkg/kubelet/kuberuntime/kuberuntime_gc
 
@@ -439,6 +520,8 @@
     Connect the preceding commits. Every spec update now queues an allocation, and the sync acts on
     the allocated spec. Admission and the resource managers also see terminating containers, because
     those containers still hold resources.
+
+    Upstream: carried
   files:
   - pkg/kubelet/kubelet.go.patch
   - pkg/kubelet/kubelet_allocated_test.go
@@ -453,6 +536,8 @@
     Clients follow an update through the status, and quota and the scheduler charge what it reports.
     Report unallocated, waiting and removed containers, held resources and volumes. Also prepare the
     volumes of each container before it starts.
+
+    Upstream: carried
   files:
   - pkg/kubelet/
 
@@ -461,6 +546,8 @@
 
     Every container start rewrites the pod's hosts file. With frequent additions, the running
     containers would sometimes read an empty file.
+
+    Upstream: candidate
   files:
   - pkg/kubelet/kubelet_hosts_file
   changes:
@@ -472,6 +559,8 @@
 
     The API server reads pods/allocated and the logs of removed containers from the kubelet. Added
     volumes must count toward the pod's ephemeral storage.
+
+    Upstream: carried
   files:
   - pkg/kubelet/server/
   - pkg/kubelet/stats/
@@ -481,7 +570,9 @@
 
     An addition should not become slower with each container in its pod or on its node. Skip
     redundant relists, inspections and spec comparisons, and request container statuses
-    concurrently. No other commit depends on this optimization.
+    concurrently. Only the simulator's cost tests depend on this optimization.
+
+    Upstream: carried
   files:
   - pkg/kubelet/config/
   - pkg/kubelet/kuberuntime/kuberuntime_container_statuses
@@ -497,6 +588,8 @@
 
     The ports of a running pod can now change. A Service must not route traffic to the port of a
     container that cannot serve it.
+
+    Upstream: carried
   files:
   - staging/src/k8s.io/endpointslice/
 
@@ -505,6 +598,8 @@
 
     The exit code, restarts and usage of a removed container must not fail a Job, or affect scaling.
     An added container can cause an SELinux conflict.
+
+    Upstream: carried
   files:
   - pkg/controller/
 
@@ -514,6 +609,8 @@
     kubectl and the table printer assume that the spec and the status list the same containers. Let
     users describe removed containers and read their logs, omit those containers from the columns of
     'kubectl get', and never default to an unallocated container.
+
+    Upstream: carried
   files:
   - pkg/printers/
   - staging/src/k8s.io/kubectl/
@@ -526,6 +623,8 @@
     Only a real API server shows that no update bypasses the admission chain. Test the built-in
     plugins, quota, and fail-closed and create-equivalent admission. The dynamicnode package reports
     statuses in place of a kubelet.
+
+    Upstream: carried
   files:
   - test/integration/dynamicnode/
   - test/integration/pods/dynamic_admission
@@ -540,6 +639,8 @@
 
     Cover what unit tests of the registry cannot: authorization, discovery, audit, server-side apply
     and the connection to the kubelet.
+
+    Upstream: carried
   files:
   - test/integration/pods/
 
@@ -548,6 +649,8 @@
 
     kubectl, the Job and EndpointSlice controllers and the sample policies must work with the pods
     that a real API server stores.
+
+    Upstream: carried
   files:
   - test/integration/
   - test/integration/pods/dynamic_kubectl
@@ -559,6 +662,8 @@
 
     Additions and removals depend on a real container runtime and kernel. Add the basic specs and
     the helpers that the other specs share.
+
+    Upstream: carried
   files:
   - test/e2e/node/dynamic_containers.go
   - test/e2e/node/dynamic_containers_kubelet
@@ -571,6 +676,8 @@
 
     An update must survive restarts of the kubelet and the runtime, node failures and disk pressure,
     and must not leak resources under sustained load.
+
+    Upstream: carried
   files:
   - test/e2e/node/dynamic_containers_bulk
   - test/e2e/node/dynamic_containers_disk
@@ -585,6 +692,8 @@
 
     Volumes, Services, autoscaling, resource claims, the CPU manager and kubectl were all designed
     for a fixed set of containers.
+
+    Upstream: carried
   files:
   - test/e2e/
 
@@ -597,6 +706,8 @@
 
     Start with README.md. Then read the traces (trace, steps, generator), the fakes (world,
     apiserver, runtime, cgroups) and the rules (checker, safety, progress).
+
+    Upstream: carried
   files:
   - test/dynamic_sim/
 
@@ -605,6 +716,8 @@
 
     The results of the simulator hold only if its runtime behaves like a real one. The same contract
     tests can run against both.
+
+    Upstream: carried
   files:
   - test/dynamic_sim/runtime_contract
 
@@ -613,6 +726,8 @@
 
     The feature gates must change nothing for a pod that never uses pods/dynamic. Generate updates of
     such pods, and require equal results from the registry, quota and the scheduler of both builds.
+
+    Upstream: carried
   files:
   - test/dynamic_controlplane/
 
@@ -622,6 +737,8 @@
     Start latency is the reason to add a container instead of creating a pod. Compare an addition
     with an ephemeral container, a new pod and the container runtime alone. Start with main.go and
     scenarios.go.
+
+    Upstream: carried
   files:
   - test/dynamic_perf/
 
@@ -629,6 +746,8 @@
     test: add unit tests for the benchmark
 
     A bug in the benchmark's parsers, statistics or scenarios would silently distort its results.
+
+    Upstream: carried
   files:
   - test/dynamic_perf/arrivals_test
   - test/dynamic_perf/baseline_test
@@ -645,5 +764,7 @@
 
     The simulator uses only ordinary specs. Check on a real node that an unusual spec neither
     disturbs the pod's other containers nor leaks resources after its removal.
+
+    Upstream: carried
   files:
   - test/
