@@ -342,7 +342,8 @@ func (r *run) awaitStart(ctx context.Context, pod *v1.Pod) (*v1.Pod, error) {
 		if started && trace.Started != nil {
 			trace.Started(name)
 		}
-		if !started && err == nil && trace.Waiting != nil {
+		isWaiting := !started && (err == nil || IsTolerated(err))
+		if isWaiting && trace.Waiting != nil {
 			trace.Waiting(name, Explain(pod, name))
 		}
 		return started, err

@@ -45,12 +45,14 @@ import (
 // it lasts for eight seconds, because a new Secret or ConfigMap can reach the node late.
 func (c Client) Wait(ctx context.Context, pod *v1.Pod, name string, milestone Milestone) (*v1.Pod, error) {
 	pod, err := c.watchUntil(ctx, pod, name, milestone)
-	if failure, ok := errors.AsType[*Failure](err); !ok || !failure.Retryable || !hasConfigError(pod, name) {
+	if !IsTolerated(err) {
 		return pod, err
 	}
 	graceCtx, cancel := context.WithTimeoutCause(ctx, configErrorGrace, errConfigErrorLasts)
 	defer cancel()
-	pod, err = c.watchUntil(graceCtx, pod, name, func(pod *v1.Pod, name string) (bool, error) { return !hasConfigError(pod, name), nil })
+	pod, err = c.watchUntil(graceCtx, pod, name, func(pod *v1.Pod, name string) (bool, error) {
+		return !IsTolerated(startFailure(pod, name, FindStatus(pod, name))), nil
+	})
 	if err != nil && !errors.Is(err, errConfigErrorLasts) {
 		return pod, err
 	}
@@ -62,11 +64,11 @@ const configErrorGrace = 8 * time.Second
 
 var errConfigErrorLasts = errors.New("the configuration error has not resolved")
 
-// hasConfigError returns true if the kubelet retries a start whose configuration it cannot build.
-func hasConfigError(pod *v1.Pod, name string) bool {
-	status := FindStatus(pod, name)
-	failure, ok := errors.AsType[*Failure](startFailure(pod, name, status))
-	return ok && failure.Retryable && status.State.Waiting.Reason == reasonConfigError
+// IsTolerated returns true if a milestone has failed because of a CreateContainerConfigError, which
+// Wait gives time to resolve.
+func IsTolerated(err error) bool {
+	failure, ok := errors.AsType[*Failure](err)
+	return ok && failure.reason == reasonConfigError
 }
 
 // watchUntil is Wait without the tolerance for a CreateContainerConfigError.
@@ -141,6 +143,8 @@ type Failure struct {
 	Explanation string
 	// Retryable is true if the kubelet keeps retrying, as it does after a failed image pull.
 	Retryable bool
+	// reason is the waiting reason of a retryable failure.
+	reason string
 }
 
 func (f *Failure) Error() string {
@@ -249,7 +253,7 @@ func startFailure(pod *v1.Pod, name string, status *v1.ContainerStatus) error {
 	case isUnallocated(status) && isInfeasible:
 		return &Failure{Container: name, Explanation: Explain(pod, name)}
 	case slices.Contains(startFailureReasons, status.State.Waiting.Reason):
-		return &Failure{Container: name, Explanation: Explain(pod, name), Retryable: true}
+		return &Failure{Container: name, Explanation: Explain(pod, name), Retryable: true, reason: status.State.Waiting.Reason}
 	}
 	return nil
 }

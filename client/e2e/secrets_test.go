@@ -59,8 +59,8 @@ func TestLateSecret(t *testing.T) {
 	began := time.Now()
 	_, stderr, exitCode := f.plugin(fmt.Sprintf(readSecret, "absent"), "run", pod.Name, imageFlag, "-f", "-", "--", "true")
 	t.Logf("run failed after %v", time.Since(began))
-	if exitCode != 125 || !strings.Contains(stderr, `secret "absent" not found`) {
-		t.Errorf("got exit code %d, want 125 and the name of the Secret:\n%s", exitCode, stderr)
+	if exitCode != 125 || strings.Count(stderr, `secret "absent" not found`) != 2 {
+		t.Errorf("got exit code %d, want 125, and the name of the Secret in the progress and the error:\n%s", exitCode, stderr)
 	}
 }
 

@@ -211,7 +211,7 @@ func (o *AddOptions) warnAboutEffects() {
 	const effect = "pod %s is not ready whenever container %s is not ready; "
 	switch job := jobOf(o.Pod); {
 	case job != "":
-		o.warn("Job %s waits for container %s to exit, and a failure of that container fails the pod; to prevent that, remove the container when you are done, or use \"kubectl dynamic run\"", job, o.Container.Name)
+		o.warn("Job %s waits for container %s to exit, and a failure of that container fails the pod; to prevent that, remove the container when you are done", job, o.Container.Name)
 	case o.Client.ReadinessExempt || !podutils.IsPodReady(o.Pod):
 	case o.DryRunStrategy != cmdutil.DryRunNone:
 		o.warn(effect+"to prevent that, use --readiness-exempt", o.Pod.Name, o.Container.Name)

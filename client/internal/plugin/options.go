@@ -277,7 +277,8 @@ func (o *updateOptions) wait(ctx context.Context, pod *corev1.Pod, name string, 
 	return o.Client.Wait(ctx, pod, name, func(pod *corev1.Pod, name string) (bool, error) {
 		reached, err := milestone(pod, name)
 		explanation := ""
-		if isWaiting := !reached && err == nil; isWaiting && !o.Quiet {
+		isWaiting := !reached && (err == nil || dynamiccontainers.IsTolerated(err))
+		if isWaiting && !o.Quiet {
 			explanation = explainWait(pod, name)
 		}
 		progress.report(name, explanation)
