@@ -45,7 +45,8 @@ func (kl *Kubelet) originalContainers(podUID types.UID) []v1.Container {
 	if !ok {
 		return nil
 	}
-	pod, added, _ := kl.allocationManager.GetDynamicAllocation(pod)
+	// Until the first addition is allocated, GetDynamicAllocation returns its argument.
+	pod, added, _ := kl.allocationManager.GetDynamicAllocation(kl.GetAllocatedPod(pod))
 	return slices.DeleteFunc(slices.Clone(pod.Spec.Containers), func(c v1.Container) bool { return added[c.Name] != 0 })
 }
 
