@@ -28,6 +28,7 @@ import (
 	"time"
 
 	v1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
 	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
@@ -219,19 +220,20 @@ func newChecker(w *world) *checker {
 // G1 requires the same behavior, so they apply only to dynamic pods.
 var violatedUpstream = []string{"G5/ContainerCgroupMismatch", "G5/PodCgroupMismatch"}
 
-// report records the first violation of each rule.
+// report records the first violation of each rule in each pod. One that may be inherited does not
+// hide one that cannot be.
 func (k *checker) report(pod, rule, format string, args ...any) {
 	if slices.Contains(violatedUpstream, rule) && !k.pods[pod].isDynamic() {
 		return
 	}
-	if only := k.w.options.Pod; only != "" && pod != only {
-		return
+	v := violation{Rule: rule, Pod: pod, Message: fmt.Sprintf(format, args...)}
+	v.MayBeInherited = k.pods[pod] != nil && k.pods[pod].mayBeInherited(rule, v.Message)
+	isSame := func(other violation) bool {
+		return other.Rule == rule && other.Pod == pod && other.MayBeInherited == v.MayBeInherited
 	}
-	if _, reported := k.w.result.violation(rule); !reported {
-		message := fmt.Sprintf(format, args...)
-		mayBeInherited := k.pods[pod] != nil && k.pods[pod].mayBeInherited(rule, message)
-		k.w.result.Violations = append(k.w.result.Violations, violation{Rule: rule, Pod: pod, Message: message, MayBeInherited: mayBeInherited})
-		k.w.log(pod, violationSource, "%s: %s", rule, message)
+	if !slices.ContainsFunc(k.w.result.Violations, isSame) {
+		k.w.result.Violations = append(k.w.result.Violations, v)
+		k.w.log(pod, violationSource, "%s: %s", rule, v.Message)
 	}
 }
 
@@ -576,6 +578,11 @@ func (p *podHistory) status(a *attempt) *v1.ContainerStatus {
 }
 
 func (k *checker) statusRejected(pod string, err error) {
+	// The error has only an index, but triage needs the names of the containers that it may be about.
+	isOfRegularContainer := func(cause metav1.StatusCause) bool { return strings.HasPrefix(cause.Field, "status.containerStatuses") }
+	if status, ok := errors.AsType[*apierrors.StatusError](err); ok && slices.ContainsFunc(status.ErrStatus.Details.Causes, isOfRegularContainer) {
+		err = fmt.Errorf("%w; the stored status is %s", err, describeStatus(k.pods[pod].pod))
+	}
 	k.report(pod, "G5/StatusRejected", "the API server rejected the status: %v", err)
 }
 

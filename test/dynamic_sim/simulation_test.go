@@ -186,8 +186,7 @@ func shrinkAndSave(rule string, original trace) string {
 	s := newSimulator()
 	defer s.stop()
 	shrunk := shrink(original, func(candidate trace) bool {
-		v, violated := s.run(candidate, options{StopAt: rule}).violation(rule)
-		return violated && !s.isInherited(candidate, v)
+		return s.counts(candidate, rule)
 	})
 	shrunk.Violation = rule
 	path := filepath.Join(*outputDir, strings.ReplaceAll(rule, "/", "-")+".yaml")

@@ -69,11 +69,17 @@ func (s *simulator) isInherited(t trace, v violation) bool {
 	// The rules of G9 apply only to marked pods.
 	plain.AsDynamic = slices.Contains(listedQuotaGaps, v.Rule)
 	for i := range runsPerTrace {
-		if _, violated := s.upstream.run(plain, options{Baseline: true, Jitter: i, StopAt: v.Rule, Pod: v.Pod}).violation(v.Rule); violated {
+		upstream := s.upstream.run(plain, options{Baseline: true, Jitter: i})
+		if slices.ContainsFunc(upstream.Violations, func(other violation) bool { return other.Rule == v.Rule && other.Pod == v.Pod }) {
 			return true
 		}
 	}
 	return false
+}
+
+// counts returns true if a run of the trace has a violation of the rule that is not inherited.
+func (s *simulator) counts(t trace, rule string) bool {
+	return slices.ContainsFunc(s.run(t, options{StopAt: rule}).Violations, func(v violation) bool { return v.Rule == rule && !s.isInherited(t, v) })
 }
 
 // withoutFeature returns the trace for the unpatched kubelet. Of an update through pods/dynamic,
@@ -102,7 +108,7 @@ func TestTriage(t *testing.T) {
 	}
 	s := newSimulator()
 	defer s.stop()
-	for dir, want := range map[string]bool{"inherited": true, "counted": false} {
+	for dir, want := range map[string]bool{"inherited": false, "counted": true} {
 		paths, err := filepath.Glob("testdata/triage/" + dir + "/*.yaml")
 		require.NoError(t, err)
 		require.NotEmpty(t, paths)
@@ -110,9 +116,9 @@ func TestTriage(t *testing.T) {
 			t.Run(dir+"/"+filepath.Base(path), func(t *testing.T) {
 				trace, err := readTrace(path)
 				require.NoError(t, err)
-				v, violated := s.findViolation(trace)
+				_, violated := s.findViolation(trace)
 				require.True(t, violated, "the trace must violate %s", trace.Violation)
-				assert.Equal(t, want, s.isInherited(trace, v), "%s is inherited", v.Message)
+				assert.Equal(t, want, s.counts(trace, trace.Violation), "the violation counts")
 			})
 		}
 	}

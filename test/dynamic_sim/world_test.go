@@ -83,10 +83,8 @@ type options struct {
 	Timeline bool
 	// KubeletVerbosity adds the kubelet's log to the timeline if it is positive.
 	KubeletVerbosity int
-	// StopAt ends the simulation as soon as this rule is violated.
+	// StopAt ends the simulation as soon as this rule has a violation that cannot be inherited.
 	StopAt string
-	// Pod limits the violations to one pod, if it is set.
-	Pod string
 	// Baseline omits the additions and removals of a neighbor trace.
 	Baseline bool
 	// Jitter numbers the repetitions of a differential trace, which differ in their timing.
@@ -100,7 +98,7 @@ type options struct {
 
 // result is the outcome of a simulation.
 type result struct {
-	// Violations has the first violation of each rule.
+	// Violations has the first violations of each rule. See checker.report.
 	Violations []violation
 	// Operations counts the user operations that the API server accepted.
 	Operations int
@@ -295,5 +293,7 @@ func (w *world) waitFor(condition func() bool) {
 }
 
 func (w *world) isDone() bool {
-	return slices.ContainsFunc(w.result.Violations, func(v violation) bool { return v.Rule == w.options.StopAt || v.Rule == hotLoop })
+	return slices.ContainsFunc(w.result.Violations, func(v violation) bool {
+		return (v.Rule == w.options.StopAt && !v.MayBeInherited) || v.Rule == hotLoop
+	})
 }
