@@ -336,6 +336,10 @@ func (m *kubeGenericRuntimeManager) runStart(ctx context.Context, pod *v1.Pod, p
 		if isNew {
 			m.deleteLogsOfName(klog.FromContext(ctx), pod, operation.Name)
 		}
+		if !podStatus.Dynamic {
+			// PreviousExit is only for the first start, even if the pod becomes dynamic before a retry.
+			m.updateStopCheckpoint(klog.FromContext(ctx), pod, operation.Name, operation.ContainerID, func(c *stopCheckpoint) { c.PreviousExit = nil })
+		}
 		spec.operation = op
 		err := start(ctx, operation.Result)
 		if err != nil && operations.IsCanceled(ctx) {
