@@ -167,3 +167,5 @@ func TestRemovedContainerWithGateDisabled(t *testing.T) {
 func (f *fakePodWorkers) IsDynamicPod(types.UID) bool { return false }
 
 func (f *fakePodWorkers) WillSeeRuntimeChanges(types.UID) bool { return false }
+
+func (f *fakePodWorkers) RequestSync(types.UID) {}

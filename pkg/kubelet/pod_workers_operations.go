@@ -35,7 +35,7 @@ func (p *podWorkers) updateOperations(status *podSyncStatus, pod *v1.Pod) {
 	}
 	uid := pod.UID
 	if status.operations == nil {
-		status.operations = operations.NewTracker[*kubecontainer.ContainerOperation](func() { p.requestSync(uid) })
+		status.operations = operations.NewTracker[*kubecontainer.ContainerOperation](func() { p.RequestSync(uid) })
 	}
 	if p.allocationManager.IsDynamicPod(uid) {
 		status.operations.Detach()
@@ -51,8 +51,8 @@ func (p *podWorkers) IsDynamicPod(uid types.UID) bool {
 	return ok && status.operations.IsDetached()
 }
 
-// requestSync syncs the pod again, unless an update is already pending or the pod is terminating.
-func (p *podWorkers) requestSync(uid types.UID) {
+// RequestSync implements PodWorkers.
+func (p *podWorkers) RequestSync(uid types.UID) {
 	p.podLock.Lock()
 	defer p.podLock.Unlock()
 	status, ok := p.podSyncStatuses[uid]
@@ -75,7 +75,7 @@ func (p *podWorkers) WillSeeRuntimeChanges(uid types.UID) bool {
 	if !ok || !status.operations.IsDetached() {
 		return false
 	}
-	// requestSync does nothing for a terminating pod.
+	// RequestSync does nothing for a terminating pod.
 	return status.working && !status.IsTerminationRequested()
 }
 
@@ -86,7 +86,7 @@ func (p *podWorkers) syncIfRuntimeChanged(uid types.UID, work *podWork) {
 		return
 	}
 	if current, err := p.podCache.Get(uid); err == nil && !current.TimeStamp.Equal(work.statusTime) {
-		p.requestSync(uid)
+		p.RequestSync(uid)
 	}
 }
 
