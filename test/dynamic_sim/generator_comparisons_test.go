@@ -90,6 +90,9 @@ func sidecarsOf(create step) (names []string) {
 // too few for G6.
 func (g *generator) neighborTrace() {
 	create := g.neighborPod()
+	// In the first period after its start, the kubelet delays each probe at random. These delays add up
+	// over sidecars with startup probes.
+	g.now = probePeriod
 	g.append(create)
 	p := &generatedPod{name: create.Pod}
 	// An added container can decide the phase. It may outlast a step only if the pod cannot complete.
