@@ -272,14 +272,14 @@ var _ = SIGDescribe("Dynamic Containers when node daemons crash", framework.With
 		patchDynamic(ctx, f, pod.Name, patchToAdd(sleepingContainer("added")))
 		waitForContainer(ctx, f, pod.Name, "added", isRunning)
 		patchDynamic(ctx, f, pod.Name, patchToRemove("first"))
-		waitForLiveContainers(ctx, f, pod.Name, "added", "main")
+		waitForLiveContainers(ctx, f, pod.Name, "main", "added")
 
 		ginkgo.By("removing a container with an interrupted image pull while the kubelet is down")
 		startPull("second")
 		kubelet.signal(ctx, "KILL")
 		patchDynamic(ctx, f, pod.Name, patchToRemove("second"))
 		kubelet.start(ctx)
-		waitForLiveContainers(ctx, f, pod.Name, "added", "main")
+		waitForLiveContainers(ctx, f, pod.Name, "main", "added")
 
 		ginkgo.By("removing a container after the restarted kubelet retries its image pull")
 		startPull("third")
@@ -287,7 +287,7 @@ var _ = SIGDescribe("Dynamic Containers when node daemons crash", framework.With
 		kubelet.start(ctx)
 		gomega.Eventually(ctx, requested).WithTimeout(f.Timeouts.PodStart).Should(gomega.Receive())
 		patchDynamic(ctx, f, pod.Name, patchToRemove("third"))
-		expectUntouched(pod, waitForLiveContainers(ctx, f, pod.Name, "added", "main"), "main")
+		expectUntouched(pod, waitForLiveContainers(ctx, f, pod.Name, "main", "added"), "main")
 	})
 })
 

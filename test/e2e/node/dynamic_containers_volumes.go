@@ -30,6 +30,7 @@ import (
 	v1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
 	"k8s.io/kubernetes/pkg/features"
 	"k8s.io/kubernetes/test/e2e/framework"
 	e2epod "k8s.io/kubernetes/test/e2e/framework/pod"
@@ -120,7 +121,8 @@ var _ = SIGDescribe("Dynamic Containers with dynamic volumes", framework.WithFea
 		patchDynamic(ctx, f, pod.Name, patchToAddWithVolumes(sleepingContainer("w"), emptyDirVolume("scratch")))
 		waitForContainer(ctx, f, pod.Name, "w", isRunning)
 		pending := waitForVolumes(ctx, f, pod, "late=Pending", "scratch=HostMounted")
-		gomega.Expect(pending.Status.ContainerStatuses[0].State.Waiting.Message).To(gomega.HavePrefix(`Volume "late" is not mounted yet`))
+		blocked, _ := podutil.GetContainerStatus(pending.Status.ContainerStatuses, "blocked")
+		gomega.Expect(blocked.State.Waiting.Message).To(gomega.HavePrefix(`Volume "late" is not mounted yet`))
 		createConfigMap(ctx, "late")
 		waitForContainer(ctx, f, pod.Name, "blocked", isRunning)
 		waitForVolumes(ctx, f, pod, "late=HostMounted", "scratch=HostMounted")
