@@ -180,6 +180,9 @@ func (g *generator) neighborStep(create step, isLast bool) step {
 	case "failProbe":
 		s.Names = []string{name}
 		s.Call = oneOf(g, liveness, liveness, liveness, readiness)
+		if hangsAfterFailedProbe(create, name) {
+			s.Call = readiness
+		}
 	case "exit":
 		s.Names = []string{name}
 		s.ExitCode = oneOf[int32](g, 0, 0, 1, exitCodeRestartAll)
@@ -219,6 +222,14 @@ func differsInDelayedRestart(create step, name string) bool {
 	})
 }
 
+// hangsAfterFailedProbe returns true if a plain pod can stop its sandbox together with the container,
+// although a rule restarts that container. See probe-stops-sandbox.yaml.
+func hangsAfterFailedProbe(create step, name string) bool {
+	return create.Restart == v1.RestartPolicyNever && slices.ContainsFunc(create.Containers, func(c containerSpec) bool {
+		return c.Name == name && c.RestartRule && c.RuleOnAnyFailure
+	})
+}
+
 func (s containerSpec) restartsAllOnSIGTERM() bool {
 	return s.RestartAll && s.RuleOnAnyFailure && s.StopCode != 0
 }
@@ -235,8 +246,8 @@ func differsInNewSandbox(create step, op string) bool {
 			// See no-new-sandbox.yaml.
 			return !runsOnce || c.RestartRule
 		case runsOnce:
-			// See own-policy-never.yaml.
-			return len(create.Init) == 0
+			// See own-policy-never.yaml and interrupted-restart-rule.yaml.
+			return len(create.Init) == 0 || (op == "killSandbox" && c.restartsAllOnSIGTERM())
 		case c.StopCode == 0:
 			// See interrupted-success.yaml.
 			return isInterrupted && policy == v1.RestartPolicyOnFailure

@@ -363,7 +363,9 @@ func (k *checker) checkSidecarOrder(p *podHistory, a *attempt) {
 	if !a.spec.isSidecar() || p.mayRestartAll() || k.mayBeEvicted(p) {
 		return
 	}
-	if p.hasReasonToRestart(a) && k.allows(sidecarRestart) {
+	// The checker cannot read an allocation that the kubelet makes after a force deletion.
+	isStaleInLastSpec := p.gone && findSpec(p.pod, a.script.name).Image != a.image()
+	if (p.hasReasonToRestart(a) || isStaleInLastSpec) && k.allows(sidecarRestart) {
 		return
 	}
 	for _, s := range p.specs {
