@@ -90,8 +90,8 @@ func sidecarsOf(create step) (names []string) {
 // too few for G6.
 func (g *generator) neighborTrace() {
 	create := g.neighborPod()
-	// In the first period after its start, the kubelet delays each probe at random. These delays add up
-	// over sidecars with startup probes.
+	// In the first period after its start, the kubelet delays each probe at random. These delays add
+	// up over sidecars with startup probes.
 	g.now = probePeriod
 	g.append(create)
 	p := &generatedPod{name: create.Pod}
@@ -222,8 +222,8 @@ func differsInDelayedRestart(create step, name string) bool {
 	})
 }
 
-// hangsAfterFailedProbe returns true if a plain pod can stop its sandbox together with the container,
-// although a rule restarts that container. See probe-stops-sandbox.yaml.
+// hangsAfterFailedProbe returns true if a plain pod can stop its sandbox together with the
+// container, although a rule restarts that container. See probe-stops-sandbox.yaml.
 func hangsAfterFailedProbe(create step, name string) bool {
 	return create.Restart == v1.RestartPolicyNever && slices.ContainsFunc(create.Containers, func(c containerSpec) bool {
 		return c.Name == name && c.RestartRule && c.RuleOnAnyFailure

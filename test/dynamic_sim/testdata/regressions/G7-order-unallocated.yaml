@@ -1,4 +1,5 @@
-# A first addition that was not allocated counted as an original container, and got the first status.
+# A first addition that was not allocated counted as an original container, and got the first
+# status.
 violation: Trace/UnexpectedStatus
 seed: 1
 steps:

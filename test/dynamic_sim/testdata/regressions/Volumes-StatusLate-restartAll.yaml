@@ -1,5 +1,5 @@
-# After RestartAllContainers, the sync replaced the pending update with its own, older pod. The kubelet
-# then ignored the removal until the next periodic sync.
+# After RestartAllContainers, the sync replaced the pending update with its own, older pod. The
+# kubelet then ignored the removal until the next periodic sync.
 violation: Volumes/StatusLate
 seed: 1799093376298
 steps:
