@@ -180,7 +180,7 @@ func (g *generator) neighborStep(create step, isLast bool) step {
 	case "failProbe":
 		s.Names = []string{name}
 		s.Call = oneOf(g, liveness, liveness, liveness, readiness)
-		if hangsAfterFailedProbe(create, name) {
+		if differsAfterFailedProbe(create, name) {
 			s.Call = readiness
 		}
 	case "exit":
@@ -222,11 +222,11 @@ func differsInDelayedRestart(create step, name string) bool {
 	})
 }
 
-// hangsAfterFailedProbe returns true if a plain pod can stop its sandbox together with the
+// differsAfterFailedProbe returns true if a plain pod can stop its sandbox together with the
 // container, although a rule restarts that container. See probe-stops-sandbox.yaml.
-func hangsAfterFailedProbe(create step, name string) bool {
+func differsAfterFailedProbe(create step, name string) bool {
 	return create.Restart == v1.RestartPolicyNever && slices.ContainsFunc(create.Containers, func(c containerSpec) bool {
-		return c.Name == name && c.RestartRule && c.RuleOnAnyFailure
+		return c.Name == name && c.RuleOnAnyFailure
 	})
 }
 
