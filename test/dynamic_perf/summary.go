@@ -24,9 +24,11 @@ import (
 
 // The units of the summary. benchstat prints one table for each, and scales the seconds.
 const (
-	unitLatency = "sec/op"
-	unitCPU     = "cpu-sec/op"
-	unitCalls   = "runtime-calls/op"
+	unitLatency       = "sec/op"
+	unitCPU           = "cpu-sec/op"
+	unitCalls         = "runtime-calls/op"
+	unitStatusUpdates = "status-updates/op"
+	unitStorage       = "etcd-B/op"
 )
 
 // summaryRow is a result that two builds are compared by. The name has no spaces.
@@ -75,6 +77,12 @@ func (r *report) summarizeLoad(name, scenario string) {
 	if calls > 0 {
 		r.summary = append(r.summary, summaryRow{name, calls, unitCalls})
 	}
+	if updates, ok := measured[statusUpdates]; ok {
+		r.summary = append(r.summary, summaryRow{name, updates, unitStatusUpdates})
+	}
+	if bytes, ok := measured[etcdGrowth]; ok {
+		r.summary = append(r.summary, summaryRow{name, bytes, unitStorage})
+	}
 }
 
 // summaryTable returns the summary and the notes, for a person.
@@ -89,6 +97,10 @@ func (r *report) summaryTable() string {
 			fmt.Fprintf(w, "%s\t%6.1f ms of CPU time per cycle\n", row.name, row.value*1000)
 		case unitCalls:
 			fmt.Fprintf(w, "%s\t%6.1f runtime calls per cycle\n", row.name, row.value)
+		case unitStatusUpdates:
+			fmt.Fprintf(w, "%s\t%6.1f status updates per cycle\n", row.name, row.value)
+		case unitStorage:
+			fmt.Fprintf(w, "%s\t%6.1f KB in etcd per cycle\n", row.name, row.value/1000)
 		}
 	}
 	// Writes to a strings.Builder cannot fail.

@@ -30,6 +30,8 @@ func TestSummary(t *testing.T) {
 	r.measure("other", "CRI start_container", 100, "per cycle")
 	r.measure("plain", cpuAboveIdle("kubelet"), 50, "ms/cycle")
 	r.measure("plain", cpuAboveIdle(runtimeProcesses), 120, "ms/cycle")
+	r.measure("plain", statusUpdates, 2, "per cycle")
+	r.measure("plain", etcdGrowth, 3000, "bytes/cycle")
 	r.summarizeLatency("Remove", "plain", opRemove, milestoneTerminated)
 	r.summarizeLoad("Load", "plain")
 
@@ -40,6 +42,8 @@ BenchmarkLoad/kubelet 1 0.05 cpu-sec/op
 BenchmarkLoad/runtime 1 0.12 cpu-sec/op
 BenchmarkLoad/kubelet+runtime 1 0.17 cpu-sec/op
 BenchmarkLoad 1 5.5 runtime-calls/op
+BenchmarkLoad 1 2 status-updates/op
+BenchmarkLoad 1 3000 etcd-B/op
 `, r.summaryForBenchstat())
 	assert.Equal(t, `Remove                  61.0 ms
 Load                    82.0 ms
@@ -47,6 +51,8 @@ Load/kubelet            50.0 ms of CPU time per cycle
 Load/runtime           120.0 ms of CPU time per cycle
 Load/kubelet+runtime   170.0 ms of CPU time per cycle
 Load                     5.5 runtime calls per cycle
+Load                     2.0 status updates per cycle
+Load                     3.0 KB in etcd per cycle
 Note: kubelet metrics are unavailable: forbidden
 `, r.summaryTable())
 }

@@ -269,6 +269,12 @@ func (b *benchmark) coresUsed(ctx context.Context, duration time.Duration) (map[
 	return cores, nil
 }
 
+// These are the names of measures that the summary includes.
+const (
+	statusUpdates = "PATCH pods/status"
+	etcdGrowth    = "etcd database"
+)
+
 // usage reports the difference between two snapshots, per cycle where applicable. idleCores holds
 // the cores that each process uses without load.
 func (r *report) usage(scenario string, before, after *usage, idleCores map[string]float64, cycles int, elapsed time.Duration) {
@@ -284,7 +290,7 @@ func (r *report) usage(scenario string, before, after *usage, idleCores map[stri
 	}
 	counters(before.apiCalls, after.apiCalls)
 	counters(before.watches, after.watches)
-	perCycle("etcd database", after.etcdBytes-before.etcdBytes, "bytes/cycle")
+	perCycle(etcdGrowth, after.etcdBytes-before.etcdBytes, "bytes/cycle")
 	if before.kubelet != nil && after.kubelet != nil {
 		counters(before.kubelet, after.kubelet)
 		r.measure(scenario, "goroutines of kubelet before", before.goroutines, "")
