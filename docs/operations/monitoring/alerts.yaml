@@ -93,3 +93,24 @@ groups:
     annotations:
       summary: The kubelet on {{ $labels.instance }} cannot checkpoint pod allocations
       runbook: docs/operations/troubleshooting.md#the-kubelet-cannot-checkpoint-allocations
+
+  # The kubelet sends one status at a time, so a throttled request waits only briefly, however long
+  # the queue behind it is. The rule therefore measures the share of time spent waiting. Events have
+  # a limit of their own, and use no GET. Other components export the same metric.
+  - alert: KubeletAPIRequestsThrottled
+    expr: |
+      sum by (instance) (rate(rest_client_rate_limiter_duration_seconds_sum{verb="GET"}[2m])) > 0.1
+      and on (instance) kubelet_running_pods
+    for: 3m
+    labels: {severity: warning}
+    annotations:
+      summary: The kubelet on {{ $labels.instance }} delays pod statuses because of kubeAPIQPS
+      runbook: docs/operations/troubleshooting.md#statuses-are-late
+
+  # High churn can fill the rest within minutes, so the rule has no delay.
+  - alert: EtcdDatabaseFillingUp
+    expr: etcd_mvcc_db_total_size_in_bytes / etcd_server_quota_backend_bytes > 0.7
+    labels: {severity: critical}
+    annotations:
+      summary: etcd on {{ $labels.instance }} has used {{ $value | humanizePercentage }} of its quota, and rejects all writes once it is full
+      runbook: docs/operations/troubleshooting.md#etcd-is-full

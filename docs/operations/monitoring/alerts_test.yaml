@@ -147,3 +147,36 @@ tests:
     - {labels: '{alertname="PodsRejectedForCapacity", instance="full", reason="OutOfcpu"}', value: 1}
   - expr: *firing
     eval_time: 55m
+
+- name: throttled kubelets
+  interval: 1m
+  input_series:
+  - {series: 'rest_client_rate_limiter_duration_seconds_sum{instance="throttled", verb="GET"}', values: '0+30x20'}
+  - {series: 'kubelet_running_pods{instance="throttled"}', values: '30x20'}
+  - {series: 'rest_client_rate_limiter_duration_seconds_sum{instance="burst", verb="GET"}', values: '0x5 30x15'}
+  - {series: 'kubelet_running_pods{instance="burst"}', values: '30x20'}
+  - {series: 'rest_client_rate_limiter_duration_seconds_sum{instance="events", verb="POST"}', values: '0+30x20'}
+  - {series: 'kubelet_running_pods{instance="events"}', values: '30x20'}
+  - {series: 'rest_client_rate_limiter_duration_seconds_sum{instance="scheduler", verb="GET"}', values: '0+30x20'}
+  promql_expr_test:
+  - expr: *firing
+    eval_time: 2m
+  - expr: *firing
+    eval_time: 7m
+    exp_samples:
+    - {labels: '{alertname="KubeletAPIRequestsThrottled", instance="throttled"}', value: 1}
+
+- name: size of etcd
+  interval: 1m
+  input_series:
+  - {series: 'etcd_mvcc_db_total_size_in_bytes{instance="filling"}', values: '0+10x10'}
+  - {series: 'etcd_server_quota_backend_bytes{instance="filling"}', values: '100x10'}
+  - {series: 'etcd_mvcc_db_total_size_in_bytes{instance="large"}', values: '0+10x10'}
+  - {series: 'etcd_server_quota_backend_bytes{instance="large"}', values: '400x10'}
+  promql_expr_test:
+  - expr: *firing
+    eval_time: 7m
+  - expr: *firing
+    eval_time: 8m
+    exp_samples:
+    - {labels: '{alertname="EtcdDatabaseFillingUp", instance="filling"}', value: 1}

@@ -28,7 +28,7 @@ import (
 
 var (
 	// series matches a metric name and its optional label selector.
-	series = regexp.MustCompile(`\b((?:kubelet|apiserver)_\w+)(\{[^}]*\})?`)
+	series = regexp.MustCompile(`\b((?:kubelet|apiserver|rest_client|etcd)_\w+)(\{[^}]*\})?`)
 	// selected matches a label name in a selector.
 	selected = regexp.MustCompile(`(\w+)(?:=|!=|=~|!~)"`)
 	// grouped matches the labels of a "by" clause.
@@ -83,6 +83,7 @@ kubectl delete validatingadmissionpolicybinding,validatingadmissionpolicy "$NAME
 
 metrics >"$METRICS"
 kubectl get --raw /metrics >>"$METRICS"
+kubectl get --raw /metrics --kubeconfig=/dev/null --server="http://127.0.0.1:${ETCD_PORT:-2379}" >>"$METRICS"
 `
 
 // TestMetrics verifies that a running cluster reports every metric and label that the alerts and
