@@ -95,11 +95,12 @@ groups:
       runbook: docs/operations/troubleshooting.md#the-kubelet-cannot-checkpoint-allocations
 
   # The kubelet sends one status at a time, so a throttled request waits only briefly, however long
-  # the queue behind it is. The rule therefore measures the share of time spent waiting. Events have
-  # a limit of their own, and use no GET. Other components export the same metric.
+  # the queue behind it is. The rule therefore measures the share of time spent waiting. A status
+  # is a GET and a PATCH, and if the PATCH is slow, the next GET does not wait at all. Events have a
+  # limit of their own, and mostly use POST. Other components export the same metric.
   - alert: KubeletAPIRequestsThrottled
     expr: |
-      sum by (instance) (rate(rest_client_rate_limiter_duration_seconds_sum{verb="GET"}[2m])) > 0.1
+      sum by (instance) (rate(rest_client_rate_limiter_duration_seconds_sum{verb=~"GET|PATCH"}[2m])) > 0.1
       and on (instance) kubelet_running_pods
     for: 3m
     labels: {severity: warning}

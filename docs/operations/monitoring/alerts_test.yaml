@@ -153,6 +153,9 @@ tests:
   input_series:
   - {series: 'rest_client_rate_limiter_duration_seconds_sum{instance="throttled", verb="GET"}', values: '0+30x20'}
   - {series: 'kubelet_running_pods{instance="throttled"}', values: '30x20'}
+  - {series: 'rest_client_rate_limiter_duration_seconds_sum{instance="slow-writes", verb="GET"}', values: '0+3x20'}
+  - {series: 'rest_client_rate_limiter_duration_seconds_sum{instance="slow-writes", verb="PATCH"}', values: '0+25x20'}
+  - {series: 'kubelet_running_pods{instance="slow-writes"}', values: '30x20'}
   - {series: 'rest_client_rate_limiter_duration_seconds_sum{instance="burst", verb="GET"}', values: '0x5 30x15'}
   - {series: 'kubelet_running_pods{instance="burst"}', values: '30x20'}
   - {series: 'rest_client_rate_limiter_duration_seconds_sum{instance="events", verb="POST"}', values: '0+30x20'}
@@ -165,6 +168,7 @@ tests:
     eval_time: 7m
     exp_samples:
     - {labels: '{alertname="KubeletAPIRequestsThrottled", instance="throttled"}', value: 1}
+    - {labels: '{alertname="KubeletAPIRequestsThrottled", instance="slow-writes"}', value: 1}
 
 - name: size of etcd
   interval: 1m
