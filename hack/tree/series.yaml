@@ -3,7 +3,8 @@
 #
 #   message   The commit message. The 'Why:' and 'KEP:' headers of its patches are appended. Its
 #             last line says whether the commit is a candidate for upstream, or is carried here.
-#             Kubernetes 1.38 has its own alpha, so only what that lacks is a candidate.
+#             Kubernetes 1.38 has its own alpha, so only what that lacks is a candidate. A
+#             candidate can depend on carried commits, and then needs a port to upstream's code.
 #   files     Path prefixes of the commit's files in this repository. The longest match wins.
 #   changes   Changes to split out of patches that belong to other commits. Each key is an
 #             upstream file, and each value is a list of substrings that identify the changes.
@@ -74,6 +75,16 @@
   changes:
     staging/src/k8s.io/apiserver/pkg/admission/plugin/resourcequota/controller.go:
     - undecided(admissionAttributes)
+
+- message: |
+    kubelet: fix a flake in TestWaitForAllPodsUnmount
+
+    The test reports each volume as in use from its own goroutine, but each report replaces the
+    previous one.
+
+    Upstream: candidate
+  files:
+  - pkg/kubelet/volumemanager/volume_manager_test.go.patch
 
 - message: |
     e2e: fix flakes in the pod resize specs
