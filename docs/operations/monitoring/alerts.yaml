@@ -108,7 +108,7 @@ groups:
       summary: The kubelet on {{ $labels.instance }} delays pod statuses because of kubeAPIQPS
       runbook: docs/operations/troubleshooting.md#statuses-are-late
 
-  # High churn can fill the rest within minutes, so the rule has no delay.
+  # High churn can fill the rest within seconds, so the rule has no delay.
   - alert: EtcdDatabaseFillingUp
     expr: etcd_mvcc_db_total_size_in_bytes / etcd_server_quota_backend_bytes > 0.7
     labels: {severity: critical}
