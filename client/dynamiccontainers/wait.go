@@ -42,13 +42,13 @@ import (
 // Wait returns a *Failure if the container fails to reach the milestone, and a NotFound error if
 // the pod is deleted. If the context is done first, the error wraps the context's cause and
 // explains why the container is waiting. A CreateContainerConfigError counts as a failure only if
-// it lasts for eight seconds, because a new Secret or ConfigMap can reach the node late.
+// it lasts for ConfigErrorGrace, because a new Secret or ConfigMap can reach the node late.
 func (c Client) Wait(ctx context.Context, pod *v1.Pod, name string, milestone Milestone) (*v1.Pod, error) {
 	pod, err := c.watchUntil(ctx, pod, name, milestone)
 	if !IsTolerated(err) {
 		return pod, err
 	}
-	graceCtx, cancel := context.WithTimeoutCause(ctx, configErrorGrace, errConfigErrorLasts)
+	graceCtx, cancel := context.WithTimeoutCause(ctx, ConfigErrorGrace, errConfigErrorLasts)
 	defer cancel()
 	pod, err = c.watchUntil(graceCtx, pod, name, func(pod *v1.Pod, name string) (bool, error) {
 		return !IsTolerated(startFailure(pod, name, FindStatus(pod, name))), nil
@@ -59,17 +59,7 @@ func (c Client) Wait(ctx context.Context, pod *v1.Pod, name string, milestone Mi
 	return c.watchUntil(ctx, pod, name, milestone)
 }
 
-// configErrorGrace covers the kubelet's first two retries of a start, and usually the third.
-const configErrorGrace = 8 * time.Second
-
 var errConfigErrorLasts = errors.New("the configuration error has not resolved")
-
-// IsTolerated returns true if a milestone has failed because of a CreateContainerConfigError, which
-// Wait gives time to resolve.
-func IsTolerated(err error) bool {
-	failure, ok := errors.AsType[*Failure](err)
-	return ok && failure.reason == reasonConfigError
-}
 
 // watchUntil is Wait without the tolerance for a CreateContainerConfigError.
 func (c Client) watchUntil(ctx context.Context, pod *v1.Pod, name string, milestone Milestone) (*v1.Pod, error) {
@@ -223,8 +213,6 @@ func hasRun(status *v1.ContainerStatus) bool {
 	// longer find the runtime container. In Kubernetes 1.38, it is unset in both cases.
 	return exit.StartedAt.IsZero() || exit.StartedAt.Unix() > 0
 }
-
-const reasonConfigError = "CreateContainerConfigError"
 
 // startFailureReasons are the waiting reasons that mean that a container failed to start. The
 // kubelet retries, but these failures usually require intervention.
