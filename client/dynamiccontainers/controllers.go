@@ -21,6 +21,7 @@ import (
 	"slices"
 
 	v1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
 // Effects describes what an update can cause, in addition to the change of spec.containers.
@@ -61,8 +62,8 @@ type DeletionRisk struct {
 func (r *DeletionRisk) Error() string { return fmt.Sprintf("%s; %s", r.Reason, r.Fix) }
 
 // FindDeletionRisk returns nil unless a known controller would answer an update with these effects
-// by deleting the pod. It recognizes the controllers by the pod's labels. The methods of Client do
-// not call it. See docs/operations/third-party-software.md.
+// by deleting the pod. It recognizes the controllers by the pod's labels and its owner. Of the
+// methods of Client, only Run calls it. See docs/operations/third-party-software.md.
 func FindDeletionRisk(pod *v1.Pod, effects Effects) *DeletionRisk {
 	// Kueue compares the containers of a single pod with its Workload, but not those of a group. Newer
 	// releases name the group in an annotation.
@@ -88,6 +89,22 @@ func FindDeletionRisk(pod *v1.Pod, effects Effects) *DeletionRisk {
 			Reason: "agent-sandbox deletes a pod of a warm pool that is not Ready",
 			Fix:    "claim the Sandbox first, or add containers with --readiness-exempt, and keep one container that is not exempt",
 		}
+	case effects.Restart && JobOf(pod) != "" && pod.Spec.RestartPolicy == v1.RestartPolicyOnFailure:
+		// The Job controller counts restarts only with this policy. This project's controller ignores a
+		// temporary container, but a client cannot tell which controller manager the cluster runs.
+		return &DeletionRisk{
+			Reason: "container restarts can exhaust the backoffLimit of Job " + JobOf(pod) + ", which then fails and deletes its pods",
+			Fix:    "add only containers with restartPolicy Never, which is the default of \"kubectl dynamic run\", or use add --restart=Never",
+		}
 	}
 	return nil
+}
+
+// JobOf returns the name of the Job that controls the pod, or "".
+func JobOf(pod *v1.Pod) string {
+	owner := metav1.GetControllerOfNoCopy(pod)
+	if owner == nil || owner.Kind != "Job" || owner.APIVersion != "batch/v1" {
+		return ""
+	}
+	return owner.Name
 }

@@ -176,9 +176,6 @@ func (o *AddOptions) Run(ctx context.Context) error {
 	if err := o.validate(ctx, o.Pod, effects, o.Container); err != nil {
 		return err
 	}
-	if err := o.rejectRisk(o.Pod, findJobRisk(o.Pod, effects)); err != nil {
-		return err
-	}
 	// The library would wait too, but without --timeout and without progress.
 	if o.DryRunStrategy != cmdutil.DryRunClient {
 		if _, err := o.wait(ctx, o.Pod, o.Container.Name, dynamiccontainers.Discarded); err != nil {
@@ -209,7 +206,7 @@ func (o *AddOptions) warnAboutEffects() {
 		o.warnIfExemptionsAreIgnored()
 	}
 	const effect = "pod %s is not ready whenever container %s is not ready; "
-	switch job := jobOf(o.Pod); {
+	switch job := dynamiccontainers.JobOf(o.Pod); {
 	case job != "":
 		o.warn("Job %s waits for container %s to exit, and a failure of that container fails the pod; to prevent that, remove the container when you are done", job, o.Container.Name)
 	case o.Client.ReadinessExempt || !podutils.IsPodReady(o.Pod):

@@ -17,7 +17,6 @@ limitations under the License.
 package plugin
 
 import (
-	"context"
 	"fmt"
 	"strings"
 	"time"
@@ -43,9 +42,7 @@ func (o *SwapOptions) completeCluster(f cmdutil.Factory, target string) (err err
 	}
 	c := &o.Cluster
 	c.Clientset, c.Client, c.Now, c.Offline = o.Clientset, o.Client, o.Clock.Now, o.DryRunStrategy == cmdutil.DryRunClient
-	c.Validate = func(ctx context.Context, pod *corev1.Pod, added *corev1.Container) error {
-		return o.validate(ctx, pod, swap.Effects, added)
-	}
+	c.Validate = o.validate
 	c.ShowLogs = o.showLogs
 	var workload runtime.Object
 	var selector labels.Selector

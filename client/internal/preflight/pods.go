@@ -79,7 +79,10 @@ func checkPods(ctx context.Context, client kubernetes.Interface, upgrade bool) [
 	err := each(ctx, client.CoreV1().Pods(metav1.NamespaceAll).List, func(pod *corev1.Pod) {
 		finished := pod.DeletionTimestamp != nil || pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodFailed
 		// These are the effects of a swap. Otherwise, every pod of a queued Job would have a warning.
-		if risk := dynamiccontainers.FindDeletionRisk(pod, dynamiccontainers.Effects{Restart: true, Unready: true, Reverts: true}); risk != nil && !finished {
+		effects := dynamiccontainers.Effects{Unready: true, Reverts: true}
+		// Jobs that count restarts are in most clusters, and need no action from the administrator.
+		effects.Restart = dynamiccontainers.JobOf(pod) == ""
+		if risk := dynamiccontainers.FindDeletionRisk(pod, effects); risk != nil && !finished {
 			results = append(results, Result{Status: Warning, Object: pod.Namespace + "/" + pod.Name, Message: risk.Reason, Fix: "To update such a pod safely, " + risk.Fix + "."})
 		}
 		for _, hazard := range hazards {

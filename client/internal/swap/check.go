@@ -24,7 +24,6 @@ import (
 
 	v1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 	resourcehelper "k8s.io/component-helpers/resource"
 	"k8s.io/utils/ptr"
@@ -54,7 +53,6 @@ func (u *upgrade) applicability(old *v1.Container) error {
 		return rule.Action == v1.ContainerRestartRuleActionRestartAllContainers
 	}
 	c := u.request.define(u.request.New, old)
-	owner := ptr.Deref(metav1.GetControllerOf(u.pod), metav1.OwnerReference{})
 	switch {
 	case isInit && old.RestartPolicy == nil && u.pod.Status.Phase == v1.PodPending:
 		return fmt.Errorf("container %s is an init container that runs only once; to change its image, use kubectl set image", old.Name)
@@ -64,8 +62,6 @@ func (u *upgrade) applicability(old *v1.Container) error {
 		return fmt.Errorf("container %s is a native sidecar, which cannot be removed%s", old.Name, u.restartAdvice())
 	case u.request.Method == Restart && policy != v1.ContainerRestartPolicyAlways:
 		return fmt.Errorf("container %s has the restart policy %s, so it could not be restarted for a rollback; pass a new name and --in-place", old.Name, policy)
-	case u.request.Method == Restart && owner.Kind == "Job" && u.pod.Spec.RestartPolicy == v1.RestartPolicyOnFailure:
-		return fmt.Errorf("restarts of container %s could exhaust the backoffLimit of Job %s; for a regular container, pass a new name and --in-place", old.Name, owner.Name)
 	case slices.ContainsFunc(c.RestartPolicyRules, restartsAll):
 		return errors.New("a failure of the new container would restart the whole pod; use -f to define it without the rule RestartAllContainers, or create a new pod")
 	case u.request.Method != Overlap:

@@ -33,9 +33,6 @@ import (
 	"dynamic-containers/client/dynamiccontainers"
 )
 
-// Effects are those of every method, because a bad version can restart and make the pod not Ready.
-var Effects = dynamiccontainers.Effects{Restart: true, Unready: true, Reverts: true}
-
 // Status is the state of the whole upgrade.
 type Status struct {
 	// Pods are in the order of their upgrades.
@@ -154,7 +151,7 @@ func (r *rollout) noteLostPods(last Status) {
 		}
 		// Scaling and evictions also delete pods, and the rollout continues with the others.
 		r.status.deleted = p.Pod.Name
-		if risk := dynamiccontainers.FindDeletionRisk(p.Pod, Effects); risk != nil {
+		if risk := dynamiccontainers.FindDeletionRisk(p.Pod, effects(true)); risk != nil {
 			r.halt(fmt.Errorf("pod %s was deleted during or after its upgrade: %s", p.Pod.Name, risk.Reason))
 		}
 	}

@@ -66,7 +66,7 @@ type Cluster struct {
 	// Validate runs before the dry runs of each pod. If it returns an error, the pod is skipped.
 	// added is nil if the method adds no container. Validate also runs before each update, because a
 	// resumed upgrade has no dry runs. An error then ends Run.
-	Validate func(ctx context.Context, pod *v1.Pod, added *v1.Container) error
+	Validate func(ctx context.Context, pod *v1.Pod, effects dynamiccontainers.Effects, added *v1.Container) error
 	// ShowLogs is called before an update stops a container that has failed, and discards its logs.
 	// previous is true if the failed attempt is not the latest one.
 	ShowLogs func(ctx context.Context, pod *v1.Pod, container string, previous bool)
@@ -213,7 +213,8 @@ func (c *Cluster) perform(ctx context.Context, request *Request, next *step) (_ 
 	ctx, cancel := context.WithTimeout(ctx, outageTimeout)
 	defer cancel()
 	if next.checks == nil {
-		if err := c.Validate(ctx, next.pod, nil); err != nil {
+		canRestart := request.Method == Restart || changesImage(next.pod, next.updated)
+		if err := c.Validate(ctx, next.pod, effects(canRestart), nil); err != nil {
 			return nil, nil, err
 		}
 	}
@@ -254,6 +255,22 @@ func (c *Cluster) perform(ctx context.Context, request *Request, next *step) (_ 
 	return r, pod, nil
 }
 
+// effects returns the effects of an upgrade. With every method, a bad version can make the pod not
+// Ready until the rollback.
+func effects(canRestart bool) dynamiccontainers.Effects {
+	return dynamiccontainers.Effects{Restart: canRestart, Unready: true, Reverts: true}
+}
+
+// changesImage returns true if the update restarts a container. Anyone who can patch the pod can
+// forge the record of a Restart, so that record does not prove that the user has accepted the risk.
+func changesImage(pod, updated *v1.Pod) bool {
+	after := slices.Concat(updated.Spec.InitContainers, updated.Spec.Containers)
+	return slices.ContainsFunc(slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers), func(before v1.Container) bool {
+		c := dynamiccontainers.FindContainer(after, before.Name)
+		return c != nil && c.Image != before.Image
+	})
+}
+
 // check performs the dry runs of a step, and looks up the exemptions from pod readiness.
 func (c *Cluster) check(ctx context.Context, request *Request, r *result) (err error) {
 	client, pod := c.Client, r.step.pod
@@ -263,7 +280,9 @@ func (c *Cluster) check(ctx context.Context, request *Request, r *result) (err e
 	if request.Method != Restart {
 		added = find(r.step.checks[0].pod, request.New)
 	}
-	if err := c.Validate(ctx, pod, added); err != nil {
+	// A bad version restarts, unless its restart policy forbids that.
+	canRestart := added == nil || client.EffectsOfAdding(pod, added).Restart
+	if err := c.Validate(ctx, pod, effects(canRestart), added); err != nil {
 		// Retry would repeat any error but a rejection.
 		return apierrors.NewBadRequest(err.Error())
 	}
