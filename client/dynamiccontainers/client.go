@@ -240,7 +240,13 @@ func (c Client) remove(ctx context.Context, pod *v1.Pod, r removal) (*v1.Pod, er
 				return nil, err
 			}
 		}
-		return c.patch(ctx, pod, types.StrategicMergePatchType, r.patch(current))
+		updated, err := c.patch(ctx, pod, types.StrategicMergePatchType, r.patch(current))
+		if err != nil {
+			return nil, err
+		}
+		// If this call repeats one whose response was lost, only the given pod has the containers.
+		removed := slices.Concat(containersNamed(current, r.containers), containersNamed(pod, r.containers))
+		return c.deleteUnusedVolumes(ctx, updated, removed)
 	})
 }
 
@@ -255,18 +261,11 @@ type removal struct {
 // patch returns a strategic merge patch. The patch also deletes the containers' exemptions, and the
 // volumes that are orphaned as a result.
 func (r removal) patch(pod *v1.Pod) map[string]any {
-	// Neither the lists nor the map may be nil, because null deletes all entries.
-	deletions := func(names []string) []map[string]string {
-		list := []map[string]string{}
-		for _, name := range names {
-			list = append(list, map[string]string{"name": name, "$patch": "delete"})
-		}
-		return list
-	}
 	spec := map[string]any{"containers": deletions(r.containers)}
 	if volumes := OrphanedVolumes(pod, r.containers...); len(volumes) > 0 {
 		spec["volumes"] = deletions(volumes)
 	}
+	// The map must not be nil, because null deletes all entries.
 	annotations := map[string]any{}
 	// Kubernetes 1.38 does not drop these annotations on its own.
 	for _, key := range staleDiscardAnnotations(pod) {
@@ -286,6 +285,16 @@ func (r removal) patch(pod *v1.Pod) map[string]any {
 		metadata["resourceVersion"] = r.resourceVersion
 	}
 	return map[string]any{"metadata": metadata, "spec": spec}
+}
+
+// deletions returns the list of a strategic merge patch that deletes the named items. The list is
+// never nil, because null deletes all items.
+func deletions(names []string) []map[string]string {
+	list := []map[string]string{}
+	for _, name := range names {
+		list = append(list, map[string]string{"name": name, "$patch": "delete"})
+	}
+	return list
 }
 
 // Replace atomically removes the named containers and inserts the given containers at the position
@@ -328,8 +337,11 @@ func (c Client) replace(ctx context.Context, pod *v1.Pod, names []string, contai
 		mayBeStale = true
 		return err
 	})
+	if err == nil {
+		return c.deleteUnusedVolumes(ctx, updated, containersNamed(current, names))
+	}
 	if !apierrors.IsInvalid(err) {
-		return updated, err
+		return nil, err
 	}
 	if current, getErr := c.get(ctx, pod); getErr == nil {
 		for i := range containers {

@@ -68,33 +68,6 @@ func (c Client) ownTokenVolume(ctx context.Context, pod *v1.Pod) error {
 	return err
 }
 
-// OrphanedVolumes returns the names of the volumes from Mount that only the named regular
-// containers use.
-func OrphanedVolumes(pod *v1.Pod, removed ...string) []string {
-	return orphanedVolumes(pod, removed, nil)
-}
-
-func orphanedVolumes(pod *v1.Pod, removed []string, added []v1.Container) (names []string) {
-	remaining := slices.Concat(pod.Spec.InitContainers, added)
-	for _, c := range pod.Spec.EphemeralContainers {
-		remaining = append(remaining, v1.Container(c.EphemeralContainerCommon))
-	}
-	var gone []v1.Container
-	for _, c := range pod.Spec.Containers {
-		if slices.Contains(removed, c.Name) {
-			gone = append(gone, c)
-		} else {
-			remaining = append(remaining, c)
-		}
-	}
-	for _, volume := range pod.Spec.Volumes {
-		if strings.HasPrefix(volume.Name, ContainerVolumePrefix) && usesVolume(gone, volume.Name) && !usesVolume(remaining, volume.Name) {
-			names = append(names, volume.Name)
-		}
-	}
-	return names
-}
-
 // usesVolume returns true if one of the containers mounts the volume, or reads variables from it.
 func usesVolume(containers []v1.Container, name string) bool {
 	return slices.ContainsFunc(containers, func(c v1.Container) bool {

@@ -28,15 +28,16 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 
 	"dynamic-containers/client/dynamiccontainers"
+	"dynamic-containers/client/internal/swaprecord"
 )
 
 const (
 	// recordAnnotation holds a record as JSON.
-	recordAnnotation = "swap.dynamic-containers/record"
+	recordAnnotation = swaprecord.Annotation
 	// recordVariable holds a copy of the record while the pod has neither container.
 	recordVariable = "DYNAMIC_CONTAINER_SWAP_RECORD"
 	// markerVariable is in the environment of each container that an upgrade adds. See record.marker.
-	markerVariable = "DYNAMIC_CONTAINER_REPLACES"
+	markerVariable = swaprecord.MarkerVariable
 	// suffixLength is the length of the generated part of a container name.
 	suffixLength = 5
 )

@@ -316,6 +316,8 @@ func (e *update) removeLeftovers() {
 		}
 	}
 	withRemoved := e.pod.DeepCopy()
+	// The record would reserve the volumes of the old container.
+	delete(withRemoved.Annotations, recordAnnotation)
 	removed := v1.Container{VolumeMounts: slices.Clone(e.record.Old.VolumeMounts)}
 	for _, name := range e.record.Volumes {
 		removed.VolumeMounts = append(removed.VolumeMounts, v1.VolumeMount{Name: name})
