@@ -78,9 +78,8 @@ func parsePage(page string) (script string, expected []string) {
 	return script, expected
 }
 
-// TestCommands runs each page as one script. The test fails if any command fails, or if the output
-// of a code block differs from the text block that follows it.
-func TestCommands(t *testing.T) {
+// requireCluster skips the test if there is no cluster, and returns the root of the repository.
+func requireCluster(t *testing.T) string {
 	// KUBECONFIG might point to one of the user's own clusters.
 	if os.Getenv("DOCS_KUBECONFIG") == "" {
 		t.Skip("requires a cluster; run hack/testing/docs/run.sh")
@@ -89,6 +88,13 @@ func TestCommands(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	return root
+}
+
+// TestCommands runs each page as one script. The test fails if any command fails, or if the output
+// of a code block differs from the text block that follows it.
+func TestCommands(t *testing.T) {
+	root := requireCluster(t)
 	pages, err := filepath.Glob(filepath.Join(root, "docs", "*", "*.md"))
 	if err != nil || len(pages) == 0 {
 		t.Fatalf("found no pages in the subdirectories of docs (error: %v)", err)
