@@ -78,6 +78,25 @@ func TestSwapWorkloads(t *testing.T) {
 	}
 }
 
+func TestSwapFindsThePodsOfAnAdoptedReplicaSet(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	labels, template := map[string]string{"app": "web"}, framework.NewPod("main", "old")
+	_, err := f.Client.AppsV1().ReplicaSets(f.Namespace).Create(t.Context(), &appsv1.ReplicaSet{
+		ObjectMeta: metav1.ObjectMeta{Name: "legacy", Labels: labels},
+		Spec: appsv1.ReplicaSetSpec{
+			Selector: &metav1.LabelSelector{MatchLabels: labels},
+			Template: v1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: labels}, Spec: template.Spec},
+		},
+	}, metav1.CreateOptions{})
+	f.Must(err)
+	pods := f.deploy(1, template, nil)
+
+	f.expectPlugin(0, "pod/legacy-..... container old replaced by new", "swap", "deployment/web", "old", "new", "--in-place", "--min-ready=1s")
+
+	f.expectContainers(&pods[0], "main", "new")
+}
+
 // A custom resource names its pods in its scale subresource.
 func TestSwapCustomWorkload(t *testing.T) {
 	if testing.Short() {

@@ -17,13 +17,12 @@ limitations under the License.
 package plugin
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"time"
 
-	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -44,11 +43,6 @@ func (o *SwapOptions) completeCluster(f cmdutil.Factory, target string) (err err
 	c.Clientset, c.Client, c.Now, c.Offline = o.Clientset, o.Client, o.Clock.Now, o.DryRunStrategy == cmdutil.DryRunClient
 	c.Validate = o.validate
 	c.ShowLogs = o.showLogs
-	var workload runtime.Object
-	var selector labels.Selector
-	c.Selects = func(pod *corev1.Pod) bool {
-		return selector.Matches(labels.Set(pod.Labels)) && belongsTo(pod, workload)
-	}
 	c.Workload = func() (swap.Workload, error) { return swap.Workload{}, nil }
 	if o.Request.Method == swap.Overlap {
 		o.warnIfExemptionsAreIgnored()
@@ -56,12 +50,18 @@ func (o *SwapOptions) completeCluster(f cmdutil.Factory, target string) (err err
 	if c.Namespace, _, err = f.ToRawKubeConfigLoader().Namespace(); err != nil {
 		return err
 	}
+	var workload runtime.Object
 	if c.Selector.LabelSelector == "" {
 		if workload, err = o.completeWorkload(f, target); err != nil {
 			return err
 		}
 	}
-	selector, err = labels.Parse(c.Selector.LabelSelector)
+	selector, err := labels.Parse(c.Selector.LabelSelector)
+	if err != nil {
+		return err
+	}
+	belongs, err := membership(context.Background(), o.Clientset, workload, selector)
+	c.Selects = func(pod *corev1.Pod) bool { return selector.Matches(labels.Set(pod.Labels)) && belongs(pod) }
 	return err
 }
 
@@ -129,20 +129,4 @@ func (o *SwapOptions) selectPodsOf(workload runtime.Object, name string) error {
 		return nil
 	})
 	return nil
-}
-
-// belongsTo returns false if the workload does not control the pod. Selectors can overlap.
-func belongsTo(pod *corev1.Pod, workload runtime.Object) bool {
-	switch workload := workload.(type) {
-	case nil, *corev1.Service:
-		return true
-	case *corev1.Pod:
-		return pod.Name == workload.Name
-	case *appsv1.Deployment:
-		// Comparing names needs no permission to list ReplicaSets.
-		owner := metav1.GetControllerOf(pod)
-		return owner != nil && owner.Name == workload.Name+"-"+pod.Labels[appsv1.DefaultDeploymentUniqueLabelKey]
-	default:
-		return metav1.IsControlledBy(pod, workload.(metav1.Object))
-	}
 }
