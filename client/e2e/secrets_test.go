@@ -32,15 +32,17 @@ import (
 func TestLateSecret(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
-	pod := f.Start(framework.NewPod("main"))
+	pod := f.Start(framework.NewPod("main", "old-1", "old-2"))
 	if !strings.Contains(f.kubectl("get", "node", pod.Spec.NodeName, "-o=jsonpath={.status.nodeInfo.kubeletVersion}"), "+dynamic") {
 		t.Skip("requires the patched kubelet, which retries a first start early")
 	}
 	const readSecret = "envFrom: [{secretRef: {name: %s}}]"
 
 	for name, args := range map[string][]string{
-		"run": {"run", pod.Name, "run", imageFlag, "-f", "-", "--", "sh", "-c", `test "$TOKEN" = late`},
-		"add": {"add", pod.Name, "add", imageFlag, "-f", "-", "--wait", "--", "sleep", "3600"},
+		"run":     {"run", pod.Name, "run", imageFlag, "-f", "-", "--", "sh", "-c", `test "$TOKEN" = late`},
+		"add":     {"add", pod.Name, "add", imageFlag, "-f", "-", "--wait", "--", "sleep", "3600"},
+		"overlap": {"swap", pod.Name, "old-1", "overlap", imageFlag, "-f", "-", "--min-ready=1s", "--", "sleep", "3600"},
+		"replace": {"swap", pod.Name, "old-2", "replace", "--in-place", imageFlag, "-f", "-", "--min-ready=1s", "--", "sleep", "3600"},
 	} {
 		command := f.Command("kubectl-dynamic", args...)
 		var output strings.Builder

@@ -27,6 +27,8 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	batchv1 "k8s.io/api/batch/v1"
 	v1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -94,6 +96,42 @@ func TestSwapHonorsDisruptionBudget(t *testing.T) {
 	f.ExpectUntouched(&pods[0], "main", "old")
 	f.ExpectUntouched(&pods[1], "main", "old")
 	f.expectContainers(&pods[2], "main", "new")
+}
+
+// Without a Service, only the drain tells the budget that the pod lacks its sidecar.
+func TestSwapKeepsTheOtherReplicaFromBeingEvicted(t *testing.T) {
+	t.Parallel()
+	for method, args := range map[string][]string{"Restart": {"--image=" + agnhost}, "Replace": {"new", "--in-place"}} {
+		t.Run(method, func(t *testing.T) {
+			t.Parallel()
+			f := newFixture(t)
+			template := framework.NewPod("main", "old")
+			template.Spec.TerminationGracePeriodSeconds = new(int64(60))
+			template.Spec.Containers[1].Command = script("trap 'touch /dev/shm/stopping; until [ -e /dev/shm/exit ]; do sleep 0.2; done; exit 0' TERM; sleep 3600 & wait")
+			pods := f.deploy(2, template, nil)
+			f.kubectl("create", "poddisruptionbudget", "web", "--selector=app=web", "--min-available=1")
+			evictOther := func() error {
+				eviction := &policyv1.Eviction{ObjectMeta: metav1.ObjectMeta{Name: pods[1].Name}, DeleteOptions: &metav1.DeleteOptions{DryRun: []string{metav1.DryRunAll}}}
+				return f.Client.CoreV1().RESTClient().Post().Namespace(f.Namespace).Resource("pods").Name(pods[1].Name).SubResource("eviction").
+					Body(eviction).MaxRetries(0).Do(t.Context()).Error()
+			}
+			f.Eventually("the budget to allow an eviction", func() bool { return evictOther() == nil })
+			command := f.Command("kubectl-dynamic", append([]string{"swap", pods[0].Name, "--min-ready=1s", "old"}, args...)...)
+			command.Stderr = t.Output()
+			f.Must(command.Start())
+			f.kubectl("exec", pods[0].Name, "--container=main", "--", "sh", "-c", "until [ -e /dev/shm/stopping ]; do sleep 0.2; done")
+
+			if err := evictOther(); !apierrors.IsTooManyRequests(err) {
+				t.Errorf("while the sidecar stops, the eviction of the other replica returns %v, want a denial", err)
+			}
+
+			for _, pod := range pods {
+				f.kubectl("exec", pod.Name, "--container=main", "--", "touch", "/dev/shm/exit")
+			}
+			f.Must(command.Wait())
+			f.Eventually("the budget to allow an eviction again", func() bool { return evictOther() == nil })
+		})
+	}
 }
 
 func TestSwapWaitsForThePort(t *testing.T) {

@@ -45,12 +45,12 @@ var (
 		Upgrade a container in a running pod, or in all pods of a workload or a selector. The arguments choose the method:
 
 		* Restart (NAME --image=IMAGE) changes the image. It also works for native sidecars, host ports and privileged containers.
-		* Overlap (OLD NEW) starts the new container before it removes the old one. The software must be able to run twice.
+		* Overlap (OLD NEW) starts the new container before it removes the old one. The software must be able to run twice. If both would write to the same persistent storage, it needs --overlap.
 		* Replace (OLD NEW --in-place) starts the new container after the old one has terminated.
 
 		The container NEW is a copy of OLD, or the container in the file, with the changes that the flags specify.
 
-		Restart and Replace first pull the image and take the pod out of its Services, using temporary placeholder
+		Restart and Replace first pull the image and take the pod out of its Services and budgets, using temporary placeholder
 		containers. They wait while too many pods are unavailable, or while a PodDisruptionBudget allows no disruption.
 		A pod that is the only serving endpoint of a Service is not taken out of it.
 
@@ -102,6 +102,7 @@ func NewCmdSwap(f cmdutil.Factory, streams genericiooptions.IOStreams) *cobra.Co
 	o.containerFlags.addFlags(cmd)
 	flags, r := cmd.Flags(), &o.Request
 	flags.BoolVar(&o.InPlace, "in-place", false, i18n.T("If true, stop the old container before starting the new container."))
+	flags.BoolVar(&r.AllowSharedStorage, "overlap", false, i18n.T("If true, run the old and the new container concurrently even if both can write to the same persistent storage."))
 	flags.IntVar(&r.MaxConcurrency, "max-concurrency", 1, i18n.T("The number of pods to upgrade at a time. No pod is taken out of service while this many are unavailable."))
 	flags.DurationVar(&r.MinReady, "min-ready", 0, i18n.T("The length of time that an upgraded pod must stay healthy under traffic. The default is the longest of 10s, the time that its liveness probes need to fail, and the workload's minReadySeconds."))
 	flags.DurationVar(&r.ReadyTimeout, "ready-timeout", 0, i18n.T("The length of time after which a new container that is not ready is rolled back. If the liveness probe of another container depends on it, the default is half of the time that this probe needs to fail."))
@@ -163,6 +164,9 @@ func (o *SwapOptions) completeRequest(names, command []string) error {
 		return errors.New("the new container must have a different name; to change only the image, omit the new name")
 	case o.InPlace:
 		r.Method = swap.Replace
+	}
+	if r.AllowSharedStorage && !r.RunsBoth() {
+		return errors.New("--overlap runs two containers concurrently, so it needs the old and the new container name, without --in-place")
 	}
 	if onlyImage && o.Image == "" {
 		return nil

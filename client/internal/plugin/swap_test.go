@@ -33,6 +33,7 @@ func TestSwapRequest(t *testing.T) {
 		names, command string
 		flags          containerFlags
 		inPlace        bool
+		overlap        bool
 		wantMethod     swap.Method
 		want           *corev1.Container
 		wantError      string
@@ -45,6 +46,9 @@ func TestSwapRequest(t *testing.T) {
 		"one name, in place": {names: "a", inPlace: true, flags: containerFlags{Image: "new"}, wantError: "omit --in-place"},
 		"equal names":        {names: "a a", wantError: "omit the new name"},
 		"only a new name":    {names: "a b", wantMethod: swap.Overlap},
+		"overlap":            {names: "a b", overlap: true, wantMethod: swap.Overlap},
+		"overlap, in place":  {names: "a b", overlap: true, inPlace: true, wantError: "without --in-place"},
+		"overlap, one name":  {names: "a", overlap: true, flags: containerFlags{Image: "new"}, wantError: "the new container name"},
 		"invalid flag":       {names: "a b", flags: containerFlags{VolumeMounts: []string{"c"}}, wantError: "invalid --volume-mount"},
 		"mount at a used path": {
 			names: "a b", command: "sleep 1", inPlace: true, flags: containerFlags{VolumeMounts: []string{"c:/a"}}, wantMethod: swap.Replace,
@@ -52,7 +56,7 @@ func TestSwapRequest(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			o := &SwapOptions{containerFlags: tc.flags, InPlace: tc.inPlace, Request: swap.Request{MaxConcurrency: 1}}
+			o := &SwapOptions{containerFlags: tc.flags, InPlace: tc.inPlace, Request: swap.Request{MaxConcurrency: 1, AllowSharedStorage: tc.overlap}}
 			err := o.completeRequest(strings.Fields(tc.names), strings.Fields(tc.command))
 			if !matchesError(err, tc.wantError) {
 				t.Fatalf("got error %v, want %q", err, tc.wantError)

@@ -219,7 +219,7 @@ func (u *upgrade) upgradeError(old, existing *v1.Container) error {
 	if pending := dynamiccontainers.PendingUpdate(u.pod); pending != nil {
 		return fmt.Errorf("the pod has a pending update: %s: %s", pending.Reason, pending.Message)
 	}
-	return cmp.Or(u.applicability(old), u.checkError())
+	return cmp.Or(u.applicability(old), u.sharedStorageError(old), u.checkError())
 }
 
 func (u *upgrade) noContainerError(detail string) error {

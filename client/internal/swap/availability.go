@@ -183,6 +183,22 @@ func (u *upgrade) isBackInService() bool {
 	return !u.record.PodReady || u.isServing() || u.hasWorkEnded()
 }
 
+// shouldDrain returns true if the pod must be not Ready while it has neither container.
+func (u *upgrade) shouldDrain() bool {
+	if index := u.rollout.endpoints; index.hasEndpoint(u.pod) {
+		return index.mayDrain(u.pod)
+	}
+	// A budget counts a Ready pod as healthy, and would allow the eviction of another pod meanwhile.
+	return slices.ContainsFunc(u.rollout.observed.budgets, func(b *policyv1.PodDisruptionBudget) bool { return selects(b, u.pod) })
+}
+
+func (u *upgrade) drainMessage() string {
+	if u.rollout.endpoints.hasEndpoint(u.pod) {
+		return "taking the pod out of its Services"
+	}
+	return "making the pod count as unavailable in its PodDisruptionBudget"
+}
+
 // isDrained returns true if the pod is not Ready, and its Services know that.
 func (u *upgrade) isDrained() bool {
 	return !podutils.IsPodReady(u.pod) && !u.rollout.endpoints.lists(u.pod, true)

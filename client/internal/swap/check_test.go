@@ -462,3 +462,42 @@ func TestDeletedPod(t *testing.T) {
 		}
 	}
 }
+
+func TestLateSecret(t *testing.T) {
+	for _, s := range []scenario{{method: Overlap}, {method: Replace}, {method: Restart}, {method: Restart, native: true}} {
+		for seconds, wantState := range map[int]State{1: Upgraded, 12: Upgraded, 16: Failed} {
+			s.secretSeconds = seconds
+			j := newTestJudge(t, s)
+			p := j.run().Pods[0]
+			namesCause := strings.Contains(p.Message, "CreateContainerConfigError")
+			if p.State != wantState || namesCause != (wantState == Failed) || len(j.violations) > 0 {
+				t.Errorf("%s with a Secret after %ds: got %s: %s, and the violations %q", s.method, seconds, p.State, p.Message, j.violations)
+			}
+		}
+	}
+}
+
+func TestDrainForABudget(t *testing.T) {
+	for name, tc := range map[string]struct {
+		scenario      scenario
+		ignoreBudgets bool
+		wantDrains    int
+	}{
+		"Restart":                  {scenario: scenario{method: Restart, minAvailable: 1}, wantDrains: 2},
+		"Replace":                  {scenario: scenario{method: Replace, minAvailable: 1}, wantDrains: 2},
+		"--ignore-budgets":         {scenario: scenario{method: Restart, minAvailable: 1}, ignoreBudgets: true, wantDrains: 2},
+		"publishNotReadyAddresses": {scenario: scenario{method: Restart, minAvailable: 1, hasPeerServices: true}, wantDrains: 2},
+		"Overlap":                  {scenario: scenario{method: Overlap, minAvailable: 1}},
+		"no budget":                {scenario: scenario{method: Restart}},
+		"only DNS names":           {scenario: scenario{method: Restart, minAvailable: 1, hasHeadlessService: true}},
+		"primary":                  {scenario: scenario{method: Restart, minAvailable: 1, hasPrimaryService: true}, wantDrains: 1},
+	} {
+		s := tc.scenario
+		s.image, s.replicas, s.maxConcurrency = goodImage, 2, 1
+		j := newJudge(t, &s, rand.New(rand.NewPCG(0, 0)))
+		j.modifyRequest = func(r *Request) { r.IgnoreBudgets = tc.ignoreBudgets }
+		if err := j.run().Err; err != nil || j.drains != tc.wantDrains || len(j.violations) > 0 {
+			t.Errorf("%s: got %d drains, want %d; got the error %v and the violations %q", name, j.drains, tc.wantDrains, err, j.violations)
+		}
+	}
+}

@@ -116,6 +116,8 @@ type node struct {
 	isDynamic bool
 	// isPrimary is true for the one pod that the Service "primary" selects.
 	isPrimary bool
+	// secretAt is when the node has the Secret of the new version, or 0 before its first start.
+	secretAt int
 }
 
 func (n *node) hasTraffic() bool {
@@ -511,6 +513,10 @@ func (c *cluster) start(n *node, p *process) {
 	if _, ok := n.images[image]; !ok {
 		n.images[image] = c.seconds + c.pullSeconds
 	}
+	readsSecret := isProxy(p.spec) && image != oldImage
+	if readsSecret && n.secretAt == 0 {
+		n.secretAt = c.seconds + c.secretSeconds
+	}
 	switch {
 	case c.seconds < p.startsAt:
 		p.waiting = "CrashLoopBackOff"
@@ -520,7 +526,7 @@ func (c *cluster) start(n *node, p *process) {
 		// The runtime needs another second to create the container.
 	case image == missingImage, image == oldImage && n.lacksOldImage:
 		p.waiting = "ErrImagePull"
-	case image == configImage, image == oldImage && c.oldNeverStarts:
+	case image == configImage, image == oldImage && c.oldNeverStarts, readsSecret && c.seconds < n.secretAt:
 		p.waiting = "CreateContainerConfigError"
 	case len(p.spec.Command) > 0:
 		p.attempts, p.image, p.exitCode, p.waiting = p.attempts+1, image, 128, ""

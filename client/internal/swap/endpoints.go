@@ -109,6 +109,11 @@ func (index *endpoints) dnsName(pod *v1.Pod) string {
 	return ""
 }
 
+// hasEndpoint returns true if a Service lists the pod.
+func (index *endpoints) hasEndpoint(pod *v1.Pod) bool {
+	return len(index.byPod[pod.UID]) > 0
+}
+
 // mayDrain returns true if a drain moves traffic to other pods, and other pods serve all of the
 // pod's Services. If each endpoint has its own DNS name, a drain only takes that name away (U7).
 func (index *endpoints) mayDrain(pod *v1.Pod) bool {

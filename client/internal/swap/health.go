@@ -45,7 +45,7 @@ func (u *upgrade) startError(c *v1.Container, status *v1.ContainerStatus) error 
 	if pending := dynamiccontainers.PendingUpdate(u.pod); pending != nil {
 		return fmt.Errorf("the kubelet cannot allocate container %s: %s: %s", c.Name, pending.Reason, pending.Message)
 	}
-	if err := u.exitError(status); err != nil {
+	if err := u.tolerateConfigError(c.Name, u.exitError(status)); err != nil {
 		return err
 	}
 	if timeout := u.readyTimeout(c); timeout > 0 && u.elapsed() > timeout {
@@ -55,6 +55,19 @@ func (u *upgrade) startError(c *v1.Container, status *v1.ContainerStatus) error 
 		return u.timeoutError()
 	}
 	return nil
+}
+
+// tolerateConfigError returns the start error of the named container, or nil while a late Secret or
+// ConfigMap can still resolve that error.
+func (u *upgrade) tolerateConfigError(name string, err error) error {
+	if status := statusOf(u.pod, name); !dynamiccontainers.HasConfigError(&status) {
+		return err
+	}
+	u.progress.configError.observe(true, u.now)
+	if !u.progress.configError.hasReached(dynamiccontainers.ConfigErrorGrace, u.now) {
+		return nil
+	}
+	return err
 }
 
 // exitError returns an error if the new container has exited or cannot start.

@@ -71,6 +71,8 @@ type scenario struct {
 	hasHeadlessService, hasStartupProbe bool
 	// skipsPull stands for --skip-placeholders=pull.
 	skipsPull bool
+	// secretSeconds is how long after its first start attempt the new version gets its Secret.
+	secretSeconds int
 	// These events happen at that second, if it is not 0.
 	deleteAt, scaleAt, breakAt, interruptAt int
 	// kills has the points at which the command is killed: 2n is before request n, and 2n+1 is after
@@ -518,7 +520,7 @@ func (j *judge) checkUpdate(n *node, updated *v1.Pod, halted bool) {
 	j.taken[n] = j.taken[n] || disrupts
 }
 
-// checkStop checks U6, and that the next image is on the node, when the old version is stopped.
+// checkStop checks U2, U6, and that the next image is on the node, when the old version is stopped.
 func (c *cluster) checkStop(n *node, p *process) {
 	if p.image != oldImage || c.oldCrashes {
 		return
@@ -536,6 +538,11 @@ func (c *cluster) checkStop(n *node, p *process) {
 	mustDrain := c.hasService && hasPeer && !c.lacksPeer(n)
 	if mustDrain && c.method != Overlap && slices.Contains(n.served, true) {
 		c.violate("U6: pod %s gets requests while its proxy stops", n.pod.Name)
+	}
+	mayForbidDrain := c.hasService || c.hasHeadlessService || c.lacksPeer(n)
+	hasOnlyBudget := c.minAvailable > 0 && !mayForbidDrain
+	if hasOnlyBudget && c.method != Overlap && podutils.IsPodReady(n.pod) {
+		c.violate("U2: the budget counts pod %s as healthy while its proxy stops", n.pod.Name)
 	}
 }
 

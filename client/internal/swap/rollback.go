@@ -77,7 +77,7 @@ func (u *upgrade) withdraw(e *update) *v1.Pod {
 // awaitRollbackDrain stops the new container after the pod has left its Services, or if it cannot.
 func (u *upgrade) awaitRollbackDrain() *v1.Pod {
 	p, drainer := u.progress, findPlaceholder(u.pod, drain)
-	p.Message = "taking the pod out of its Services for the rollback"
+	p.Message = u.drainMessage() + " for the rollback"
 	if drainer == nil || dynamiccontainers.PendingUpdate(u.pod) != nil {
 		// A deferred placeholder would also block the rollback.
 		e := u.edit()

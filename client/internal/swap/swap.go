@@ -69,7 +69,9 @@ type Request struct {
 	SkipPlaceholders []string
 	// AllowPreemption allows raising the requests of a critical pod.
 	AllowPreemption bool
-	// IgnoreBudgets ignores all PodDisruptionBudgets.
+	// AllowSharedStorage lets both containers write to the same persistent storage at once.
+	AllowSharedStorage bool
+	// IgnoreBudgets takes a pod out of service even if a PodDisruptionBudget allows no disruption.
 	IgnoreBudgets bool
 	// Retain leaves the statuses and logs of removed containers to the kubelet's retention.
 	Retain bool
@@ -98,7 +100,7 @@ type Workload struct {
 }
 
 // State says how far the upgrade of a pod is. A pod skips the states that it does not need, such as
-// Draining if no Service selects it.
+// Draining if no Service and no PodDisruptionBudget selects it.
 //
 //	Waiting -> Preparing -> Draining -> Stopping -> Starting -> Probing -> Verifying -> Upgraded
 //	              |            |           |           |           |           |
@@ -118,7 +120,7 @@ const (
 
 	// Preparing waits for the image pull or, in an Overlap, for the new container.
 	Preparing State = "Preparing"
-	// Draining waits until the Services have stopped sending traffic to the pod.
+	// Draining waits until the Services and the budgets have stopped counting on the pod.
 	Draining State = "Draining"
 	// Stopping waits until the old container has terminated.
 	Stopping State = "Stopping"
@@ -181,6 +183,8 @@ type Progress struct {
 	since time.Time
 	// goal is what the state waits for, such as a healthy pod.
 	goal stopwatch
+	// configError begins with the first CreateContainerConfigError of the state.
+	configError stopwatch
 
 	// target is the container to upgrade in a waiting pod, as of the resource version in assessed.
 	target   *v1.Container

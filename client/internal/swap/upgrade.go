@@ -52,6 +52,7 @@ func (u *upgrade) enter(state State, message string) {
 	if state != p.State {
 		p.since = u.now
 		p.goal = stopwatch{}
+		p.configError = stopwatch{}
 	}
 	p.State = state
 	p.Message = message
@@ -88,7 +89,7 @@ func (u *upgrade) needs(role string, old *v1.Container) bool {
 	case pull:
 		return method != Overlap && u.request.define(u.request.New, old).Image != old.Image
 	case drain:
-		return method != Overlap && u.rollout.endpoints.mayDrain(u.pod)
+		return method != Overlap && u.shouldDrain()
 	}
 	return method == Replace
 }
@@ -275,11 +276,12 @@ func (u *upgrade) prepare() *v1.Pod {
 	var err error
 	switch {
 	case p.State == Draining:
-		p.Message = "taking the pod out of its Services"
+		p.Message = u.drainMessage()
 		reached, duration = u.isDrained(), u.request.DrainDelay
 	case u.record.Method == Overlap:
 		p.Message = fmt.Sprintf("waiting for container %s to be ready", subject.Name)
 		reached, err = dynamiccontainers.Ready(u.pod, subject.Name)
+		err = u.tolerateConfigError(subject.Name, err)
 		duration = overlapTime(subject)
 	default:
 		p.Message = "pulling image " + subject.Image
@@ -317,8 +319,7 @@ func (u *upgrade) subject() *v1.Container {
 func hasPulled(pod *v1.Pod, puller *v1.Container) (bool, error) {
 	status := statusOf(pod, puller.Name)
 	// The kubelet pulls an image before it prepares the container.
-	reason := startFailureReason(&status)
-	if status.ContainerID != "" || reason == "CreateContainerConfigError" || reason == "CreateContainerError" {
+	if status.ContainerID != "" || dynamiccontainers.HasConfigError(&status) || startFailureReason(&status) == "CreateContainerError" {
 		return true, nil
 	}
 	if _, err := dynamiccontainers.Started(pod, puller.Name); err != nil {
