@@ -17,7 +17,6 @@ limitations under the License.
 package plugin
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -28,11 +27,9 @@ import (
 
 	"github.com/distribution/reference"
 	"github.com/spf13/cobra"
-	"sigs.k8s.io/yaml"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
-	utilyaml "k8s.io/apimachinery/pkg/util/yaml"
 	cmdenv "k8s.io/kubectl/pkg/cmd/set/env"
 	"k8s.io/kubectl/pkg/util/i18n"
 
@@ -60,9 +57,18 @@ func (f *containerFlags) addFlags(cmd *cobra.Command) {
 	flags.StringToStringVar(&f.Requests, "requests", f.Requests, i18n.T("The resource requests of the container, for example cpu=100m,memory=64Mi."))
 	flags.StringToStringVar(&f.Limits, "limits", f.Limits, i18n.T("The resource limits of the container, for example cpu=200m,memory=128Mi."))
 	flags.StringArrayVar(&f.VolumeMounts, "volume-mount", f.VolumeMounts, i18n.T("An existing pod volume to mount, as VOLUME:PATH or VOLUME:PATH:ro. Can be repeated."))
-	flags.StringArrayVar(&f.Volumes, "volume", f.Volumes, i18n.T("A volume to add and remove together with the container, as "+volumeFormats+". Can be repeated."))
+	flags.StringArrayVar(&f.Volumes, "volume", f.Volumes, i18n.T("A volume to add and remove together with the container, as "+volumeFormats+". If the file of --filename has a mount at PATH, that mount gets this volume. Can be repeated."))
 	flags.StringArrayVar(&f.Claims, "claim", f.Claims, i18n.T("An entry of the pod's spec.resourceClaims whose devices the container gets, as NAME or NAME/REQUEST. Can be repeated."))
-	flags.StringVarP(&f.Filename, "filename", "f", f.Filename, i18n.T("A YAML or JSON file that defines the container, in the format of a spec.containers entry. Use - for standard input. Arguments and other flags override the file."))
+	flags.StringVarP(&f.Filename, "filename", "f", f.Filename, i18n.T("A YAML or JSON file with one entry of spec.containers, which is read as by kubectl apply. Use - for standard input. Arguments and other flags override the file."))
+	beforeSet(cmd, "filename", func(value string) error {
+		switch {
+		case value == "":
+			return errors.New("specify a file, or - for standard input")
+		case f.Filename != "":
+			return fmt.Errorf("the container is already defined by %s; specify only one file", f.Filename)
+		}
+		return nil
+	})
 }
 
 // container builds a container from the file, if there is one, and then applies the other flags.
@@ -84,39 +90,6 @@ func (f *containerFlags) container(stdin io.Reader, command []string) (*corev1.C
 		return nil, errors.New("--image is required")
 	}
 	return container, nil
-}
-
-// parseContainer parses a container, and names what else the data is if that is a likely mistake.
-func parseContainer(data []byte) (*corev1.Container, error) {
-	var documents []any
-	for decoder := utilyaml.NewYAMLToJSONDecoder(bytes.NewReader(data)); ; {
-		var document any
-		if err := decoder.Decode(&document); errors.Is(err, io.EOF) {
-			break
-		} else if err != nil {
-			return nil, err
-		}
-		if document != nil {
-			documents = append(documents, document)
-		}
-	}
-	if len(documents) != 1 {
-		return nil, fmt.Errorf("found %d documents", len(documents))
-	}
-	fields, isMap := documents[0].(map[string]any)
-	switch {
-	case !isMap:
-		return nil, errors.New("found a list or a plain value")
-	case fields["kind"] != nil:
-		return nil, fmt.Errorf("found a %v manifest", fields["kind"])
-	}
-	container := &corev1.Container{}
-	err := yaml.UnmarshalStrict(data, container)
-	// The outer errors only describe the conversion to JSON.
-	for errors.Unwrap(err) != nil {
-		err = errors.Unwrap(err)
-	}
-	return container, err
 }
 
 func (f *containerFlags) read(stdin io.Reader) ([]byte, error) {
@@ -182,6 +155,10 @@ func (f *containerFlags) applyTo(container *corev1.Container, command []string) 
 		readOnly := len(parts) == 3 && parts[2] == "ro"
 		if len(parts) != 2 && !readOnly {
 			return fmt.Errorf("invalid --volume-mount %q: expected VOLUME:PATH or VOLUME:PATH:ro", mount)
+		}
+		// Otherwise, --volume would take this mount for one of the file.
+		if slices.ContainsFunc(f.Volumes, func(volume string) bool { return isVolumeAt(volume, parts[1]) }) {
+			return fmt.Errorf("invalid --volume-mount %q: --volume has the same PATH; use one of the two flags", mount)
 		}
 		container.VolumeMounts = append(container.VolumeMounts, corev1.VolumeMount{Name: parts[0], MountPath: parts[1], ReadOnly: readOnly})
 	}

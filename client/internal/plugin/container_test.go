@@ -75,7 +75,10 @@ func TestContainerFlags(t *testing.T) {
 		"invalid image":                     {flags: []string{"--image=:"}, wantError: `invalid image name ":"`},
 		"unknown field":                     {flags: []string{"-f", "-"}, stdin: `{"img": "stdin"}`, wantError: `unknown field "img"`},
 		"pod manifest":                      {flags: []string{"-f", "-"}, stdin: "apiVersion: v1\nkind: Pod", wantError: "found a Pod manifest"},
-		"list":                              {flags: []string{"-f", "-"}, stdin: "- image: a", wantError: "found a list"},
+		"list":                              {flags: []string{"-f", "-"}, stdin: "- image: a", want: corev1.Container{Image: "a"}},
+		"two files":                         {flags: []string{"-f", file, "-f", "-"}, wantError: "specify only one file"},
+		"empty file name":                   {flags: []string{"-f", "", "--image=i"}, wantError: "specify a file"},
+		"two flags for one path":            {flags: []string{"--image=i", "--volume-mount=v:/v", "--volume=emptydir:/v"}, wantError: "--volume has the same PATH"},
 		"two documents":                     {flags: []string{"-f", "-"}, stdin: "image: a\n---\nimage: b", wantError: "found 2 documents"},
 		"document separators":               {flags: []string{"-f", "-"}, stdin: "---\nimage: a\n---\n", want: corev1.Container{Image: "a"}},
 		"variable without a value":          {flags: []string{"--image=i", "--env=A"}, wantError: "expected KEY=VALUE"},
@@ -87,10 +90,11 @@ func TestContainerFlags(t *testing.T) {
 			flags := containerFlags{}
 			cmd := &cobra.Command{}
 			flags.addFlags(cmd)
-			if err := cmd.ParseFlags(tc.flags); err != nil {
-				t.Fatal(err)
+			var got *corev1.Container
+			err := cmd.ParseFlags(tc.flags)
+			if err == nil {
+				got, err = flags.container(strings.NewReader(tc.stdin), tc.command)
 			}
-			got, err := flags.container(strings.NewReader(tc.stdin), tc.command)
 			if tc.wantError != "" {
 				if err == nil || !strings.Contains(err.Error(), tc.wantError) {
 					t.Errorf("got error %v, want %q", err, tc.wantError)

@@ -21,6 +21,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"path"
 	"slices"
 	"strings"
 
@@ -41,27 +42,68 @@ const volumeFormats = "secret:NAME:PATH, configmap:NAME:PATH, image:IMAGE:PATH, 
 const none = "<none>"
 
 // mountVolumes mounts a new volume into the container for each value of --volume. The next update
-// adds these volumes.
+// adds these volumes. A mount that the container has at the same path gets the new volume, and
+// keeps its other fields, such as subPath.
 func (o *updateOptions) mountVolumes(container *corev1.Container, values []string) error {
 	o.newVolumes = nil
-	for _, value := range values {
-		// An image reference can contain a colon, but not before a slash.
-		before, path, ok := strings.Cut(value, ":/")
-		kind, name, _ := strings.Cut(before, ":")
-		if !ok {
+	for i, value := range values {
+		kind, name, mountPath := splitVolume(value)
+		if mountPath == "" {
 			return fmt.Errorf("invalid --volume %q: expected %s, with an absolute PATH", value, volumeFormats)
 		}
 		source, err := volumeSource(kind, name)
-		if err == nil && strings.Contains(path, ":") {
+		if err == nil && strings.Contains(mountPath, ":") {
 			err = errors.New("PATH must come last; Secret, ConfigMap and image volumes are always read-only")
 		}
 		if err != nil {
 			return fmt.Errorf("invalid --volume %q: %w", value, err)
 		}
-		o.newVolumes = append(o.newVolumes, dynamiccontainers.Mount(container, "/"+path, source))
+		if slices.ContainsFunc(values[:i], func(earlier string) bool { return isVolumeAt(earlier, mountPath) }) {
+			return fmt.Errorf("invalid --volume %q: another --volume has the same PATH", value)
+		}
+		var volume corev1.Volume
+		if mount := findMount(container, mountPath); mount != nil {
+			volume = dynamiccontainers.Mount(&corev1.Container{}, mountPath, source)
+			mount.Name = volume.Name
+		} else {
+			volume = dynamiccontainers.Mount(container, mountPath, source)
+		}
+		o.newVolumes = append(o.newVolumes, volume)
 	}
 	o.Client = o.Client.WithVolumes(o.newVolumes...)
 	return nil
+}
+
+// splitVolume splits a value of --volume. mountPath is empty unless the value has an absolute one.
+func splitVolume(value string) (kind, name, mountPath string) {
+	// An image reference can contain a colon, but not before a slash.
+	before, after, ok := strings.Cut(value, ":/")
+	if !ok {
+		return "", "", ""
+	}
+	kind, name, _ = strings.Cut(before, ":")
+	return kind, name, "/" + after
+}
+
+// isVolumeAt returns true if a value of --volume has that path.
+func isVolumeAt(value, mountPath string) bool {
+	_, _, own := splitVolume(value)
+	return isSamePath(own, mountPath)
+}
+
+// findMount returns a pointer to the container's mount at the path, or nil if there is none.
+func findMount(container *corev1.Container, mountPath string) *corev1.VolumeMount {
+	for i := range container.VolumeMounts {
+		if mount := &container.VolumeMounts[i]; isSamePath(mount.MountPath, mountPath) {
+			return mount
+		}
+	}
+	return nil
+}
+
+// isSamePath compares two mount paths. The kubelet resolves a relative one from the root.
+func isSamePath(a, b string) bool {
+	return path.Join("/", a) == path.Join("/", b)
 }
 
 func volumeSource(kind, name string) (source corev1.VolumeSource, err error) {

@@ -18,6 +18,7 @@ package plugin
 
 import (
 	"encoding/json"
+	"slices"
 	"strings"
 	"testing"
 
@@ -113,5 +114,25 @@ func TestRemoveWarnsAboutRetainedSecret(t *testing.T) {
 				t.Errorf("got output %q, want a warning: %t", errOut, tc.wantWarning)
 			}
 		})
+	}
+}
+
+func TestVolumeSuppliesTheMountOfTheFile(t *testing.T) {
+	container := &corev1.Container{VolumeMounts: []corev1.VolumeMount{
+		{Name: "config", MountPath: "/etc/app/", SubPath: "app", ReadOnly: true},
+		{Name: "config", MountPath: "/other"},
+	}}
+	want := slices.Clone(container.VolumeMounts)
+	var o updateOptions
+	if err := o.mountVolumes(container, []string{"configmap:settings:/etc/app", "emptydir:/tmp"}); err != nil {
+		t.Fatal(err)
+	}
+	want[0].Name = o.newVolumes[0].Name
+	want = append(want, corev1.VolumeMount{Name: o.newVolumes[1].Name, MountPath: "/tmp"})
+	if diff := cmp.Diff(want, container.VolumeMounts); diff != "" {
+		t.Errorf("unexpected mounts (-want +got):\n%s", diff)
+	}
+	if err := o.mountVolumes(container, []string{"emptydir:/tmp", "memory:/tmp/"}); !matchesError(err, "another --volume has the same PATH") {
+		t.Errorf("got error %v", err)
 	}
 }

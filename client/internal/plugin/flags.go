@@ -1,0 +1,40 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package plugin
+
+import (
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+)
+
+// beforeSet calls the hook each time that the parser reaches the flag. An error rejects the value.
+func beforeSet(cmd *cobra.Command, name string, hook func(value string) error) {
+	flag := cmd.Flags().Lookup(name)
+	flag.Value = hookedValue{Value: flag.Value, hook: hook}
+}
+
+type hookedValue struct {
+	pflag.Value
+	hook func(value string) error
+}
+
+func (v hookedValue) Set(value string) error {
+	if err := v.hook(value); err != nil {
+		return err
+	}
+	return v.Value.Set(value)
+}
