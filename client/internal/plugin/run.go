@@ -17,11 +17,9 @@ limitations under the License.
 package plugin
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"slices"
 	"strings"
@@ -186,20 +184,6 @@ func (o *RunOptions) Complete(f cmdutil.Factory, cmd *cobra.Command, args []stri
 		o.Container.Name = names[1]
 	}
 	return nil
-}
-
-// firstDocument reads up to the line "---" that ends a YAML document. It reads single bytes,
-// because the rest is the command's input.
-func firstDocument(in io.Reader) (io.Reader, error) {
-	var document []byte
-	for next := make([]byte, 1); !bytes.HasSuffix(document, []byte("\n---\n")); document = append(document, next...) {
-		if _, err := io.ReadFull(in, next); errors.Is(err, io.EOF) {
-			return nil, errors.New(`with -i and -f -, stdin must have the container definition, then the line "---", then the command's input`)
-		} else if err != nil {
-			return nil, err
-		}
-	}
-	return bytes.NewReader(document), nil
 }
 
 // Run runs the container. If the command fails, Run returns a CodeExitError with its exit code.
