@@ -105,7 +105,7 @@ func TestControllerLeaderWorkerSet(t *testing.T) {
 			f.expectPlugin(1, rejection, "swap", worker, "sidecar", "--image="+agnhost)
 			f.expectPlugin(1, rejection, "swap", worker, "sidecar", "sidecar-v2")
 			f.expectPlugin(3, "", "run", worker, imageFlag, "--", "sh", "-c", "exit 3")
-			f.expectPlugin(0, "removed", "remove", worker, "sidecar", "--wait")
+			f.expectPlugin(0, "removed", "remove", worker, "sidecar")
 			f.expectSurvives(pods...)
 
 			f.expectPlugin(0, "added", "add", worker, "crash", imageFlag, "--allow-pod-deletion", "--", "false")
@@ -138,13 +138,13 @@ func TestControllerAgentSandbox(t *testing.T) {
 	t.Run("unclaimed", func(t *testing.T) {
 		f, pod := start(t)
 		f.expectReported(pod, "agent-sandbox")
-		f.expectPlugin(1, rejection, "add", pod.Name, "unready", "--image="+framework.MissingImage)
+		f.expectPlugin(1, rejection, "add", pod.Name, "unready", "--image="+framework.MissingImage, "--readiness-exempt=false")
 		f.expectPlugin(1, rejection, "swap", pod.Name, "sidecar", "--image="+agnhost)
 		f.expectPlugin(3, "", "run", pod.Name, imageFlag, "--", "sh", "-c", "exit 3")
-		f.expectPlugin(0, "added", "add", pod.Name, "exempt", "--image="+framework.MissingImage, "--readiness-exempt")
-		f.expectPlugin(0, "removed", "remove", pod.Name, "sidecar", "--wait")
+		f.expectPlugin(0, "added", "add", pod.Name, "exempt", "--image="+framework.MissingImage)
+		f.expectPlugin(0, "removed", "remove", pod.Name, "sidecar")
 		f.expectSurvives(*pod)
-		f.expectPlugin(0, "added", "add", pod.Name, "unready", "--image="+framework.MissingImage, "--allow-pod-deletion")
+		f.expectPlugin(0, "added", "add", pod.Name, "unready", "--image="+framework.MissingImage, "--readiness-exempt=false", "--allow-pod-deletion")
 		f.Eventually("the deletion of the pod", func() bool { return f.isDeleted(pod) })
 	})
 	t.Run("claimed", func(t *testing.T) {
@@ -152,7 +152,7 @@ func TestControllerAgentSandbox(t *testing.T) {
 		f.apply(extensions + `kind: SandboxClaim, metadata: {name: claim}, spec: {warmPoolRef: {name: pool}}}`)
 		f.readyPods(2)
 		f.expectPlugin(0, "replaced by", "swap", pod.Name, "sidecar", "sidecar-v2")
-		f.expectPlugin(0, "added", "add", pod.Name, "unready", "--image="+framework.MissingImage)
+		f.expectPlugin(0, "added", "add", pod.Name, "unready", "--image="+framework.MissingImage, "--readiness-exempt=false")
 		f.expectSurvives(*pod)
 	})
 }

@@ -68,14 +68,14 @@ func TestDiscard(t *testing.T) {
 	}
 
 	f.expectPlugin(0, "^hello\n", "run", pod.Name, "task", imageFlag, "--", "echo", "hello")
-	f.expectPlugin(0, "removed", "remove", pod.Name, "a", "--discard", "--wait")
+	f.expectPlugin(0, "removed", "remove", pod.Name, "a", "--discard")
 	f.expectAllReady(pod)
 	expectLogs("task", false)
 	expectLogs("a", false)
 
 	// The name is free again, and the new container does not inherit the annotation.
 	f.expectPlugin(0, "^hello\n", "run", pod.Name, "task", "--retain", imageFlag, "--", "echo", "hello")
-	f.expectPlugin(0, "removed", "remove", pod.Name, "b", "--wait")
+	f.expectPlugin(0, "removed", "remove", pod.Name, "b")
 	f.waitFor(pod, "task", dynamiccontainers.Removed)
 	f.expectPlugin(0, "No expired containers found", "prune", pod.Name)
 	output, _ := f.Command("kubectl", "annotate", "pod/"+pod.Name, dynamiccontainers.DiscardAnnotationPrefix+"b=true").CombinedOutput()
@@ -103,7 +103,7 @@ func TestNameIsReusedAtOnce(t *testing.T) {
 
 	// This container keeps its name until the test lets it exit.
 	f.expectPlugin(0, "added", "add", pod.Name, "step", imageFlag, "--wait", "--", "sh", "-c", "trap '' TERM; until [ -e /dev/shm/exit ]; do sleep 0.1; done")
-	f.expectPlugin(0, "removed", "remove", pod.Name, "step", "--discard")
+	f.expectPlugin(0, "requested", "remove", pod.Name, "step", "--discard", "--wait=false")
 	f.expectPlugin(1, "in use until its removed container is discarded: timed out after 1s", "add", pod.Name, "step", imageFlag, "--timeout=1s")
 	f.expectPlugin(125, "timed out after 1s.*is being discarded", "run", pod.Name, "step", imageFlag, "--timeout=1s", "--", "true")
 	f.kubectl("exec", pod.Name, "--container=main", "--", "sh", "-c", "(sleep 2; touch /dev/shm/exit) >/dev/null 2>&1 &")

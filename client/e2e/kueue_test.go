@@ -73,7 +73,7 @@ func TestControllerKueueDeletesSinglePods(t *testing.T) {
 		forced []string
 	}{
 		"Pod":           {"queue", workload("Pod", "", sleepers), addition},
-		"Deployment":    {"queue", workload("Deployment", "", sleepers), []string{"remove", "sidecar"}},
+		"Deployment":    {"queue", workload("Deployment", "", sleepers), []string{"remove", "sidecar", "--wait=false"}},
 		"default queue": {"default", strings.Replace(workload("Pod", "", sleepers), queued, "labels: {}", 1), addition},
 	} {
 		t.Run(name, func(t *testing.T) {

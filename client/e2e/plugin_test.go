@@ -169,7 +169,7 @@ func TestCommands(t *testing.T) {
 		{command: "list missing", wantError: `pods "missing" not found`, want: "a b w3-swap-....."},
 		{command: "__complete remove POD ", wantOutput: `^a\nb\nw3-swap-.....\n:4\n`, want: "a b w3-swap-....."},
 		{command: "__complete list POD", wantOutput: `^POD\n:4\n`, want: "a b w3-swap-....."},
-		{command: "remove POD b --wait", wantOutput: `^pod/POD container b removed\n$`, want: "a w3-swap-....."},
+		{command: "remove POD b", wantOutput: `^pod/POD container b removed\n$`, want: "a w3-swap-....."},
 		{command: "list POD", wantOutput: `\nb +Removed +false +0 +0 .* Completed`, want: "a w3-swap-....."},
 	} {
 		if step.settle {

@@ -74,7 +74,7 @@ func TestTerminatingContainerUnderQuota(t *testing.T) {
 	f := newFixture(t)
 	pod := f.startUnderQuota("main")
 	f.expectPlugin(0, "added", "add", pod.Name, "slow", imageFlag, "--limits=memory=64Mi", "--wait", "--", "sleep", "3600")
-	f.expectPlugin(0, "removed", "remove", pod.Name, "slow")
+	f.expectPlugin(0, "requested", "remove", pod.Name, "slow", "--wait=false")
 
 	f.expectPlugin(1, `exceeded quota.*removed container "slow" is charged`, "add", pod.Name, "next", imageFlag, "--limits=memory=64Mi")
 }
@@ -86,10 +86,10 @@ func TestFilesInMemoryUnderQuota(t *testing.T) {
 	for _, name := range []string{"main", "task"} {
 		f.kubectl("exec", pod.Name, "-c", name, "--", "dd", "if=/dev/zero", "of=/memory/"+name, "bs=1M", "count=40")
 	}
-	f.expectPlugin(0, "removed", "remove", pod.Name, "task", "--wait")
+	f.expectPlugin(0, "removed", "remove", pod.Name, "task")
 	f.kubectl("wait", `--for=jsonpath={.status.conditions[?(@.type=="PodResizeInProgress")].reason}=Error`, "pod/"+pod.Name)
 
-	f.expectPlugin(1, "exceeded quota.*delete any files.*remove --wait", "add", pod.Name, "next", imageFlag, "--limits=memory=64Mi")
+	f.expectPlugin(1, "exceeded quota.*delete any files.*kubectl dynamic remove", "add", pod.Name, "next", imageFlag, "--limits=memory=64Mi")
 }
 
 func TestSwapUnderQuota(t *testing.T) {

@@ -59,7 +59,7 @@ SERVER='trap "exit 0" TERM; httpd -f -p 8080 -h /etc & wait'
 # shellcheck disable=SC2016 # demo::run expands the variable after it prints the command.
 {
   demo::say 'Add a web server to the running Pod "demo".'
-  demo::run 'kubectl dynamic add demo server --image=$IMAGE --readiness-exempt --wait -- sh -c "$SERVER"'
+  demo::run 'kubectl dynamic add demo server --image=$IMAGE --wait -- sh -c "$SERVER"'
 
   demo::say "Run a one-off command in its own container, in the same Pod."
   demo::run 'kubectl dynamic run demo --image=$IMAGE -- wget -qO- localhost:8080/hostname'
@@ -69,7 +69,7 @@ demo::say "Show the containers that the kubelet has allocated."
 demo::run "kubectl get pod demo --subresource=allocated -o custom-columns='CONTAINERS:.spec.containers[*].name'"
 
 demo::say "Remove the web server. The statuses and logs of removed containers are retained."
-demo::run 'kubectl dynamic remove demo server --wait'
+demo::run 'kubectl dynamic remove demo server'
 demo::run 'kubectl dynamic list demo'
 
 after=$(demo::identity)

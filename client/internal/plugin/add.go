@@ -21,10 +21,11 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
@@ -42,17 +43,20 @@ var (
 	addLong = templates.LongDesc(i18n.T(`
 		Add a container to a running pod.
 
-		The container uses the pod's restart policy unless you use --restart. After the kubelet allocates the container,
-		the pod is not ready until the container is ready, unless you use --readiness-exempt. You cannot exempt a container
-		later. You cannot reuse the name of a
-		removed container while the pod retains its status. Use "kubectl dynamic list" to see which names are in use.`))
+		A container that has neither a readiness probe nor ports is exempt from pod readiness, so the pod stays in its
+		Services while that container starts, fails or exits. With any other container, the pod is ready only while the
+		container is ready. To choose for yourself, use --readiness-exempt or --readiness-exempt=false. You cannot exempt a
+		container later.
+
+		The container uses the pod's restart policy unless you use --restart. You cannot reuse the name of a removed
+		container while the pod retains its status. Use "kubectl dynamic list" to see which names are in use.`))
 
 	addExample = templates.Examples(i18n.T(`
 		# Add a container named shell to the pod web
 		kubectl dynamic add web shell --image=busybox -- sleep 3600
 
-		# Add a container without taking the pod out of its Services
-		kubectl dynamic add web exporter --image=exporter:1.0 --readiness-exempt
+		# Add a container that has a port, without taking the pod out of its Services
+		kubectl dynamic add web exporter --image=exporter:1.0 --port=9100 --readiness-exempt
 
 		# Add a container with requests, limits and a volume mount, and wait for it to start
 		kubectl dynamic add web worker --image=worker:1.2 --requests=cpu=100m,memory=64Mi --limits=memory=128Mi --volume-mount=data:/data --wait
@@ -60,8 +64,11 @@ var (
 		# Add a container with its own Secret and scratch directory
 		kubectl dynamic add web worker --image=worker:1.2 --volume=secret:credentials:/run/credentials --volume=emptydir:/scratch
 
-		# Add a container that is defined in a file
-		kubectl dynamic add web -f container.yaml
+		# Add a container that is defined in a file, and wait until it is ready
+		kubectl dynamic add web -f container.yaml --wait=ready
+
+		# Supply the volume of a mount that the file has at /etc/worker
+		kubectl dynamic add web -f container.yaml --volume=configmap:settings:/etc/worker
 
 		# Print the resulting pod without updating it
 		kubectl dynamic add web worker -f container.yaml --dry-run=server -o yaml`))
@@ -75,23 +82,16 @@ const startGrace = time.Second
 type AddOptions struct {
 	updateOptions
 	containerFlags
-	Wait    bool
-	Restart string
+	// Wait waits for the container to start or, with UntilReady, to be ready.
+	Wait       bool
+	UntilReady bool
+	Restart    string
 
 	Container *corev1.Container
-	// argsBeforeImage counts the arguments that precede --image.
-	argsBeforeImage int
-}
-
-// notifyingValue calls a function when the parser reaches its flag.
-type notifyingValue struct {
-	pflag.Value
-	onSet func()
-}
-
-func (v notifyingValue) Set(value string) error {
-	v.onSet()
-	return v.Value.Set(value)
+	// argsBeforeImage and argsBeforeWait count the arguments that precede --image and --wait.
+	argsBeforeImage, argsBeforeWait int
+	// isExemptByDefault is true if the container is exempt without --readiness-exempt.
+	isExemptByDefault bool
 }
 
 // NewAddOptions returns AddOptions with default values.
@@ -119,19 +119,40 @@ func (o *AddOptions) newCommand(f cmdutil.Factory) *cobra.Command {
 	}
 	cmd.SetFlagErrorFunc(explainFlagError)
 	o.containerFlags.addFlags(cmd)
-	image := cmd.Flags().Lookup("image")
-	image.Value = notifyingValue{Value: image.Value, onSet: func() { o.argsBeforeImage = cmd.Flags().NArg() }}
-	cmd.Flags().BoolVar(&o.Client.ReadinessExempt, "readiness-exempt", o.Client.ReadinessExempt, i18n.T("If true, the container never affects the readiness of the pod."))
-	cmd.Flags().BoolVar(&o.Wait, "wait", o.Wait, i18n.T("If true, wait for the container to start, and fail if the kubelet reports an error within the next second."))
+	beforeSet(cmd, "image", func(string) error {
+		o.argsBeforeImage = cmd.Flags().NArg()
+		return nil
+	})
+	cmd.Flags().BoolVar(&o.Client.ReadinessExempt, "readiness-exempt", o.Client.ReadinessExempt, i18n.T("If true, the container does not affect the readiness of the pod. The default is true if the container has neither a readiness probe nor ports."))
+	cmd.Flags().String("wait", "false", i18n.T(`Must be "true", "ready" or "false". Wait for the container to start (true) or to be ready (ready), and fail if the kubelet reports an error within the next second.`))
+	cmd.Flags().Lookup("wait").NoOptDefVal = "true"
+	beforeSet(cmd, "wait", func(value string) error {
+		o.argsBeforeWait = cmd.Flags().NArg()
+		return o.setWait(value)
+	})
 	cmd.Flags().StringVar(&o.Restart, "restart", o.Restart, i18n.T("The restart policy of the container: Always, OnFailure or Never. The default is that of the pod."))
-	o.updateOptions.addFlags(cmd, "The length of time to wait for a name that is being discarded and, when --wait is set, for the container to start.")
+	o.updateOptions.addFlags(cmd, "The length of time to wait for a name that is being discarded and, when --wait is set, for the container to start or to be ready.")
 	o.updateOptions.addOutputFlags(cmd)
 	return cmd
+}
+
+// setWait parses a value of --wait.
+func (o *AddOptions) setWait(value string) (err error) {
+	if o.UntilReady = strings.EqualFold(value, "ready"); o.UntilReady {
+		o.Wait = true
+	} else if o.Wait, err = strconv.ParseBool(value); err != nil {
+		return errors.New("must be true, ready or false")
+	}
+	return nil
 }
 
 // Complete parses the arguments and gets the pod.
 func (o *AddOptions) Complete(f cmdutil.Factory, cmd *cobra.Command, args []string) error {
 	names, command := splitCommand(cmd, args)
+	// The value of --wait is optional, so a separate word would be the container's name.
+	if i := slices.Index(names, "ready"); i > 0 && i == o.argsBeforeWait && !o.UntilReady {
+		return cmdutil.UsageErrorf(cmd, `to wait until the container is ready, use --wait=ready; to name the container "ready", put that name before --wait`)
+	}
 	if len(names) < 1 || len(names) > 2 {
 		return cmdutil.UsageErrorf(cmd, "expected a pod and a container name; put the command after --")
 	}
@@ -157,6 +178,10 @@ func (o *AddOptions) Complete(f cmdutil.Factory, cmd *cobra.Command, args []stri
 	if o.Restart != "" {
 		o.Container.RestartPolicy = new(corev1.ContainerRestartPolicy(o.Restart))
 	}
+	if !cmd.Flags().Changed("readiness-exempt") {
+		o.isExemptByDefault = !servesTraffic(o.Container)
+		o.Client.ReadinessExempt = o.isExemptByDefault
+	}
 	if err := o.completeOutput(cmd); err != nil {
 		return err
 	}
@@ -171,6 +196,10 @@ func (o *AddOptions) Run(ctx context.Context) error {
 	effects := o.Client.EffectsOfAdding(o.Pod, o.Container)
 	if policy := o.Pod.Spec.RestartPolicy; policy == corev1.RestartPolicyNever || policy == corev1.RestartPolicyOnFailure {
 		// The container can outlive the others, and the pod is then neither Ready nor complete.
+		effects.Unready = true
+	}
+	// The default must not bypass the check in a cluster where the exemption has no effect.
+	if o.isExemptByDefault && o.versionWithoutExemptions() != "" {
 		effects.Unready = true
 	}
 	if err := o.validate(ctx, o.Pod, effects, o.Container); err != nil {
@@ -202,13 +231,15 @@ func (o *AddOptions) Run(ctx context.Context) error {
 // warnAboutEffects warns if the addition can affect the pod's Job, or else if it can take the pod
 // out of its Services.
 func (o *AddOptions) warnAboutEffects() {
-	if o.Client.ReadinessExempt {
+	if o.Client.ReadinessExempt && !o.isExemptByDefault {
 		o.warnIfExemptionsAreIgnored()
 	}
 	const effect = "pod %s is not ready whenever container %s is not ready; "
 	switch job := dynamiccontainers.JobOf(o.Pod); {
 	case job != "":
 		o.warn("Job %s waits for container %s to exit, and a failure of that container fails the pod; to prevent that, remove the container when you are done", job, o.Container.Name)
+	case o.isExemptByDefault:
+		o.warnIfExemptionsAreIgnored()
 	case o.Client.ReadinessExempt || !podutils.IsPodReady(o.Pod):
 	case o.DryRunStrategy != cmdutil.DryRunNone:
 		o.warn(effect+"to prevent that, use --readiness-exempt", o.Pod.Name, o.Container.Name)
@@ -217,11 +248,19 @@ func (o *AddOptions) warnAboutEffects() {
 	}
 }
 
-// waitForStart waits for the container to start, and fails if its command fails within startGrace.
+// waitForStart waits for the container to start or to be ready, and fails if its command fails
+// within startGrace.
 func (o *AddOptions) waitForStart(ctx context.Context, pod *corev1.Pod) (*corev1.Pod, error) {
 	name := o.Container.Name
-	pod, err := o.wait(ctx, pod, name, dynamiccontainers.Started)
+	milestone := dynamiccontainers.Started
+	if o.UntilReady {
+		milestone = dynamiccontainers.Ready
+	}
+	pod, err := o.wait(ctx, pod, name, milestone)
 	if err != nil {
+		if status := dynamiccontainers.FindStatus(pod, name); status != nil && status.State.Running != nil {
+			err = fmt.Errorf("%w; the container is running, but not ready; to see the results of its probes, run: kubectl describe pod %s -n %s", err, pod.Name, pod.Namespace)
+		}
 		return pod, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, startGrace)
@@ -231,7 +270,7 @@ func (o *AddOptions) waitForStart(ctx context.Context, pod *corev1.Pod) (*corev1
 	} else if err != nil {
 		return pod, err
 	}
-	if exit := dynamiccontainers.LastExit(dynamiccontainers.FindStatus(pod, name)); exit.ExitCode != 0 {
+	if exit := dynamiccontainers.LastExit(dynamiccontainers.FindStatus(pod, name)); exit.ExitCode != 0 || o.UntilReady {
 		return pod, fmt.Errorf("container %s was added, but exited with code %d (%s); to see why, run: kubectl logs %s -c %s -n %s",
 			name, exit.ExitCode, exit.Reason, pod.Name, name, pod.Namespace)
 	}

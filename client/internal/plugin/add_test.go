@@ -17,6 +17,7 @@ limitations under the License.
 package plugin
 
 import (
+	"cmp"
 	"errors"
 	"strings"
 	"testing"
@@ -25,7 +26,9 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/version"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
+	fakediscovery "k8s.io/client-go/discovery/fake"
 	clienttesting "k8s.io/client-go/testing"
 )
 
@@ -96,6 +99,78 @@ func TestAddDoesNotTakeACommandForAName(t *testing.T) {
 		}
 		if err := o.Complete(nil, cmd, cmd.Flags().Args()); strings.Contains(err.Error(), `to run the command "sh"`) != wantRejected {
 			t.Errorf("%s: got the error %v", args, err)
+		}
+	}
+}
+
+func TestAddWaitFlag(t *testing.T) {
+	for args, want := range map[string]struct {
+		wait, untilReady bool
+		err              string
+	}{
+		"web w":                     {},
+		"web w --wait":              {wait: true},
+		"web w --wait=true":         {wait: true},
+		"web w --wait=false":        {},
+		"web w --wait=ready":        {wait: true, untilReady: true},
+		"web w --wait=ready --wait": {wait: true},
+		"web ready --wait":          {wait: true},
+		"web w --wait=soon":         {err: "must be true, ready or false"},
+		"web --wait ready":          {wait: true, err: "use --wait=ready"},
+		"web w --wait ready":        {wait: true, err: "use --wait=ready"},
+	} {
+		o := NewAddOptions(genericiooptions.NewTestIOStreamsDiscard())
+		cmd := o.newCommand(nil)
+		err := cmd.ParseFlags(strings.Fields(args))
+		if err == nil {
+			// Without --image, Complete ends before it needs a cluster.
+			err = o.Complete(nil, cmd, cmd.Flags().Args())
+		}
+		if o.Wait != want.wait || o.UntilReady != want.untilReady || !matchesError(err, cmp.Or(want.err, "--image is required")) {
+			t.Errorf("%s: got wait=%t, untilReady=%t and error %v, want %+v", args, o.Wait, o.UntilReady, err, want)
+		}
+	}
+}
+
+func TestAddWaitsUntilReady(t *testing.T) {
+	ready := running
+	ready.Ready = true
+	for name, tc := range map[string]struct {
+		statuses []corev1.ContainerStatus
+		wantErr  string
+	}{
+		"becomes ready":     {statuses: []corev1.ContainerStatus{running, running, running, running, ready}},
+		"is never ready":    {statuses: []corev1.ContainerStatus{running}, wantErr: "the container is running, but not ready"},
+		"exits before":      {statuses: []corev1.ContainerStatus{running, exited(0)}, wantErr: "before it was ready"},
+		"exits right after": {statuses: []corev1.ContainerStatus{ready, exited(0)}, wantErr: "exited with code 0"},
+		"has no image":      {statuses: []corev1.ContainerStatus{failing("ErrImagePull", "")}, wantErr: "ErrImagePull"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				node := newFakeNode(t, newPod("main"), tc.statuses...)
+				node.interval = startGrace / 2
+				o := &AddOptions{updateOptions: node.options(genericiooptions.NewTestIOStreamsDiscard()), Wait: true, UntilReady: true, Container: &corev1.Container{Name: "new", Image: "new:1"}}
+				if err := o.Run(t.Context()); !matchesError(err, tc.wantErr) {
+					t.Errorf("got error %v, want %q", err, tc.wantErr)
+				}
+				if tc.wantErr == "" && !node.pod().Status.ContainerStatuses[0].Ready {
+					t.Error("the container is not ready")
+				}
+			})
+		})
+	}
+}
+
+func TestDefaultExemptionDoesNotHideADeletionRisk(t *testing.T) {
+	for gitVersion, wantErr := range map[string]string{"v1.37.3+dynamic": "", "v1.38.0": "agent-sandbox deletes"} {
+		pod := newPod("main")
+		pod.Labels = map[string]string{"agents.x-k8s.io/warm-pool-sandbox": "a"}
+		node := newFakeNode(t, pod)
+		node.Discovery().(*fakediscovery.FakeDiscovery).FakedServerVersion = &version.Info{GitVersion: gitVersion}
+		o := &AddOptions{updateOptions: node.options(genericiooptions.NewTestIOStreamsDiscard()), isExemptByDefault: true, Container: &corev1.Container{Name: "new", Image: "new:1"}}
+		o.Client.ReadinessExempt = true
+		if err := o.Run(t.Context()); !matchesError(err, wantErr) {
+			t.Errorf("%s: got error %v, want %q", gitVersion, err, wantErr)
 		}
 	}
 }

@@ -320,7 +320,7 @@ func withHint(err error, pod *corev1.Pod) error {
 	case strings.Contains(status.ErrStatus.Message, "kueue.x-k8s.io/managed=true"):
 		hinted.ErrStatus.Message += "; do not add that label, because Kueue deletes such a pod after any change to its containers"
 	case apierrors.IsForbidden(err) && strings.Contains(status.ErrStatus.Message, "exceeded quota: "):
-		hinted.ErrStatus.Message += "; lower the requests and limits, or first release quota with kubectl dynamic remove --wait"
+		hinted.ErrStatus.Message += "; lower the requests and limits, or first release quota with kubectl dynamic remove"
 	case apierrors.IsAlreadyExists(err):
 		hinted.ErrStatus.Message += fmt.Sprintf(" in pod %s; use another name", pod.Name)
 	default:

@@ -19,21 +19,37 @@ package plugin
 import (
 	"strings"
 
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/version"
 )
 
-// warnIfExemptionsAreIgnored warns if the cluster runs Kubernetes 1.38 or later, which accepts the
-// annotation without any effect. This project's API server sends its own warning if the pod's node
-// lacks support.
+// servesTraffic returns true if the container shows that the pod's clients depend on it. By
+// default, "add" exempts any other container from pod readiness, because a task that has exited
+// would take the pod out of its Services.
+func servesTraffic(container *corev1.Container) bool {
+	return container.ReadinessProbe != nil || len(container.Ports) > 0
+}
+
+// warnIfExemptionsAreIgnored warns if the cluster has no exemptions. This project's API server
+// sends its own warning if the pod's node lacks support.
 func (o *updateOptions) warnIfExemptionsAreIgnored() {
 	if o.Quiet {
 		return
 	}
+	if gitVersion := o.versionWithoutExemptions(); gitVersion != "" {
+		o.warn("Kubernetes %s cannot exempt containers from pod readiness; on a node with that version, a pod leaves its Services while an added container is not ready", gitVersion)
+	}
+}
+
+// versionWithoutExemptions returns the cluster's version if it is Kubernetes 1.38 or later, which
+// accepts the annotation without any effect. Otherwise, it returns "".
+func (o *updateOptions) versionWithoutExemptions() string {
 	info, err := o.Clientset.Discovery().ServerVersion()
 	if err != nil || strings.Contains(info.GitVersion, "+dynamic") {
-		return
+		return ""
 	}
 	if v, err := version.ParseGeneric(info.GitVersion); err == nil && v.AtLeast(version.MajorMinor(1, 38)) {
-		o.warn("Kubernetes %s cannot exempt containers from pod readiness; on a node with that version, a pod leaves its Services while an added container is not ready", info.GitVersion)
+		return info.GitVersion
 	}
+	return ""
 }

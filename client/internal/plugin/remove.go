@@ -18,7 +18,6 @@ package plugin
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -41,16 +40,21 @@ var (
 	removeLong = templates.LongDesc(i18n.T(`
 		Remove containers from a running pod.
 
-		The kubelet terminates the containers gracefully, using the pod's termination grace period. It retains the statuses
-		and logs of up to ten removed containers, unless you use --discard. A volume that was added with --volume is removed together with the last
-		container that mounts it.`))
+		The kubelet terminates the containers gracefully, using the pod's termination grace period. This command waits until
+		they have terminated, unless you use --wait=false. The kubelet retains the statuses and logs of up to ten removed
+		containers, unless you use --discard. A volume that was added with --volume is removed together with the last
+		container that mounts it.
+
+		A pod whose containers are all exempt from pod readiness is not ready. If the removal would leave such a pod, the same
+		update ends the exemptions of the running containers, except for those of "kubectl dynamic run". If these containers
+		are still starting, this command first waits for them.`))
 
 	removeExample = templates.Examples(i18n.T(`
 		# Remove the container shell from the pod web
 		kubectl dynamic remove web shell
 
-		# Remove two containers in a single update, and wait for them to terminate
-		kubectl dynamic remove web worker-1 worker-2 --wait`))
+		# Remove two containers in a single update, without waiting for them to terminate
+		kubectl dynamic remove web worker-1 worker-2 --wait=false`))
 )
 
 // RemoveOptions holds the options for "kubectl dynamic remove".
@@ -65,7 +69,7 @@ type RemoveOptions struct {
 
 // NewRemoveOptions returns RemoveOptions with default values.
 func NewRemoveOptions(streams genericiooptions.IOStreams) *RemoveOptions {
-	return &RemoveOptions{updateOptions: newUpdateOptions(streams, 5*time.Minute)}
+	return &RemoveOptions{updateOptions: newUpdateOptions(streams, 5*time.Minute), Wait: true}
 }
 
 // NewCmdRemove returns the "kubectl dynamic remove" command.
@@ -83,10 +87,10 @@ func NewCmdRemove(f cmdutil.Factory, streams genericiooptions.IOStreams) *cobra.
 			cmdutil.CheckErr(o.Run(cmd.Context()))
 		},
 	}
-	cmd.Flags().BoolVar(&o.Wait, "wait", o.Wait, i18n.T("If true, wait for the containers to terminate."))
+	cmd.Flags().BoolVar(&o.Wait, "wait", o.Wait, i18n.T("If true, wait for the containers to terminate. A dry run never waits."))
 	cmd.Flags().BoolVar(&o.IgnoreNotFound, "ignore-not-found", o.IgnoreNotFound, i18n.T("If true, treat a missing pod or container as already removed."))
 	cmd.Flags().BoolVar(&o.Discard, "discard", o.Discard, i18n.T("If true, delete the statuses and logs of the containers after they have terminated. This also applies to containers that were removed earlier."))
-	o.updateOptions.addFlags(cmd, "The length of time to wait for each container to terminate when --wait is set.")
+	o.updateOptions.addFlags(cmd, "The length of time to wait for each container, unless you use --wait=false.")
 	o.updateOptions.addOutputFlags(cmd)
 	return cmd
 }
@@ -100,8 +104,8 @@ func (o *RemoveOptions) Complete(f cmdutil.Factory, cmd *cobra.Command, args []s
 	if err := o.completeOutput(cmd); err != nil {
 		return err
 	}
-	if o.Wait && o.DryRunStrategy != cmdutil.DryRunNone {
-		return errors.New("--wait cannot be used with --dry-run")
+	if o.DryRunStrategy != cmdutil.DryRunNone {
+		o.Wait = false
 	}
 	err := o.complete(f, args[0])
 	if o.IgnoreNotFound && apierrors.IsNotFound(err) {
@@ -128,34 +132,63 @@ func (o *RemoveOptions) Run(ctx context.Context) error {
 		if pod, err = o.remove(ctx, names); err != nil {
 			return err
 		}
+		o.warnIfAllAreExempt(pod)
 		o.warnAboutRetainedSecrets(names)
 	}
 	if o.Wait {
 		// A container that is no longer in the spec can still be terminating.
 		for _, name := range o.Names {
-			if pod, err = o.wait(ctx, pod, name, dynamiccontainers.Removed); o.IgnoreNotFound && apierrors.IsNotFound(err) {
+			if pod, err = o.wait(ctx, pod, name, terminated); o.IgnoreNotFound && apierrors.IsNotFound(err) {
 				break
 			} else if err != nil {
 				return fmt.Errorf("container %s is removed from the spec, but may still be running: %w", name, err)
 			}
 		}
 	}
-	volumes := withVolumes(dynamiccontainers.OrphanedVolumes(o.Pod, names...))
-	switch len(names) {
-	case 0:
+	if len(names) == 0 {
 		return nil
-	case 1:
-		return o.print(pod, "container %s removed%s", names[0], volumes)
 	}
-	return o.print(pod, "containers %s removed%s", strings.Join(names, ", "), volumes)
+	volumes := withVolumes(dynamiccontainers.OrphanedVolumes(o.Pod, names...))
+	if !o.Wait {
+		return o.print(pod, "removal of %s%s requested", containerList(names), volumes)
+	}
+	return o.print(pod, "%s removed%s", containerList(names), volumes)
 }
 
 func (o *RemoveOptions) remove(ctx context.Context, names []string) (*corev1.Pod, error) {
+	if dynamiccontainers.MayEndExemptions(o.Pod, names...) {
+		return o.removeAndEndExemptions(ctx, names)
+	}
 	if !o.Discard || o.DryRunStrategy == cmdutil.DryRunClient {
 		return o.replace(ctx, names)
 	}
 	pod, err := o.Client.Discard(ctx, o.Pod, names...)
 	return pod, withHint(err, o.Pod)
+}
+
+// terminated is the milestone Removed, which a container also reaches if its pod has not started or
+// has completed without it. The kubelet might never report the removal for such a pod.
+func terminated(pod *corev1.Pod, name string) (bool, error) {
+	status := dynamiccontainers.FindStatus(pod, name)
+	switch pod.Status.Phase {
+	case corev1.PodPending:
+		if status == nil {
+			return true, nil
+		}
+	case corev1.PodSucceeded, corev1.PodFailed:
+		if status == nil || status.State.Running == nil {
+			return true, nil
+		}
+	}
+	return dynamiccontainers.Removed(pod, name)
+}
+
+// containerList returns "container a" or "containers a, b".
+func containerList(names []string) string {
+	if len(names) == 1 {
+		return "container " + names[0]
+	}
+	return "containers " + strings.Join(names, ", ")
 }
 
 // existingNames returns the names of the containers to remove from the spec.

@@ -82,7 +82,7 @@ func TestRemoveIgnoreNotFound(t *testing.T) {
 		wantOut, wantErr string
 	}{
 		"missing":           {names: []string{"missing"}},
-		"some are missing":  {names: []string{"missing", "server", "server"}, wantOut: "pod/p container server removed\n"},
+		"some are missing":  {names: []string{"missing", "server", "server"}, wantOut: "pod/p removal of container server requested\n"},
 		"sidecar container": {names: []string{"sidecar"}, wantErr: "only regular containers can be removed"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -95,5 +95,31 @@ func TestRemoveIgnoreNotFound(t *testing.T) {
 				t.Errorf("got %q and error %v, want %q and %q", out, err, tc.wantOut, tc.wantErr)
 			}
 		})
+	}
+}
+
+func TestRemoveDoesNotWaitForAPodThatIsNotRunning(t *testing.T) {
+	allocated := exited(0)
+	allocated.Resources = &corev1.ResourceRequirements{}
+	for name, tc := range map[string]struct {
+		phase  corev1.PodPhase
+		status *corev1.ContainerStatus
+		want   bool
+	}{
+		"not scheduled":           {phase: corev1.PodPending, want: true},
+		"completed":               {phase: corev1.PodSucceeded, status: &allocated, want: true},
+		"failed with its node":    {phase: corev1.PodFailed, status: &running},
+		"removal is not observed": {phase: corev1.PodRunning},
+		"can still restart":       {phase: corev1.PodRunning, status: &allocated},
+	} {
+		pod := newPod("main")
+		pod.Generation, pod.Status.Phase = 2, tc.phase
+		if tc.status != nil {
+			pod.Status.ContainerStatuses = []corev1.ContainerStatus{*tc.status}
+			pod.Status.ContainerStatuses[0].Name = "w"
+		}
+		if got, err := terminated(pod, "w"); got != tc.want || err != nil {
+			t.Errorf("%s: got %t and error %v, want %t", name, got, err, tc.want)
+		}
 	}
 }
