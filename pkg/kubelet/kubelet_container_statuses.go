@@ -132,18 +132,19 @@ func (kl *Kubelet) updateDynamicPodPhase(logger klog.Logger, pod *v1.Pod, podSta
 
 // dynamicPodPhase returns the phase of a dynamic pod. The pod stays Running while any regular
 // container is about to start or is terminating, unless init containers other than sidecars must
-// run again. The pod fails if a container can never start.
+// run again. The pod fails if a container can never start. Temporary containers do not count.
 func dynamicPodPhase(logger klog.Logger, pod *v1.Pod, podStatus *kubecontainer.PodStatus, oldPodStatus, s *v1.PodStatus, podIsTerminal bool) v1.PodPhase {
 	// A terminal phase is final.
 	if podutil.IsPodPhaseTerminal(oldPodStatus.Phase) {
 		return oldPodStatus.Phase
 	}
 
-	isBusy := len(podStatus.Operations.InProgress()) > 0 || len(podStatus.TerminatingStatuses()) > 0
+	workload := workloadOf(pod)
+	isBusy := isWorkloadBusy(workload, podStatus)
 	// The restart of a sidecar does not keep a pod from completing.
-	hasPendingRestarts := slices.ContainsFunc(pod.Spec.Containers, func(c v1.Container) bool { return podStatus.PendingRestarts.Has(c.Name) })
+	hasPendingRestarts := slices.ContainsFunc(workload.Spec.Containers, func(c v1.Container) bool { return podStatus.PendingRestarts.Has(c.Name) })
 	hasPendingStarts := s.Phase == v1.PodPending || hasPendingRestarts
-	isIdle := !isBusy && len(podStatus.GetRunningContainerStatuses()) == 0
+	isIdle := !isBusy && !isWorkloadRunning(workload, podStatus)
 	isStopped := podIsTerminal || (isIdle && !canStartContainers(pod, podStatus, oldPodStatus))
 	if isStopped {
 		// A container that still has to start or restart never will.

@@ -93,6 +93,7 @@ func (kl *Kubelet) prepareDynamicPodSync(ctx context.Context, pod *v1.Pod, podSt
 		reported = &cached
 	}
 	kl.collectOperationResults(pod, podStatus, reported)
+	podStatus.Abandoned = kl.watchAttachedContainers(pod, podStatus)
 	plan := kl.dynamicRuntime.PreparePodSync(ctx, pod, podStatus, reported)
 	kl.removeOrphanedContainerDirs(klog.FromContext(ctx), pod, podStatus)
 	kl.removeUnusedMountpoints(klog.FromContext(ctx), pod, podStatus.VolumesOfRemovedContainers(pod))
@@ -187,6 +188,7 @@ func (kl *Kubelet) killPodAndOperations(ctx context.Context, pod *v1.Pod, podSta
 	if !podStatus.Dynamic {
 		return kl.killPod(ctx, pod, runningPod, gracePeriod)
 	}
+	kl.attachments.RemovePod(pod.UID)
 	if err := kl.killPod(ctx, pod, kl.dynamicRuntime.CancelStarts(ctx, podStatus), gracePeriod); err != nil {
 		return err
 	}

@@ -60,13 +60,17 @@ type DynamicStatus struct {
 	// dynamic, and a nil tracker has no operations.
 	Operations *Operations
 
-	// DynamicRuntime.PreparePodSync sets the remaining fields, in a dynamic pod only.
+	// DynamicRuntime.PreparePodSync sets the next two fields, in a dynamic pod only.
 
 	// PendingRestarts holds the containers that the kubelet has stopped in order to restart them. They
 	// restart regardless of their restart policy.
 	PendingRestarts sets.Set[string]
 	// ResourceWaits maps each container whose first start must wait for resources to an explanation.
 	ResourceWaits map[string]string
+
+	// Abandoned holds the attached temporary containers that must stop, because they have no client.
+	// The kubelet sets it for each sync of a dynamic pod.
+	Abandoned sets.Set[string]
 }
 
 type (
@@ -89,6 +93,8 @@ type ContainerOperation struct {
 	Container *v1.Container
 	// Generation identifies an allocated container among those with the same name.
 	Generation int64
+	// Temporary is true if the container is temporary, or was until its removal.
+	Temporary bool
 	// SandboxID is the sandbox to start the container in.
 	SandboxID string
 	// Resources is what the container holds once it starts. It is nil for an ephemeral container.

@@ -20,3 +20,7 @@ package events
 // running pod. It is also the reason of the PodResizeInProgress condition while removed containers
 // terminate.
 const ContainersChanged = "ContainersChanged"
+
+// OutputLogged is the reason of the event for an attached temporary container whose output is
+// written to the node's disk, because the pod logs directory does not allow devices.
+const OutputLogged = "OutputLogged"

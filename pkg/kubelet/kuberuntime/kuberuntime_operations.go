@@ -203,6 +203,7 @@ func runOperation(ctx context.Context, pod *v1.Pod, podStatus *kubecontainer.Pod
 		syncResult.AddSyncResult(operation.Result)
 		return run(ctx, nil)
 	}
+	operation.Temporary = isTemporaryOperation(pod, podStatus, operation)
 	ctx = kubecontainer.WithOperationLogger(ctx, ops, pod, operation.Name)
 	if !podStatus.Dynamic && ops.IsDetached() && !isFirstInNewSandbox(pod, podStatus, operation) {
 		kubecontainer.OperationLogger(ctx).V(4).Info("Leaving container action to the next sync because the pod has become dynamic", "action", operation.Action)

@@ -56,6 +56,8 @@ type stopCheckpoint struct {
 	Deadline time.Time `json:"deadline,omitzero"`
 	// PreStopDone is true once the preStop hook has returned.
 	PreStopDone bool `json:"preStopDone,omitempty"`
+	// Interrupted is true once a temporary container has been told to stop. See reportInterruption.
+	Interrupted bool `json:"interrupted,omitempty"`
 	// Restart is true if the container must start again, regardless of its restart policy.
 	Restart bool `json:"restart,omitempty"`
 	// PreviousExit is when the attempt before this runtime container exited, or zero if there is none.
@@ -130,14 +132,16 @@ func writeJSON(path string, value any) error {
 
 // clearStaleStopCheckpoints clears the checkpoints of containers that the sync keeps running, for
 // example because an image update was reverted while the kubelet was down. The next stop of such a
-// container starts from the beginning.
+// container starts from the beginning. The container may still exit because of the earlier signal.
 func (m *kubeGenericRuntimeManager) clearStaleStopCheckpoints(logger klog.Logger, pod *v1.Pod, podStatus *kubecontainer.PodStatus, changes *podActions) {
 	if !kubecontainer.AllocatesPodSpec(pod) || changes.KillPod {
 		return
 	}
 	for _, s := range podStatus.GetRunningContainerStatuses() {
 		if !podStatus.HasOperation(s.Name) && !isKilled(changes, s.Name) {
-			m.updateStopCheckpoint(logger, pod, s.Name, s.ID, func(c *stopCheckpoint) { *c = stopCheckpoint{ContainerID: s.ID.ID} })
+			m.updateStopCheckpoint(logger, pod, s.Name, s.ID, func(c *stopCheckpoint) {
+				*c = stopCheckpoint{ContainerID: s.ID.ID, Interrupted: c.Interrupted}
+			})
 		}
 	}
 }
@@ -259,15 +263,19 @@ func (m *kubeGenericRuntimeManager) remainingGracePeriod(logger klog.Logger, pod
 // checkpointed, and then makes a call that tells the container to stop.
 func (m *kubeGenericRuntimeManager) withinGracePeriod(logger klog.Logger, pod *v1.Pod, name string, id kubecontainer.ContainerID, gracePeriod int64, call func() error) error {
 	began := time.Now()
-	var previous time.Time
+	var previous stopCheckpoint
 	m.updateStopCheckpoint(logger, pod, name, id, func(c *stopCheckpoint) {
-		previous = c.Deadline
+		previous = *c
 		c.limitDeadline(gracePeriod)
+		c.Interrupted = c.Interrupted || podcontainers.IsTemporary(pod, name)
 	})
 	err := call()
 	if grpcstatus.Code(err) == codes.Unavailable && time.Since(began) < signalDelay {
 		// The runtime is down, so the call has not reached the container.
-		m.updateStopCheckpoint(logger, pod, name, id, func(c *stopCheckpoint) { c.Deadline = previous })
+		m.updateStopCheckpoint(logger, pod, name, id, func(c *stopCheckpoint) {
+			c.Deadline = previous.Deadline
+			c.Interrupted = previous.Interrupted
+		})
 	}
 	return err
 }

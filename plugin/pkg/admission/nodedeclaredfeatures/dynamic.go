@@ -24,14 +24,16 @@ import (
 	"k8s.io/apiserver/pkg/admission"
 	"k8s.io/apiserver/pkg/warning"
 	"k8s.io/component-helpers/nodedeclaredfeatures/features/readinessexemption"
+	"k8s.io/component-helpers/nodedeclaredfeatures/features/temporarycontainers"
 	"k8s.io/component-helpers/podcontainers"
 	"k8s.io/kubernetes/pkg/apis/core"
 	"k8s.io/kubernetes/pkg/apis/core/validation"
 )
 
-// warnAboutReadinessExemptions warns if an update adds an exempt container on a node that ignores
-// the exemption. The update is still admitted, so that the same client works on every node.
-func (p *Plugin) warnAboutReadinessExemptions(ctx context.Context, a admission.Attributes) {
+// warnAboutOptionalFeatures warns if an update adds an exempt or a temporary container on a node
+// that lacks that feature. The update is still admitted, so that the same client works on every
+// node. Clients recognize a warning by the name of its feature.
+func (p *Plugin) warnAboutOptionalFeatures(ctx context.Context, a admission.Attributes) {
 	pod, isPod := a.GetObject().(*core.Pod)
 	oldPod, isUpdate := a.GetOldObject().(*core.Pod)
 	if !isPod || !isUpdate || a.GetSubresource() != core.PodSubresourceDynamic {
@@ -39,13 +41,37 @@ func (p *Plugin) warnAboutReadinessExemptions(ctx context.Context, a admission.A
 	}
 	// If the node is unknown, validatePod denies the addition.
 	node, err := p.nodeLister.Get(pod.Spec.NodeName)
-	if err != nil || slices.Contains(node.Status.DeclaredFeatures, readinessexemption.Feature.Name()) {
+	if err != nil {
 		return
 	}
 	for _, i := range validation.DiffContainers(&pod.Spec, &oldPod.Spec).Added {
-		if name := pod.Spec.Containers[i].Name; podcontainers.HasReadinessExemption(pod.Annotations, name) {
-			warning.AddWarning(ctx, "", fmt.Sprintf("container %q affects the readiness of the pod, because node %q does not declare the feature %s; upgrade its kubelet",
-				name, node.Name, readinessexemption.Feature.Name()))
+		container := &pod.Spec.Containers[i]
+		warnUnlessDeclared := func(feature, effect, fix string) {
+			if !slices.Contains(node.Status.DeclaredFeatures, feature) {
+				warning.AddWarning(ctx, "", fmt.Sprintf("container %q %s, because node %q does not declare the feature %s; %s",
+					container.Name, effect, node.Name, feature, fix))
+			}
+		}
+		if podcontainers.HasReadinessExemption(pod.Annotations, container.Name) {
+			warnUnlessDeclared(readinessexemption.Feature.Name(), "affects the readiness of the pod", "upgrade its kubelet")
+		}
+		if effect := effectOfTemporaryContainer(container); effect != "" {
+			warnUnlessDeclared(temporarycontainers.Feature.Name(), effect, "upgrade its kubelet, and mount its podLogsDir without nodev")
 		}
 	}
+}
+
+// effectOfTemporaryContainer says what an added container may do on a node that does not declare
+// TemporaryContainers. It returns an empty string if the container is not temporary.
+func effectOfTemporaryContainer(container *core.Container) string {
+	for _, env := range container.Env {
+		if env.Name != podcontainers.TemporaryEnvName {
+			continue
+		}
+		if env.Value == podcontainers.TemporaryAttached {
+			return "may write its output to the node's disk, outlast its client and affect the phase of the pod"
+		}
+		return "may affect the phase of the pod"
+	}
+	return ""
 }

@@ -77,15 +77,20 @@ type warningCounter int
 
 func (c *warningCounter) AddWarning(_, _ string) { *c++ }
 
-func TestWarningAboutReadinessExemptions(t *testing.T) {
+func TestWarningAboutOptionalFeatures(t *testing.T) {
 	for name, tc := range map[string]struct {
-		declared []string
-		exempt   string
-		want     warningCounter
+		declared  []string
+		exempt    string
+		temporary string
+		want      warningCounter
 	}{
-		"the node supports exemptions":      {declared: []string{"DynamicContainersReadinessExemption"}, exempt: "added"},
-		"the node ignores exemptions":       {exempt: "added", want: 1},
-		"the added container is not exempt": {exempt: "main"},
+		"the node supports exemptions":           {declared: []string{"DynamicContainersReadinessExemption"}, exempt: "added"},
+		"the node ignores exemptions":            {exempt: "added", want: 1},
+		"the added container is not exempt":      {exempt: "main"},
+		"the node supports temporary containers": {declared: []string{"TemporaryContainers"}, temporary: "attached"},
+		"the node logs an attached container":    {temporary: "attached", want: 1},
+		"the node ignores a logged container":    {temporary: "logged", want: 1},
+		"the node lacks both features":           {exempt: "added", temporary: "attached", want: 2},
 	} {
 		t.Run(name, func(t *testing.T) {
 			plugin, err := NewPlugin()
@@ -102,7 +107,11 @@ func TestWarningAboutReadinessExemptions(t *testing.T) {
 			pod := old.DeepCopy()
 			pod.Generation = 2
 			pod.Annotations = map[string]string{"readiness-exempt.dynamic-containers/" + tc.exempt: "true"}
-			pod.Spec.Containers = append(pod.Spec.Containers, core.Container{Name: "added"})
+			added := core.Container{Name: "added", Env: []core.EnvVar{{Name: "OTHER", Value: "attached"}}}
+			if tc.temporary != "" {
+				added.Env = append(added.Env, core.EnvVar{Name: "DYNAMIC_CONTAINER_TEMPORARY", Value: tc.temporary})
+			}
+			pod.Spec.Containers = append(pod.Spec.Containers, added)
 
 			var got warningCounter
 			err = plugin.Validate(warning.WithWarningRecorder(t.Context(), &got), podadmissiontesting.DynamicUpdate(pod, old, nil), nil)

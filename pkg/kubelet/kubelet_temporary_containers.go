@@ -1,0 +1,129 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package kubelet
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+
+	v1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
+	utilfeature "k8s.io/apiserver/pkg/util/feature"
+	"k8s.io/component-helpers/podcontainers"
+	"k8s.io/klog/v2"
+	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
+	"k8s.io/kubernetes/pkg/features"
+	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
+	"k8s.io/kubernetes/pkg/kubelet/logs"
+	utilfs "k8s.io/kubernetes/pkg/util/filesystem"
+)
+
+// A temporary container is a command that runs next to the pod's workload. It does not affect the
+// pod's phase. If it is attached, it also has no log, and stops after its client is gone. See
+// podcontainers.TemporaryEnvName.
+
+// withUpdateCondition returns the pod with the DynamicallyUpdated condition, if the latest version
+// of the pod has it. A sync uses the latest allocation, which can be newer than the rest of its
+// pod. Without the condition, the sync would start a temporary container as an ordinary one.
+func (kl *Kubelet) withUpdateCondition(pod *v1.Pod, podStatus *kubecontainer.PodStatus) *v1.Pod {
+	if !podStatus.Dynamic || podcontainers.IsDynamicallyUpdated(pod) {
+		return pod
+	}
+	latest, ok := kl.podManager.GetPodByUID(pod.UID)
+	if !ok {
+		return pod
+	}
+	_, condition := podutil.GetPodCondition(&latest.Status, v1.DynamicallyUpdated)
+	if condition == nil {
+		return pod
+	}
+	updated := *pod
+	updated.Status.Conditions = append(slices.Clone(pod.Status.Conditions), *condition)
+	return &updated
+}
+
+// workloadOf returns the allocated pod with only the containers that decide its phase.
+func workloadOf(pod *v1.Pod) *v1.Pod {
+	if !kubecontainer.AllocatesPodSpec(pod) {
+		return pod
+	}
+	return podcontainers.WithoutTemporary(pod)
+}
+
+// isWorkloadBusy returns true if a container has an operation in progress or is terminating. It
+// ignores the temporary containers that are not in the workload, including removed ones.
+func isWorkloadBusy(workload *v1.Pod, podStatus *kubecontainer.PodStatus) bool {
+	for _, op := range podStatus.Operations.InProgress() {
+		if !op.Value.Temporary || podcontainers.Find(workload.Spec.Containers, op.Value.Name) != nil {
+			return true
+		}
+	}
+	return slices.ContainsFunc(podStatus.TerminatingStatuses(), func(s *kubecontainer.Status) bool { return !s.Temporary })
+}
+
+// isWorkloadRunning returns true if any type of container in the workload is running.
+func isWorkloadRunning(workload *v1.Pod, podStatus *kubecontainer.PodStatus) bool {
+	return slices.ContainsFunc(podStatus.GetRunningContainerStatuses(), func(s *kubecontainer.Status) bool {
+		return kubecontainer.GetContainerSpec(workload, s.Name) != nil
+	})
+}
+
+// watchAttachedContainers returns the attached temporary containers that have been abandoned, and
+// makes the pod sync again when another one is.
+func (kl *Kubelet) watchAttachedContainers(pod *v1.Pod, podStatus *kubecontainer.PodStatus) sets.Set[string] {
+	var ids []kubecontainer.ContainerID
+	abandoned := sets.New[string]()
+	for _, s := range podStatus.GetRunningContainerStatuses() {
+		// A client does not attach until the container is reported as running.
+		if !podcontainers.IsTemporaryAttached(pod, s.Name) || podStatus.IsStarting(s) {
+			continue
+		}
+		ids = append(ids, s.ID)
+		if kl.attachments.IsAbandoned(pod.UID, s.ID) {
+			abandoned.Insert(s.Name)
+		}
+	}
+	uid := pod.UID
+	kl.attachments.Watch(uid, ids, func() { kl.podWorkers.RequestSync(uid) })
+	return abandoned
+}
+
+// supportsNullDeviceLogs returns true if the kubelet can discard the output of attached temporary
+// containers. It tries to, because the answer depends on mount options and on privileges.
+func (kl *Kubelet) supportsNullDeviceLogs(logger klog.Logger) bool {
+	if !utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) {
+		return false
+	}
+	if err := probeNullDevice(kl.getPodLogsDir()); err != nil {
+		logger.Info("Not declaring the TemporaryContainers feature, because the pod logs directory does not allow devices", "path", kl.getPodLogsDir(), "err", err)
+		return false
+	}
+	return true
+}
+
+func probeNullDevice(dir string) error {
+	// The kubelet discovers its features before setupDataDirs creates the directory.
+	if err := utilfs.MkdirAll(dir, 0750); err != nil {
+		return err
+	}
+	path := filepath.Join(dir, "null-device-probe")
+	if err := logs.CreateNullDevice(path); err != nil {
+		return err
+	}
+	return os.Remove(path)
+}

@@ -1,0 +1,127 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package kubelet
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	v1 "k8s.io/api/core/v1"
+	"k8s.io/component-helpers/podcontainers"
+	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
+	"k8s.io/kubernetes/pkg/kubelet/logs"
+)
+
+// podWithCommand returns a pod that does not restart, with the containers "main" and "command". The
+// second one is temporary.
+func podWithCommand() *v1.Pod {
+	pod := podOfContainers("main", "command")
+	pod.Spec.RestartPolicy = v1.RestartPolicyNever
+	pod.Spec.Containers[1].Env = []v1.EnvVar{{Name: podcontainers.TemporaryEnvName, Value: podcontainers.TemporaryAttached}}
+	pod.Status.Conditions = []v1.PodCondition{{Type: v1.DynamicallyUpdated, Status: v1.ConditionTrue}}
+	return pod
+}
+
+func TestPhaseWithTemporaryContainer(t *testing.T) {
+	running := &kubecontainer.Status{State: kubecontainer.ContainerStateRunning}
+	succeeded := &kubecontainer.Status{State: kubecontainer.ContainerStateExited}
+	failed := &kubecontainer.Status{State: kubecontainer.ContainerStateExited, ExitCode: 1}
+	onlyMain := func(pod *v1.Pod) { pod.Spec.Containers = pod.Spec.Containers[:1] }
+	onlyCommand := func(pod *v1.Pod) { pod.Spec.Containers = pod.Spec.Containers[1:] }
+
+	for name, tc := range map[string]struct {
+		main, command *kubecontainer.Status
+		isStarting    bool
+		change        func(*v1.Pod)
+		want          v1.PodPhase
+	}{
+		"the command runs":               {main: succeeded, command: running, want: v1.PodSucceeded},
+		"the command has failed":         {main: succeeded, command: failed, want: v1.PodSucceeded},
+		"the command is terminating":     {main: succeeded, command: running, change: onlyMain, want: v1.PodSucceeded},
+		"the workload runs":              {main: running, command: failed, want: v1.PodRunning},
+		"only the command runs":          {command: running, change: onlyCommand, want: v1.PodRunning},
+		"only the command is restarting": {command: failed, isStarting: true, change: onlyCommand, want: v1.PodRunning},
+		"only the command has failed":    {command: failed, change: onlyCommand, want: v1.PodFailed},
+		"the pod lacks the condition": {
+			main: succeeded, command: running, change: func(pod *v1.Pod) { pod.Status.Conditions = nil }, want: v1.PodRunning,
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			tCtx, testKubelet := newDynamicKubelet(t, true)
+			kl := testKubelet.kubelet
+			pod := podWithCommand()
+			if tc.change != nil {
+				tc.change(pod)
+			}
+			kl.podManager.AddPod(pod)
+			podStatus := &kubecontainer.PodStatus{ID: pod.UID}
+			for name, template := range map[string]*kubecontainer.Status{"main": tc.main, "command": tc.command} {
+				if template != nil {
+					s := *template
+					s.Name, s.ID, s.StartedAt, s.Temporary = name, kubecontainer.ContainerID{Type: "test", ID: name}, time.Now(), name == "command"
+					podStatus.ContainerStatuses = append(podStatus.ContainerStatuses, &s)
+				}
+			}
+			podStatus = asDynamic(pod, podStatus, nil)
+			if tc.isStarting {
+				start := &kubecontainer.ContainerOperation{Action: kubecontainer.StartContainer, Name: "command", Temporary: true}
+				podStatus.Operations.Run(tCtx, start.Name, start, func(ctx context.Context, _ *kubecontainer.Operation) { <-ctx.Done() })
+				defer podStatus.Operations.CancelAllAndWait(kubecontainer.ErrPodStopping)
+			}
+
+			got := kl.generateAPIPodStatus(tCtx, pod, podStatus, false)
+			assert.Equal(t, tc.want, got.Phase)
+			assert.Empty(t, got.Reason)
+		})
+	}
+}
+
+func TestSyncWithAllocationThatIsNewerThanItsPod(t *testing.T) {
+	_, testKubelet := newDynamicKubelet(t, true)
+	kl := testKubelet.kubelet
+	kl.podManager.AddPod(podWithCommand())
+	stale := podWithCommand()
+	stale.Status.Conditions = nil
+
+	got := kl.withUpdateCondition(stale, asDynamic(stale, statusOfMain(), nil))
+	assert.True(t, podcontainers.IsTemporaryAttached(got, "command"))
+	assert.Empty(t, stale.Status.Conditions, "the argument is shared with other goroutines")
+}
+
+func TestSupportsNullDeviceLogs(t *testing.T) {
+	allowsDevices := logs.CreateNullDevice(filepath.Join(t.TempDir(), "device")) == nil
+	for name, enabled := range map[string]bool{"gate enabled": true, "gate disabled": false} {
+		t.Run(name, func(t *testing.T) {
+			tCtx, testKubelet := newDynamicKubelet(t, enabled)
+			kl := testKubelet.kubelet
+			kl.podLogsDirectory = filepath.Join(t.TempDir(), "pods")
+
+			assert.Equal(t, enabled && allowsDevices, kl.supportsNullDeviceLogs(tCtx.Logger()))
+			if enabled {
+				left, err := os.ReadDir(kl.podLogsDirectory)
+				require.NoError(t, err)
+				assert.Empty(t, left)
+			}
+		})
+	}
+}
