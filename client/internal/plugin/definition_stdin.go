@@ -44,7 +44,7 @@ func firstDocument(in io.Reader) (io.Reader, error) {
 			}
 		}
 		if err != nil {
-			return nil, errors.New(`with -i and -f -, stdin must have the container definition, then the line "---", then the command's input`)
+			return nil, errors.New(`with -i and -f -, stdin must have the container definition, then the line "---", then the command's input; the definition must end with a line feed`)
 		}
 		data = append(data, line...)
 	}
