@@ -159,6 +159,7 @@ func (podDynamicStrategy) ValidateUpdate(ctx context.Context, obj, old runtime.O
 		addedOpts.ResourceIsPod = true
 		errs = corevalidation.ValidatePodDynamicUpdate(newPod, oldPod, opts, addedOpts)
 		errs = append(errs, validateReadinessExemptions(newPod, oldPod)...)
+		errs = append(errs, validateTemporaryContainers(newPod, oldPod)...)
 		errs = append(errs, validateDiscardAnnotations(newPod, oldPod)...)
 	}
 	if omitted := len(errs) - maxDynamicErrors; omitted > 0 {
