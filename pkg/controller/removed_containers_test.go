@@ -20,16 +20,22 @@ import (
 	"testing"
 
 	v1 "k8s.io/api/core/v1"
+	"k8s.io/component-helpers/podcontainers"
 	"k8s.io/utils/ptr"
 )
 
 func TestMaxContainerRestartsIgnoresRemovedContainers(t *testing.T) {
+	temporary := v1.Container{Name: "w", Env: []v1.EnvVar{{Name: podcontainers.TemporaryEnvName, Value: podcontainers.TemporaryLogged}}}
+	updated := []v1.PodCondition{{Type: v1.DynamicallyUpdated}}
 	for name, tc := range map[string]struct {
 		containers  []v1.Container
+		conditions  []v1.PodCondition
 		wantRegular int
 	}{
-		"ordinary pod":      {[]v1.Container{{Name: "main"}, {Name: "w"}}, 5},
-		"container removed": {[]v1.Container{{Name: "main"}}, 1},
+		"ordinary pod":                {[]v1.Container{{Name: "main"}, {Name: "w"}}, nil, 5},
+		"container removed":           {[]v1.Container{{Name: "main"}}, nil, 1},
+		"temporary container":         {[]v1.Container{{Name: "main"}, temporary}, updated, 1},
+		"variable in an ordinary pod": {[]v1.Container{{Name: "main"}, temporary}, nil, 5},
 	} {
 		t.Run(name, func(t *testing.T) {
 			pod := &v1.Pod{
@@ -38,6 +44,7 @@ func TestMaxContainerRestartsIgnoresRemovedContainers(t *testing.T) {
 					Containers:     tc.containers,
 				},
 				Status: v1.PodStatus{
+					Conditions:            tc.conditions,
 					InitContainerStatuses: []v1.ContainerStatus{{Name: "sidecar", RestartCount: 3}},
 					ContainerStatuses:     []v1.ContainerStatus{{Name: "main", RestartCount: 1}, {Name: "w", RestartCount: 5}},
 				},
