@@ -57,7 +57,9 @@ func TestPhaseWithTemporaryContainer(t *testing.T) {
 	}{
 		"the command runs":               {main: succeeded, command: running, want: v1.PodSucceeded},
 		"the command has failed":         {main: succeeded, command: failed, want: v1.PodSucceeded},
+		"the command is pulling":         {main: succeeded, isStarting: true, want: v1.PodSucceeded},
 		"the command is terminating":     {main: succeeded, command: running, change: onlyMain, want: v1.PodSucceeded},
+		"the workload has failed":        {main: failed, isStarting: true, want: v1.PodFailed},
 		"the workload runs":              {main: running, command: failed, want: v1.PodRunning},
 		"only the command runs":          {command: running, change: onlyCommand, want: v1.PodRunning},
 		"only the command is restarting": {command: failed, isStarting: true, change: onlyCommand, want: v1.PodRunning},

@@ -55,6 +55,8 @@ func FailIfContainersNeverRan(desired *v1.Pod, status *v1.PodStatus) bool {
 // ReportContainersNeverRan sets the phase Failed, a reason and a message in status if a regular
 // container of the desired pod never ran. It returns true in that case.
 func ReportContainersNeverRan(desired *v1.Pod, status *v1.PodStatus) bool {
+	// A temporary container that never ran does not fail the pod.
+	desired = podcontainers.WithoutTemporary(desired)
 	var names []string
 	for i := range desired.Spec.Containers {
 		name := desired.Spec.Containers[i].Name
