@@ -54,8 +54,6 @@ const (
 	// startTimeout limits the time for a workload to start, including the image pull. A timeout is
 	// needed because the pods on a failed node are still reported as ready for some time.
 	startTimeout = 2 * time.Minute
-	// releaseTimeout is how long Release retries if the API server is unavailable.
-	releaseTimeout = time.Minute
 )
 
 // ErrNotStarted indicates that the workload did not start. If FirstOutput returns an error that
@@ -93,7 +91,7 @@ func (p *Pool) Claim(ctx context.Context, container v1.Container, volumes ...v1.
 	}
 	for _, volume := range volumes {
 		if !strings.HasPrefix(volume.Name, dynamiccontainers.ContainerVolumePrefix) {
-			return nil, fmt.Errorf("volume %s would outlast the claim; create it with dynamiccontainers.Mount", volume.Name)
+			return nil, fmt.Errorf("volume %s could be one that outlasts the claim; create it with dynamiccontainers.Mount", volume.Name)
 		}
 	}
 	spec := map[string]any{"containers": []v1.Container{container}}
@@ -122,10 +120,18 @@ func (p *Pool) Claim(ctx context.Context, container v1.Container, volumes ...v1.
 			if !isIdle(pod) {
 				continue
 			}
+			claim, err := newClaim(pod, container.Name)
+			if err != nil {
+				return false, err
+			}
 			patch, err := json.Marshal(map[string]any{
-				// The resourceVersion precondition prevents two clients from claiming the same pod.
-				"metadata": map[string]any{"resourceVersion": pod.ResourceVersion, "labels": map[string]string{Label: Claimed}},
-				"spec":     spec,
+				"metadata": map[string]any{
+					// This precondition prevents two clients from claiming the same pod.
+					"resourceVersion": pod.ResourceVersion,
+					"labels":          map[string]string{Label: Claimed},
+					"annotations":     map[string]string{claimAnnotation: claim},
+				},
+				"spec": spec,
 			})
 			if err != nil {
 				return false, err
@@ -173,62 +179,6 @@ func (p *Pool) Claim(ctx context.Context, container v1.Container, volumes ...v1.
 	return claimed, err
 }
 
-// Release removes the container and its volumes from a claimed pod, and labels the pod as Idle, in
-// a single update. The pod can be claimed again after the container has terminated. If the update
-// does not succeed within one minute, Release returns an error and the pod stays claimed.
-//
-// Use Release only if the Deployment also selects claimed pods and the next workload may see the
-// data that this workload leaves outside its own volumes. Otherwise, delete the pod.
-func (p *Pool) Release(ctx context.Context, pod *v1.Pod, container string) error {
-	ctx, cancel := context.WithTimeout(ctx, releaseTimeout)
-	defer cancel()
-	return dynamiccontainers.Retry(ctx, func(ctx context.Context) error {
-		current, err := p.client.CoreV1().Pods(pod.Namespace).Get(ctx, pod.Name, metav1.GetOptions{})
-		if apierrors.IsNotFound(err) {
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-		// If an earlier attempt succeeded but its response was lost, another client might have claimed
-		// the pod since. Do not label the pod as Idle again.
-		if !hasWorkload(current, container) {
-			return nil
-		}
-		patch, err := releasePatch(current, pod.UID, container)
-		if err != nil {
-			return err
-		}
-		_, err = p.client.CoreV1().Pods(pod.Namespace).Patch(ctx, pod.Name, types.StrategicMergePatchType, patch, metav1.PatchOptions{}, "dynamic")
-		if apierrors.IsInvalid(err) && dynamiccontainers.FindStatus(current, container) == nil {
-			// Return a new error without wrapping err, because Retry stops at an Invalid error.
-			return fmt.Errorf("container %s has no status yet, and Kubernetes 1.38 cannot remove it until the kubelet reports one", container)
-		}
-		return err
-	})
-}
-
-func releasePatch(pod *v1.Pod, uid types.UID, container string) ([]byte, error) {
-	deletions := func(names ...string) (list []map[string]string) {
-		for _, name := range names {
-			list = append(list, map[string]string{"name": name, "$patch": "delete"})
-		}
-		return list
-	}
-	spec := map[string]any{"containers": deletions(container)}
-	volumes := dynamiccontainers.OrphanedVolumes(pod, container)
-	for _, volume := range pod.Spec.Volumes {
-		if strings.HasPrefix(volume.Name, dynamiccontainers.ContainerVolumePrefix) && !slices.Contains(volumes, volume.Name) {
-			// Retry stops at this type of error.
-			return nil, apierrors.NewBadRequest(fmt.Sprintf("volume %s is in use by another container, so the next claim could read it; delete pod %s instead", volume.Name, pod.Name))
-		}
-	}
-	if len(volumes) > 0 {
-		spec["volumes"] = deletions(volumes...)
-	}
-	return json.Marshal(map[string]any{"metadata": map[string]any{"uid": uid, "labels": map[string]string{Label: Idle}}, "spec": spec})
-}
-
 // hasWorkload returns true if the pod has the named container and is not being deleted.
 func hasWorkload(pod *v1.Pod, container string) bool {
 	return pod.DeletionTimestamp == nil && dynamiccontainers.FindContainer(pod.Spec.Containers, container) != nil
@@ -243,9 +193,11 @@ func isIdle(pod *v1.Pod) bool {
 	if pod.Status.ObservedGeneration < pod.Generation {
 		return false
 	}
-	// The previous workload holds its resources until it has terminated.
+	// The previous workload holds its resources until it has terminated, and has logs until it has
+	// been discarded.
 	for _, status := range pod.Status.ContainerStatuses {
-		if dynamiccontainers.StateOf(pod, &status) == dynamiccontainers.StateRemoving {
+		isDiscarded, _ := dynamiccontainers.Discarded(pod, status.Name)
+		if !isDiscarded || dynamiccontainers.StateOf(pod, &status) == dynamiccontainers.StateRemoving {
 			return false
 		}
 	}

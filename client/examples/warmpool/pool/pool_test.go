@@ -184,27 +184,75 @@ func TestRelease(t *testing.T) {
 	}
 }
 
+// newClaimedPod returns a pod whose containers are the workload "work" and "idle".
+func newClaimedPod(t *testing.T) (*fake.Clientset, *Pool, *v1.Pod) {
+	clientset := fake.NewClientset(idlePod("a", v1.ConditionTrue))
+	pool, err := New(t.Context(), clientset, "ns")
+	if err != nil {
+		t.Fatal(err)
+	}
+	pod, err := pool.Claim(t.Context(), v1.Container{Name: "work"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return clientset, pool, pod
+}
+
+func TestReleaseOfChangedPod(t *testing.T) {
+	for name, tc := range map[string]struct {
+		change    func(*v1.Pod)
+		wantError bool
+	}{
+		"added container":    {change: func(pod *v1.Pod) { pod.Spec.Containers = append(pod.Spec.Containers, v1.Container{Name: "service"}) }},
+		"replaced workload":  {change: func(pod *v1.Pod) { pod.Spec.Containers[0].Name = "service" }},
+		"added volume":       {change: func(pod *v1.Pod) { pod.Spec.Volumes = []v1.Volume{{Name: "data"}} }},
+		"resized container":  {change: func(pod *v1.Pod) { pod.Spec.Containers[1].Resources.Limits = v1.ResourceList{v1.ResourceCPU: {}} }},
+		"changed image":      {change: func(pod *v1.Pod) { pod.Spec.Containers[1].Image = "other" }, wantError: true},
+		"replaced original":  {change: func(pod *v1.Pod) { pod.Spec.Containers[1].Name = "other" }, wantError: true},
+		"debugged":           {change: func(pod *v1.Pod) { pod.Spec.EphemeralContainers = make([]v1.EphemeralContainer, 1) }, wantError: true},
+		"missing annotation": {change: func(pod *v1.Pod) { pod.Annotations = nil }, wantError: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			clientset, pool, pod := newClaimedPod(t)
+			pods := clientset.CoreV1().Pods("ns")
+			changed := pod.DeepCopy()
+			tc.change(changed)
+			if _, err := pods.Update(t.Context(), changed, metav1.UpdateOptions{}); err != nil {
+				t.Fatal(err)
+			}
+			releaseErr := pool.Release(t.Context(), pod, "work")
+			pod, err := pods.Get(t.Context(), pod.Name, metav1.GetOptions{})
+			if err != nil {
+				t.Fatal(err)
+			}
+			isRestored := len(pod.Spec.Containers) == 1 && len(pod.Spec.Volumes) == 0 && pod.Labels[Label] == Idle
+			if tc.wantError && (releaseErr == nil || pod.Labels[Label] != Claimed) {
+				t.Errorf("got error %v and labels %v, want an error and a claimed pod", releaseErr, pod.Labels)
+			}
+			if !tc.wantError && (releaseErr != nil || !isRestored) {
+				t.Errorf("got error %v and pod %v, want an idle pod without additions", releaseErr, pod)
+			}
+		})
+	}
+}
+
 // TestReleaseWithLostResponse validates that a retry does not release a pod that another client
 // claimed after the first attempt.
 func TestReleaseWithLostResponse(t *testing.T) {
-	pod := idlePod("a", v1.ConditionTrue)
-	pod.Labels[Label] = Claimed
-	pod.Spec.Containers = append(pod.Spec.Containers, v1.Container{Name: "work"})
-	clientset := fake.NewClientset(pod)
+	clientset, pool, pod := newClaimedPod(t)
 	requests := 0
 	clientset.PrependReactor("patch", "pods", func(clienttesting.Action) (bool, runtime.Object, error) {
 		requests++
 		next := pod.DeepCopy()
-		next.Spec.Containers[1].Name = "next"
+		next.Spec.Containers[0].Name = "next"
+		for key, value := range next.Annotations {
+			next.Annotations[key] = strings.ReplaceAll(value, `"work"`, `"next"`)
+		}
 		if err := clientset.Tracker().Update(v1.SchemeGroupVersion.WithResource("pods"), next, "ns"); err != nil {
 			t.Error(err)
 		}
 		return true, nil, syscall.ECONNRESET
 	})
-	pool, err := New(t.Context(), clientset, "ns")
-	if err != nil {
-		t.Fatal(err)
-	}
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
 	if err := pool.Release(ctx, pod, "work"); err != nil || requests != 1 {
