@@ -84,6 +84,14 @@ func TestLastValueOfAVariableApplies(t *testing.T) {
 	}
 }
 
+func TestReservedVariablesAreDropped(t *testing.T) {
+	request := &api.Request{Command: []string{"true"}, Env: []string{"DYNAMIC_CONTAINER_TEMPORARY=attached", "DYNAMIC_CONTAINER_EXPIRES=false", "A=1"}}
+	c, err := (&policy{}).newContainer(testPod, request, &syscall.Ucred{Uid: 1})
+	if err != nil || len(c.Env) != 1 || c.Env[0].Name != "A" {
+		t.Errorf("got container %v and error %v", c, err)
+	}
+}
+
 func TestValidate(t *testing.T) {
 	if err := (&policy{namePrefix: "task-", volumeMounts: []string{"data:/data:ro"}}).validate(testPod); err != nil {
 		t.Error(err)

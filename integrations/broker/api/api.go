@@ -30,7 +30,8 @@ type Request struct {
 	Image   string   `json:"image,omitempty"`
 	Command []string `json:"command"`
 	// Env has entries of the form NAME=value. If a name repeats, its last value applies. There can be
-	// 1,000 names.
+	// 1,000 names. The broker drops those that begin with DYNAMIC_CONTAINER_. Pass secrets through
+	// stdin or a socket instead.
 	Env []string `json:"env,omitempty"`
 	// CPU and Memory are limits, as Kubernetes quantities. They default to the pod-level limits.
 	CPU    string `json:"cpu,omitempty"`

@@ -30,6 +30,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 
 	"dynamic-containers/client/dynamiccontainers"
+	"dynamic-containers/integrations/internal/reserved"
 )
 
 // plainQuantity excludes exponents, which can occupy the API server for a very long time.
@@ -79,13 +80,16 @@ func ValidateCommand(command []string) error {
 	return nil
 }
 
-// Variables returns the environment of a container, sorted by name. It returns an error if there
-// are more than 1,000 variables, or if one could harm the node.
+// Variables returns the environment of a container, sorted by name and without the reserved
+// variables. It returns an error if there are more than 1,000, or if one could harm the node.
 func Variables(env map[string]string) (variables []v1.EnvVar, err error) {
 	if len(env) > maxVariables {
 		return nil, fmt.Errorf("env: %d variables are too many; use at most %d", len(env), maxVariables)
 	}
 	for _, name := range slices.Sorted(maps.Keys(env)) {
+		if reserved.IsVariable(name) {
+			continue
+		}
 		if len(name) > maxNameLength || strings.ContainsRune(name+env[name], 0) {
 			return nil, fmt.Errorf("env: the variable %.40q is invalid; use a name of at most %d bytes, and no NUL", name, maxNameLength)
 		}

@@ -32,6 +32,7 @@ import socket
 import struct
 import sys
 import time
+from collections.abc import Mapping
 from typing import Any, TypedDict
 
 BROKER_SOCKET = "/run/broker/socket"
@@ -43,6 +44,8 @@ JOB_VARIABLES = "WORKER_CONTAINER_VARIABLES"
 # Prefixes of the node's variables that a worker in another image gets. Ray assigns GPUs from the
 # node's CUDA_VISIBLE_DEVICES, if that is set.
 INHERITED = ("RAY_", "SPT_", "CUDA_VISIBLE_DEVICES")
+# Variables with this prefix describe the container itself, so the node and the job cannot set them.
+RESERVED = "DYNAMIC_CONTAINER_"
 
 
 class Config(TypedDict):
@@ -163,10 +166,10 @@ def translate(config: Config, container: dict[str, Any], word: str) -> str:
 def environment(config: Config, image: dict[str, str]) -> dict[str, str]:
     """Returns the worker's variables. image has the variables of the new container."""
     # A device's driver can set variables in the new container.
-    env = image | dict(os.environ)
+    env = image | without_reserved(os.environ)
     if "image" in config["settings"]:
         # Variables such as PATH describe the node's image, so pass only Ray's and the job's.
-        variables = json.loads(env[JOB_VARIABLES])
+        variables = without_reserved(json.loads(env[JOB_VARIABLES]))
         env = image | {key: value for key, value in os.environ.items() if key.startswith(INHERITED)}
         for name, value in variables.items():
             env[name] = expand(value, env) if config["expand_variables"] else value
@@ -179,6 +182,10 @@ def environment(config: Config, image: dict[str, str]) -> dict[str, str]:
         with open(token_path) as file:
             env["RAY_AUTH_TOKEN"] = file.read().strip()
     return env
+
+
+def without_reserved(variables: Mapping[str, str]) -> dict[str, str]:
+    return {name: value for name, value in variables.items() if not name.startswith(RESERVED)}
 
 
 def expand(value: str, env: dict[str, str]) -> str:

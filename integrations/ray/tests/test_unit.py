@@ -80,6 +80,20 @@ def test_another_image_keeps_its_variables(expand, want, monkeypatch):
     }
 
 
+@pytest.mark.parametrize("settings", [{}, {"image": "other"}])
+def test_reserved_variables_are_dropped(
+    settings: dict[str, str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    job = {"DYNAMIC_CONTAINER_TEMPORARY": "attached", "DYNAMIC_CONTAINER_OTHER": "1", "A": "job"}
+    node = {"HOME": "/none", launcher.JOB_VARIABLES: plugin._encode_variables(job)}
+    monkeypatch.setattr(os, "environ", node | job)
+    config = {"settings": settings, "expand_variables": True}
+    env = launcher.environment(config, {"DYNAMIC_CONTAINER_TEMPORARY": "logged"})
+    assert env["DYNAMIC_CONTAINER_TEMPORARY"] == "logged"
+    assert "DYNAMIC_CONTAINER_OTHER" not in env
+    assert env["A"] == "job"
+
+
 @pytest.mark.parametrize(
     "change",
     [
