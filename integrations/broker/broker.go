@@ -27,6 +27,7 @@ import (
 	"net"
 	"os"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -188,7 +189,17 @@ func (b *broker) run(ctx context.Context, cmd dynamiccontainers.Command) (api.Re
 	}
 	// validate has checked the pod. A label that arrives later must not fail the clients.
 	cmd.AllowPodDeletion = true
+	var isLeftInPod atomic.Bool
+	cmd.Trace.Warning = func(err error) {
+		klog.ErrorS(err, "Problem while running container", "container", cmd.Container.Name)
+		if errors.As(err, new(*dynamiccontainers.RemovalError)) {
+			isLeftInPod.Store(true)
+		}
+	}
 	exit, err := b.client.Run(ctx, pod, cmd)
+	if isLeftInPod.Load() {
+		b.finishRemoval(context.WithoutCancel(ctx), pod, cmd.Container.Name)
+	}
 	if exit != nil && !errors.As(err, new(*dynamiccontainers.StreamError)) {
 		return api.Result{ExitCode: exit.Code, Reason: exit.Reason}, nil
 	}
@@ -197,6 +208,22 @@ func (b *broker) run(ctx context.Context, cmd dynamiccontainers.Command) (api.Re
 		return api.Result{Reason: api.ReasonNotStarted}, err
 	}
 	return api.Result{}, err
+}
+
+// finishRemoval removes a container after an outage of the API server that has outlasted the
+// retries of Run. The container would otherwise keep running until its expiry.
+func (b *broker) finishRemoval(ctx context.Context, pod *v1.Pod, name string) {
+	var updated *v1.Pod
+	err := dynamiccontainers.Retry(ctx, func(ctx context.Context) (err error) {
+		updated, err = b.client.Remove(ctx, pod, name)
+		return err
+	})
+	if err == nil {
+		_, err = b.client.Wait(ctx, updated, name, dynamiccontainers.Removed)
+	}
+	if err != nil {
+		klog.ErrorS(err, "Failed to remove container", "container", name)
+	}
 }
 
 // getPod waits for an API server that is restarting.

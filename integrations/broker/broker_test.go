@@ -18,6 +18,7 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -27,6 +28,7 @@ import (
 	"time"
 
 	v1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/rest"
 
 	"dynamic-containers/client/dynamiccontainers"
@@ -59,5 +61,42 @@ func TestAdditionIsNotRetriedForAClientThatHasGone(t *testing.T) {
 	_, err := b.run(clientCtx, dynamiccontainers.Command{Container: v1.Container{Name: "task", Image: "slow-image"}})
 	if err == nil || additions.Load() != 1 || removals.Load() == 0 {
 		t.Errorf("got error %v after %d additions and %d removals, want an error after one addition and a removal", err, additions.Load(), removals.Load())
+	}
+}
+
+func TestRemovalIsRepeatedAfterRunHasGivenUp(t *testing.T) {
+	ctx, disconnect := context.WithCancel(t.Context())
+	defer disconnect()
+	pod := testPod.DeepCopy()
+	pod.ObjectMeta = metav1.ObjectMeta{Namespace: "default", Name: "pod", UID: "uid"}
+	pod.Status.Phase = v1.PodRunning
+	withTask := pod.DeepCopy()
+	withTask.Spec.Containers = append(withTask.Spec.Containers, v1.Container{Name: "task"})
+	var current atomic.Pointer[v1.Pod]
+	current.Store(pod)
+	var removals atomic.Int32
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		switch {
+		case r.Method != http.MethodPatch:
+		case strings.Contains(string(body), "task-image"):
+			current.Store(withTask)
+			disconnect()
+		case removals.Add(1) == 1:
+			// Unlike an outage, a rejection makes Run give up at once.
+			w.WriteHeader(http.StatusBadRequest)
+			return
+		default:
+			current.Store(pod)
+		}
+		w.Header().Set("Content-Type", "application/json")
+		_ = json.NewEncoder(w).Encode(current.Load())
+	}))
+	defer server.Close()
+	b := &broker{client: dynamiccontainers.NewForConfigOrDie(&rest.Config{Host: server.URL}), pod: pod}
+
+	_, err := b.run(ctx, dynamiccontainers.Command{Container: v1.Container{Name: "task", Image: "task-image"}, Retain: true})
+	if err == nil || removals.Load() == 0 || current.Load() != pod {
+		t.Errorf("got error %v and containers %v after %d removals, want an error and no task", err, current.Load().Spec.Containers, removals.Load())
 	}
 }
