@@ -30,6 +30,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -59,6 +60,8 @@ type agent struct {
 	*framework.Fixture
 	session *mcp.ClientSession
 	server  *exec.Cmd
+	// progress counts the notifications with progressToken.
+	progress atomic.Int32
 }
 
 type arguments = map[string]any
@@ -68,14 +71,17 @@ type toolOutput struct {
 	Base64, Truncated bool
 }
 
-const noExitCode = -1
+const (
+	noExitCode    = -1
+	progressToken = "token"
+)
 
 // toolResult has the fields of all results.
 type toolResult struct {
 	toolOutput
-	Workspace, Process, Reason string
-	Stdout, Stderr, Output     toolOutput
-	ExitCode, NextOffset       int
+	Workspace, Process, Reason, Note string
+	Stdout, Stderr, Output           toolOutput
+	ExitCode, NextOffset             int
 }
 
 func newMCPFixture(t testing.TB) *framework.Fixture {
@@ -87,6 +93,11 @@ func newMCPFixture(t testing.TB) *framework.Fixture {
 }
 
 func startAgent(f *framework.Fixture, flags ...string) *agent {
+	return startAgentFor(f, nil, flags...)
+}
+
+// startAgentFor connects the server to the given address of the cluster, unless that is nil.
+func startAgentFor(f *framework.Fixture, cluster *clientcmdapi.Cluster, flags ...string) *agent {
 	binary, err := buildMCPServer()
 	f.Must(err)
 	token, err := f.Client.CoreV1().ServiceAccounts(f.Namespace).CreateToken(f.T.Context(), "mcp", &authenticationv1.TokenRequest{}, metav1.CreateOptions{})
@@ -96,6 +107,9 @@ func startAgent(f *framework.Fixture, flags ...string) *agent {
 	f.Must(clientcmd.ResolveLocalPaths(config))
 	current := config.Contexts[config.CurrentContext]
 	current.Namespace = f.Namespace
+	if cluster != nil {
+		config.Clusters[current.Cluster] = cluster
+	}
 	config.AuthInfos[current.AuthInfo] = &clientcmdapi.AuthInfo{Token: token.Status.Token}
 	kubeconfig := filepath.Join(f.T.TempDir(), "kubeconfig")
 	f.Must(clientcmd.WriteToFile(*config, kubeconfig))
@@ -103,7 +117,13 @@ func startAgent(f *framework.Fixture, flags ...string) *agent {
 	a := &agent{Fixture: f, server: exec.Command(binary, append(flags, "--image="+framework.Busybox, "--image="+framework.Pause)...)}
 	a.server.Env = append(os.Environ(), "KUBECONFIG="+kubeconfig)
 	a.server.Stderr = f.T.Output()
-	a.session, err = mcp.NewClient(&mcp.Implementation{Name: "test"}, nil).Connect(f.T.Context(), &mcp.CommandTransport{Command: a.server}, nil)
+	options := &mcp.ClientOptions{ProgressNotificationHandler: func(_ context.Context, request *mcp.ProgressNotificationClientRequest) {
+		if request.Params.ProgressToken != progressToken {
+			f.T.Errorf("got progress for the token %v", request.Params.ProgressToken)
+		}
+		a.progress.Add(1)
+	}}
+	a.session, err = mcp.NewClient(&mcp.Implementation{Name: "test"}, options).Connect(f.T.Context(), &mcp.CommandTransport{Command: a.server}, nil)
 	f.Must(err)
 	f.T.Cleanup(func() { _ = a.session.Close() })
 	return a

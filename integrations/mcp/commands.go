@@ -38,8 +38,10 @@ const (
 	homeDir      = "/home/agent"
 
 	// startTimeout limits the time until a command starts, including the image pull.
-	startTimeout   = 2 * time.Minute
-	defaultTimeout = time.Minute
+	startTimeout = 2 * time.Minute
+	// defaultTimeout begins when the container starts. It leaves time to start and to stop the
+	// command within the 60 seconds after which the TypeScript SDK cancels a call.
+	defaultTimeout = 45 * time.Second
 	maxTimeout     = time.Hour
 	// waitDelay limits the time for the remaining output of a command that has timed out.
 	waitDelay = 5 * time.Second
@@ -73,7 +75,7 @@ type containerInput struct {
 
 type runInput struct {
 	containerInput
-	TimeoutSeconds int64 `json:"timeoutSeconds,omitempty" jsonschema:"the default is 60, and the maximum 3600"`
+	TimeoutSeconds int64 `json:"timeoutSeconds,omitempty" jsonschema:"counted from the container's start; the default is 45, and the maximum 3600"`
 }
 
 type result struct {

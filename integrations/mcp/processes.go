@@ -21,7 +21,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 
@@ -52,6 +51,7 @@ type processResult struct {
 	Output   output `json:"output" jsonschema:"both stdout and stderr"`
 	ExitCode *int   `json:"exitCode,omitempty" jsonschema:"absent while the process runs"`
 	Reason   string `json:"reason" jsonschema:"Running, Stopped, Completed, Error or OOMKilled"`
+	Note     string `json:"note,omitempty" jsonschema:"why output is missing"`
 }
 
 func processNames(pod *v1.Pod) (names []string) {
@@ -69,7 +69,7 @@ func (s *server) startProcess(ctx context.Context, in containerInput) (processRe
 		return processRef{}, err
 	}
 	container.RestartPolicy = new(v1.ContainerRestartPolicyNever)
-	container.Command = slices.Clone(container.Command)
+	container.Command = withMarker(container.Command)
 	for i, arg := range container.Command {
 		container.Command[i] = dynamiccontainers.EscapeReferences(arg)
 	}
@@ -83,7 +83,10 @@ func (s *server) startProcess(ctx context.Context, in containerInput) (processRe
 	if err != nil {
 		return processRef{}, err
 	}
-	if _, err := s.client.Wait(ctx, pod, container.Name, dynamiccontainers.Started); err != nil {
+	if _, err = s.client.Wait(ctx, pod, container.Name, dynamiccontainers.Started); err == nil {
+		err = s.awaitMarker(ctx, pod, container.Name, in.Command[0])
+	}
+	if err != nil {
 		_, discardErr := s.client.Discard(context.WithoutCancel(ctx), pod, container.Name)
 		return processRef{}, errors.Join(err, discardErr)
 	}
@@ -164,16 +167,14 @@ func (s *server) findProcess(ctx context.Context, in processInput) (*v1.Pod, err
 }
 
 func (s *server) describeProcess(ctx context.Context, pod *v1.Pod, in processInput) (processResult, error) {
-	logs, err := s.pods().GetLogs(pod.Name, &v1.PodLogOptions{Container: in.Process, TailLines: new(cmp.Or(in.Lines, defaultLines))}).Stream(ctx)
+	tail, isRotated, err := s.readLog(ctx, pod, in.Process, cmp.Or(in.Lines, defaultLines))
 	if err != nil {
 		return processResult{}, err
 	}
-	defer logs.Close() //nolint:errcheck
-	var buffer limitedBuffer
-	if _, err := io.Copy(&buffer, logs); err != nil {
-		return processResult{}, err
+	r := processResult{Output: tail, Reason: "Running"}
+	if isRotated {
+		r.Output.Truncated, r.Note = true, rotationNote
 	}
-	r := processResult{Output: buffer.output(), Reason: "Running"}
 	if status := dynamiccontainers.FindStatus(pod, in.Process); status != nil && status.State.Terminated != nil {
 		r.ExitCode, r.Reason = new(int(status.State.Terminated.ExitCode)), status.State.Terminated.Reason
 	}

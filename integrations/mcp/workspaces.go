@@ -45,7 +45,8 @@ const (
 	label   = "workspace"
 	idle    = "idle"
 	claimed = "claimed"
-	// expiryAnnotation holds the time after which any server deletes a claimed pod.
+	// expiryAnnotation holds the time after which any server deletes a claimed pod. The servers'
+	// own clocks can differ, so all of them use the API server's.
 	expiryAnnotation = "workspace-expiry"
 
 	claimTimeout = 2 * time.Minute
@@ -79,7 +80,7 @@ func (s *server) createWorkspace(ctx context.Context, _ struct{}) (ref workspace
 			}
 			// The resource version prevents two servers from claiming the same pod.
 			err := s.renew(ctx, pod, map[string]any{"resourceVersion": pod.ResourceVersion, "labels": map[string]string{label: claimed}},
-				map[string]any{"activeDeadlineSeconds": int64((time.Since(pod.CreationTimestamp.Time) + maxLifetime).Seconds())})
+				map[string]any{"activeDeadlineSeconds": int64((s.client.Now().Sub(pod.CreationTimestamp.Time) + maxLifetime).Seconds())})
 			if !apierrors.IsConflict(err) {
 				ref.Workspace = pod.Name + "/" + string(pod.UID)
 				return true, err
@@ -112,7 +113,7 @@ func isReady(pod *v1.Pod) bool {
 // renew postpones the expiry of the pod, and merges the given fields into it.
 func (s *server) renew(ctx context.Context, pod *v1.Pod, metadata, spec map[string]any) error {
 	metadata["uid"] = pod.UID
-	metadata["annotations"] = map[string]string{expiryAnnotation: time.Now().Add(s.expireAfter).UTC().Format(time.RFC3339Nano)}
+	metadata["annotations"] = map[string]string{expiryAnnotation: s.client.Now().Add(s.expireAfter).UTC().Format(time.RFC3339Nano)}
 	patch, err := json.Marshal(map[string]any{"metadata": metadata, "spec": spec})
 	if err == nil {
 		_, err = s.pods().Patch(ctx, pod.Name, types.MergePatchType, patch, metav1.PatchOptions{}, "dynamic")
@@ -161,7 +162,7 @@ func (s *server) useWorkspace(ctx context.Context, id string) (*v1.Pod, error) {
 // keepAlive renews the workspace until ctx is done, whenever a tenth of its time has passed.
 func (s *server) keepAlive(ctx context.Context, pod *v1.Pod) {
 	period := s.expireAfter / 10
-	for delay := time.Until(expiry(pod)) - s.expireAfter + period; ; delay = period {
+	for delay := expiry(pod).Sub(s.client.Now()) - s.expireAfter + period; ; delay = period {
 		select {
 		case <-ctx.Done():
 			return
@@ -192,8 +193,8 @@ func (s *server) deleteExpiredWorkspaces(ctx context.Context) {
 		}
 		for i := range list.Items {
 			pod := &list.Items[i]
-			if time.Now().Before(expiry(pod)) {
-				_, _, err = s.client.Prune(ctx, pod, s.client.Now())
+			if now := s.client.Now(); now.Before(expiry(pod)) {
+				_, _, err = s.client.Prune(ctx, pod, now)
 			} else {
 				// The resource version prevents the deletion of a workspace that was just renewed.
 				err = s.pods().Delete(ctx, pod.Name, *metav1.NewRVDeletionPrecondition(pod.ResourceVersion))
