@@ -102,6 +102,7 @@ func NewForConfig(config *rest.Config) (Client, error) {
 	// Each command needs several requests, so the default of 5 per second would delay it.
 	config.QPS = cmp.Or(config.QPS, -1)
 	config.Wrap(c.clock.Wrap)
+	config.Wrap(transport.WrapForWarnings)
 	core, err := corev1client.NewForConfig(config)
 	if err != nil {
 		return Client{}, err
@@ -474,6 +475,8 @@ func (c Client) patchSubresource(ctx context.Context, pod *v1.Pod, subresource s
 	}
 	var updated *v1.Pod
 	err = c.retryQuota(ctx, func() (err error) {
+		ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+		defer cancel()
 		updated, err = c.Pods.Pods(pod.Namespace).Patch(ctx, pod.Name, patchType, data, options, subresource)
 		return err
 	})
@@ -497,6 +500,8 @@ func (c Client) patchSubresource(ctx context.Context, pod *v1.Pod, subresource s
 
 // get returns the current version of the pod, or a NotFound error if the UID has changed.
 func (c Client) get(ctx context.Context, pod *v1.Pod) (*v1.Pod, error) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
 	current, err := c.Pods.Pods(pod.Namespace).Get(ctx, pod.Name, metav1.GetOptions{})
 	if err == nil && current.UID != pod.UID {
 		return nil, apierrors.NewNotFound(v1.Resource("pods"), fmt.Sprintf("%s with UID %s", pod.Name, pod.UID))

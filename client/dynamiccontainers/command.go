@@ -20,7 +20,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -34,7 +33,8 @@ import (
 // Command is the input of Run. Only Container is required.
 type Command struct {
 	// Container needs an image. Its name defaults to a generated one, and its restart policy to Never.
-	// Its Command replaces the image's ENTRYPOINT. Run sets Stdin, StdinOnce and TTY.
+	// Its Command replaces the image's ENTRYPOINT. Run sets Stdin, StdinOnce and TTY, and drops the
+	// liveness and startup probes, which would stop the command.
 	Container v1.Container
 
 	// Stdin, Stdout and Stderr are the command's streams. Each can be nil. If all are, Run does not
@@ -55,15 +55,17 @@ type Command struct {
 	// terminated, in case a writer blocks. Zero means no limit.
 	WaitDelay time.Duration
 	// Expiry is how long the container outlives a caller that was killed, until another Run or Prune
-	// removes it. It also limits the retries of requests. The default is 30 seconds.
+	// removes it. The default is three times the command's age, between two minutes and an hour.
 	Expiry time.Duration
 
 	// ExpandReferences lets the kubelet expand $(NAME) and $$ in the command, the arguments and the
 	// variables. By default, they arrive literally.
 	ExpandReferences bool
-	// Retain leaves the status and logs of the removed container to the kubelet's retention.
+	// Retain makes the node log the output, and leaves the status and logs of the removed container to
+	// the kubelet's retention.
 	Retain bool
-	// Keep leaves the container in the pod on every path, even if it is still running.
+	// Keep leaves the container in the pod on every path, even if it is still running. The container
+	// is then not temporary: it has logs, and counts for the pod's phase.
 	Keep bool
 	// AllowPodDeletion adds the container even if FindDeletionRisk finds a risk.
 	AllowPodDeletion bool
@@ -123,34 +125,12 @@ func (e *ExitError) Error() string {
 
 // StartError means that the command has not started. Err can be an error of the API server, a
 // *Failure, a *DeletionRisk, or the cause of a timeout or cancellation.
-//
-// Only StreamsExact holds the command back until Run has seen its container start. Otherwise, the
-// command can have begun just before a timeout or cancellation.
 type StartError struct {
 	Err error
 }
 
 func (e *StartError) Error() string { return e.Err.Error() }
 func (e *StartError) Unwrap() error { return e.Err }
-
-// These patterns match the messages of runc and crun. The CRI has no code for these failures.
-var (
-	cannotExecute = regexp.MustCompile(`exec: "|executable|not a regular file`)
-	doesNotExist  = regexp.MustCompile(`not found|[Nn]o such file`)
-)
-
-// ShellCode returns the exit code that a shell would report: 127 if the runtime did not find the
-// command, and 126 if it could not execute the command. For other failures, it returns 0.
-func (e *StartError) ShellCode() int {
-	failure, ok := errors.AsType[*Failure](e.Err)
-	switch {
-	case !ok || !cannotExecute.MatchString(failure.Explanation):
-		return 0
-	case doesNotExist.MatchString(failure.Explanation):
-		return 127
-	}
-	return 126
-}
 
 // StreamError means that the command has started, but its input or output is incomplete. Either the
 // connection was lost, or one of the Command's streams has failed.
@@ -207,6 +187,8 @@ func (cmd *Command) container(pod *v1.Pod) (*v1.Container, error) {
 	c.Stdin = cmd.Stdin != nil
 	c.StdinOnce = c.Stdin
 	c.TTY = cmd.Terminal != nil
+	c.LivenessProbe, c.StartupProbe = nil, nil
+	c.Env = slices.DeleteFunc(c.Env, func(variable v1.EnvVar) bool { return variable.Name == temporaryVariable })
 	for _, value := range expandedValues(c) {
 		// JSON would silently replace an invalid byte.
 		if !utf8.ValidString(*value) || strings.ContainsRune(*value, 0) {

@@ -31,6 +31,10 @@ import (
 // dynamicallyUpdated is a pod condition that only this project's API server sets.
 const dynamicallyUpdated v1.PodConditionType = "DynamicallyUpdated"
 
+func isDynamicallyUpdated(pod *v1.Pod) bool {
+	return slices.ContainsFunc(pod.Status.Conditions, func(c v1.PodCondition) bool { return c.Type == dynamicallyUpdated })
+}
+
 // Discarded is the milestone for the end of a discard, which makes the container's name available
 // again. If the container is not being discarded, the milestone is reached at once. It returns a
 // Failure if an Infeasible update blocks the removal.
@@ -45,7 +49,7 @@ func Discarded(pod *v1.Pod, name string) (bool, error) {
 // isBeingDiscarded returns true if the name has a status that the kubelet is going to delete.
 func isBeingDiscarded(pod *v1.Pod, name string) bool {
 	// Kubernetes 1.38 stores the annotation, but retains the status.
-	isHonored := slices.ContainsFunc(pod.Status.Conditions, func(c v1.PodCondition) bool { return c.Type == dynamicallyUpdated })
+	isHonored := isDynamicallyUpdated(pod)
 	isRemoved := FindContainer(pod.Spec.Containers, name) == nil && FindStatus(pod, name) != nil
 	return isHonored && isRemoved && pod.Annotations[DiscardAnnotationPrefix+name] == "true"
 }

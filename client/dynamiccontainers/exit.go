@@ -28,12 +28,14 @@ import (
 const minGracePeriod = 2 * time.Second
 
 // Exited is the milestone for a container that has exited on its own at least once. Use LastExit to
-// get the exit code. To run a container only once, set its restart policy to Never.
+// get the exit code. The restart policy Never keeps the container from restarting, but see Run for
+// the exception.
 //
 // A container can exit with any code on its stop signal. Exited therefore returns a Failure,
 // regardless of the exit code, if the container is no longer in the spec or in the runtime, or if
-// it had not exited when the kubelet began to stop all containers of the pod. It cannot detect a
-// stop because of the container's own probes, or because of an update of its image or resources.
+// it had not exited when the kubelet began to stop all containers of the pod. Unless the
+// container is temporary, it cannot detect a stop because of the container's own probes, or because
+// of an update of its image or resources.
 func Exited(pod *v1.Pod, name string) (bool, error) {
 	status := FindStatus(pod, name)
 	if !hasStarted(status) {
@@ -63,6 +65,10 @@ func Exited(pod *v1.Pod, name string) (bool, error) {
 	}
 	if FindContainer(pod.Spec.Containers, name) == nil {
 		return fail("the container was removed from the pod")
+	}
+	if exited && LastExit(status).Reason == reasonInterrupted {
+		explanation := "the kubelet stopped the container, because its pod has completed or was evicted, or because no client was attached"
+		return false, &Failure{Container: name, Explanation: explanation, reason: reasonInterrupted}
 	}
 
 	// Some evictions set no condition, and the kubelet stops the sandbox after the containers.

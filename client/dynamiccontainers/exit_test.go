@@ -62,6 +62,7 @@ func TestExitedDetectsStopsFromOutside(t *testing.T) {
 		"all containers restart":       {changes{condition(v1.AllContainersRestarting, v1.ConditionTrue, 99)}, "restarts all containers"},
 		"removed":                      {changes{func(pod *v1.Pod) { removed(pod, nil) }}, "removed"},
 		"lost by the runtime":          {changes{func(pod *v1.Pod) { FindStatus(pod, "w").State.Terminated.Reason = "ContainerStatusUnknown" }}, "unknown"},
+		"cut by the kubelet":           {changes{never, func(pod *v1.Pod) { FindStatus(pod, "w").State.Terminated.Reason = "Interrupted" }}, "the kubelet stopped"},
 		"sandbox died":                 {changes{never, stillRunning, sandboxStopped(99)}, "sandbox stopped"},
 		"eviction without a condition": {changes{sandboxStopped(102)}, "sandbox stopped"},
 		"exit long before the stop":    {changes{sandboxStopped(200)}, "exited"},

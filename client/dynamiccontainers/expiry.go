@@ -57,9 +57,10 @@ func (c Client) Renew(ctx context.Context, pod *v1.Pod, name string, expiry time
 	})
 }
 
-// Prune discards the containers that expired before now, and returns the pod and their names. It
-// makes no request if the given pod has no expiry in the past. Pass the result of Now, because the
-// local clock can be ahead.
+// Prune discards the containers that expired before now, and returns the pod and their names. A
+// command with exact streams also expires 30 seconds after it has terminated. Prune makes no
+// request if nothing in the given pod has expired. Pass the result of Now, because the local clock
+// can be ahead.
 func (c Client) Prune(ctx context.Context, pod *v1.Pod, now time.Time) (_ *v1.Pod, removed []string, err error) {
 	current := pod
 	err = retry.RetryOnConflict(replaceBackoff, func() (err error) {
@@ -90,7 +91,11 @@ func expired(pod *v1.Pod, now time.Time) (annotated, containers []string) {
 	isExpired := map[string]bool{}
 	for key, value := range pod.Annotations {
 		name, ok := strings.CutPrefix(key, ExpiryAnnotationPrefix)
-		if expiry, err := time.Parse(time.RFC3339, value); ok && err == nil && expiry.Before(now) {
+		expiry, err := time.Parse(time.RFC3339, value)
+		if !ok || err != nil {
+			continue
+		}
+		if expiry.Before(now) || isAbandoned(pod, name, now) {
 			annotated = append(annotated, name)
 			isExpired[name] = true
 		}

@@ -26,11 +26,12 @@ import (
 
 	v1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"dynamic-containers/client/internal/transport"
 )
 
-// transientRejectionTimeout is how long Retry tolerates transient rejections. An API server that
-// has just started can deny all requests until its RBAC caches have synced.
-const transientRejectionTimeout = 30 * time.Second
+// requestTimeout ends a request that a proxy never answers. The API server's own limit is a minute.
+const requestTimeout = 65 * time.Second
 
 // Retry calls request once per second until it succeeds, the API server rejects it permanently, or
 // the context is done. Retry returns the error of the last attempt. That error can be a rejection
@@ -46,7 +47,7 @@ func Retry(ctx context.Context, request func(context.Context) error) error {
 			firstRejection = time.Time{}
 		case firstRejection.IsZero() && isTransientRejection(err):
 			firstRejection = time.Now()
-		case !isTransientRejection(err) || time.Since(firstRejection) > transientRejectionTimeout:
+		case !isTransientRejection(err) || time.Since(firstRejection) > transport.RetryTimeout:
 			return err
 		}
 		select {
@@ -112,7 +113,8 @@ func (c Client) explainQuotaDenial(ctx context.Context, pod *v1.Pod, denial erro
 // pkg/kubeapiserver/admission pins their text.
 var transientForbidden = regexp.MustCompile(`User ".*" cannot \w+ resource "|not yet ready to handle request`)
 
-// isTransientRejection returns true if a rejected request might succeed shortly.
+// isTransientRejection returns true if a rejected request might succeed shortly. An API server that
+// has just started can deny all requests until its RBAC caches have synced.
 func isTransientRejection(err error) bool {
 	if apierrors.IsForbidden(err) {
 		return transientForbidden.MatchString(err.Error())

@@ -18,11 +18,13 @@ package dynamiccontainers
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"io"
 	"sync"
 	"sync/atomic"
 
+	v1 "k8s.io/api/core/v1"
 	resourcehelper "k8s.io/component-helpers/resource"
 )
 
@@ -30,19 +32,36 @@ import (
 const logPrefixSize = 40
 
 // warnAboutLargeOutput wraps the command's writers, so that Run warns once if the output passes a
-// quarter of the pod's ephemeral-storage limit. The runtime also writes all output to the
-// container's logs, which count toward that limit.
-func (r *run) warnAboutLargeOutput() {
+// quarter of the pod's ephemeral-storage limit, and the node logs it. Logs count toward that limit.
+func (r *run) warnAboutLargeOutput(ctx context.Context) {
 	limits := resourcehelper.PodLimits(r.pod, resourcehelper.PodResourcesOptions{})
 	limit := limits.StorageEphemeral()
 	if limit.IsZero() {
 		return
 	}
 	warning := fmt.Errorf("the node also logs this output, and those logs have passed a quarter of the ephemeral-storage limit of pod %s (%v), "+
-		"so the kubelet can evict the pod; for large output, add a container, and use kubectl exec or kubectl cp", r.pod.Name, limit)
-	meter := &outputMeter{threshold: limit.Value() / 4, onExceeded: sync.OnceFunc(func() { r.warn(warning) })}
+		"so the kubelet can evict the pod; for large output, use exact streams without retaining the logs, on a node with temporary containers, or else kubectl exec", r.pod.Name, limit)
+	pod := r.pod
+	meter := &outputMeter{threshold: limit.Value() / 4, onExceeded: sync.OnceFunc(func() {
+		if r.isLogged(ctx, pod) {
+			r.warn(warning)
+		}
+	})}
 	r.cmd.Stdout = io.MultiWriter(r.cmd.Stdout, meter)
 	r.cmd.Stderr = io.MultiWriter(r.cmd.Stderr, meter)
+}
+
+// isLogged returns true unless the node discards the output of the running command. Older API
+// servers do not warn about a node that lacks temporary containers, so isLogged asks the node.
+func (r *run) isLogged(ctx context.Context, pod *v1.Pod) bool {
+	if !r.expectsNoLogs {
+		return true
+	}
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	options := &v1.PodLogOptions{Container: r.container.Name, LimitBytes: new(int64(1))}
+	logs, err := r.client.Pods.Pods(pod.Namespace).GetLogs(pod.Name, options).DoRaw(ctx)
+	return err == nil && len(logs) > 0
 }
 
 // outputMeter estimates the size of the logs, and calls onExceeded for each write beyond the

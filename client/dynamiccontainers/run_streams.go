@@ -17,28 +17,20 @@ limitations under the License.
 package dynamiccontainers
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net/url"
-	"reflect"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	v1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/client-go/kubernetes/scheme"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/remotecommand"
 
 	"dynamic-containers/client/internal/stdio"
 )
-
-// exitReportDelay is how long to wait for the pod status to report an exit after a stream closed.
-const exitReportDelay = 5 * time.Second
 
 // streamer connects a running container to the command's streams, and returns after the end of its
 // output. exited is closed when the pod status reports the exit. succeeded is true only if the
@@ -94,17 +86,40 @@ func (s *stream) wait(timeout time.Duration) error {
 	return s.err
 }
 
+// explainFailure returns the error for a held container that Kubernetes has stopped. The stream
+// must have been canceled.
+func (s *stream) explainFailure(failure *Failure) error {
+	select {
+	case <-s.done:
+	case <-time.After(time.Second):
+		// Only a released command can block the stream, with its output.
+		return failure
+	}
+	switch {
+	case !errors.Is(s.err, stdio.ErrNotStarted):
+		return failure
+	case failure.reason == reasonInterrupted:
+		// The kubelet has stopped the container because Run could not attach.
+		return s.err
+	}
+	return &StartError{Err: failure}
+}
+
 // exactStreamer returns the streamer for a held container, and can change that container.
-func (r *run) exactStreamer(held *v1.Container) streamer {
+func (r *run) exactStreamer(container *v1.Container) streamer {
 	options := remotecommand.StreamOptions{Stdin: r.cmd.Stdin, Stdout: r.cmd.Stdout, Stderr: r.cmd.Stderr}
 	var detector *stdio.SuccessDetector
-	// If the container stays, the caller may expect its status to show the exit.
-	if r.cmd.Terminal == nil && !r.cmd.Keep {
-		detector = stdio.DetectSuccess(held, r.cmd.Stderr)
+	// If the container stays, the caller may expect its status to show the exit, and its logs to have
+	// only the command's output.
+	if r.cmd.Terminal == nil && !r.cmd.Keep && !r.cmd.Retain {
+		detector = stdio.DetectSuccess(container, r.cmd.Stderr)
 		options.Stderr = detector
 	}
-	return func(ctx context.Context, pod *v1.Pod, name string, _ <-chan struct{}) (bool, error) {
-		if err := r.attach(ctx, pod, name, options, stdio.Stream); err != nil || detector == nil {
+	return func(ctx context.Context, pod *v1.Pod, name string, exited <-chan struct{}) (bool, error) {
+		connect := func(ctx context.Context, config *rest.Config, url *url.URL, options remotecommand.StreamOptions) error {
+			return stdio.Stream(ctx, config, url, options, exited)
+		}
+		if err := r.attach(ctx, pod, name, options, connect); err != nil || detector == nil {
 			return false, err
 		}
 		return detector.Finish()
@@ -129,101 +144,4 @@ func (r *run) attach(ctx context.Context, pod *v1.Pod, name string, options remo
 		return attach(nil)
 	}
 	return r.cmd.Terminal(attach)
-}
-
-// streamLogs is the streamer for a container that is not held. It copies the output from the logs,
-// because attaching would miss its beginning. Only a terminal receives its output through attach.
-func (r *run) streamLogs(ctx context.Context, pod *v1.Pod, name string, exited <-chan struct{}) (bool, error) {
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	// A stream can fail or close only because the container has exited.
-	failUnlessExited := func(err error) {
-		select {
-		case <-exited:
-		case <-ctx.Done():
-		case <-time.After(exitReportDelay):
-			cancel(err)
-		}
-	}
-	if r.cmd.Terminal != nil {
-		r.warn(errors.New("if you don't see a command prompt, try pressing enter"))
-		err := r.attach(ctx, pod, name, remotecommand.StreamOptions{Stdin: r.cmd.Stdin, Stdout: r.cmd.Stdout}, stdio.Attach)
-		if err == nil {
-			return false, nil
-		}
-		failUnlessExited(fmt.Errorf("failed to attach to the container: %w", err))
-	} else if r.cmd.Stdin != nil {
-		go func() {
-			if err := r.attach(ctx, pod, name, remotecommand.StreamOptions{Stdin: r.cmd.Stdin}, stdio.Attach); err != nil {
-				failUnlessExited(fmt.Errorf("failed to attach to the container: %w", err))
-			}
-		}()
-	}
-
-	logs, err := r.client.Pods.Pods(pod.Namespace).GetLogs(pod.Name, &v1.PodLogOptions{Container: name, Follow: true}).Stream(ctx)
-	if err == nil {
-		defer logs.Close() //nolint:errcheck
-		_, err = io.Copy(r.cmd.Stdout, logs)
-	}
-	switch {
-	case apierrors.IsForbidden(err):
-		r.warn(fmt.Errorf("the output is not available: %w", err))
-		// Returning would end the input.
-		select {
-		case <-exited:
-		case <-ctx.Done():
-		}
-		return false, context.Cause(ctx)
-	case err != nil:
-		return false, cmp.Or(context.Cause(ctx), fmt.Errorf("failed to copy the logs of container %s: %w", name, err))
-	}
-	failUnlessExited(fmt.Errorf("the connection to the logs of container %s was lost", name))
-	return false, context.Cause(ctx)
-}
-
-// guardWriters wraps the command's writers, so that they get no concurrent writes, and none after
-// stop has returned. A nil writer discards its output.
-func guardWriters(cmd *Command) (stop func()) {
-	stdout, stderr := newGuardedWriter(cmd.Stdout), newGuardedWriter(cmd.Stderr)
-	if cmd.Stdout != nil && reflect.ValueOf(cmd.Stdout).Comparable() && cmd.Stdout == cmd.Stderr {
-		stderr = stdout
-	}
-	cmd.Stdout, cmd.Stderr = stdout, stderr
-	return func() {
-		stdout.close()
-		stderr.close()
-	}
-}
-
-type guardedWriter struct {
-	out io.Writer
-	// writing has a value during a write.
-	writing chan struct{}
-	closed  atomic.Bool
-}
-
-func newGuardedWriter(out io.Writer) *guardedWriter {
-	if out == nil {
-		out = io.Discard
-	}
-	return &guardedWriter{out: out, writing: make(chan struct{}, 1)}
-}
-
-func (w *guardedWriter) Write(data []byte) (int, error) {
-	w.writing <- struct{}{}
-	defer func() { <-w.writing }()
-	if w.closed.Load() {
-		return 0, io.ErrClosedPipe
-	}
-	return w.out.Write(data)
-}
-
-// close waits for a write in progress. A write that blocks cannot be canceled, so close gives up.
-func (w *guardedWriter) close() {
-	w.closed.Store(true)
-	select {
-	case w.writing <- struct{}{}:
-		<-w.writing
-	case <-time.After(time.Second):
-	}
 }

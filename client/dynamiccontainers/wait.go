@@ -27,6 +27,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/fields"
+	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/apimachinery/pkg/watch"
 	"k8s.io/cli-runtime/pkg/printers"
 	"k8s.io/client-go/tools/cache"
@@ -61,6 +62,10 @@ func (c Client) Wait(ctx context.Context, pod *v1.Pod, name string, milestone Mi
 
 var errConfigErrorLasts = errors.New("the configuration error has not resolved")
 
+// watchTimeout limits each watch, because a proxy can keep one open without forwarding its events.
+// It is shorter than the time for which the kubelet lets a temporary container wait for its client.
+const watchTimeout = 15 * time.Second
+
 // watchUntil is Wait without the tolerance for a CreateContainerConfigError.
 func (c Client) watchUntil(ctx context.Context, pod *v1.Pod, name string, milestone Milestone) (*v1.Pod, error) {
 	// This function handles or returns every error, which the retrying watcher would also log.
@@ -73,7 +78,8 @@ func (c Client) watchUntil(ctx context.Context, pod *v1.Pod, name string, milest
 		if reached, err := checkMilestone(pod, name, milestone); reached || err != nil {
 			return pod, err
 		}
-		_, err := watchtools.Until(silent, pod.ResourceVersion, watcher, func(event watch.Event) (bool, error) {
+		watchCtx, cancel := context.WithTimeout(silent, watchTimeout)
+		_, err := watchtools.Until(watchCtx, pod.ResourceVersion, watcher, func(event watch.Event) (bool, error) {
 			switch event.Type {
 			case watch.Error:
 				return false, apierrors.FromObject(event.Object)
@@ -83,14 +89,18 @@ func (c Client) watchUntil(ctx context.Context, pod *v1.Pod, name string, milest
 			pod = event.Object.(*v1.Pod)
 			return checkMilestone(pod, name, milestone)
 		})
+		hasTimedOut := watchCtx.Err() != nil && ctx.Err() == nil
+		cancel()
 		if isTransientRejection(err) {
 			select {
 			case <-ctx.Done():
 			case <-time.After(time.Second):
 			}
 		}
-		if isTransientRejection(err) || apierrors.IsResourceExpired(err) || apierrors.IsGone(err) {
-			// The resource version is too old or the watch was rejected, so get the current pod.
+		isExpired := apierrors.IsResourceExpired(err) || apierrors.IsGone(err)
+		isCut := hasTimedOut && (wait.Interrupted(err) || errors.Is(err, watchtools.ErrWatchClosed))
+		if isCut || isExpired || isTransientRejection(err) {
+			// The watch may have missed an update, so get the current pod.
 			err = Retry(ctx, func(ctx context.Context) error {
 				current, err := c.get(ctx, pod)
 				if err == nil {
@@ -133,7 +143,7 @@ type Failure struct {
 	Explanation string
 	// Retryable is true if the kubelet keeps retrying, as it does after a failed image pull.
 	Retryable bool
-	// reason is the waiting reason of a retryable failure.
+	// reason is the reason in the pod's status, if that alone identifies the failure.
 	reason string
 }
 
@@ -239,7 +249,7 @@ func startFailure(pod *v1.Pod, name string, status *v1.ContainerStatus) error {
 	case status.State.Waiting == nil:
 		return nil
 	case isUnallocated(status) && isInfeasible:
-		return &Failure{Container: name, Explanation: Explain(pod, name)}
+		return &Failure{Container: name, Explanation: Explain(pod, name), reason: v1.PodReasonInfeasible}
 	case slices.Contains(startFailureReasons, status.State.Waiting.Reason):
 		return &Failure{Container: name, Explanation: Explain(pod, name), Retryable: true, reason: status.State.Waiting.Reason}
 	}

@@ -17,6 +17,7 @@ limitations under the License.
 package dynamiccontainers
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"strings"
@@ -184,6 +185,7 @@ func TestWait(t *testing.T) {
 		// want is the resource version of the returned pod.
 		want      string
 		wantError string
+		timeout   time.Duration
 	}{
 		"already reached":          {pod: withStatus(running), want: "1"},
 		"reached during the watch": {pod: withStatus(creating), events: []watch.Event{{Type: watch.Modified, Object: version(withStatus(creating), "2")}, {Type: watch.Modified, Object: version(withStatus(running), "3")}}, want: "3"},
@@ -213,10 +215,12 @@ func TestWait(t *testing.T) {
 		"watch denied during API server startup": {
 			pod: withStatus(creating), current: version(withStatus(running), "9"), watchErr: apierrors.NewForbidden(v1.Resource("pods"), "p", errors.New(`User "u" cannot watch resource "pods"`)), want: "9",
 		},
+		"watch falls silent": {pod: withStatus(creating), current: version(withStatus(running), "5"), want: "5"},
 		"timeout": {
-			pod:    withStatus(creating),
-			events: []watch.Event{{Type: watch.Modified, Object: version(with(withStatus(waiting(ReasonUnallocated)), pending(v1.PodReasonDeferred, 2)), "2")}},
-			want:   "2", wantError: `context deadline exceeded while waiting for container "w": Deferred: no cpu`,
+			timeout: 10 * time.Second,
+			pod:     withStatus(creating),
+			events:  []watch.Event{{Type: watch.Modified, Object: version(with(withStatus(waiting(ReasonUnallocated)), pending(v1.PodReasonDeferred, 2)), "2")}},
+			want:    "2", wantError: `context deadline exceeded while waiting for container "w": Deferred: no cpu`,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -242,7 +246,7 @@ func TestWait(t *testing.T) {
 					}()
 					return true, watcher, nil
 				})
-				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+				ctx, cancel := context.WithTimeout(t.Context(), cmp.Or(tc.timeout, time.Minute))
 				defer cancel()
 				got, err := Client{Pods: clientset.CoreV1()}.Wait(ctx, tc.pod, "w", Started)
 				if tc.wantError == "" && err != nil {

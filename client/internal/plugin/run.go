@@ -44,16 +44,16 @@ var (
 		Run a command in a new container in a running pod.
 
 		This command adds the container, prints its output, and removes the container, with its status and logs, after it
-		exits. The container is exempt from pod readiness, so the pod keeps receiving traffic.
+		exits. The container affects neither the readiness of the pod nor the result of its Job.
 
-		As with "kubectl exec", stdout and stderr are separate and byte-exact. This requires a command, /bin/sh and basic
-		utilities in the image, and permission to create pods/attach. Otherwise, the output comes from the container's logs, with
-		a warning.
+		As with "kubectl exec", stdout and stderr are separate and byte-exact, and the node does not log them. This requires a
+		command, /bin/sh and basic utilities in the image, and permission to create pods/attach. Otherwise, a terminal shows the
+		container's logs, with a warning. If stdout is not a terminal, or the input is piped, this command fails instead.
 
 		The exit code is the container's exit code, 125 if the container could not be run or was stopped from outside, 126 if
 		the command cannot be executed, and 127 if it was not found. If you interrupt this command, it removes the container,
-		waits until the container has terminated, and exits with code 130. If this command is killed, a later run or "kubectl
-		dynamic prune" removes the container.`))
+		waits until the container has terminated, and exits with code 130. If this command is killed, the kubelet stops the
+		container after 30 seconds, and a later run or "kubectl dynamic prune" removes it.`))
 
 	runExample = templates.Examples(i18n.T(`
 		# Run a command in a new container in the pod web
@@ -92,7 +92,7 @@ type RunOptions struct {
 
 // NewRunOptions returns RunOptions with default values.
 func NewRunOptions(streams genericiooptions.IOStreams) *RunOptions {
-	return &RunOptions{updateOptions: newUpdateOptions(streams, time.Minute), Remove: true, Streams: dynamiccontainers.StreamsAuto}
+	return &RunOptions{updateOptions: newUpdateOptions(streams, time.Minute), Remove: true}
 }
 
 // NewCmdRun returns the "kubectl dynamic run" command.
@@ -117,9 +117,9 @@ func NewCmdRun(f cmdutil.Factory, streams genericiooptions.IOStreams) *cobra.Com
 	cmd.Flags().BoolVarP(&o.Stdin, "stdin", "i", o.Stdin, i18n.T("Pass stdin to the container."))
 	cmd.Flags().BoolVarP(&o.TTY, "tty", "t", o.TTY, i18n.T("Stdin is a TTY."))
 	cmd.Flags().BoolVarP(&o.Quiet, "quiet", "q", o.Quiet, i18n.T("Only print the container's output and errors."))
-	cmd.Flags().BoolVar(&o.Remove, "rm", o.Remove, i18n.T("If false, leave the container in the pod, even if the container fails or this command is interrupted."))
-	cmd.Flags().BoolVar(&o.Retain, "retain", o.Retain, i18n.T("If true, retain the status and logs of the container after its removal."))
-	cmd.Flags().StringVar((*string)(&o.Streams), "streams", string(o.Streams), i18n.T(`How to get the output. "exact" attaches before the command starts, or fails. "logs" reads the container's logs. "auto" tries "exact" first.`))
+	cmd.Flags().BoolVar(&o.Remove, "rm", o.Remove, i18n.T("If false, add an ordinary container, which has logs and counts for the phase of the pod, and leave it in the pod, even if it fails or this command is interrupted."))
+	cmd.Flags().BoolVar(&o.Retain, "retain", o.Retain, i18n.T("If true, let the node log the output, and retain the status and logs of the container after its removal."))
+	cmd.Flags().StringVar((*string)(&o.Streams), "streams", string(o.Streams), i18n.T(`How to get the output. "exact" attaches before the command starts, or fails. "logs" reads the container's logs. "auto" tries "exact" first. The default is "auto" if stdout is a terminal and no input is piped, and "exact" otherwise.`))
 	o.updateOptions.addFlags(cmd, "The length of time to wait for the container to start.")
 	return cmd
 }
@@ -148,6 +148,9 @@ func (o *RunOptions) Complete(f cmdutil.Factory, cmd *cobra.Command, args []stri
 	// Otherwise, a command without "--" would name the container, and the image's command would run.
 	if len(names) == 2 && cmd.ArgsLenAtDash() < 0 {
 		return cmdutil.UsageErrorf(cmd, "to run the command %[1]q, use \"-- %[1]s\"; to name the container and run its default command, use \"%[1]s --\"", names[1])
+	}
+	if !cmd.Flags().Changed("streams") {
+		o.Streams = o.defaultStreams()
 	}
 	if !slices.Contains([]string{"auto", "exact", "logs"}, string(o.Streams)) {
 		return cmdutil.UsageErrorf(cmd, "invalid --streams %q: must be auto, exact or logs", o.Streams)
@@ -186,6 +189,16 @@ func (o *RunOptions) Complete(f cmdutil.Factory, cmd *cobra.Command, args []stri
 	return nil
 }
 
+// defaultStreams allows the fallback to logs only if a person reads the output. A program would
+// miss the warning, and use altered data.
+func (o *RunOptions) defaultStreams() dynamiccontainers.StreamMode {
+	hasPipedInput := o.Stdin && !printers.IsTerminal(o.In)
+	if printers.IsTerminal(o.Out) && !hasPipedInput {
+		return dynamiccontainers.StreamsAuto
+	}
+	return dynamiccontainers.StreamsExact
+}
+
 // Run runs the container. If the command fails, Run returns a CodeExitError with its exit code.
 func (o *RunOptions) Run(ctx context.Context) error {
 	// The library has the same defaults, but its error would not name --allow-pod-deletion.
@@ -221,7 +234,7 @@ func (o *RunOptions) Run(ctx context.Context) error {
 	if o.Streams != dynamiccontainers.StreamsLogs && !o.CanAttach() {
 		err := fmt.Errorf("%w: you are not allowed to create pods/attach", dynamiccontainers.ErrNotExact)
 		if o.Streams == dynamiccontainers.StreamsExact {
-			return err
+			return o.withExitCode(err)
 		}
 		o.warn("%v; using the container's logs, which merge stderr into stdout and can alter or lose output", err)
 		cmd.Streams = dynamiccontainers.StreamsLogs
@@ -260,6 +273,9 @@ func (o *RunOptions) withExitCode(err error) error {
 			err = errors.New("")
 		}
 		return uexec.CodeExitError{Err: err, Code: exit.Code}
+	}
+	if errors.Is(err, dynamiccontainers.ErrNotExact) {
+		return fmt.Errorf("%w; the command has not started; to read the container's logs instead, which can alter or lose output, use --streams=logs", err)
 	}
 	start, ok := errors.AsType[*dynamiccontainers.StartError](err)
 	switch {

@@ -116,7 +116,7 @@ func TestRunWithoutPermissionForLogs(t *testing.T) {
 	})
 }
 
-func TestRunRenewsExpiry(t *testing.T) {
+func TestRunRenewsExplicitExpiry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		pod := newPod("main")
 		pod.Status.Phase = corev1.PodRunning
@@ -126,8 +126,10 @@ func TestRunRenewsExpiry(t *testing.T) {
 		var run sync.WaitGroup
 		defer run.Wait()
 		defer cancel()
-		run.Go(func() { _, _ = o.Client.Run(ctx, o.Pod, dynamiccontainers.Command{Container: *o.Container}) })
 		const expiryPeriod = 30 * time.Second
+		run.Go(func() {
+			_, _ = o.Client.Run(ctx, o.Pod, dynamiccontainers.Command{Container: *o.Container, Expiry: expiryPeriod})
+		})
 		time.Sleep(5 * expiryPeriod)
 		for _, tc := range []struct {
 			after time.Duration
@@ -155,7 +157,7 @@ func TestRunDoesNotAdviseARejectedRemoval(t *testing.T) {
 	})
 }
 
-// TestRunWhenAllUpdatesFail validates that the command fails promptly if an unavailable webhook
+// TestRunWhenAllUpdatesFail validates that the command stops retrying if an unavailable webhook
 // blocks both the addition and the removal.
 func TestRunWhenAllUpdatesFail(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -168,8 +170,8 @@ func TestRunWhenAllUpdatesFail(t *testing.T) {
 		if err := o.Run(t.Context()); !errors.Is(err, down) {
 			t.Errorf("got error %v, want %v", err, down)
 		}
-		if took := time.Since(start); took > 5*time.Second {
-			t.Errorf("Run took %v, want at most 5s", took)
+		if took := time.Since(start); took > 31*time.Second {
+			t.Errorf("Run took %v, want at most 31s", took)
 		}
 		if errOut.String() != "" {
 			t.Errorf("got warnings %q", errOut)

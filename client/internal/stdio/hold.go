@@ -21,44 +21,40 @@ limitations under the License.
 // in the container wait, and Stream lets that shell execute the command:
 //
 //  1. Stream sends empty lines until the shell's answer, ACK, has arrived on each output stream.
-//  2. Stream sends a random line.
-//  3. The shell writes STX to each output stream, and starts the command.
-//  4. After the command has exited, the shell writes ETX and that line to stderr.
+//  2. Stream sends a random line, which releases the command.
+//  3. The shell writes STX and a newline to each output stream, and starts the command.
+//  4. After the command has exited, the shell writes the end marker, ETX and that line, to stderr.
 //  5. Stream closes stdin, and the shell exits.
 //
 // If a frame arrived after the container has exited, the runtime would reset the connection, and
 // the proxies would discard the output that they have not forwarded yet. Steps 4 and 5 prevent
 // that. If the command has no input, the shell instead waits for the end of stdin before it starts
 // the command. A terminal needs neither.
+//
+// Over WebSockets, only end markers show that the output is complete. The random line then begins
+// with a plus sign, which makes the shell write a marker to each output stream in any case.
 package stdio
 
 import (
-	"bytes"
-	"context"
 	_ "embed"
 	"errors"
 	"fmt"
-	"io"
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	v1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/rand"
 )
 
-// Shell is the shell that the image of a held container must have, along with env, mkfifo, rm, sed
-// and tr.
+// Shell is the shell that the image of a held container must have, along with env, mkfifo, rm, sed,
+// sleep and tr.
 const Shell = "/bin/sh"
 
-const (
-	ack = 0o006
-	stx = 0o002
-	// pingPeriod is how often an unanswered empty line is repeated.
-	pingPeriod = 100 * time.Millisecond
-)
+// releaseTimeout is how long the shell waits for Stream, before it exits with 125. Otherwise, the
+// container of a killed client would run forever on a node without temporary containers.
+const releaseTimeout = 5 * time.Minute
 
 //go:embed hold.sh
 var script string
@@ -69,10 +65,11 @@ var comments = regexp.MustCompile(`(?m)^ *(#.*\n|\n)?`)
 // Hold returns a copy of the container whose command does not start until Stream has connected. It
 // returns an error if the container cannot be held.
 //
-// The command is a child of the container's main process, which forwards stop signals to it. Its
+// The command is a child of the container's main process, which forwards stop signals to the
+// command's process group, and then waits for that group for the grace period. The command's
 // environment, file descriptors and signal handling are those of a plain process. If the container
 // has no Stdin, the input that is passed to Stream must be nil or empty.
-func Hold(container *v1.Container) (*v1.Container, error) {
+func Hold(container *v1.Container, gracePeriod time.Duration) (*v1.Container, error) {
 	if len(container.Command) == 0 {
 		return nil, errors.New("no command was specified")
 	}
@@ -83,80 +80,17 @@ func Hold(container *v1.Container) (*v1.Container, error) {
 		return nil, errors.New("the postStart hook would run before the command")
 	}
 	// /dev/shm is writable even if the root file system is not.
-	settings := successSetting + " _fifo=/dev/shm/hold-" + rand.String(10) + " _stdin="
+	settings := fmt.Sprintf("%s _fifo=/dev/shm/hold-%s _timeout=%.0f _grace=%.0f _stdin=",
+		successSetting, rand.String(10), releaseTimeout.Seconds(), 10*gracePeriod.Seconds())
 	if container.Stdin {
 		settings += "true"
 	}
-	// The kubelet replaces $$ with $.
-	text := settings + "\n" + strings.ReplaceAll(comments.ReplaceAllString(script, ""), "$", "$$")
+	text := strings.Replace(comments.ReplaceAllString(script, ""), "SETTINGS", settings, 1)
 	held := container.DeepCopy()
-	held.Command = []string{Shell, "-c", text, "sh"}
+	// The kubelet replaces $$ with $.
+	held.Command = []string{Shell, "-c", strings.ReplaceAll(text, "$", "$$"), "sh"}
 	held.Args = slices.Concat(container.Command, container.Args)
 	held.Stdin = true
 	held.StdinOnce = true
 	return held, nil
-}
-
-// heldOutput discards a stream up to the beginning of the command's output.
-type heldOutput struct {
-	out          io.Writer
-	acknowledged chan struct{}
-	acknowledge  func()
-	hasBegun     bool
-}
-
-func newHeldOutput(out io.Writer) *heldOutput {
-	acknowledged := make(chan struct{})
-	return &heldOutput{out: out, acknowledged: acknowledged, acknowledge: sync.OnceFunc(func() { close(acknowledged) })}
-}
-
-func (o *heldOutput) Write(data []byte) (int, error) {
-	output := data
-	if !o.hasBegun {
-		if bytes.IndexByte(data, ack) >= 0 {
-			o.acknowledge()
-		}
-		_, output, o.hasBegun = bytes.Cut(data, []byte{stx})
-	}
-	if len(output) == 0 {
-		return len(data), nil
-	}
-	n, err := o.out.Write(output)
-	return len(data) - len(output) + n, err
-}
-
-// pings yields empty lines until all outputs have acknowledged one.
-type pings struct {
-	ctx     context.Context
-	outputs []*heldOutput
-	// repeat is nil until the first line.
-	repeat <-chan time.Time
-	// released is closed before the reader reports the end of the lines.
-	released chan struct{}
-}
-
-func (p *pings) Read(buffer []byte) (int, error) {
-	for p.repeat != nil && len(p.outputs) > 0 {
-		select {
-		case <-p.outputs[0].acknowledged:
-			p.outputs = p.outputs[1:]
-		case <-p.repeat:
-			p.repeat = nil
-		case <-p.ctx.Done():
-			return 0, errStreamClosed
-		}
-	}
-	if len(p.outputs) == 0 {
-		close(p.released)
-		return 0, io.EOF
-	}
-	p.repeat = time.After(pingPeriod)
-	return copy(buffer, "\n"), nil
-}
-
-// release returns the input that starts the command after all outputs are connected, and a channel
-// that is closed before the command can start. The shell repeats line after the command has exited.
-func release(ctx context.Context, outputs []*heldOutput, line string) (input io.Reader, released <-chan struct{}) {
-	p := &pings{ctx: ctx, outputs: outputs, released: make(chan struct{})}
-	return io.MultiReader(p, strings.NewReader(line+"\n")), p.released
 }

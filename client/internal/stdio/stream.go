@@ -17,111 +17,156 @@ limitations under the License.
 package stdio
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
-	"net/url"
+	"strings"
+	"sync/atomic"
 	"time"
 
-	v1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/util/httpstream"
-	httpstreamspdy "k8s.io/apimachinery/pkg/util/httpstream/spdy"
 	"k8s.io/apimachinery/pkg/util/rand"
-	remotecommandconsts "k8s.io/apimachinery/pkg/util/remotecommand"
-	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/remotecommand"
-	"k8s.io/client-go/transport/spdy"
 	"k8s.io/klog/v2"
 )
 
-// releaseTimeout limits the time to connect to the shell.
-const releaseTimeout = 30 * time.Second
-
 var (
-	// ErrNotStarted is wrapped by an error of Stream if the command has not started and never will.
-	ErrNotStarted = errors.New("cannot attach to the container")
-
 	errStreamClosed = errors.New("the connection to the container was lost")
+	errShellExited  = errors.New(Shell + " exited")
+	errNoEndMarker  = errors.New("the output may be incomplete: the connection was lost, or the container was killed")
 )
 
-// Stream starts the command of a held container, and copies its streams until the command has
-// exited. attachURL is a URL of pods/attach. Stream returns nil only if the output is
-// complete.
-func Stream(ctx context.Context, config *rest.Config, attachURL *url.URL, options remotecommand.StreamOptions) error {
-	executor, err := newExecutor(config, attachURL)
-	if err != nil {
-		return fmt.Errorf("%w: %w", ErrNotStarted, err)
-	}
-	return stream(ctx, executor, options)
+// confirmation is what shows that the output is complete. Its value begins the release line.
+type confirmation string
+
+const (
+	confirmedByRuntime confirmation = ""
+	// A proxy that translates WebSockets reports a lost connection to the runtime as a success.
+	confirmedByMarkers confirmation = "+"
+)
+
+// session has what all connections to one held container share.
+type session struct {
+	options remotecommand.StreamOptions
+	exited  <-chan struct{}
 }
 
-func stream(ctx context.Context, executor remotecommand.Executor, options remotecommand.StreamOptions) error {
+// stream makes one connection. If it has not released the command, it has not used the streams of
+// the options, and the error is not nil.
+func (s session) stream(ctx context.Context, executor remotecommand.Executor, confirmation confirmation) (released bool, err error) {
 	// The executor only logs errors of the streams. The cause of this context returns them instead.
 	ctx, cancel := context.WithCancelCause(klog.NewContext(ctx, klog.Logger{}))
 	defer cancel(nil)
-
+	// The pipe lets the input end while a read of stdin is blocked.
 	unread, feed := io.Pipe()
 	defer unread.Close() //nolint:errcheck
-	exitText := rand.String(markerLength)
-	stderr := newMarkerFilter(checkedWriter{options.Stderr, cancel}, exitText, func() { _ = feed.Close() })
-	outputs := []*heldOutput{newHeldOutput(checkedWriter{options.Stdout, cancel})}
+
+	options := s.options
+	line := string(confirmation) + rand.String(markerLength)
+	end := &endMarkers{text: line}
+	if !options.Tty {
+		end.onComplete = func() { _ = feed.Close() }
+	}
+	var stdout io.Writer = checkedWriter{options.Stdout, cancel}
+	if confirmation == confirmedByMarkers {
+		stdout = end.expectIn(stdout)
+	}
+	outputs := []*heldOutput{newHeldOutput(stdout)}
 	options.Stdout = outputs[0]
 	if !options.Tty {
-		outputs = append(outputs, newHeldOutput(stderr))
+		outputs = append(outputs, newHeldOutput(end.expectIn(checkedWriter{options.Stderr, cancel})))
 		options.Stderr = outputs[1]
 	}
-	input, released := release(ctx, outputs, exitText)
-	// The pipe lets the input end while a read of stdin is blocked. If the command never starts, the
-	// caller can still use stdin.
-	go func(stdin io.Reader) {
-		defer feed.Close() //nolint:errcheck
+	handshake := newHandshake(outputs)
+	options.Stdin = io.MultiReader(handshake, strings.NewReader(line+"\n"), unread)
+
+	go func() {
 		select {
-		case <-released:
-			if stdin != nil {
-				_, _ = io.Copy(feed, checkedReader{stdin, cancel})
-			}
-		case <-ctx.Done():
+		case <-handshake.released:
+			s.feedInput(feed, confirmation, cancel)
+		case <-handshake.canceled:
 		}
-	}(options.Stdin)
-	options.Stdin = io.MultiReader(input, unread)
-	isReleased := func() bool {
-		select {
-		case <-released:
-			return true
-		default:
-			return false
-		}
-	}
-	defer time.AfterFunc(releaseTimeout, func() {
-		if !isReleased() {
-			cancel(fmt.Errorf("%s did not respond in %v", Shell, releaseTimeout))
-		}
-	}).Stop()
+	}()
+	go s.limitHandshake(ctx, handshake, cancel)
 
 	// The executor cannot close its connection while a write of input is blocked.
 	done := make(chan error, 1)
 	go func() { done <- executor.StreamWithContext(ctx, options) }()
-	var err error
 	select {
 	case err = <-done:
+		if confirmation == confirmedByMarkers && end.isComplete() {
+			err = nil
+		}
 		if err == nil {
-			err = stderr.flush()
+			err = end.flush()
 		}
 	case <-ctx.Done():
 	}
-	if ctx.Err() != nil {
-		err = context.Cause(ctx)
-	}
+	err = cmp.Or(context.Cause(ctx), err)
 	switch {
-	case isReleased():
-		return err
-	case err == nil:
-		return fmt.Errorf("%w: %s exited", ErrNotStarted, Shell)
-	default:
-		return fmt.Errorf("%w: %w", ErrNotStarted, err)
+	case handshake.cancel():
+		return false, cmp.Or(err, errShellExited)
+	case err == nil && confirmation == confirmedByMarkers && !end.isComplete():
+		return true, errNoEndMarker
 	}
+	return true, err
+}
+
+// feedInput copies the input of a released command.
+func (s session) feedInput(feed io.WriteCloser, confirmation confirmation, cancel context.CancelCauseFunc) {
+	if s.options.Stdin != nil {
+		_, _ = io.Copy(feed, checkedReader{s.options.Stdin, cancel})
+	} else if confirmation == confirmedByMarkers {
+		// The open input keeps the shell running until its end markers have arrived.
+		return
+	}
+	_ = feed.Close()
+}
+
+// limitHandshake cancels a connection to a shell that will not answer.
+func (s session) limitHandshake(ctx context.Context, handshake *handshake, cancel context.CancelCauseFunc) {
+	cause := errShellExited
+	select {
+	case <-ctx.Done():
+		return
+	case <-s.exited:
+	case <-time.After(releaseTimeout):
+		cause = fmt.Errorf("%s did not respond in %v", Shell, releaseTimeout)
+	}
+	if handshake.cancel() {
+		cancel(cause)
+	}
+}
+
+// endMarkers removes the shell's end marker from output streams.
+type endMarkers struct {
+	text string
+	// onComplete can be nil.
+	onComplete func()
+	filters    []*markerFilter
+	found      atomic.Int32
+}
+
+func (e *endMarkers) expectIn(out io.Writer) io.Writer {
+	filter := newMarkerFilter(out, e.text, func() {
+		if e.found.Add(1); e.isComplete() && e.onComplete != nil {
+			e.onComplete()
+		}
+	})
+	e.filters = append(e.filters, filter)
+	return filter
+}
+
+func (e *endMarkers) isComplete() bool {
+	return int(e.found.Load()) == len(e.filters)
+}
+
+func (e *endMarkers) flush() (err error) {
+	for _, filter := range e.filters {
+		err = cmp.Or(err, filter.flush())
+	}
+	return err
 }
 
 type checkedWriter struct {
@@ -146,65 +191,6 @@ func (r checkedReader) Read(buffer []byte) (int, error) {
 	n, err := r.reader.Read(buffer)
 	if err != nil && !errors.Is(err, io.EOF) {
 		r.cancel(fmt.Errorf("failed to read input: %w", err))
-	}
-	return n, err
-}
-
-// newExecutor returns an executor that fails unless the container runtime has confirmed the end of
-// the streams. It uses SPDY, because a proxy that translates WebSockets reports a lost connection
-// to the runtime as a success.
-func newExecutor(config *rest.Config, attachURL *url.URL) (remotecommand.Executor, error) {
-	tlsConfig, err := rest.TLSConfigFor(config)
-	if err != nil {
-		return nil, err
-	}
-	// This upgrader sends no pings. See keepAliveConnection.
-	upgrader, err := httpstreamspdy.NewRoundTripperWithConfig(httpstreamspdy.RoundTripperConfig{TLS: tlsConfig, Proxier: config.Proxy})
-	if err != nil {
-		return nil, err
-	}
-	transport, err := rest.HTTPWrappersForConfig(config, upgrader)
-	if err != nil {
-		return nil, err
-	}
-	return remotecommand.NewSPDYExecutorForProtocols(transport, confirmingUpgrader{upgrader}, http.MethodPost, attachURL, remotecommandconsts.StreamProtocolV4Name)
-}
-
-type confirmingUpgrader struct {
-	spdy.Upgrader
-}
-
-func (u confirmingUpgrader) NewConnection(response *http.Response) (httpstream.Connection, error) {
-	connection, err := u.Upgrader.NewConnection(response)
-	if err != nil {
-		return nil, err
-	}
-	return confirmingConnection{&keepAliveConnection{Connection: connection}}, nil
-}
-
-type confirmingConnection struct {
-	httpstream.Connection
-}
-
-func (c confirmingConnection) CreateStream(headers http.Header) (httpstream.Stream, error) {
-	stream, err := c.Connection.CreateStream(headers)
-	if err != nil || headers.Get(v1.StreamType) != v1.StreamTypeError {
-		return stream, err
-	}
-	return &statusStream{Stream: stream}, nil
-}
-
-// statusStream is the stream on which the runtime sends its final status. The executor would treat
-// an empty stream as a success.
-type statusStream struct {
-	httpstream.Stream
-	hasData bool
-}
-
-func (s *statusStream) Read(buffer []byte) (int, error) {
-	n, err := s.Stream.Read(buffer)
-	if s.hasData = s.hasData || n > 0; err != nil && !s.hasData {
-		return 0, errStreamClosed
 	}
 	return n, err
 }

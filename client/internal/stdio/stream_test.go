@@ -17,7 +17,6 @@ limitations under the License.
 package stdio
 
 import (
-	"bufio"
 	"bytes"
 	"cmp"
 	"context"
@@ -72,6 +71,9 @@ func (e localExecutor) command(ctx context.Context) *exec.Cmd {
 	}
 	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
 	cmd.Env = append([]string{"PATH=/usr/bin:/bin"}, e.env...)
+	// The runtime also gives a container's main process its own session.
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
+	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 	return cmd
 }
 
@@ -103,13 +105,22 @@ type closedPipe struct{}
 
 func (closedPipe) Write([]byte) (int, error) { return 0, syscall.EPIPE }
 
+var shells = []string{"dash", "bash --posix", "busybox sh"}
+
+// stream makes one connection, as over SPDY.
+func stream(ctx context.Context, executor remotecommand.Executor, options remotecommand.StreamOptions) error {
+	_, err := session{options: options}.stream(ctx, executor, confirmedByRuntime)
+	return err
+}
+
 func TestStream(t *testing.T) {
-	for _, shell := range []string{"dash", "bash --posix", "busybox sh"} {
-		t.Run(shell, func(t *testing.T) { testStream(t, strings.Fields(shell)) })
+	for _, shell := range shells {
+		t.Run(shell+"/SPDY", func(t *testing.T) { testStream(t, strings.Fields(shell), confirmedByRuntime) })
+		t.Run(shell+"/WebSocket", func(t *testing.T) { testStream(t, strings.Fields(shell), confirmedByMarkers) })
 	}
 }
 
-func testStream(t *testing.T, shell []string) {
+func testStream(t *testing.T, shell []string, confirmation confirmation) {
 	const value = "=a 'b' \"c\" #\\ $(id) * \xff\n\n"
 	var env []string
 	for _, name := range strings.Fields("-x 1 A BASH_FUNC_f%% IFS OLDPWD PPID PS1 PWD RANDOM SHLVL _ _fifo _hash a.b") {
@@ -141,10 +152,10 @@ func testStream(t *testing.T, shell []string) {
 		"file descriptors":             {command: []string{"sh", "-c", "for fd in 2 3 4 5; do if [ -e /proc/$$$$/fd/$fd ]; then echo $fd; fi; done"}, wantOut: "2\n"},
 		"stdout is closed":             {command: []string{"echo"}, out: closedPipe{}, wantErr: syscall.EPIPE},
 		"stdin fails":                  {command: []string{"cat"}, stdin: iotest.ErrReader(os.ErrPermission), wantErr: os.ErrPermission},
-		"shell exits":                  {command: []string{"true"}, noShell: true, wantErr: ErrNotStarted},
+		"shell exits":                  {command: []string{"true"}, noShell: true, wantErr: errShellExited},
 	} {
 		t.Run(name, func(t *testing.T) {
-			held, err := Hold(&v1.Container{Command: tc.command[:1], Args: tc.command[1:], Stdin: tc.stdin != nil})
+			held, err := Hold(&v1.Container{Command: tc.command[:1], Args: tc.command[1:], Stdin: tc.stdin != nil}, time.Minute)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -156,7 +167,8 @@ func testStream(t *testing.T, shell []string) {
 			if tc.out == nil {
 				tc.out = &out
 			}
-			err = stream(t.Context(), executor, remotecommand.StreamOptions{Stdin: tc.stdin, Stdout: tc.out, Stderr: &errOut})
+			options := remotecommand.StreamOptions{Stdin: tc.stdin, Stdout: tc.out, Stderr: &errOut}
+			_, err = session{options: options}.stream(t.Context(), executor, confirmation)
 			if !errors.Is(err, tc.wantErr) || out.String() != tc.wantOut || errOut.String() != tc.wantErrOut {
 				t.Errorf("got %q, %q and error %v, want %q, %q and %v", &out, &errOut, err, tc.wantOut, tc.wantErrOut, tc.wantErr)
 			}
@@ -171,7 +183,7 @@ type blockedExecutor struct {
 }
 
 func (e blockedExecutor) StreamWithContext(_ context.Context, options remotecommand.StreamOptions) error {
-	_, err := options.Stdout.Write([]byte{stx, 'a'})
+	_, err := options.Stdout.Write([]byte{stx, '\n', 'a'})
 	<-e.unblock
 	return err
 }
@@ -197,10 +209,10 @@ func (r lateEOF) Read([]byte) (int, error) {
 
 // If the end of stdin arrives after the command has exited, the runtime resets the connection.
 func TestCommandWithoutInputStartsAfterEndOfStdin(t *testing.T) {
-	for _, shell := range []string{"dash", "bash --posix", "busybox sh"} {
+	for _, shell := range shells {
 		t.Run(shell, func(t *testing.T) {
 			path := filepath.Join(t.TempDir(), "eof")
-			held, err := Hold(&v1.Container{Command: []string{"ls", path}})
+			held, err := Hold(&v1.Container{Command: []string{"ls", path}}, time.Minute)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -218,34 +230,56 @@ func sortedEnvironment(env []string) string {
 	return strings.Join(slices.Sorted(slices.Values(append(env, "PATH=/usr/bin:/bin"))), "\x00") + "\x00"
 }
 
-// The main process forwards a stop signal, and exits with the command's exit code.
-func TestHoldForwardsSignals(t *testing.T) {
-	for _, shell := range []string{"dash", "bash --posix", "busybox sh"} {
-		t.Run(shell, func(t *testing.T) {
-			held, err := Hold(&v1.Container{Command: []string{"sh", "-c", "trap 'kill $!; exit 7' TERM; sleep 60 & sleep 0.5; echo; wait"}})
-			if err != nil {
-				t.Fatal(err)
-			}
-			cmd := localExecutor{container: held, shell: strings.Fields(shell)}.command(t.Context())
-			cmd.Stdin = strings.NewReader("start\n")
-			stdout, err := cmd.StdoutPipe()
-			if err := errors.Join(err, cmd.Start()); err != nil {
-				t.Fatal(err)
-			}
-			if _, err := bufio.NewReader(stdout).ReadString('\n'); err != nil {
-				t.Fatal(err)
-			}
-			if err := errors.Join(cmd.Process.Signal(syscall.SIGTERM), cmd.Wait()); cmd.ProcessState.ExitCode() != 7 {
-				t.Errorf("got %v, want exit code 7", err)
-			}
-		})
+// cuttingExecutor reports a success, as a WebSocket proxy does, but drops the end of one output.
+type cuttingExecutor struct {
+	localExecutor
+	cutsStderr bool
+}
+
+type cuttingWriter struct {
+	io.Writer
+	cut func()
+}
+
+func (w cuttingWriter) Write(data []byte) (int, error) {
+	before, _, found := bytes.Cut(data, []byte("\x03+"))
+	if found {
+		defer w.cut()
+	}
+	_, err := w.Writer.Write(before)
+	return len(data), err
+}
+
+func (e cuttingExecutor) StreamWithContext(ctx context.Context, options remotecommand.StreamOptions) error {
+	ctx, cut := context.WithCancel(ctx)
+	defer cut()
+	if e.cutsStderr {
+		options.Stderr = cuttingWriter{options.Stderr, cut}
+	} else {
+		options.Stdout = cuttingWriter{options.Stdout, cut}
+	}
+	_ = e.localExecutor.StreamWithContext(ctx, options)
+	return nil
+}
+
+func TestWebSocketStreamNeedsEachEndMarker(t *testing.T) {
+	for _, cutsStderr := range []bool{false, true} {
+		held, err := Hold(&v1.Container{Command: []string{"echo"}}, time.Minute)
+		if err != nil {
+			t.Fatal(err)
+		}
+		executor := cuttingExecutor{localExecutor{container: held, shell: []string{"dash"}}, cutsStderr}
+		options := remotecommand.StreamOptions{Stdout: io.Discard, Stderr: io.Discard}
+		if _, err := (session{options: options}).stream(t.Context(), executor, confirmedByMarkers); !errors.Is(err, errNoEndMarker) {
+			t.Errorf("cutsStderr=%t: got error %v, want %v", cutsStderr, err, errNoEndMarker)
+		}
 	}
 }
 
 // The runtime can deliver the handshake and the command's first bytes in one frame.
 func TestHeldOutputKeepsBytesAfterHandshake(t *testing.T) {
 	var out bytes.Buffer
-	const frame = "\x06\x02a\x02"
+	const frame = "\x06\x02\r\na\x02"
 	if n, err := newHeldOutput(&out).Write([]byte(frame)); n != len(frame) || err != nil || out.String() != "a\x02" {
 		t.Errorf("got output %q, %d bytes written and error %v, want %q and %d bytes", &out, n, err, "a\x02", len(frame))
 	}

@@ -20,6 +20,7 @@ import (
 	"bytes"
 	"strings"
 	"testing"
+	"time"
 
 	v1 "k8s.io/api/core/v1"
 	"k8s.io/client-go/tools/remotecommand"
@@ -27,7 +28,7 @@ import (
 
 func TestDetectSuccess(t *testing.T) {
 	// The executor passes the process ID of the main shell as $0.
-	const stopShell = `trap 'kill $!; exit 0' TERM; sleep 60 & sleep 0.5; kill $0; wait`
+	const stopShell = `trap 'exit 0' TERM; sleep 60 & sleep 0.5; kill $0; wait`
 	for name, tc := range map[string]struct {
 		script, wantErrOut string
 		want               bool
@@ -36,9 +37,9 @@ func TestDetectSuccess(t *testing.T) {
 		"failure":                     {script: `printf 'a\003' >&2; exit 1`, wantErrOut: "a\x03"},
 		"success after a stop signal": {script: stopShell},
 	} {
-		for _, shell := range []string{"dash", "bash --posix", "busybox sh"} {
+		for _, shell := range shells {
 			t.Run(name+"/"+shell, func(t *testing.T) {
-				held, err := Hold(&v1.Container{Command: []string{"sh", "-c", tc.script}})
+				held, err := Hold(&v1.Container{Command: []string{"sh", "-c", tc.script}}, time.Minute)
 				if err != nil {
 					t.Fatal(err)
 				}

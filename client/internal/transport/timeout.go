@@ -25,6 +25,9 @@ import (
 	"k8s.io/client-go/rest"
 )
 
+// RetryTimeout is how long a command repeats a request whose failure is not a rejection.
+const RetryTimeout = 30 * time.Second
+
 // ForStreams returns a copy of the configuration whose Timeout does not end watches, logs and
 // attachments. They must last as long as the container.
 func ForStreams(config *rest.Config) *rest.Config {

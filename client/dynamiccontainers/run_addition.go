@@ -1,0 +1,124 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package dynamiccontainers
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	v1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"dynamic-containers/client/internal/transport"
+)
+
+// unknownOutcome is the error for an addition that the API server may have stored.
+type unknownOutcome struct {
+	error
+}
+
+func (e *unknownOutcome) Unwrap() error { return e.error }
+
+// addTemporary adds the container with the temporary mode that fits the command.
+func (r *run) addTemporary(ctx context.Context, container *v1.Container, holding holding) (*v1.Pod, error) {
+	if r.cmd.Keep {
+		return r.add(ctx, *container)
+	}
+	logged := withTemporaryMode(*container, temporaryLogged)
+	if holding == notHeld || canRestart(container) || r.cmd.Retain {
+		return r.add(ctx, logged)
+	}
+	attachedCtx, hasWarned := transport.DetectWarning(ctx, temporaryFeature)
+	pod, err := r.add(attachedCtx, withTemporaryMode(*container, temporaryAttached))
+	r.expectsNoLogs = err == nil && isDynamicallyUpdated(pod) && !hasWarned()
+	if !mayBeDeniedByPolicy(err) {
+		return pod, err
+	}
+	// A policy can require that each container has logs.
+	pod, loggedErr := r.add(ctx, logged)
+	if loggedErr == nil {
+		r.warn(fmt.Errorf("the node logs the command's output, because a container without logs was denied: %w", err))
+	}
+	return pod, loggedErr
+}
+
+// mayBeDeniedByPolicy returns true for a rejection that has no other known cause.
+func mayBeDeniedByPolicy(err error) bool {
+	if errors.As(err, new(*unknownOutcome)) {
+		return false
+	}
+	isDenied := apierrors.IsForbidden(err) || apierrors.IsInvalid(err) || apierrors.IsBadRequest(err)
+	hasOtherCause := isTransientRejection(err) || exceedsQuota(err) || isNameInUse(err)
+	return isDenied && !hasOtherCause
+}
+
+// add adds the container. Unless the error is an *unknownOutcome, the container was not added.
+func (r *run) add(ctx context.Context, container v1.Container) (*v1.Pod, error) {
+	isUnknown := false
+	pod, err := r.client.retryAfterDiscard(ctx, r.pod, []v1.Container{container}, func() (*v1.Pod, error) {
+		pod, err := r.addOnce(ctx, container)
+		// A container that the pod already had is not this one.
+		if err == nil || IsRejected(err) || FindContainer(r.pod.Spec.Containers, container.Name) != nil {
+			return pod, err
+		}
+		isUnknown = true
+		return r.repeatAddition(ctx, container, err)
+	})
+	if err != nil && isUnknown {
+		return nil, &unknownOutcome{err}
+	}
+	return pod, err
+}
+
+// repeatAddition repeats an addition that has failed with err, until it knows the result. The
+// command may already be running, so the name stays the same.
+func (r *run) repeatAddition(ctx context.Context, container v1.Container, err error) (*v1.Pod, error) {
+	ctx, cancel := context.WithTimeout(ctx, transport.RetryTimeout)
+	defer cancel()
+	for {
+		select {
+		case <-ctx.Done():
+			return nil, err
+		case <-time.After(time.Second):
+		}
+		var pod *v1.Pod
+		if pod, err = r.addOnce(ctx, container); err == nil {
+			return pod, nil
+		}
+		// The repetition fails if an earlier request has succeeded.
+		current, getErr := r.client.get(context.WithoutCancel(ctx), r.pod)
+		if getErr == nil && FindContainer(current.Spec.Containers, container.Name) != nil {
+			return current, nil
+		}
+		if err = cmp.Or(getErr, err); IsRejected(err) && !isTransientRejection(err) {
+			return nil, err
+		}
+	}
+}
+
+func (r *run) addOnce(ctx context.Context, container v1.Container) (*v1.Pod, error) {
+	// Do not cancel the request, because the removal could overtake it.
+	ctx = context.WithoutCancel(ctx)
+	if r.cmd.Keep {
+		return r.client.replace(ctx, r.pod, nil, []v1.Container{container}, nil)
+	}
+	expiry := r.client.Now().Add(r.cmd.lease(0))
+	return r.client.replace(ctx, r.pod, nil, []v1.Container{withExpiryMarker(container)}, &expiry)
+}

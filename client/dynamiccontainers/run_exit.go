@@ -1,0 +1,94 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package dynamiccontainers
+
+import (
+	"cmp"
+	"context"
+
+	v1 "k8s.io/api/core/v1"
+)
+
+// awaitExit waits until the container has exited and its output is complete.
+func (r *run) awaitExit(ctx context.Context, pod *v1.Pod, added *v1.Container, s *stream) (*ExitStatus, error) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	exited := make(chan *ExitStatus, 1)
+	client := r.client
+	go func() {
+		pod, err := client.Wait(ctx, pod, added.Name, exitedUnchanged(added))
+		if err != nil {
+			cancel(err)
+			return
+		}
+		exited <- exitStatusOf(pod, added.Name)
+		s.noteExit()
+	}()
+	select {
+	case <-s.done:
+	case <-ctx.Done():
+		return nil, context.Cause(ctx)
+	}
+	if s.err != nil {
+		return nil, cmp.Or(context.Cause(ctx), s.err)
+	}
+	// A preStop hook can end the command without a signal. Only the pod shows that.
+	if s.succeeded && added.Lifecycle == nil && ctx.Err() == nil {
+		return &ExitStatus{Reason: "Completed"}, nil
+	}
+	select {
+	case exit := <-exited:
+		return exit, nil
+	case <-ctx.Done():
+		return nil, context.Cause(ctx)
+	}
+}
+
+// exitedUnchanged returns the milestone Exited, but fails if an update makes the kubelet stop the
+// added container.
+func exitedUnchanged(added *v1.Container) Milestone {
+	return func(pod *v1.Pod, name string) (bool, error) {
+		if c := FindContainer(pod.Spec.Containers, name); c != nil && needsRestart(added, c) {
+			return false, &Failure{Container: name, Explanation: "its image or resources were updated, which restarts it"}
+		}
+		return Exited(pod, name)
+	}
+}
+
+func needsRestart(before, after *v1.Container) bool {
+	for _, policy := range after.ResizePolicy {
+		name := policy.ResourceName
+		isUnchanged := after.Resources.Requests[name].Equal(before.Resources.Requests[name]) && after.Resources.Limits[name].Equal(before.Resources.Limits[name])
+		if policy.RestartPolicy == v1.RestartContainer && !isUnchanged {
+			return true
+		}
+	}
+	return after.Image != before.Image
+}
+
+// exitStatusOf returns nil if the container has no status, or has not exited.
+func exitStatusOf(pod *v1.Pod, name string) *ExitStatus {
+	status := FindStatus(pod, name)
+	if status == nil || LastExit(status) == nil {
+		return nil
+	}
+	exit := LastExit(status)
+	if exit.ExitCode == 0 {
+		return &ExitStatus{Reason: exit.Reason}
+	}
+	return &ExitStatus{Code: int(exit.ExitCode), Reason: exit.Reason, Message: exit.Message}
+}

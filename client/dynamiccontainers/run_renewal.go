@@ -1,0 +1,76 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package dynamiccontainers
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	v1 "k8s.io/api/core/v1"
+)
+
+const (
+	// minExpiry leaves time for a renewal, although an expiry has only whole seconds.
+	minExpiry = 10 * time.Second
+	// Two thirds of minDefaultLease are the longest outage of the control plane that every command
+	// survives.
+	minDefaultLease = 2 * time.Minute
+	maxDefaultLease = time.Hour
+)
+
+// lease returns how long a renewal lasts. Each renewal writes the whole pod to etcd, so the default
+// grows with the command's age.
+func (cmd *Command) lease(age time.Duration) time.Duration {
+	if cmd.Expiry != 0 {
+		return cmd.Expiry
+	}
+	return min(max(3*age, minDefaultLease), maxDefaultLease)
+}
+
+// renewExpiry keeps the container from expiring until the context is done or stop is called.
+func (r *run) renewExpiry(ctx context.Context, pod *v1.Pod, name string) (stop func()) {
+	if r.cmd.Keep {
+		return func() {}
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	start := time.Now()
+	var renewing sync.WaitGroup
+	renewing.Go(func() {
+		for delay := r.cmd.lease(0) / 3; ; {
+			select {
+			case <-ctx.Done():
+				return
+			case <-time.After(delay):
+			}
+			lease := r.cmd.lease(time.Since(start))
+			// Do not cancel the request, because it could overtake the removal, which deletes the expiry.
+			// Its timeout leaves time for another attempt.
+			requestCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), minDefaultLease/4)
+			_, err := r.client.Renew(requestCtx, pod, name, r.client.Now().Add(lease))
+			cancel()
+			delay = lease / 3
+			if err != nil {
+				delay = time.Second
+			}
+		}
+	})
+	return func() {
+		cancel()
+		renewing.Wait()
+	}
+}

@@ -1,0 +1,89 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package dynamiccontainers
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+
+	v1 "k8s.io/api/core/v1"
+)
+
+func (r *run) withStartTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
+	if timeout := r.cmd.StartTimeout; timeout > 0 {
+		return context.WithTimeoutCause(ctx, timeout, fmt.Errorf("timed out after %v", timeout))
+	}
+	return context.WithCancel(ctx)
+}
+
+func (r *run) awaitStart(ctx context.Context, pod *v1.Pod) (*v1.Pod, error) {
+	trace := &r.cmd.Trace
+	return r.client.Wait(ctx, pod, r.container.Name, func(pod *v1.Pod, name string) (bool, error) {
+		started, err := Started(pod, name)
+		if started && trace.Started != nil {
+			trace.Started(name)
+		}
+		isWaiting := !started && (err == nil || IsTolerated(err))
+		if isWaiting && trace.Waiting != nil {
+			trace.Waiting(name, Explain(pod, name))
+		}
+		return started, err
+	})
+}
+
+// startErrorFor returns the error for a container that Run has not seen start. That is a StartError
+// only if the command cannot have started.
+func startErrorFor(name string, holding holding, err error) error {
+	if failure, ok := errors.AsType[*Failure](err); holding == held || (ok && failure.precedesStart()) {
+		return &StartError{Err: err}
+	}
+	return fmt.Errorf("%w; the command of container %s may have started", err, name)
+}
+
+// precedesStart returns true if the failure occurs before a process runs. In contrast, a runtime
+// that restarts reports a failed start even for a container that has run.
+func (f *Failure) precedesStart() bool {
+	switch f.reason {
+	case "", "RunContainerError":
+		return cannotCreate.MatchString(f.Explanation) || cannotExecute.MatchString(f.Explanation)
+	case "PostStartHookError":
+		return false
+	}
+	return true
+}
+
+// These patterns match the messages of the runtime. The CRI has no code for these failures.
+var (
+	cannotCreate  = regexp.MustCompile(`OCI runtime create failed|container create failed`)
+	cannotExecute = regexp.MustCompile(`exec: "|executable|not a regular file`)
+	doesNotExist  = regexp.MustCompile(`not found|[Nn]o such file`)
+)
+
+// ShellCode returns the exit code that a shell would report: 127 if the runtime did not find the
+// command, and 126 if it could not execute the command. For other failures, it returns 0.
+func (e *StartError) ShellCode() int {
+	failure, ok := errors.AsType[*Failure](e.Err)
+	switch {
+	case !ok || !cannotExecute.MatchString(failure.Explanation):
+		return 0
+	case doesNotExist.MatchString(failure.Explanation):
+		return 127
+	}
+	return 126
+}

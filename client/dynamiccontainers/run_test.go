@@ -1,0 +1,252 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package dynamiccontainers
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	v1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/watch"
+	"k8s.io/client-go/kubernetes/fake"
+	"k8s.io/client-go/rest"
+	clienttesting "k8s.io/client-go/testing"
+)
+
+// fakeCluster has one running pod, whose watches are silent.
+type fakeCluster struct {
+	*fake.Clientset
+	client Client
+	pod    *v1.Pod
+
+	mutex sync.Mutex
+	// onPatch can fail a patch before it is stored.
+	onPatch func(patch clienttesting.PatchAction) error
+}
+
+// newFakeCluster reports the state for each named container in advance.
+func newFakeCluster(state v1.ContainerState, names ...string) *fakeCluster {
+	pod := newPod("main")
+	pod.ResourceVersion, pod.Status.Phase = "1", v1.PodRunning
+	pod.Annotations = map[string]string{"other": ""}
+	for _, name := range names {
+		pod.Status.ContainerStatuses = append(pod.Status.ContainerStatuses, v1.ContainerStatus{Name: name, State: state})
+	}
+	c := &fakeCluster{Clientset: fake.NewSimpleClientset(pod), pod: pod, client: NewForConfigOrDie(&rest.Config{Host: "http://localhost"})}
+	c.client.Pods = c.CoreV1()
+	c.PrependWatchReactor("pods", func(clienttesting.Action) (bool, watch.Interface, error) { return true, watch.NewFake(), nil })
+	c.PrependReactor("patch", "pods", func(action clienttesting.Action) (bool, runtime.Object, error) {
+		c.mutex.Lock()
+		defer c.mutex.Unlock()
+		if c.onPatch != nil {
+			if err := c.onPatch(action.(clienttesting.PatchAction)); err != nil {
+				return true, nil, err
+			}
+		}
+		return clienttesting.ObjectReaction(c.Tracker())(action)
+	})
+	return c
+}
+
+// start runs the named commands until the end of the test.
+func (c *fakeCluster) start(t *testing.T, names ...string) {
+	var runs sync.WaitGroup
+	t.Cleanup(runs.Wait)
+	for _, name := range names {
+		runs.Go(func() {
+			cmd := Command{Container: v1.Container{Name: name}, Trace: Trace{Warning: func(error) {}}}
+			if _, err := c.client.Run(t.Context(), c.pod, cmd); !errors.Is(err, context.Canceled) {
+				t.Errorf("command %s has ended: %v", name, err)
+			}
+		})
+	}
+}
+
+func (c *fakeCluster) current(t *testing.T) *v1.Pod {
+	t.Helper()
+	pod, err := c.client.get(t.Context(), c.pod)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return pod
+}
+
+func TestLongCommandsRenewRarely(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var names []string
+		for i := range 100 {
+			names = append(names, fmt.Sprint("w", i))
+		}
+		cluster := newFakeCluster(running, names...)
+		renewals := map[string]int{}
+		cluster.onPatch = func(patch clienttesting.PatchAction) error {
+			if _, rest, ok := strings.Cut(string(patch.GetPatch()), ExpiryAnnotationPrefix); ok && patch.GetPatchType() == types.MergePatchType {
+				name, _, _ := strings.Cut(rest, `"`)
+				renewals[name]++
+			}
+			return nil
+		}
+		cluster.start(t, names...)
+		time.Sleep(10 * time.Minute)
+		synctest.Wait()
+		for _, name := range names {
+			if renewals[name] == 0 || renewals[name] > 6 {
+				t.Fatalf("command %s has renewed its expiry %d times, want 1 to 6", name, renewals[name])
+			}
+		}
+		if _, removed := expired(cluster.current(t), time.Now()); len(removed) > 0 {
+			t.Errorf("live commands have expired: %v", removed)
+		}
+	})
+}
+
+func TestLiveCommandOutlastsAnOutage(t *testing.T) {
+	// The ages include those just before a renewal.
+	for _, age := range []int{1, 9, 39, 41, 79, 159, 319, 639, 1279, 2479, 7279} {
+		synctest.Test(t, func(t *testing.T) {
+			cluster := newFakeCluster(running, "w")
+			begins := time.Now().Add(time.Duration(age) * time.Second)
+			ends := begins.Add(40 * time.Second)
+			cluster.onPatch = func(clienttesting.PatchAction) error {
+				if now := time.Now(); now.After(begins) && now.Before(ends) {
+					return apierrors.NewInternalError(errors.New("etcdserver: request timed out"))
+				}
+				return nil
+			}
+			cluster.start(t, "w")
+			for time.Sleep(time.Until(ends) - time.Millisecond); time.Since(ends) < time.Minute; time.Sleep(time.Second) {
+				if _, removed := expired(cluster.current(t), time.Now()); len(removed) > 0 {
+					t.Fatalf("after an outage at the age of %d seconds, the command has expired", age)
+				}
+			}
+		})
+	}
+}
+
+func TestPruneRemovesTerminatedAttachedCommands(t *testing.T) {
+	now := time.Now()
+	terminated := func(ago time.Duration) v1.ContainerState {
+		return v1.ContainerState{Terminated: &v1.ContainerStateTerminated{FinishedAt: metav1.NewTime(now.Add(-ago))}}
+	}
+	for name, tc := range map[string]struct {
+		mode  string
+		state v1.ContainerState
+		want  bool
+	}{
+		"terminated":      {temporaryAttached, terminated(31 * time.Second), true},
+		"just terminated": {temporaryAttached, terminated(29 * time.Second), false},
+		"running":         {temporaryAttached, running, false},
+		"logged":          {temporaryLogged, terminated(time.Minute), false},
+	} {
+		cluster := newFakeCluster(tc.state, "w")
+		pod, err := cluster.client.AddUntil(t.Context(), cluster.pod, now.Add(time.Hour), withTemporaryMode(v1.Container{Name: "w"}, tc.mode))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, removed, err := cluster.client.Prune(t.Context(), pod, now); err != nil || slices.Contains(removed, "w") != tc.want {
+			t.Errorf("%s: got %v and error %v", name, removed, err)
+		}
+	}
+}
+
+func TestRunSetsTheTemporaryMode(t *testing.T) {
+	for name, tc := range map[string]struct {
+		modify func(*Command)
+		want   []string
+	}{
+		"held":       {func(*Command) {}, []string{temporaryAttached}},
+		"no streams": {func(cmd *Command) { cmd.Stdout = nil }, []string{temporaryLogged}},
+		"logs":       {func(cmd *Command) { cmd.Streams = StreamsLogs }, []string{temporaryLogged}},
+		"retained":   {func(cmd *Command) { cmd.Retain = true }, []string{temporaryLogged}},
+		"restarts":   {func(cmd *Command) { cmd.Container.RestartPolicy = new(v1.ContainerRestartPolicyOnFailure) }, []string{temporaryLogged}},
+		"kept":       {func(cmd *Command) { cmd.Keep = true }, nil},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			cluster := newFakeCluster(waiting("ErrImagePull"), "w")
+			cmd := Command{Stdout: &bytes.Buffer{}, Container: v1.Container{
+				Name: "w", Command: []string{"true"}, Env: []v1.EnvVar{{Name: temporaryVariable, Value: "mine"}}, LivenessProbe: &v1.Probe{}, StartupProbe: &v1.Probe{},
+			}}
+			var added string
+			cluster.onPatch = func(patch clienttesting.PatchAction) error {
+				if patch.GetPatchType() == types.JSONPatchType {
+					added = string(patch.GetPatch())
+				}
+				return nil
+			}
+			tc.modify(&cmd)
+			cmd.Trace.Warning = func(error) {}
+			_, _ = cluster.client.Run(t.Context(), cluster.pod, cmd)
+			var got []string
+			for _, rest := range strings.Split(added, temporaryVariable+`","value":"`)[1:] {
+				value, _, _ := strings.Cut(rest, `"`)
+				got = append(got, value)
+			}
+			if added == "" || !slices.Equal(got, tc.want) || strings.Contains(added, "Probe") {
+				t.Errorf("%s: got the modes %v, want %v and no probe, in %s", name, got, tc.want, added)
+			}
+		})
+	}
+}
+
+func TestStartErrorMeansThatTheCommandHasNotStarted(t *testing.T) {
+	failedStart := func(message string) v1.ContainerState {
+		return v1.ContainerState{Terminated: &v1.ContainerStateTerminated{Reason: "StartError", ExitCode: 128, Message: message}}
+	}
+	for name, tc := range map[string]struct {
+		state    v1.ContainerState
+		patchErr error
+		// mayHaveStarted applies to a command that is not held.
+		mayHaveStarted bool
+	}{
+		"failed pull":         {state: waiting("ErrImagePull")},
+		"configuration error": {state: waiting("CreateContainerConfigError")},
+		"missing command":     {state: failedStart(`exec: "x": executable file not found in $PATH`)},
+		"missing directory":   {state: failedStart(`OCI runtime create failed: chdir to cwd ("/x")`)},
+		"rejected addition":   {patchErr: apierrors.NewForbidden(v1.Resource("pods"), "p", errors.New("denied"))},
+		"runtime restarted":   {state: failedStart("failed to start containerd task: context canceled"), mayHaveStarted: true},
+		"lost runtime":        {state: waiting("RunContainerError"), mayHaveStarted: true},
+		"timeout":             {state: waiting("ContainerCreating"), mayHaveStarted: true},
+		"unanswered addition": {patchErr: apierrors.NewInternalError(errors.New("etcd")), mayHaveStarted: true},
+	} {
+		for _, mode := range []StreamMode{StreamsExact, StreamsLogs} {
+			synctest.Test(t, func(t *testing.T) {
+				cluster := newFakeCluster(tc.state, "w")
+				cluster.onPatch = func(clienttesting.PatchAction) error { return tc.patchErr }
+				_, err := cluster.client.Run(t.Context(), cluster.pod, Command{
+					Container: v1.Container{Name: "w", Command: []string{"true"}}, Stdout: &bytes.Buffer{}, Streams: mode,
+					StartTimeout: time.Minute, Trace: Trace{Warning: func(error) {}},
+				})
+				want := mode == StreamsExact || !tc.mayHaveStarted
+				if err == nil || errors.As(err, new(*StartError)) != want {
+					t.Errorf("%s, %s: got %T (%[3]v), want a StartError: %t", name, mode, err, want)
+				}
+			})
+		}
+	}
+}

@@ -1,0 +1,194 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package stdio
+
+import (
+	"bufio"
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	v1 "k8s.io/api/core/v1"
+	"k8s.io/client-go/tools/remotecommand"
+)
+
+func forEachShell(t *testing.T, test func(t *testing.T, shell []string)) {
+	for _, shell := range shells {
+		t.Run(shell, func(t *testing.T) {
+			t.Parallel()
+			test(t, strings.Fields(shell))
+		})
+	}
+}
+
+func heldCommand(t *testing.T, shell []string, gracePeriod time.Duration, command ...string) *exec.Cmd {
+	t.Helper()
+	for i := range command {
+		command[i] = strings.ReplaceAll(command[i], "$", "$$")
+	}
+	held, err := Hold(&v1.Container{Command: command}, gracePeriod)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return localExecutor{container: held, shell: shell}.command(t.Context())
+}
+
+// startReleased returns after the command has printed its first line. Like a runtime, wait kills the
+// remaining processes after the main process has exited.
+func startReleased(t *testing.T, cmd *exec.Cmd) (wait func() int) {
+	t.Helper()
+	cmd.Stdin = strings.NewReader("start\n")
+	stdout, err := cmd.StdoutPipe()
+	if err := errors.Join(err, cmd.Start()); err != nil {
+		t.Fatal(err)
+	}
+	lines := bufio.NewReader(stdout)
+	for _, want := range []string{"\x02\n", "ready\n"} {
+		if line, err := lines.ReadString('\n'); line != want {
+			t.Fatalf("got the line %q and error %v, want %q", line, err, want)
+		}
+	}
+	return func() int {
+		_ = cmd.Wait()
+		_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL)
+		return cmd.ProcessState.ExitCode()
+	}
+}
+
+// An image can name any signal as its STOPSIGNAL. systemd uses 37.
+func TestHoldForwardsSignals(t *testing.T) {
+	forEachShell(t, func(t *testing.T, shell []string) {
+		for _, signal := range []syscall.Signal{syscall.SIGTERM, syscall.SIGUSR1, syscall.SIGALRM, syscall.SIGPWR, syscall.SIGWINCH, 37, 64} {
+			cmd := heldCommand(t, shell, time.Minute, "sh", "-c", fmt.Sprintf("trap 'exit 7' %d; sleep 0.5; echo ready; while :; do sleep 0.1; done", signal))
+			wait := startReleased(t, cmd)
+			if err := cmd.Process.Signal(signal); err != nil {
+				t.Fatal(err)
+			}
+			if code := wait(); code != 7 {
+				t.Errorf("signal %d: got exit code %d, want 7", signal, code)
+			}
+		}
+	})
+}
+
+func TestHoldGivesTheProcessGroupItsGracePeriod(t *testing.T) {
+	// The shell that runs the tool exits at once.
+	const tool = `sh -c 'trap "sleep 1; rm $0; exit" TERM; sleep 0.5; echo ready; while :; do sleep 0.1; done' "$0"; echo next`
+	forEachShell(t, func(t *testing.T, shell []string) {
+		// timeout creates a process group.
+		for _, prefix := range [][]string{nil, {"timeout", "1h"}} {
+			lock := filepath.Join(t.TempDir(), "lock")
+			cmd := heldCommand(t, shell, time.Minute, append(prefix, "sh", "-c", tool, lock)...)
+			wait := startReleased(t, cmd)
+			if err := errors.Join(os.WriteFile(lock, nil, 0o600), cmd.Process.Signal(syscall.SIGTERM)); err != nil {
+				t.Fatal(err)
+			}
+			code := wait()
+			if _, err := os.Stat(lock); code != 143 || !os.IsNotExist(err) {
+				t.Errorf("prefix %q: got exit code %d and error %v, want 143 and no lock", prefix, code, err)
+			}
+		}
+	})
+}
+
+func TestHoldDoesNotWaitForeverForBackgroundProcesses(t *testing.T) {
+	forEachShell(t, func(t *testing.T, shell []string) {
+		for script, gracePeriod := range map[string]time.Duration{
+			"sleep 3600 & echo ready": time.Hour,
+			// No kubelet follows this signal with SIGKILL.
+			"trap '' TERM; sleep 3600 & sleep 0.5; echo ready; kill 0": time.Second,
+		} {
+			if code := startReleased(t, heldCommand(t, shell, gracePeriod, "sh", "-c", script))(); code != 0 {
+				t.Errorf("%s: got exit code %d", script, code)
+			}
+		}
+	})
+}
+
+func TestHoldSignalsNoForeignProcessGroup(t *testing.T) {
+	forEachShell(t, func(t *testing.T, shell []string) {
+		leader := exec.CommandContext(t.Context(), "sleep", "3600")
+		leader.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+		if err := leader.Start(); err != nil {
+			t.Fatal(err)
+		}
+		cmd := heldCommand(t, shell, time.Minute, "sh", "-c", "sleep 0.5; echo ready; exec sleep 3600")
+		cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pgid: leader.Process.Pid}
+		wait := startReleased(t, cmd)
+		if err := cmd.Process.Signal(syscall.SIGTERM); err != nil {
+			t.Fatal(err)
+		}
+		code := wait()
+		_ = errors.Join(leader.Process.Kill(), leader.Wait())
+		if signal := leader.ProcessState.Sys().(syscall.WaitStatus).Signal(); code != 143 || signal != syscall.SIGKILL {
+			t.Errorf("got exit code %d, and the other process got the signal %v", code, signal)
+		}
+	})
+}
+
+func TestHoldExitsWithoutARelease(t *testing.T) {
+	forEachShell(t, func(t *testing.T, shell []string) {
+		cmd := heldCommand(t, shell, time.Minute, "echo", "started")
+		for i := range cmd.Args {
+			cmd.Args[i] = strings.Replace(cmd.Args[i], "_timeout=300", "_timeout=1", 1)
+		}
+		// The input stays open.
+		if _, err := cmd.StdinPipe(); err != nil {
+			t.Fatal(err)
+		}
+		if output, err := cmd.Output(); cmd.ProcessState.ExitCode() != 125 || len(output) > 0 {
+			t.Errorf("got the output %q and error %v, want only exit code 125", output, err)
+		}
+	})
+}
+
+func TestHoldIgnoresVariablesThatConfigureAShell(t *testing.T) {
+	variables := []string{
+		"TMOUT=1", "FUNCNEST=1", "GLOBIGNORE=*", "EXECIGNORE=*", "BASH_COMPAT=31", "POSIXLY_CORRECT=1", "CDPATH=/", "ENV=/missing", "IFS=1 2",
+		"SHELLOPTS=allexport:errexit:keyword:monitor:noclobber:noglob:nounset:pipefail:verbose:xtrace", "BASHOPTS=extglob:failglob:nocasematch:xpg_echo",
+		"BASH_FUNC_read%%=() { return 1; }", "BASH_FUNC_command%%=() { return 1; }", "BASH_FUNC_printf%%=() { :; }", "BASH_FUNC_[%%=() { :; }",
+	}
+	forEachShell(t, func(t *testing.T, shell []string) {
+		// The command outlasts TMOUT.
+		held, err := Hold(&v1.Container{Command: []string{"awk", `BEGIN { system("/bin/sleep 2"); for (name in ENVIRON) print name "=" ENVIRON[name] }`}}, time.Minute)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var out bytes.Buffer
+		detector := DetectSuccess(held, io.Discard)
+		err = stream(t.Context(), localExecutor{container: held, shell: shell, env: variables}, remotecommand.StreamOptions{Stdout: &out, Stderr: detector})
+		if succeeded, _ := detector.Finish(); err != nil || !succeeded {
+			t.Errorf("got error %v and the success %t", err, succeeded)
+		}
+		for _, variable := range variables {
+			if !strings.Contains("\n"+out.String(), "\n"+variable+"\n") {
+				t.Errorf("the command lacks %s", variable)
+			}
+		}
+		if strings.Contains("\n"+out.String(), "\n_") {
+			t.Errorf("the command has variables of the shell:\n%s", &out)
+		}
+	})
+}
