@@ -54,15 +54,15 @@ func TestRun(t *testing.T) {
 		"command reads stdin":          {args: []string{imageFlag, "-i", "--", "sh", "-c", "echo before; cat"}, stdin: "some\ninput\n", wantOutput: "before\nsome\ninput\n"},
 		"-it without a terminal":       {args: []string{imageFlag, "-it", "--", "sh"}, stdin: "echo out\n", wantOutput: "out\n"},
 		"command does not exist":       {args: []string{imageFlag, "--", "/no/such/command"}, wantError: "/no/such/command", wantExitCode: 127},
-		"image does not exist":         {args: []string{"--image=" + framework.MissingImage}, wantError: "ErrImagePull|ImagePullBackOff", wantExitCode: 125},
+		"image does not exist":         {args: []string{"--image=" + framework.MissingImage, "--", "true"}, wantError: "ErrImagePull|ImagePullBackOff", wantExitCode: 125},
 		"command is not executable":    {args: []string{imageFlag, "--", "/etc/hosts"}, wantExitCode: 126},
 		"unknown flag":                 {args: []string{"--missing"}, wantError: "unknown flag", wantExitCode: 125},
 		"output is exact":              {args: []string{imageFlag, "--", "printf", `a\r\nb\r\n\377`}, wantOutput: "a\r\nb\r\n\xff", wantError: "^$"},
 		"arguments arrive as typed":    {args: []string{imageFlag, "--env=A=$$ $(HOSTNAME)", "--", "sh", "-c", `echo "$A" "$0"`, "$$ $(A)"}, wantOutput: "$$ $(HOSTNAME) $$ $(A)\n"},
 		"output from the logs":         {args: []string{imageFlag, "--streams=logs", "--", "sh", "-c", "echo err >&2; exit 7"}, wantOutput: "err\n", wantExitCode: 7},
 		"logs, command does not exist": {args: []string{imageFlag, "--streams=logs", "--", "/no/such/command"}, wantExitCode: 127},
-		"image has no shell":           {args: []string{"named", "--image=" + framework.Pause, "--", "/pause", "-v"}, wantOutput: "pause.c v3.10.2-dynamic\n", wantError: "no usable /bin/sh; using the container's logs"},
-		"image has no shell, exact":    {args: []string{"--image=" + framework.Pause, "--streams=exact", "--", "/pause", "-v"}, wantError: "no usable /bin/sh", wantExitCode: 125},
+		"image has no shell":           {args: []string{"named", "--image=" + framework.Pause, "--streams=auto", "--", "/pause", "-v"}, wantOutput: "pause.c v3.10.2-dynamic\n", wantError: "no usable /bin/sh; using the container's logs"},
+		"image has no shell, exact":    {args: []string{"--image=" + framework.Pause, "--", "/pause", "-v"}, wantError: "no usable /bin/sh.*--streams=logs", wantExitCode: 125},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := fixture{new(*f.Fixture)}

@@ -56,7 +56,7 @@ var execCases = map[string]execCase{
 	"handles a signal": {command: script("trap 'echo handled; exit 3' TERM; kill $$; echo b")},
 	"broken pipe":      {command: script("yes | head -n 1")},
 	"kind of stdin":    {command: script("readlink /proc/self/fd/0 | cut -d: -f1")},
-	"environment":      {command: script("env | grep -v ^DYNAMIC_CONTAINER_EXPIRES= | sort")},
+	"environment":      {command: script("env | grep -v ^DYNAMIC_CONTAINER_ | sort")},
 	// The shell prints "Terminated" only if the child exits during the wait.
 	"kills by name": {command: script("/bin/tail -f /dev/null & sleep 1; killall tail || exit; wait $! 2>/dev/null; echo $?")},
 

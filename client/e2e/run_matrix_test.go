@@ -64,6 +64,8 @@ type runCase struct {
 	// definition is passed with "-f -", before stdin.
 	definition string
 	proxy      *faultyProxy
+	// webSockets puts a gateway that rejects SPDY in front of the API server.
+	webSockets bool
 	sharePIDs  bool
 	// mayFail allows run to report that it failed.
 	mayFail bool
@@ -182,6 +184,22 @@ func connectionCases() (cases []runCase) {
 	return cases
 }
 
+func webSocketCases() []runCase {
+	cases := []runCase{
+		{name: "binary", command: script(`cat; printf 'a\r\n' >&2; exit 3`), stdin: randomBytes(5e6), always: true},
+		{name: "no input", command: script(`seq 100000; printf 'a\r\n' >&2`), always: true},
+		{name: "closed outputs", command: script("exec >&- 2>&-; sleep 1")},
+		{name: "silence", command: script("sleep 15; echo a")},
+		{name: "slow reader", command: script("seq 500000; echo done >&2"), readDelay: 12 * time.Second},
+		{name: "slow reader after the input", command: script("cat; seq 500000"), stdin: []byte("a"), readDelay: 12 * time.Second, mayFail: true},
+		{name: "terminal", command: script(`echo ready; read line; echo "[$line]"`), keys: new("a\r"), always: true},
+	}
+	for i := range cases {
+		cases[i].name, cases[i].webSockets = "WebSockets/"+cases[i].name, true
+	}
+	return cases
+}
+
 func flagCases(t *testing.T) (cases []runCase) {
 	for _, flags := range [][]string{
 		{"--request-timeout=2s"}, {"--as=user", "--as-group=system:masters"}, {"--kubeconfig=" + os.Getenv("CLIENT_KUBECONFIG")}, {"--tls-server-name=kubernetes"},
@@ -257,8 +275,8 @@ func (w *stallingWriter) Write(data []byte) (int, error) {
 }
 
 var (
-	// runtimeVariable matches the variables that every container has, and the marker of AddUntil.
-	runtimeVariable = regexp.MustCompile(`^(PATH|HOME|HOSTNAME|KUBERNETES_\w+|DYNAMIC_CONTAINER_EXPIRES)=`)
+	// runtimeVariable matches the variables that every container has, and those of Run.
+	runtimeVariable = regexp.MustCompile(`^(PATH|HOME|HOSTNAME|KUBERNETES_\w+|DYNAMIC_CONTAINER_\w+)=`)
 	// notices are the messages of run that do not report a difference.
 	notices = regexp.MustCompile(progressPattern + `|warning: Kubernetes \S+ cannot exempt containers .*\n|` +
 		`container \S+ terminated with exit code \d+: Error\r?\n$`)
@@ -284,6 +302,9 @@ func (c runCase) throughRun(f *fixture, pod *v1.Pod) outcome {
 		for name, value := range c.env {
 			args = append(args, "--env="+name+"="+value)
 		}
+	}
+	if c.webSockets {
+		args = append(args, "--server="+f.startGateway(rejectSPDY))
 	}
 	if c.proxy != nil {
 		args = append(args, "--server=https://"+c.proxy.start(f), "--tls-server-name=kubernetes")
@@ -321,6 +342,9 @@ func (c runCase) throughLibrary(f *fixture, pod *v1.Pod) outcome {
 		}
 	}
 	config := rest.CopyConfig(f.Config)
+	if c.webSockets {
+		config = &rest.Config{Host: f.startGateway(rejectSPDY)}
+	}
 	if c.proxy != nil {
 		config.Host, config.ServerName = "https://"+c.proxy.start(f), "kubernetes"
 	}
@@ -355,7 +379,7 @@ func TestRunMatrix(t *testing.T) {
 	shared.Spec.ShareProcessNamespace = new(true)
 	pods := map[bool]*v1.Pod{false: f.Start(framework.NewPod("main")), true: f.Start(shared)}
 
-	cases := slices.Concat(redirectionCases(), processCases(), environmentCases(), terminalCases(), connectionCases(), flagCases(t))
+	cases := slices.Concat(redirectionCases(), processCases(), environmentCases(), terminalCases(), connectionCases(), webSocketCases(), flagCases(t))
 	slices.SortFunc(cases, func(a, b runCase) int { return strings.Compare(a.name, b.name) })
 	for i, c := range cases {
 		for offset, way := range []struct {

@@ -81,33 +81,28 @@ func TestRunStreamsLargeOutputExactly(t *testing.T) {
 	}
 }
 
-// The node logs the output of run, but not that of "kubectl exec".
-func TestLargeOutputUnderAStorageLimit(t *testing.T) {
+func TestRunWarnsAboutLargeLogs(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
 	const mebibyte = 1 << 20
 	pod := framework.NewPod("main")
 	pod.Spec.Containers[0].Resources.Limits = v1.ResourceList{v1.ResourceEphemeralStorage: resource.MustParse("32Mi")}
 	pod = f.Start(pod)
-	write := func(size int) []string { return []string{"--", "head", "-c", fmt.Sprint(size), "/dev/zero"} }
+	const warning = "the node also logs this output"
+	// Without temporary containers, the node logs exact streams too.
+	logged := "--streams=exact"
+	if f.hasTemporaryContainers() {
+		logged = "--streams=logs"
+	}
 
 	for size, want := range map[int]int{8 * mebibyte: 0, 9 * mebibyte: 1} {
-		stdout, stderr, exitCode := f.plugin("", append([]string{"run", pod.Name, imageFlag}, write(size)...)...)
-		if got := strings.Count(stderr, "use kubectl exec or kubectl cp"); got != want || exitCode != 0 || len(stdout) != size {
+		stdout, stderr, exitCode := f.plugin("", "run", pod.Name, imageFlag, logged, "--", "head", "-c", fmt.Sprint(size), "/dev/zero")
+		if got := strings.Count(stderr, warning); got != want || exitCode != 0 || len(stdout) != size {
 			t.Errorf("got exit code %d, %d of %d bytes and %d warnings, want %d:\n%s", exitCode, len(stdout), size, got, want, stderr)
 		}
 	}
-
 	// The runtime adds a prefix to each line, so 1.3 MB of output is 9 MB of logs.
-	f.expectPlugin(0, "use kubectl exec or kubectl cp", "run", pod.Name, imageFlag, "--", "seq", "200000")
-
-	f.expectPlugin(0, "added", "add", pod.Name, "backup", imageFlag, "--readiness-exempt", "--wait", "--", "sleep", "3600")
-	if got := len(f.kubectl(append([]string{"exec", pod.Name, "--container=backup"}, write(48*mebibyte)...)...)); got != 48*mebibyte {
-		t.Errorf("got %d bytes from kubectl exec, want 48 MiB", got)
-	}
-	if logs := f.kubectl("logs", pod.Name, "--container=backup"); logs != "" {
-		t.Errorf("got %d bytes of logs, want none", len(logs))
-	}
+	f.expectPlugin(0, warning, "run", pod.Name, imageFlag, "--retain", "--", "seq", "200000")
 	f.ExpectUntouched(pod, "main")
 }
 

@@ -74,7 +74,7 @@ func TestPluginBringsVolumes(t *testing.T) {
 	f.expectOriginalVolumes(pod)
 
 	// The plugin retries an image without a shell in a second container.
-	succeed("run", pod.Name, "--image="+framework.Pause, "--volume=emptydir:/scratch", "--", "/pause", "-v")
+	succeed("run", pod.Name, "--image="+framework.Pause, "--streams=auto", "--volume=emptydir:/scratch", "--", "/pause", "-v")
 	f.expectOriginalVolumes(pod)
 
 	succeed("add", pod.Name, "w", imageFlag, "--volume=secret:mine:/secret", "--wait", "--", "sleep", "3600")
