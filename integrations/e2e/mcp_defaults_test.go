@@ -100,6 +100,7 @@ func TestMCPDefaultTimeoutAndProgress(t *testing.T) {
 	response, err := a.session.CallTool(t.Context(), params)
 	elapsed := time.Since(start)
 	a.Must(err)
+	t.Logf("The call took %v", elapsed)
 	if text := response.Content[0].(*mcp.TextContent).Text; !strings.Contains(text, `"TimedOut"`) {
 		t.Errorf("got %s, want a timeout", text)
 	}

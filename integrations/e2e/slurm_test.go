@@ -71,6 +71,7 @@ func TestSlurm(t *testing.T) {
 	}{
 		{"Page", (*slurm).testPage},
 		{"Steps", (*slurm).testSteps},
+		{"Variables", (*slurm).testVariables},
 		{"Isolation", (*slurm).testIsolation},
 		{"Cancel", (*slurm).testCancel},
 		{"TimeLimit", (*slurm).testTimeLimit},
@@ -217,8 +218,6 @@ func (s *slurm) testSteps() {
 
 	args := []string{"it's", "'", `'"'"'`, "' '", "':x", "", "a\nb", "$(HOME)", "$$", "`id`", `\`, "# '", "%b", "é"}
 	s.expect(srun(append([]string{"printf", "<%s>"}, args...)...), 0, "<"+strings.Join(args, "><")+">", "")
-	value := "it's $(HOME) $$\nline"
-	s.expect(s.as("alice", "env", "VALUE="+value, "srun", inBusybox, "sh", "-c", `echo "$VALUE"`), 0, value+"\n", "")
 
 	data := strings.Repeat("\x00\xff\x02\x06binary\n", 100_000)
 	cat := srun("cat")
@@ -237,6 +236,24 @@ func (s *slurm) testSteps() {
 	s.expect(srun("-n2", "sh", "-c", "exit $((SLURM_PROCID * 7))"), 7, "", "task 1: Exited with exit code 7")
 	s.expect(s.as("alice", "sbatch", "--quiet", "--wait", "-c2", "--mem=80M", "--output=batch.out", inBusybox, "--wrap="+limits+"; exit 5"), 5, "", "")
 	s.expect(s.as("alice", "cat", "batch.out"), 0, "200000 80\n", "")
+}
+
+func (s *slurm) testVariables() {
+	for _, value := range []string{"it's \"$(HOME)\" $$ `id` \\\nline\n\n", "", strings.Repeat("é", 10_000)} {
+		s.expect(s.as("alice", "env", "VALUE="+value, "srun", inBusybox, "sh", "-c", `printf %s "$VALUE"`), 0, value, "")
+	}
+	s.expect(s.as("alice", "env", "DYNAMIC_CONTAINER_OTHER=1", "srun", inBusybox, "sh", "-c", "env | grep DYNAMIC_CONTAINER_OTHER"), 1, "", "")
+
+	const secret = "example-secret-access-key"
+	job, wait := s.startSrun(inBusybox, "--export=ALL,AWS_SECRET_ACCESS_KEY="+secret, "sh", "-c", `test "$AWS_SECRET_ACCESS_KEY" || exit; `+untilCanceled)
+	visible := s.mustRun(s.Command("kubectl", "get", "pods,events", "--output=json")) + s.mustRun(s.Command("kubectl", "logs", "slurm", "--all-containers"))
+	if strings.Contains(visible, secret) {
+		s.T.Error("the view role can read a variable of the task")
+	}
+	s.mustRun(s.as("alice", "scancel", job))
+	if code, output := wait(); code != 99 {
+		s.T.Errorf("got exit code %d and %q, want a task that ran until it was canceled", code, output)
+	}
 }
 
 func (s *slurm) testIsolation() {

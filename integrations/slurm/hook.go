@@ -30,7 +30,6 @@ import (
 	"os/exec"
 	"os/signal"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -45,7 +44,7 @@ const rlimitRSS = 5
 
 // runHook runs the task through the broker, and copies its standard streams.
 func runHook(envFile, shellCommand string) (*api.Result, error) {
-	request, err := readTask(envFile, shellCommand)
+	request, input, err := readTask(envFile, shellCommand)
 	if err != nil {
 		return nil, err
 	}
@@ -71,7 +70,7 @@ func runHook(envFile, shellCommand string) (*api.Result, error) {
 	}
 	go func() {
 		// A command does not have to read all of its input.
-		_, _ = io.Copy(pipes[0], os.Stdin)
+		_, _ = io.Copy(pipes[0], io.MultiReader(strings.NewReader(input), os.Stdin))
 		_ = pipes[0].Close()
 	}()
 	var output sync.WaitGroup
@@ -118,26 +117,28 @@ func receivePipes(conn *net.UnixConn) ([]byte, []*os.File, error) {
 	return firstByte, pipes, nil
 }
 
-// readTask describes the task that Slurm has started this process for.
-func readTask(envFile, shellCommand string) (*api.Request, error) {
+// readTask describes the task that Slurm has started this process for. input must precede the
+// task's own input.
+func readTask(envFile, shellCommand string) (_ *api.Request, input string, _ error) {
 	command, image, err := parseShellCommand(shellCommand)
 	if err != nil {
-		return nil, err
+		return nil, "", err
 	}
 	dir, err := os.Getwd()
 	if err != nil {
-		return nil, err
+		return nil, "", err
 	}
 	data, err := os.ReadFile(envFile)
 	if err != nil {
-		return nil, err
+		return nil, "", err
 	}
 	request := &api.Request{Image: image, Attach: true}
 	// The hook adopts the task's environment for the lookups below.
 	os.Clearenv()
+	var variables []string
 	for variable := range strings.SplitSeq(string(data), "\x00") {
-		if name, value, ok := strings.Cut(variable, "="); ok && os.Setenv(name, value) == nil && name != "PATH" {
-			request.Env = append(request.Env, variable)
+		if name, value, ok := strings.Cut(variable, "="); ok && os.Setenv(name, value) == nil {
+			variables = append(variables, variable)
 		}
 	}
 	// Slurm has looked up the command outside the image. Revert that, so the image's PATH applies.
@@ -146,23 +147,24 @@ func readTask(envFile, shellCommand string) (*api.Request, error) {
 	if path, _ := exec.LookPath(name); path == command[0] && !strings.HasPrefix(path, "/home/") {
 		command[0] = name
 	}
-	request.Command = append([]string{"/bin/sh", "-c", `cd "$1" && shift && exec "$@"`, "sh", dir}, command...)
+	command = append([]string{"/bin/sh", "-c", `cd "$1" && shift && exec "$@"`, "sh", dir}, command...)
+	request.Command, input = withVariables(command, variables)
 	// JSON would replace the invalid bytes.
-	for _, value := range slices.Concat(request.Command, request.Env) {
+	for _, value := range request.Command {
 		if !utf8.ValidString(value) {
-			return nil, fmt.Errorf("%q is not valid UTF-8, which the Kubernetes API requires", value)
+			return nil, "", fmt.Errorf("%q is not valid UTF-8, which the Kubernetes API requires", value)
 		}
 	}
 
 	// SLURM_MEM_PER_NODE is the memory of the job. Only this limit has the memory of the step.
 	var stepMemory syscall.Rlimit
 	if err := syscall.Getrlimit(rlimitRSS, &stepMemory); err != nil {
-		return nil, err
+		return nil, "", err
 	}
 	tasksOnNode := strings.Count(os.Getenv("SLURM_GTIDS"), ",") + 1
 	memory := int64(stepMemory.Max) / int64(tasksOnNode)
 	if memory <= 0 {
-		return nil, errors.New("the task has no memory limit: specify --mem")
+		return nil, "", errors.New("the task has no memory limit: specify --mem")
 	}
 	request.Memory = strconv.FormatInt(memory>>10, 10) + "Ki"
 	request.CPU = cmp.Or(os.Getenv("SLURM_CPUS_PER_TASK"), "1")
@@ -170,7 +172,7 @@ func readTask(envFile, shellCommand string) (*api.Request, error) {
 		// A batch script can use all CPUs of the job.
 		request.CPU = cmp.Or(os.Getenv("SLURM_CPUS_ON_NODE"), "1")
 	}
-	return request, nil
+	return request, input, nil
 }
 
 // parseShellCommand returns the arguments and the image from the expansion of RunTimeRun, which
