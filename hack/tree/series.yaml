@@ -357,7 +357,9 @@
 
     Upstream: carried
   files:
+  - pkg/kubelet/attachments/
   - pkg/kubelet/container/
+  - pkg/kubelet/logs/
 
 - message: |
     kubelet: checkpoint the allocated spec of each pod
@@ -476,12 +478,14 @@
   - pkg/kubelet/kubelet_dynamic.go
   - pkg/kubelet/kubelet_dynamic_helpers_test.go
   - pkg/kubelet/kubelet_removed_containers
+  - pkg/kubelet/kubelet_temporary_containers.go
   - pkg/kubelet/pod_workers
   changes:
     pkg/kubelet/container/helpers.go:
     - IsDynamicPod(types.UID) bool
     pkg/kubelet/kubelet.go:
     - dynamicRuntime kubecontainer.DynamicRuntime
+    - pkg/kubelet/attachments
     pkg/kubelet/kubelet_pods.go:
     - kl.removedContainerTTY(
 
