@@ -1,0 +1,47 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package swap
+
+import (
+	"testing"
+
+	v1 "k8s.io/api/core/v1"
+)
+
+// The values are from a pod in which an earlier release of "swap POD old new --in-place" was killed.
+// If the digests change, no command can complete such an upgrade.
+func TestRecordOfAnEarlierRelease(t *testing.T) {
+	pod := &v1.Pod{}
+	pod.Annotations = map[string]string{"swap.dynamic-containers/record": `{
+		"state": "Stopping", "request": "5e9bc03dd35316ed95a7bc743575f6fd", "expiry": "2027-01-05T15:55:20Z", "method": "Replace",
+		"old": {
+			"name": "old", "image": "registry.k8s.io/e2e-test-images/busybox:1.37.0-2", "command": ["sleep", "3600"], "resources": {},
+			"terminationMessagePath": "/dev/termination-log", "terminationMessagePolicy": "File", "imagePullPolicy": "IfNotPresent"
+		},
+		"podReady": true, "oldReady": true, "disruptive": true, "stopped": "old"
+	}`}
+	pod.Spec.Containers = []v1.Container{{Name: "swap-stop-a1d78", Env: []v1.EnvVar{
+		{Name: "DYNAMIC_CONTAINER_PLACEHOLDER", Value: "stop"},
+		{Name: "DYNAMIC_CONTAINER_REPLACES", Value: "old:e279457ef0fc1f908ecc85d62dbfee3c"},
+	}}}
+
+	u := &upgrade{request: &Request{Method: Replace, Old: "old", New: "new"}, record: readRecord(pod)}
+
+	if !u.ownsRecord() {
+		t.Errorf("got the record %+v, want one that the same command resumes", u.record)
+	}
+}
