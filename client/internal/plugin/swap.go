@@ -186,8 +186,14 @@ func (o *SwapOptions) completeRequest(names, command []string) error {
 		} else {
 			_ = o.applyTo(c, command) // The flags are valid.
 		}
-		// A mount from a flag replaces the mount at the same path.
 		for _, mount := range flags.VolumeMounts {
+			// As in "add", --volume only supplies the source of a mount in the file.
+			isNew := slices.ContainsFunc(r.Volumes, func(v corev1.Volume) bool { return v.Name == mount.Name })
+			if own := findMount(c, mount.MountPath); file != nil && own != nil && isNew {
+				own.Name = mount.Name
+				continue
+			}
+			// Any other mount from a flag replaces the mount at the same path.
 			c.VolumeMounts = append(slices.DeleteFunc(c.VolumeMounts, func(m corev1.VolumeMount) bool { return m.MountPath == mount.MountPath }), mount)
 		}
 	}
