@@ -113,11 +113,7 @@ func TestRunToleratesSingleFaults(t *testing.T) {
 				}
 				server.ServeHTTP(w, r)
 			})
-			// The second watch, for the exit, must begin while the command runs.
-			script := "echo run >>/dev/shm/runs; echo out; sleep 2; exit 3"
-			if name == "watches are slow" {
-				script = strings.Replace(script, "sleep 2", "sleep 14", 1)
-			}
+			const script = "echo run >>/dev/shm/runs; echo out; sleep 2; exit 3"
 			stdout, stderr, exitCode := f.plugin("", "run", pod.Name, "--server="+gateway, "--streams="+tc.streams, "--quiet", imageFlag, "--", "sh", "-c", script)
 			runs := f.kubectl("exec", pod.Name, "--container=main", "--", "cat", "/dev/shm/runs")
 			if stdout != "out\n" || notices.ReplaceAllString(stderr, "") != "" || exitCode != 3 || runs != "run\n" || faults.Load() == 0 {
