@@ -355,6 +355,8 @@
     Identify a container by name and generation, and separate the runtime containers of removed
     containers from those of the allocated spec.
 
+    For temporary containers, add a tracker of attach requests, and a null device for their logs.
+
     Upstream: carried
   files:
   - pkg/kubelet/attachments/
