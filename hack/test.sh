@@ -15,7 +15,7 @@
 # limitations under the License.
 
 # Runs the following groups, even if one fails, and prints a summary. Any user can run these:
-#   verify              the checks of 'make verify'
+#   verify              the checks of 'make verify', including the linters
 #   unit, integration   Go tests of the patched Kubernetes
 #   client-unit         the unit tests of client and integrations
 #   sim                 the kubelet simulator, with fixed seeds

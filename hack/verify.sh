@@ -22,7 +22,7 @@
 # upstream's hack/verify-<name>.sh in the composed tree.
 #
 # Environment:
-#   FIX   true makes lint and codegen update the tree; run 'make save' afterward
+#   FIX   true makes lint, lint-changes and codegen update the tree; run 'make save' afterward
 
 set -o errexit -o nounset -o pipefail
 
@@ -31,7 +31,8 @@ cd "${REPO_ROOT}"
 export GOGC=${COMPILER_GOGC}
 
 QUICK=(overlay tools client ownership preflight shellcheck workflows boilerplate links headings prose platforms
-  upstream-{pkg-names,test-featuregates,non-mutating-validation,prerelease-lifecycle-tags,fieldname-docs})
+  upstream-{pkg-names,test-featuregates,non-mutating-validation,prerelease-lifecycle-tags,fieldname-docs}
+  lint-python lint-selection lint-changes)
 SLOW=(upstream-{import-aliases,import-boss,testing-import,test-code}
   lint client-platforms codegen alerts fork repository vulnerabilities)
 
@@ -167,23 +168,21 @@ verify::client-platforms() {
   done
 }
 
-# verify::lint runs golangci-lint with upstream's configuration on the lines that the overlay adds,
-# and on client, integrations, hack and build, apart from the separate modules in hack/tools.
-# The linters kubeapilinter and sorted are disabled, because they are not available as Go modules.
-verify::lint() {
-  local config=${REPO_ROOT}/_output/golangci.yaml module status=0
-  hack/build.sh golangci-lint
-  cd "${TREE}"
-  # Upstream loads its custom linters as Go plugins. This build has logcheck compiled in instead.
-  sed -e '/^      sorted:$/,/^    depguard:$/{/^    depguard:$/!d}' -e '/^    - sorted$/d; /^    - kubeapilinter$/d' \
-    -e 's|^        path: _output/local/bin/logcheck.so$|        type: module|' hack/golangci.yaml >"${config}"
-  git diff --name-only --diff-filter=d upstream -- '*.go' | xargs dirname | sort -u | sed 's|^|./|' |
-    xargs "${GO_OUT}/golangci-lint" run --config="${config}" --new-from-rev=upstream ${FIX:+--fix} || status=1
-  for module in client integrations .; do
-    log::step "linting the module ${module}"
-    env --chdir="${REPO_ROOT}/${module}" "${GO_OUT}/golangci-lint" run --config="${config}" ${FIX:+--fix} || status=1
-  done
-  return "${status}"
+verify::lint() { hack/verify/lint-go.sh client integrations root tree; }
+
+# verify::lint-changes is the part of verify::lint that fits into the time limit of 'make test'.
+verify::lint-changes() { hack/verify/lint-go.sh client integrations root tree-changes; }
+
+verify::lint-selection() { hack/verify/lint-go_test.sh; }
+
+# verify::lint-python runs ruff on the Ray plugin and its tests, and mypy on the plugin.
+verify::lint-python() {
+  source "${REPO_ROOT}/hack/lib/ray.sh"
+  ray::venv
+  cd "${INTEGRATION}"
+  "${OUT}/venv/bin/ruff" check --no-cache
+  "${OUT}/venv/bin/ruff" format --no-cache --check
+  "${OUT}/venv/bin/mypy" --cache-dir="${OUT}/mypy"
 }
 
 # verify::codegen runs upstream's generators on a copy of the tree. The protobuf generator runs only

@@ -39,6 +39,9 @@ jobs:
       TEST_REQUIRE_ALL: 'true'
     steps:
     - uses: actions/checkout@v6
+      with:
+        # Without the history, the group verify would repeat the full lint of the job lint.
+        fetch-depth: 0
     - id: go
       uses: actions/setup-go@v6
       with:

@@ -27,6 +27,19 @@ OUT=${REPO_ROOT}/_output/ray/${RAY_VERSION}
 CLUSTER=${REPO_ROOT}/hack/local-up-cluster.sh
 SITE=usr/local/lib/python3.11/dist-packages
 
+# ray::venv creates the Python environment for the tests and the linters in ${OUT}/venv, unless it
+# has the current pins. It needs no root.
+ray::venv() {
+  local venv=${OUT}/venv
+  if cmp --silent "${INTEGRATION}/pyproject.toml" "${venv}/pyproject.toml"; then
+    return
+  fi
+  log::step "installing Ray ${RAY_VERSION}, pytest and the linters from PyPI"
+  /usr/bin/python3 -m venv --clear "${venv}" &&
+    "${venv}/bin/pip" install --quiet --no-compile "ray==${RAY_VERSION}" --editable="${INTEGRATION}[test]" &&
+    cp "${INTEGRATION}/pyproject.toml" "${venv}"
+}
+
 # ray::layer installs the pip requirements after $1 for the images' Python, and writes $1.tar.
 ray::layer() {
   rm -rf "$1"
@@ -49,10 +62,7 @@ ray::build() (
   mkdir -p "${OUT}"
   cd "${OUT}" || exit
   umask 022
-  if [[ ! -x venv/bin/pytest ]]; then
-    /usr/bin/python3 -m venv venv &&
-      venv/bin/pip install --quiet --no-compile "ray==${RAY_VERSION}" --editable="${INTEGRATION}[test]"
-  fi
+  ray::venv
   if [[ ! -f debian.tar ]]; then
     log::step "downloading Python from Debian 12"
     image::debian packages.tar extract bookworm base-files,bash,busybox-static,libstdc++6,python-is-python3

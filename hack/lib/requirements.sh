@@ -40,6 +40,9 @@ needs verify/alerts           deb:jq
 needs verify/all              verify-all
 needs verify/boilerplate      deb:python3
 needs verify/codegen          deb:{jq,curl,openssl,protobuf-compiler}
+needs verify/lint-python      deb:python3-venv
+# The test cannot fake this package, because packages::has runs Python by its absolute path.
+needs verify/preflight        deb:python3-venv
 needs verify/prose            build/vale
 needs verify/shellcheck       deb:shellcheck
 needs verify/upstream         deb:jq
@@ -79,7 +82,7 @@ needs test-quick              build check:clone
 needs test-slow               up check:{root,clone}
 needs bench                   up check:root
 needs bench-compare           bench disk:16
-needs verify                  build verify/{boilerplate,prose,shellcheck,upstream}
+needs verify                  build verify/{boilerplate,lint-python,prose,shellcheck,upstream} disk:14
 needs verify-all              verify verify/{alerts,codegen,vulnerabilities} disk:20
 needs verify-series           build
 needs update                  build verify/codegen

@@ -40,7 +40,7 @@ gotest::run() {
   export TEST_SRCDIR=${TEST_OUT} TEST_WORKSPACE=src
   log::step "running ${group} tests"
   cd "${TREE}" || exit
-  # Skip vet, which is slow with a cold cache. 'make verify WHAT=lint' runs it.
+  # Skip vet, which is slow with a cold cache. The linter in 'make verify' runs it.
   GOGC=${COMPILER_GOGC} "${GO_OUT}/gotestsum" --format pkgname --format-hide-empty-pkg \
     --junitfile "${TEST_OUT}/${group}.xml" -- -vet=off -timeout 1h "$@"
 }

@@ -23,28 +23,12 @@
 set -o errexit -o nounset -o pipefail
 
 source "$(dirname "${BASH_SOURCE[0]}")/../lib/common.sh"
+source "${REPO_ROOT}/hack/lib/changes.sh"
 source "${REPO_ROOT}/hack/lib/test.sh"
 cd "${REPO_ROOT}"
 export GOGC=${COMPILER_GOGC}
 # Without these variables, the tests that need a cluster skip themselves.
 unset CLIENT_KUBECONFIG DOCS_KUBECONFIG LOCAL_UP_CLUSTER
-
-OVERLAY='^(api|cmd|pkg|plugin|staging|test)/'
-
-# quick::changes prints the files of the git repository $1 that differ from revision $2.
-quick::changes() {
-  git -C "$1" diff --name-only --no-renames "$2" -- && git -C "$1" ls-files --others --exclude-standard
-}
-
-# quick::packages reads paths of files in directory $1, and prints the Go packages that own them.
-quick::packages() {
-  local dir
-  sed -E 's|^|./|; s|/testdata/.*|/|; s|/[^/]*$||' | sort --unique | while IFS= read -r dir; do
-    if compgen -G "$1/${dir}/*.go" >/dev/null; then
-      echo "${dir}"
-    fi
-  done
-}
 
 # quick::check runs gofmt and go vet on the packages in directory $1 that the other arguments name.
 quick::check() {
@@ -73,9 +57,9 @@ quick::is_composed() {
 
 unsaved=
 if [[ -f ${TREE}/go.work ]]; then
-  unsaved=$(quick::changes "${TREE}" composed)
+  unsaved=$(changes::files "${TREE}" composed)
 fi
-changes=$(quick::changes . HEAD)
+changes=$(changes::files . HEAD)
 saved=$(grep -E "${OVERLAY}" <<<"${changes}" || true)
 # Composing rejects a tree with unsaved edits, so such a tree is tested as it is.
 if [[ -n ${unsaved} ]]; then
@@ -92,8 +76,8 @@ if grep --quiet -E '^(client|integrations)/' <<<"${changes}"; then
   go vet -C client ./...
   go vet -C integrations ./...
 fi
-mapfile -t in_tree < <(printf '%s\n' "${unsaved}" "${saved}" | quick::packages "${TREE}")
-mapfile -t in_place < <(grep -vE "${OVERLAY}" <<<"${changes}" | quick::packages .)
+mapfile -t in_tree < <(printf '%s\n' "${unsaved}" "${saved}" | changes::packages "${TREE}")
+mapfile -t in_place < <(grep -vE "${OVERLAY}" <<<"${changes}" | changes::packages .)
 if (( ${#in_tree[@]} + ${#in_place[@]} == 0 )); then
   log::step "no Go package differs from the last commit, so nothing was tested"
   exit

@@ -28,7 +28,4 @@ export RUNTIME=${RUNTIME:-crun}
 ray::use_cluster "$@"
 export PATH=${OUT}/venv/bin:${PATH} PYTHONDONTWRITEBYTECODE=1
 cd "${INTEGRATION}"
-ruff check --no-cache
-ruff format --no-cache --check
-mypy --cache-dir="${OUT}/mypy"
 pytest -p no:cacheprovider --verbose -rP --durations=0 --ignore=tests/test_kuberay.py "$@"
