@@ -30,6 +30,7 @@
 # Usage: hack/release.sh [publish]
 #
 # 'publish' adds the kind node image, and uploads everything as a draft release with GitHub's gh.
+# The commit must have the tags that hack/tag-release.sh creates.
 #
 # The output is reproducible for the same commit and the same versions of Go and pigz.
 #
@@ -199,6 +200,7 @@ if [[ $* == publish ]]; then
   notes=$(awk -v heading="## ${KUBE_GIT_VERSION}" '/^## / { show = $0 == heading; next } show' \
     "${REPO_ROOT}/docs/CHANGELOG.md")
   [[ -n ${notes} ]] || log::die "docs/CHANGELOG.md has no entry '## ${KUBE_GIT_VERSION}'; add the release notes"
+  "${REPO_ROOT}/hack/tag-release.sh" --check
   # Build here to use the same GOTOOLCHAIN as the archives. Never publish the local replacements for
   # kind's images, which have the names of the originals.
   make -C "${REPO_ROOT}" kind-image KIND_BASE=registry

@@ -49,6 +49,14 @@ files() {
     done
 }
 
+# fails_with exits unless the command $2... fails, and prints the text $1.
+fails_with() {
+  local output
+  if output=$("${@:2}" 2>&1) || [[ ${output} != *"$1"* ]]; then
+    log::die "expected '${*:2}' to fail with '$1', but it printed:"$'\n'"${output}"
+  fi
+}
+
 # use_host_go stops upstream's scripts from downloading Go and from using a separate build cache.
 use_host_go() {
   GOCACHE=$(go env GOCACHE) GOMODCACHE=$(go env GOMODCACHE) GOTOOLCHAIN=$(go env GOVERSION)
@@ -236,25 +244,42 @@ verify::alerts() {
     "${GO_OUT}/promtool" check rules --lint-fatal
 }
 
-# verify::repository runs hack/set-repository.sh in a copy, and installs the plugin from the result.
+# verify::repository runs hack/set-repository.sh in a copy, tags a release there, and installs the
+# plugin from the result.
 verify::repository() {
-  local copy=${REPO_ROOT}/_output/repository address=github.com/example/project cache
+  local copy=${REPO_ROOT}/_output/repository address=github.com/example/project cache install version
   cache=$(go env GOMODCACHE)/cache/download,$(go env GOPROXY)
+  export GIT_{AUTHOR,COMMITTER}_NAME=test GIT_{AUTHOR,COMMITTER}_EMAIL=test@example.com
+  unset KUBE_GIT_VERSION
   rm -rf "${copy}" && mkdir -p "${copy}/source"
   files | xargs -0 cp --parents --target-directory="${copy}/source"
   cd "${copy}/source"
   git init --quiet && git add --all
   hack/set-repository.sh "${address}" security@example.com alice bob
-  git -c user.name=test -c user.email=test@example.com commit --quiet --all --message=test
+  echo +dynamic.12 >build/version-suffix
+  git commit --quiet --all --message=release
   grep --quiet alice OWNERS
   grep --quiet security@example.com SECURITY.md
   go vet ./hack/tree
-  # Run the README's command. Git fetches the copy, as it would fetch from GitHub.
-  GIT_CONFIG_COUNT=1 GIT_CONFIG_KEY_0=url.file://${PWD}.insteadOf GIT_CONFIG_VALUE_0=https://${address} \
-    GOPRIVATE=${address} GOPROXY=file://${cache} \
-    GOMODCACHE=${copy}/modules GOFLAGS="${GOFLAGS} -modcacherw" GOBIN=${copy} \
-    sh -ec "$(grep '^go install ' README.md)"
-  go version -m "${copy}/kubectl-dynamic" | grep -E "mod\s+${address}/client\s+v0"
+
+  fails_with 'lacks these tags' hack/tag-release.sh --check
+  hack/tag-release.sh
+  hack/tag-release.sh --check
+  # A later commit must neither be installed nor reuse the number, even on another Kubernetes.
+  git rm --quiet -r client/cmd
+  git commit --quiet --message=later
+  KUBE_GIT_VERSION=v1.99.0+dynamic.12 fails_with 'client/v0.12.0 belongs to another commit' hack/tag-release.sh
+
+  # Run the README's command, and its pinned form. Git fetches the copy, as it would from GitHub.
+  install=$(grep '^go install ' README.md)
+  for version in v0.12.0 latest; do
+    rm -f "${copy}/kubectl-dynamic"
+    GIT_CONFIG_COUNT=1 GIT_CONFIG_KEY_0=url.file://${PWD}.insteadOf GIT_CONFIG_VALUE_0=https://${address} \
+      GOPRIVATE=${address} GOPROXY=file://${cache} \
+      GOMODCACHE=${copy}/modules GOFLAGS="${GOFLAGS} -modcacherw" GOBIN=${copy} \
+      sh -exc "${install/@latest/@${version}}"
+    go version -m "${copy}/kubectl-dynamic" | grep -E "mod\s+${address}/client\s+v0\.12\.0\s"
+  done
   rm -rf "${copy}"
 }
 

@@ -13,6 +13,9 @@ jobs:
     timeout-minutes: 180
     steps:
     - uses: actions/checkout@v6
+      with:
+        # Fetch all tags, because 'make publish' requires the tag of the client module.
+        fetch-depth: 0
     - uses: actions/setup-go@v6
       with:
         go-version: '1.26'
