@@ -21,6 +21,7 @@ import (
 
 	batchv1 "k8s.io/api/batch/v1"
 	v1 "k8s.io/api/core/v1"
+	"k8s.io/component-helpers/podcontainers"
 	jobcontroller "k8s.io/kubernetes/pkg/controller/job"
 	featurestesting "k8s.io/kubernetes/pkg/features/testing"
 	"k8s.io/kubernetes/test/integration/dynamicnode"
@@ -28,7 +29,8 @@ import (
 )
 
 // A removed container is killed and may have a high restart count. Its retained status must not
-// affect the Job, although the same status does affect the Job for a container in the spec.
+// affect the Job, although the same status does affect the Job for a container in the spec. The
+// status of a temporary container must not affect the Job either.
 func TestRemovedContainersDoNotAffectJob(t *testing.T) {
 	featurestesting.SetDynamicContainersDuringTest(t, true)
 	t.Cleanup(setDurationDuringTest(&jobcontroller.DefaultJobPodFailureBackOff, fastPodFailureBackoff))
@@ -48,8 +50,8 @@ func TestRemovedContainersDoNotAffectJob(t *testing.T) {
 		restartPolicy v1.RestartPolicy
 		phase         v1.PodPhase
 		statuses      []v1.ContainerStatus
-		// The expected Job status if the container "extra" was removed from the pod, and if it was not.
-		wantIfRemoved, wantIfInSpec batchv1.JobStatus
+		// The expected Job status if the container "extra" is ignored, and if it is not.
+		wantIfIgnored, wantIfCounted batchv1.JobStatus
 	}{
 		"exit code that fails the job": {
 			spec: batchv1.JobSpec{PodFailurePolicy: &batchv1.PodFailurePolicy{Rules: []batchv1.PodFailurePolicyRule{{
@@ -59,34 +61,32 @@ func TestRemovedContainersDoNotAffectJob(t *testing.T) {
 			restartPolicy: v1.RestartPolicyNever,
 			phase:         v1.PodFailed,
 			statuses:      []v1.ContainerStatus{dynamicnode.Terminated("main", 1, 0), dynamicnode.Terminated("extra", 137, 0)},
-			wantIfRemoved: batchv1.JobStatus{Active: 1, Failed: 1},
-			wantIfInSpec:  batchv1.JobStatus{Failed: 1, Conditions: conditions(batchv1.JobReasonPodFailurePolicy, batchv1.JobFailureTarget, batchv1.JobFailed)},
+			wantIfIgnored: batchv1.JobStatus{Active: 1, Failed: 1},
+			wantIfCounted: batchv1.JobStatus{Failed: 1, Conditions: conditions(batchv1.JobReasonPodFailurePolicy, batchv1.JobFailureTarget, batchv1.JobFailed)},
 		},
 		"restarts beyond the backoff limit": {
 			spec:          batchv1.JobSpec{BackoffLimit: ptr.To[int32](3)},
 			restartPolicy: v1.RestartPolicyOnFailure,
 			phase:         v1.PodRunning,
 			statuses:      []v1.ContainerStatus{dynamicnode.Terminated("extra", 137, 5)},
-			wantIfRemoved: batchv1.JobStatus{Active: 1, Ready: ptr.To[int32](1)},
+			wantIfIgnored: batchv1.JobStatus{Active: 1, Ready: ptr.To[int32](1)},
 			// The pod is deleted but stays terminating, because no kubelet is running.
-			wantIfInSpec: batchv1.JobStatus{Failed: 1, Terminating: ptr.To[int32](1), Conditions: conditions(batchv1.JobReasonBackoffLimitExceeded, batchv1.JobFailureTarget)},
+			wantIfCounted: batchv1.JobStatus{Failed: 1, Terminating: ptr.To[int32](1), Conditions: conditions(batchv1.JobReasonBackoffLimitExceeded, batchv1.JobFailureTarget)},
 		},
 	} {
-		for _, removed := range []bool{true, false} {
-			want := tc.wantIfInSpec
-			container := "a container"
-			if removed {
-				want = tc.wantIfRemoved
-				container = "a removed container"
-			}
-			t.Run(name+" in "+container, func(t *testing.T) {
+		for kind, want := range map[string]batchv1.JobStatus{"original": tc.wantIfCounted, "removed": tc.wantIfIgnored, "temporary": tc.wantIfIgnored} {
+			t.Run(name+" in the "+kind+" container", func(t *testing.T) {
 				ctx, cancel := startJobControllerAndWaitForCaches(t, restConfig)
 				t.Cleanup(cancel)
 				job := &batchv1.Job{Spec: *tc.spec.DeepCopy()}
 				job.Spec.Template.Spec = v1.PodSpec{
 					NodeName:      dynamicnode.Name,
 					RestartPolicy: tc.restartPolicy,
-					Containers:    []v1.Container{{Name: "main", Image: "image"}, {Name: "extra", Image: "image"}},
+					Containers:    []v1.Container{{Name: "main", Image: "image"}},
+				}
+				extra := v1.Container{Name: "extra", Image: "image"}
+				if kind != "temporary" {
+					job.Spec.Template.Spec.Containers = append(job.Spec.Template.Spec.Containers, extra)
 				}
 				job, err := createJobWithDefaults(ctx, clientSet, ns.Name, job)
 				if err != nil {
@@ -98,8 +98,12 @@ func TestRemovedContainersDoNotAffectJob(t *testing.T) {
 					t.Fatal(err)
 				}
 				pod := dynamicnode.Report(t, clientSet, pods[0], v1.PodRunning)
-				if removed {
+				switch kind {
+				case "removed":
 					pod = dynamicnode.SetContainers(t, clientSet, pod, pod.Spec.Containers[0])
+				case "temporary":
+					extra.Env = []v1.EnvVar{{Name: podcontainers.TemporaryEnvName, Value: podcontainers.TemporaryLogged}}
+					pod = dynamicnode.SetContainers(t, clientSet, pod, pod.Spec.Containers[0], extra)
 				}
 				dynamicnode.Report(t, clientSet, pod, tc.phase, tc.statuses...)
 

@@ -29,6 +29,7 @@ import (
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	v1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/yaml"
 	"k8s.io/client-go/kubernetes/scheme"
@@ -95,6 +96,12 @@ func TestDynamicPolicies(t *testing.T) {
 	addW := func(image string) request {
 		return request{"add a container with image " + image, "dynamic", fmt.Sprintf(`{"spec":{"containers":[{"name":"w","image":%q}]}}`, image)}
 	}
+	addTemporary := func(value string) request {
+		return request{"add a container that is " + value, "dynamic", fmt.Sprintf(
+			`{"spec":{"containers":[{"name":"w","image":"registry.k8s.io/image","env":[{"name":"A"},{"name":"DYNAMIC_CONTAINER_TEMPORARY","value":%q}]}]}}`, value)}
+	}
+	attached, logged := addTemporary("attached"), addTemporary("logged")
+	discard := request{"remove and discard", "dynamic", `{"metadata":{"annotations":{"discard.dynamic-containers/b":"true"}},"spec":{"containers":[{"name":"b","$patch":"delete"}]}}`}
 	remove := func(name string) request {
 		return request{"remove " + name, "dynamic", fmt.Sprintf(`{"spec":{"containers":[{"name":%q,"$patch":"delete"}]}}`, name)}
 	}
@@ -115,15 +122,23 @@ func TestDynamicPolicies(t *testing.T) {
 	}
 
 	tests := map[string]struct {
-		pod     func(*v1.Pod)
+		pod func(*v1.Pod)
+		// earlier is sent before the policy exists.
+		earlier *request
 		denied  []request
 		allowed []request
 		message string
 		// exempt modifies a pod so that the policy allows all of the denied requests.
 		exempt func(*v1.Pod)
 	}{
+		"deny-discarding.yaml": {
+			earlier: &request{"add an attached container", "dynamic", strings.Replace(attached.patch, `"name":"w"`, `"name":"earlier"`, 1)},
+			denied:  []request{discard, attached},
+			allowed: []request{addW("image"), logged, remove("b"), remove("earlier"), setMetadata("dynamic", `"annotations":{"expiry.dynamic-containers/earlier":"x"}`)},
+			message: "containers cannot be discarded",
+		},
 		"disable-dynamic-containers.yaml": {
-			denied:  []request{addW("image"), remove("b")},
+			denied:  []request{addW("image"), attached, logged, remove("b")},
 			allowed: []request{setImage("dynamic", "a", "other"), setImage("", "a", "other"), debug("image")},
 			message: "Dynamic Containers are disabled: adding or removing main containers is not allowed.",
 		},
@@ -137,7 +152,7 @@ func TestDynamicPolicies(t *testing.T) {
 		},
 		"allowed-images.yaml": {
 			denied:  []request{addW("example.com/image"), addW("image"), setImage("dynamic", "a", "example.com/image"), setImage("", "a", "example.com/image"), debug("example.com/image"), bring(`"image":{"reference":"example.com/image"}`)},
-			allowed: []request{addW("registry.example.com/image"), addW("registry.k8s.io/pause:3.10"), remove("b"), setImage("dynamic", "a", "registry.example.com/image"), debug("registry.k8s.io/image"), bring(`"image":{"reference":"registry.k8s.io/image"}`)},
+			allowed: []request{addW("registry.example.com/image"), addW("registry.k8s.io/pause:3.10"), attached, logged, remove("b"), setImage("dynamic", "a", "registry.example.com/image"), debug("registry.k8s.io/image"), bring(`"image":{"reference":"registry.k8s.io/image"}`)},
 			message: "container images must come from an allowed registry: ",
 		},
 		"immutable-metadata.yaml": {
@@ -153,14 +168,13 @@ func TestDynamicPolicies(t *testing.T) {
 				setMetadata("dynamic", `"ownerReferences":[{"apiVersion":"v1","kind":"Pod","name":"other","uid":"1"}]`),
 			},
 			allowed: []request{addW("image"), remove("b"), setMetadata("dynamic", `"annotations":{"expiry.dynamic-containers/w":"x","readiness-exempt.dynamic-containers/w":"true"}`),
-				{"remove and discard", "dynamic", `{"metadata":{"annotations":{"discard.dynamic-containers/b":"true"}},"spec":{"containers":[{"name":"b","$patch":"delete"}]}}`},
-				setMetadata("", `"labels":{"tier":null}`)},
+				discard, attached, logged, setMetadata("", `"labels":{"tier":null}`)},
 			message: "cannot be changed through pods/dynamic",
 		},
 		// hack/testing/controllers.sh tests both policies of this file with Kueue itself.
 		"kueue.yaml": {
 			pod:     func(pod *v1.Pod) { pod.Labels = map[string]string{"kueue.x-k8s.io/managed": "true"} },
-			denied:  []request{addW("image"), remove("b"), setImage("dynamic", "a", "other")},
+			denied:  []request{addW("image"), attached, logged, remove("b"), setImage("dynamic", "a", "other")},
 			allowed: []request{setMetadata("dynamic", `"annotations":{"owner":"a"}`), debug("image")},
 			message: "Kueue would delete the pod",
 			exempt: func(pod *v1.Pod) {
@@ -168,7 +182,7 @@ func TestDynamicPolicies(t *testing.T) {
 			},
 		},
 		"labeled-pods-only.yaml": {
-			denied: []request{addW("image"), remove("b"), bring(`"emptyDir":{}`), label("dynamic", "allowed"),
+			denied: []request{addW("image"), attached, logged, remove("b"), bring(`"emptyDir":{}`), label("dynamic", "allowed"),
 				{"label the pod and add a container", "dynamic", `{"metadata":{"labels":{"example.com/dynamic-containers":"allowed"}},"spec":{"containers":[{"name":"w","image":"image"}]}}`}},
 			allowed: []request{label("", "allowed"), setImage("dynamic", "a", "other")},
 			message: "example.com/dynamic-containers",
@@ -195,6 +209,11 @@ func TestDynamicPolicies(t *testing.T) {
 			}
 			pod := createRunningPodWith(t, client, ns.Name, dynamicNode, change)
 			reportResources(t, client, ns.Name)
+			if r := tc.earlier; r != nil {
+				if _, err := patchPod(t, client, pod, r.patch, metav1.PatchOptions{}, r.subresource); err != nil {
+					t.Fatalf("%s: %v", r.name, err)
+				}
+			}
 			for _, r := range append(append([]request{}, tc.denied...), tc.allowed...) {
 				if err := patch(t, pod, r.subresource, r.patch); err != nil {
 					t.Fatalf("%s: denied even without the policy: %v", r.name, err)

@@ -131,6 +131,8 @@ func TestRecommendedSetup(t *testing.T) {
 			terminationMessagePath: /message, terminationMessagePolicy: FallbackToLogsOnError, volumeMounts: [{name: scratch, mountPath: /w, readOnly: true}]`),
 		"the default profiles":   addWithSecurity(`seccompProfile: {type: RuntimeDefault}, appArmorProfile: {type: RuntimeDefault}`),
 		"a scratch volume":       exemptW + `spec: {volumes: [{name: v, emptyDir: {}}], containers: [{` + plainW + `, volumeMounts: [{name: v, mountPath: /v}]}]}`,
+		"an attached container":  add(`stdin: true, env: [{name: DYNAMIC_CONTAINER_TEMPORARY, value: attached}]`),
+		"a logged container":     add(`env: [{name: DYNAMIC_CONTAINER_TEMPORARY, value: logged}]`),
 		"an expiry":              annotate(`expiry.dynamic-containers/a: "2030-01-01T00:00:00Z"`),
 		"a new image":            `spec: {containers: [{name: a, image: registry.k8s.io/other}]}`,
 		"a resize":               `spec: {containers: [{name: a, resources: {limits: {memory: 8Mi}}}]}`,

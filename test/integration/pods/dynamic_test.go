@@ -18,6 +18,7 @@ package pods
 
 import (
 	"encoding/json"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -246,6 +247,20 @@ func TestDynamicUpdatesRejected(t *testing.T) {
 		if _, err := pods.UpdateDynamic(t.Context(), pod.Name, pod, metav1.UpdateOptions{}); !apierrors.IsNotFound(err) {
 			t.Errorf("got error %v, want not found", err)
 		}
+	})
+	t.Run("only an added container can be temporary", func(t *testing.T) {
+		pod := createRunningPodWith(t, client, ns.Name, dynamicNode, func(pod *v1.Pod) {
+			pod.Spec.Containers[1].Env = []v1.EnvVar{{Name: "DYNAMIC_CONTAINER_TEMPORARY", Value: "logged"}}
+		})
+		patch := func(patch string) error {
+			_, err := patchPod(t, client, pod, patch, metav1.PatchOptions{}, "dynamic")
+			return err
+		}
+		const addTemporary = `{"spec":{"containers":[{"name":"w","image":"image","env":[{"name":"DYNAMIC_CONTAINER_TEMPORARY","value":%q}]}]}}`
+		expectError(t, patch(addContainerW), `the pod was created with container "b"`)
+		expectError(t, patch(removeContainerB), "")
+		expectError(t, patch(fmt.Sprintf(addTemporary, "true")), `spec.containers[1].env[0].value: Invalid value: "true"`)
+		expectError(t, patch(fmt.Sprintf(addTemporary, "attached")), "")
 	})
 	t.Run("the main resource and pods/resize cannot add a container", func(t *testing.T) {
 		pod := createRunningPod(t, client, ns.Name, dynamicNode)
