@@ -245,14 +245,14 @@ func (s *slurm) testVariables() {
 	s.expect(s.as("alice", "env", "DYNAMIC_CONTAINER_OTHER=1", "srun", inBusybox, "sh", "-c", "env | grep DYNAMIC_CONTAINER_OTHER"), 1, "", "")
 
 	const secret = "example-secret-access-key"
-	job, wait := s.startSrun(inBusybox, "--export=ALL,AWS_SECRET_ACCESS_KEY="+secret, "sh", "-c", `test "$AWS_SECRET_ACCESS_KEY" || exit; `+untilCanceled)
+	job, wait := s.startSrun(inBusybox, "--export=ALL,AWS_SECRET_ACCESS_KEY="+secret, "sh", "-c", `echo "$AWS_SECRET_ACCESS_KEY" >&2; `+untilCanceled)
 	visible := s.mustRun(s.Command("kubectl", "get", "pods,events", "--output=json")) + s.mustRun(s.Command("kubectl", "logs", "slurm", "--all-containers"))
 	if strings.Contains(visible, secret) {
 		s.T.Error("the view role can read a variable of the task")
 	}
 	s.mustRun(s.as("alice", "scancel", job))
-	if code, output := wait(); code != 99 {
-		s.T.Errorf("got exit code %d and %q, want a task that ran until it was canceled", code, output)
+	if code, output := wait(); code != 99 || !strings.Contains(output, secret) {
+		s.T.Errorf("got exit code %d and %q, want a task that printed the variable and ran until it was canceled", code, output)
 	}
 }
 
