@@ -22,8 +22,8 @@ import (
 	v1 "k8s.io/api/core/v1"
 )
 
-// The values are from a pod in which an earlier release of "swap POD old new --in-place" was killed.
-// If the digests change, no command can complete such an upgrade.
+// The values are from a pod in which an earlier release of "swap POD old new --in-place" was
+// killed. If the digests change, no command can complete such an upgrade.
 func TestRecordOfAnEarlierRelease(t *testing.T) {
 	pod := &v1.Pod{}
 	pod.Annotations = map[string]string{"swap.dynamic-containers/record": `{

@@ -31,8 +31,8 @@ func (r *Request) RunsBoth() bool {
 	return r.Method == Overlap || (r.Method == Replace && slices.Contains(r.SkipPlaceholders, stop))
 }
 
-// sharedStorageError returns an error if two versions could write to the same persistent files. Most
-// software assumes that it is the only writer, and even ReadWriteOncePod allows two containers.
+// sharedStorageError returns an error if two versions could write to the same persistent files.
+// Most software assumes that it is the only writer, and ReadWriteOncePod allows two containers.
 func (u *upgrade) sharedStorageError(old *v1.Container) error {
 	if !u.request.RunsBoth() || u.request.AllowSharedStorage {
 		return nil
