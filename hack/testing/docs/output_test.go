@@ -26,6 +26,9 @@ import (
 // spaces that align columns.
 var variable = regexp.MustCompile(`(-[bcdfghjklmnpqrstvwxz2456789]{5,10})+\b|\b\d+ ms\b|\b(\d+[ms])+\b|\s+`)
 
+// progress matches the lines that the plugin prints only if the node is slow.
+var progress = regexp.MustCompile(`(?m)^(warning: )?waiting for container .*\n`)
+
 // matchesOutput returns true if the output is the text that a page shows. In that text, "..."
 // stands for any output.
 func matchesOutput(shown, output string) bool {
@@ -41,11 +44,15 @@ func matchesOutput(shown, output string) bool {
 	for part := range strings.SplitSeq(shown, "...") {
 		parts = append(parts, regexp.QuoteMeta(normalize(part)))
 	}
-	return regexp.MustCompile("^" + strings.Join(parts, ".*") + "$").MatchString(normalize(output))
+	pattern := regexp.MustCompile("^" + strings.Join(parts, ".*") + "$")
+	return pattern.MatchString(normalize(output)) || pattern.MatchString(normalize(progress.ReplaceAllString(output, "")))
 }
 
 func TestMatchesOutput(t *testing.T) {
 	const output = "warning: slow\npod/web-5c8d7b6f9-7kq2x   Running   7s\nexit code 1\n"
+	if !matchesOutput(output, "waiting for container w: ContainerCreating\n"+output) {
+		t.Error("a line of progress changes the result")
+	}
 	for shown, want := range map[string]bool{
 		output: true,
 		"...\npod/web-6d9f8c7b5-w4n8d Running 1m2s\n...\n": true,
