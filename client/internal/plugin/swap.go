@@ -50,7 +50,7 @@ var (
 
 		The container NEW is a copy of OLD, or the container in the file, with the changes that the flags specify.
 
-		Restart and Replace first pull the image and take the pod out of its Services and budgets, using temporary placeholder
+		Restart and Replace first pull the image and take the pod out of its Services and budgets, using placeholder
 		containers. They wait while too many pods are unavailable, or while a PodDisruptionBudget allows no disruption.
 		A pod that is the only serving endpoint of a Service is not taken out of it.
 

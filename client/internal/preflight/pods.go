@@ -61,8 +61,8 @@ var hazards = []struct {
 	fix: "Before you replace the kubelet, remove the exempt containers, or delete the exemption's annotation of each one that stays ready. " +
 		"The new kubelet ignores exemptions, so an unready container takes the pod out of its Services.",
 }, {
-	find:    temporaryContainers,
-	message: "containers are temporary",
+	find:    expiringContainers,
+	message: "containers belong to run or swap",
 	fix: "Before you replace the kubelet or the API server, let run and swap finish, repeat an interrupted swap, and run 'kubectl dynamic prune'. " +
 		"Without the feature, nobody can remove these containers, and they can keep the pod out of its Services.",
 }, {
@@ -182,9 +182,9 @@ func exemptContainers(pod *corev1.Pod) []string {
 	return names
 }
 
-// temporaryContainers returns the containers that a client intends to remove, such as the command
+// expiringContainers returns the containers that a client intends to remove, such as the command
 // of run and the placeholders of swap.
-func temporaryContainers(pod *corev1.Pod) []string {
+func expiringContainers(pod *corev1.Pod) []string {
 	var names []string
 	for _, container := range pod.Spec.Containers {
 		if slices.Contains(container.Env, dynamiccontainers.ExpiryMarker) {

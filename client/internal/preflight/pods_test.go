@@ -63,7 +63,7 @@ func exempt(name string) podOption {
 	}
 }
 
-func temporaryContainer(name string) podOption {
+func expiringContainer(name string) podOption {
 	return func(pod *corev1.Pod) {
 		pod.Spec.Containers = append(pod.Spec.Containers, corev1.Container{Name: name, Env: []corev1.EnvVar{dynamiccontainers.ExpiryMarker}})
 	}
@@ -135,8 +135,8 @@ func TestCheckPods(t *testing.T) {
 		},
 		"exemption without a container": {[]podOption{exempt("a")}, nil},
 		"placeholder that drains the pod": {
-			[]podOption{temporaryContainer("a"), status("a", creating)},
-			[]string{"containers have not started: a", "containers are temporary: a"},
+			[]podOption{expiringContainer("a"), status("a", creating)},
+			[]string{"containers have not started: a", "containers belong to run or swap: a"},
 		},
 		"queued pod": {
 			[]podOption{func(pod *corev1.Pod) { pod.Labels = map[string]string{"kueue.x-k8s.io/managed": "true"} }},

@@ -55,8 +55,8 @@ func heldCommand(t *testing.T, shell []string, gracePeriod time.Duration, comman
 	return localExecutor{container: held, shell: shell}.command(t.Context())
 }
 
-// startReleased returns after the command has printed its first line. Like a runtime, wait kills the
-// remaining processes after the main process has exited.
+// startReleased returns after the command has printed its first line. Like a runtime, wait kills
+// the remaining processes after the main process has exited.
 func startReleased(t *testing.T, cmd *exec.Cmd) (wait func() int) {
 	t.Helper()
 	cmd.Stdin = strings.NewReader("start\n")

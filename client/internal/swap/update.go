@@ -33,7 +33,7 @@ import (
 	"dynamic-containers/client/dynamiccontainers"
 )
 
-// A placeholder is a temporary container with one of these roles.
+// A placeholder is a short-lived container with one of these roles.
 const (
 	// pull has the new image and a command that does not exist.
 	pull = "pull"

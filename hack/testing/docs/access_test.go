@@ -34,12 +34,10 @@ func TestGrantedAccess(t *testing.T) {
 		script, _ := parsePage(string(text))
 		return script
 	}
-	// The page's quota would deny the reference's containers, and only its text names pods/exec. The
-	// original kubeconfig must still be able to delete the namespace.
+	// The page's quota would deny the reference's containers. The original kubeconfig must still be
+	// able to delete the namespace.
 	const becomeJane = `
 		kubectl delete resourcequota --all
-		kubectl create role copy-files --verb=get,create --resource=pods/exec
-		kubectl create rolebinding copy-files --role=copy-files --user=jane
 		kubectl create deployment shop --image=registry.k8s.io/e2e-test-images/agnhost:2.66.1
 		kubectl rollout status deployment shop --timeout=5m
 		cp kubeconfig jane
