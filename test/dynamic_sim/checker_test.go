@@ -37,7 +37,7 @@ import (
 
 // checker records what crosses the API and the CRI, and reports violations. This file maintains the
 // history. The rules are in safety_test.go, progress_test.go, volumes_test.go, readiness_test.go,
-// charges_test.go, quota_test.go, differential_test.go and neighbors_test.go.
+// temporary_test.go, charges_test.go, quota_test.go, differential_test.go and neighbors_test.go.
 type checker struct {
 	w    *world
 	pods map[string]*podHistory
@@ -182,6 +182,14 @@ type attempt struct {
 	startFailed bool
 	// stopBeganAt is the time of the first preStop or StopContainer call.
 	stopBeganAt time.Time
+	// hasStopCall is true after any such call, even one that came after the exit.
+	hasStopCall bool
+	// clients counts the attach requests in flight. idleSince is the end of the last request or
+	// postStart hook, or the start of the kubelet.
+	clients   int
+	idleSince time.Time
+	// wasAbandoned is true if isAbandoned was true before a request or a crash.
+	wasAbandoned bool
 	// keptAt is when the container last outlived a stop that was interrupted and is no longer needed.
 	keptAt time.Time
 	// staleAtStop is true if the stop began because of an image update or a resize.
@@ -380,10 +388,11 @@ func (k *checker) observeUnfiredRule(p *podHistory) {
 	}
 }
 
-// isComplete returns true if no allocated regular container is running or needs to.
+// isComplete returns true if no allocated regular container that decides the phase is running or
+// needs to.
 func (p *podHistory) isComplete() bool {
 	for _, s := range p.specs {
-		if s.kind != podutil.Containers || s.removed {
+		if s.kind != podutil.Containers || s.removed || !decidesPhase(p.allocated(), s.Container) {
 			continue
 		}
 		if p.needsStart(s) {
@@ -615,6 +624,7 @@ func (k *checker) callBegan(c *call) {
 		}
 	}
 	if a := k.attempts[c.container]; a != nil && c.isStop() {
+		a.hasStopCall = true
 		p.recentStops = append(p.recentStops[max(len(p.recentStops)-stopSlots+1, 0):], time.Now())
 		if !a.isRunning() {
 			needsRestart := !a.sandbox.isReady() || p.hasReasonToRestart(a)
@@ -684,6 +694,7 @@ func (k *checker) callReturned(c *call, err error) {
 	case c.method == postStart:
 		a.postStartReturned = true
 		a.postStartFailed = err != nil
+		a.idleSince = time.Now()
 	case c.method == preStop:
 		a.preStopInterrupted = a.preStopInterrupted || errors.Is(err, errUnavailable)
 	}
@@ -732,6 +743,7 @@ func (k *checker) containerStarted(c *container) {
 	if a := k.attempts[c]; a != nil {
 		k.checkStart(k.pods[c.pod()], a)
 		k.checkVolumesAtStart(k.pods[c.pod()], a)
+		k.checkLogDiscarded(k.pods[c.pod()], a)
 		k.checkCharge(k.pods[c.pod()])
 	}
 }
@@ -827,6 +839,8 @@ func (k *checker) kubeletCrashed() {
 	for _, a := range k.attempts {
 		a.startInterrupted = true
 		a.livenessIsCached = false
+		a.wasAbandoned = a.mayBeAbandoned()
+		a.clients = 0
 		p := k.pods[a.pod()]
 		mayInterruptEviction := k.mayBeEvicted(p) && !podutil.IsPodTerminal(p.pod)
 		if a.deletedInEviction && mayInterruptEviction {
@@ -844,6 +858,7 @@ func (k *checker) kubeletStarted() {
 	k.kubeletStartedAt = time.Now()
 	k.subscriptions = 0
 	for _, a := range k.attempts {
+		a.idleSince = time.Now()
 		if time.Since(a.startedAt) <= 10*time.Second && k.allows(readyAfterKubeletRestart) {
 			a.knownUnready = false
 		}

@@ -1,3 +1,5 @@
+//go:build linux
+
 /*
 Copyright The Kubernetes Authors.
 
@@ -95,7 +97,8 @@ func (g *generator) neighborTrace() {
 	g.now = probePeriod
 	g.append(create)
 	p := &generatedPod{name: create.Pod}
-	// An added container can decide the phase. It may outlast a step only if the pod cannot complete.
+	// Unless it is temporary, an added container can decide the phase. It may then outlast a step only
+	// if the pod cannot complete.
 	neverCompletes := create.Restart == v1.RestartPolicyAlways && slices.ContainsFunc(create.Containers, func(c containerSpec) bool {
 		return c.Restart == "" || c.Restart == v1.ContainerRestartPolicyAlways
 	})
@@ -105,7 +108,7 @@ func (g *generator) neighborTrace() {
 		s := g.neighborStep(create, i == stepsPerNeighborTrace-1)
 		switch {
 		case i < firstAddition:
-		case !neverCompletes:
+		case !neverCompletes && !g.uses("temporaryContainers"):
 			g.runTask(p)
 		case g.sometimes("racingAdditions", 2):
 			add := g.neighborAddition(p)
@@ -282,6 +285,9 @@ func (g *generator) addOrRemoveNeighbors(p *generatedPod) {
 
 func (g *generator) neighborAddition(p *generatedPod) step {
 	c := g.container(p)
+	if g.uses("temporaryContainers") {
+		g.makeTemporary(&c)
+	}
 	if slices.ContainsFunc([]string{"killSandbox", "restartRules", "termination"}, g.uses) {
 		// If the kubelet stops all containers, the original ones can wait for the added ones. See
 		// testdata/differences/all-containers-stop.yaml.

@@ -191,6 +191,9 @@ func generate(seed uint64) trace {
 	if !g.trace.Differential && g.features["podResources"] && g.uses("partialPodResources") {
 		g.omitPodResource()
 	}
+	if !g.trace.Differential && g.uses("temporaryContainers") {
+		g.addTemporaryContainers()
+	}
 	return g.trace
 }
 

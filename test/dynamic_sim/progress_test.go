@@ -513,6 +513,9 @@ func (k *checker) expectContainer(p *podHistory, s *specHistory) {
 		k.expectStart(p, s)
 	case a == nil:
 		k.expectTerminalStatus(p, s.last())
+	case a.isAbandoned():
+		// The kubelet counts from its first sync after the start.
+		k.expectPromptly(p, "Temporary/StopLate", "the stop of "+a.id+", which has no client,", promptBound+p.stopDelay())
 	case p.needsRestart(a):
 		k.expectRestart(p, a)
 	default:
@@ -632,7 +635,7 @@ func (k *checker) observeOutlivedStop(p *podHistory, s *specHistory) {
 		return
 	}
 	// The stop is still needed.
-	if a.postStartFailed || p.needsRestart(a) || k.mayBeTerminating(p) {
+	if a.postStartFailed || p.needsRestart(a) || a.isAbandoned() || k.mayBeTerminating(p) {
 		return
 	}
 	// The stop may still be in progress.
@@ -686,7 +689,7 @@ func (k *checker) lostRestart(p *podHistory, s *specHistory) bool {
 		return false
 	}
 	// In these cases, the kubelet stops the container regardless of the update.
-	if !last.sandbox.isReady() || last.postStartFailed || last.failedLiveness {
+	if !last.sandbox.isReady() || last.postStartFailed || last.failedLiveness || last.mayBeAbandoned() {
 		return false
 	}
 	interruptedAt := p.sandboxLostAt

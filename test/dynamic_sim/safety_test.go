@@ -279,7 +279,7 @@ func totalLimits(pod *v1.Pod) (total limits) {
 
 // checkReasonToStop checks that the kubelet stops a container only for a reason.
 func (k *checker) checkReasonToStop(p *podHistory, a *attempt) {
-	if a.spec.removed || p.hasReasonToRestart(a) {
+	if a.spec.removed || p.hasReasonToRestart(a) || a.mayBeAbandoned() {
 		return
 	}
 	// The kubelet stops all containers of the pod.
@@ -476,6 +476,7 @@ func (k *checker) checkContainerStatus(p *podHistory, a *attempt) {
 	} else if terminated.ExitCode != a.exitCode && terminated.Reason != "ContainerStatusUnknown" {
 		k.report(p.name, "G5/WrongExitCode", "%s exited with %d, but is reported with %d", a.id, a.exitCode, terminated.ExitCode)
 	}
+	k.checkTerminationReason(p, a, terminated.Reason)
 	if findSpec(p.pod, a.script.name) == nil && k.mustRetain(p, a) {
 		if _, err := os.Stat(a.logPath()); err != nil {
 			k.report(p.name, "G4/LogsLost", "%s has a terminal status, but no logs", a.id)
@@ -493,11 +494,12 @@ func (p *podHistory) mayReinitialize() bool {
 	return p.mayRestartAll() || p.initializedAt.Before(latest(p.sandboxLostAt, p.resetAt))
 }
 
-// checkSucceeded checks that every regular container in the spec ran and exited with 0.
+// checkSucceeded checks that every container that decides the phase ran and exited with 0.
 func (k *checker) checkSucceeded(p *podHistory) {
 	for i := range p.pod.Spec.Containers {
 		c := &p.pod.Spec.Containers[i]
 		switch s := p.specs[specID(c)]; {
+		case !decidesPhase(p.pod, c):
 		case s == nil && p.deferred.Has(specID(c)) && p.deletedAt.IsZero():
 			k.report(p.name, "G5/SucceededWithDeferred", "the pod succeeded, but %s is Deferred and never ran", c.Name)
 		case s == nil || s.last() == nil:
@@ -518,9 +520,11 @@ func (k *checker) checkFailed(p *podHistory) {
 	if !p.deletedAt.IsZero() || !p.sandboxLostAt.IsZero() {
 		return
 	}
-	for _, c := range slices.Concat(p.pod.Spec.Containers, p.allocated().Spec.Containers) {
-		if s := p.specs[specID(&c)]; s == nil || !s.hasSucceeded() {
-			return
+	for _, pod := range []*v1.Pod{p.pod, p.allocated()} {
+		for _, c := range pod.Spec.Containers {
+			if s := p.specs[specID(&c)]; decidesPhase(pod, &c) && (s == nil || !s.hasSucceeded()) {
+				return
+			}
 		}
 	}
 	k.report(p.name, "G5/FailedWithoutCause", "the pod failed, but all of its containers exited with 0")

@@ -121,6 +121,8 @@ var nodeEvents = map[string]func(*world, step){
 	"exit": inContainers(func(w *world, s step, c *container) { w.exit(c, s.ExitCode) }),
 	// failProbe makes the probe Call fail in Names until they restart.
 	"failProbe": inContainers(func(_ *world, s step, c *container) { c.failingProbes.Insert(s.Call) }),
+	// attach attaches a client to Names for the time For.
+	"attach": inContainers((*world).attach),
 	// useMemory makes Names use nearly all of their memory limit.
 	"useMemory": inContainers(func(_ *world, _ step, c *container) {
 		c.memoryUsage = max(c.memoryUsage, c.resources.MemoryLimitInBytes-mebibyte)

@@ -34,6 +34,7 @@ import (
 	"go.yaml.in/yaml/v2"
 
 	v1 "k8s.io/api/core/v1"
+	"k8s.io/component-helpers/podcontainers"
 )
 
 // trace is the complete input of one simulation.
@@ -138,6 +139,8 @@ type containerSpec struct {
 	// ZeroRequests sets the requests to 0, and keeps the limits.
 	ZeroRequests    bool `yaml:"zeroRequests,omitempty"`
 	RestartOnResize bool `yaml:"restartOnResize,omitempty"`
+	// Temporary is "attached" or "logged" for a temporary container.
+	Temporary string `yaml:"temporary,omitempty"`
 
 	// RestartAll adds a RestartAllContainers rule for exitCodeRestartAll, and RestartRule adds a
 	// Restart rule. With RuleOnAnyFailure, the rule matches every exit code but 0.
@@ -270,6 +273,8 @@ func (s step) validate(earlier []step) error {
 			checkOneOf("volume", c.Volume, "", "config", "scratch", missingVolume)
 		}
 		check(c.Volume != missingVolume || s.Op != "create", "volume: a pod never starts if its own containers mount %q", missingVolume)
+		checkOneOf("temporary", c.Temporary, "", podcontainers.TemporaryAttached, podcontainers.TemporaryLogged)
+		check(c.Temporary == "" || s.isAdditionOrRemoval(), "temporary: only an added container can be temporary")
 		for _, probe := range c.Probes {
 			checkOneOf("probes", probe, startup, liveness, readiness)
 		}

@@ -28,6 +28,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/component-helpers/podcontainers"
 	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
 	"k8s.io/utils/ptr"
 )
@@ -134,6 +135,9 @@ func (s containerSpec) build(generation int64) v1.Container {
 	if s.RestartAll || s.RestartRule {
 		c.RestartPolicy = new(cmp.Or(s.Restart, v1.ContainerRestartPolicyNever))
 		c.RestartPolicyRules = []v1.ContainerRestartRule{s.rule()}
+	}
+	if s.Temporary != "" {
+		c.Env = []v1.EnvVar{{Name: podcontainers.TemporaryEnvName, Value: s.Temporary}}
 	}
 	if s.PullAlways {
 		c.ImagePullPolicy = v1.PullAlways
