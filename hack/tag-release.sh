@@ -13,6 +13,7 @@
 # WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
 # See the License for the specific language governing permissions and
 # limitations under the License.
+
 # Gives the current commit the two tags of a release, and prints the command that pushes them:
 #
 #   v1.37.3+dynamic.N   the version, which starts the release workflow

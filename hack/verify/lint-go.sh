@@ -13,6 +13,7 @@
 # WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
 # See the License for the specific language governing permissions and
 # limitations under the License.
+
 # Runs golangci-lint with upstream's configuration, on tests too. The linters kubeapilinter and
 # sorted are disabled, because they are not available as Go modules.
 #

@@ -13,6 +13,7 @@
 # WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
 # See the License for the specific language governing permissions and
 # limitations under the License.
+
 # Tests which packages lint-go.sh selects. The test runs a copy of the scripts in a small
 # repository, with a fake linter that prints its packages.
 #
