@@ -21,6 +21,7 @@ import (
 
 	batchv1 "k8s.io/api/batch/v1"
 	v1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/component-helpers/podcontainers"
 	jobcontroller "k8s.io/kubernetes/pkg/controller/job"
 	featurestesting "k8s.io/kubernetes/pkg/features/testing"
@@ -103,6 +104,7 @@ func TestRemovedContainersDoNotAffectJob(t *testing.T) {
 					pod = dynamicnode.SetContainers(t, clientSet, pod, pod.Spec.Containers[0])
 				case "temporary":
 					extra.Env = []v1.EnvVar{{Name: podcontainers.TemporaryEnvName, Value: podcontainers.TemporaryLogged}}
+					metav1.SetMetaDataAnnotation(&pod.ObjectMeta, podcontainers.ReadinessExemptAnnotationPrefix+extra.Name, "true")
 					pod = dynamicnode.SetContainers(t, clientSet, pod, pod.Spec.Containers[0], extra)
 				}
 				dynamicnode.Report(t, clientSet, pod, tc.phase, tc.statuses...)
