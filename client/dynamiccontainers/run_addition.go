@@ -45,18 +45,32 @@ func (r *run) addTemporary(ctx context.Context, container *v1.Container, holding
 	if holding == notHeld || canRestart(container) || r.cmd.Retain {
 		return r.add(ctx, logged)
 	}
-	attachedCtx, hasWarned := transport.DetectWarning(ctx, temporaryFeature)
-	pod, err := r.add(attachedCtx, withTemporaryMode(*container, temporaryAttached))
-	r.expectsNoLogs = err == nil && isDynamicallyUpdated(pod) && !hasWarned()
+	pod, err := r.addAttached(ctx, container)
 	if !mayBeDeniedByPolicy(err) {
 		return pod, err
 	}
-	// A policy can require that each container has logs.
+	// A policy can require that each container has logs. But a rejection can also pass, as when the pod
+	// starts, so it must occur both before and after admission has accepted the logged container.
+	dryRun := *r
+	dryRun.client.DryRun = true
+	if _, dryRunErr := dryRun.addOnce(ctx, logged); dryRunErr != nil {
+		return nil, err
+	}
+	if pod, err = r.addAttached(ctx, container); !mayBeDeniedByPolicy(err) {
+		return pod, err
+	}
 	pod, loggedErr := r.add(ctx, logged)
 	if loggedErr == nil {
 		r.warn(fmt.Errorf("the node logs the command's output, because a container without logs was denied: %w", err))
 	}
 	return pod, loggedErr
+}
+
+func (r *run) addAttached(ctx context.Context, container *v1.Container) (*v1.Pod, error) {
+	ctx, hasWarned := transport.DetectWarning(ctx, temporaryFeature)
+	pod, err := r.add(ctx, withTemporaryMode(*container, temporaryAttached))
+	r.expectsNoLogs = err == nil && isDynamicallyUpdated(pod) && !hasWarned()
+	return pod, err
 }
 
 // mayBeDeniedByPolicy returns true for a rejection that has no other known cause.

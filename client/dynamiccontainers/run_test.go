@@ -214,6 +214,43 @@ func TestRunSetsTheTemporaryMode(t *testing.T) {
 	}
 }
 
+func TestRunIsLoggedOnlyIfAPolicyRequiresIt(t *testing.T) {
+	denial := apierrors.NewForbidden(v1.Resource("pods"), "p", errors.New("denied"))
+	for name, tc := range map[string]struct {
+		isDenied   func(request int, isAttached bool) bool
+		wantLogged bool
+	}{
+		"policy denies attached": {func(_ int, isAttached bool) bool { return isAttached }, true},
+		"rejection passes":       {func(request int, _ bool) bool { return request == 1 }, false},
+		"policy denies both":     {func(int, bool) bool { return true }, false},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			cluster := newFakeCluster(waiting("ErrImagePull"), "w")
+			requests, isLogged, hasWarned := 0, false, false
+			// The fake would store a dry run, so this reactor stores nothing.
+			cluster.PrependReactor("patch", "pods", func(action clienttesting.Action) (bool, runtime.Object, error) {
+				patch := action.(clienttesting.PatchActionImpl)
+				if patch.PatchType != types.JSONPatchType {
+					return true, cluster.pod, nil
+				}
+				isAttached := bytes.Contains(patch.Patch, []byte(`"attached"`))
+				if requests++; tc.isDenied(requests, isAttached) {
+					return true, nil, denial
+				}
+				isLogged = isLogged || (!isAttached && len(patch.PatchOptions.DryRun) == 0)
+				return true, cluster.pod, nil
+			})
+			_, _ = cluster.client.Run(t.Context(), cluster.pod, Command{
+				Container: v1.Container{Name: "w", Command: []string{"true"}}, Stdout: &bytes.Buffer{},
+				Trace: Trace{Warning: func(err error) { hasWarned = hasWarned || errors.Is(err, denial) }},
+			})
+			if isLogged != tc.wantLogged || hasWarned != tc.wantLogged {
+				t.Errorf("%s: got a logged container: %t, and a warning: %t", name, isLogged, hasWarned)
+			}
+		})
+	}
+}
+
 func TestStartErrorMeansThatTheCommandHasNotStarted(t *testing.T) {
 	failedStart := func(message string) v1.ContainerState {
 		return v1.ContainerState{Terminated: &v1.ContainerStateTerminated{Reason: "StartError", ExitCode: 128, Message: message}}
