@@ -37,6 +37,7 @@ command set +k 2>/dev/null
 SETTINGS
 _tool() { LC_ALL=C command -p "$@"; }
 _env=$(command -pv env) && _sleep=$(command -pv sleep) || exit
+_pause() { "$_sleep" 0.1 || "$_sleep" 1; }
 
 # A shell drops variables such as a.b, and sets others such as PWD. Let env restore those from the
 # original environment. The others stay out of its arguments, which the node may log. The pipeline
@@ -137,7 +138,7 @@ case $_code in =*)
   _end=${_code#=}
   # In bash, SIGWINCH interrupts wait, but not read.
   if [ "$BASH_VERSION" ]; then
-    read -r _code <&4 &
+    read -r _ <&4 &
     while kill -0 $!; do wait $!; done
   fi
   _receive
@@ -155,11 +156,14 @@ _is_group_running() {
   return 1
 }
 while [ "$_end" ] && [ "$_group" ] && [ $((_grace -= 1)) -ge 0 ] && _is_group_running; do
-  "$_sleep" 0.1 || "$_sleep" 1
+  _pause
 done
 
 [ "$_code" != 0 ] || [ -z "$_success" ] || printf '\003%s' "$_success" >&5
 case $_end in +*) _stdin='' && printf '\003%s' "$_end" && _stdin=true ;; esac
-# Make the client close stdin, and discard the input that the command has not read.
-if [ "$_stdin" ] && [ ! -t 1 ]; then printf '\003%s' "$_end" >&5 && _tool tr a a >/dev/null; fi
+# Make the client close stdin, and discard the input that the command has not read. If the command
+# has made stdin nonblocking, tr fails before the end.
+if [ "$_stdin" ] && [ ! -t 1 ] && printf '\003%s' "$_end" >&5; then
+  until _tool tr a a >/dev/null; do _pause; done
+fi
 exit "$_code"

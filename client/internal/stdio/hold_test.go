@@ -164,6 +164,27 @@ func TestHoldExitsWithoutARelease(t *testing.T) {
 	})
 }
 
+// An early exit would reset the connection, and lose the output of a slow reader.
+func TestHoldWaitsForTheEndOfNonblockingInput(t *testing.T) {
+	forEachShell(t, func(t *testing.T, shell []string) {
+		held, err := Hold(&v1.Container{Command: []string{"/bin/dd", "iflag=nonblock", "count=0"}, Stdin: true}, time.Minute)
+		if err != nil {
+			t.Fatal(err)
+		}
+		cmd := localExecutor{container: held, shell: shell}.command(t.Context())
+		stdin, err := cmd.StdinPipe()
+		if err := errors.Join(err, cmd.Start()); err != nil {
+			t.Fatal(err)
+		}
+		began := time.Now()
+		defer time.AfterFunc(2*time.Second, func() { _ = stdin.Close() }).Stop()
+		_, err = io.WriteString(stdin, "start\n")
+		if err := errors.Join(err, cmd.Wait()); err != nil || time.Since(began) < 2*time.Second {
+			t.Errorf("got error %v after %v, want a success after the end of the input", err, time.Since(began))
+		}
+	})
+}
+
 func TestHoldIgnoresVariablesThatConfigureAShell(t *testing.T) {
 	variables := []string{
 		"TMOUT=1", "FUNCNEST=1", "GLOBIGNORE=*", "EXECIGNORE=*", "BASH_COMPAT=31", "POSIXLY_CORRECT=1", "CDPATH=/", "ENV=/missing", "IFS=1 2",
