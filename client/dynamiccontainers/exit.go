@@ -67,8 +67,7 @@ func Exited(pod *v1.Pod, name string) (bool, error) {
 		return fail("the container was removed from the pod")
 	}
 	if exited && LastExit(status).Reason == reasonInterrupted {
-		explanation := "the kubelet stopped the container, because its pod has completed or was evicted, or because no client was attached"
-		return false, &Failure{Container: name, Explanation: explanation, reason: reasonInterrupted}
+		return false, &Failure{Container: name, Explanation: "the kubelet stopped the container" + interruptionCause(pod), reason: reasonInterrupted}
 	}
 
 	// Some evictions set no condition, and the kubelet stops the sandbox after the containers.
@@ -84,6 +83,15 @@ func Exited(pod *v1.Pod, name string) (bool, error) {
 	// The pod may have completed. If the kubelet has stopped it instead, it reports the reason
 	// together with the terminal phase.
 	return isTerminal(pod), nil
+}
+
+// interruptionCause continues the sentence about a temporary container that the kubelet has stopped.
+func interruptionCause(pod *v1.Pod) string {
+	ready := findCondition(pod, v1.PodReady, v1.ConditionFalse)
+	if ready != nil && slices.Contains([]string{"PodCompleted", "PodFailed"}, ready.Reason) {
+		return ", because its pod has terminated"
+	}
+	return "; see the events of the pod"
 }
 
 // hasStarted returns true if the container is running or has run. status can be nil.

@@ -80,7 +80,7 @@ func (c Client) Run(ctx context.Context, pod *v1.Pod, cmd Command) (*ExitStatus,
 	if cmd.Streams != StreamsAuto {
 		return nil, &StartError{Err: err}
 	}
-	r.warn(fmt.Errorf("%w; using the container's logs, which merge stderr into stdout and can alter or lose output", err))
+	r.warn(fmt.Errorf("%w; using %s", err, stdio.LogsCaveat))
 	r.expectsNoLogs = false
 	if err := r.releaseNames(ctx); err != nil {
 		return nil, &StartError{Err: err}

@@ -37,6 +37,7 @@ import (
 	uexec "k8s.io/utils/exec"
 
 	"dynamic-containers/client/dynamiccontainers"
+	"dynamic-containers/client/internal/stdio"
 )
 
 var (
@@ -44,7 +45,8 @@ var (
 		Run a command in a new container in a running pod.
 
 		This command adds the container, prints its output, and removes the container, with its status and logs, after it
-		exits. The container affects neither the readiness of the pod nor the result of its Job.
+		exits. The command replaces the ENTRYPOINT of the image. The container does not affect the readiness of the pod, nor,
+		unless you use --rm=false, the result of its Job.
 
 		As with "kubectl exec", stdout and stderr are separate and byte-exact, and the node does not log them. This requires a
 		command, /bin/sh and basic utilities in the image, and permission to create pods/attach. Otherwise, a terminal shows the
@@ -236,7 +238,7 @@ func (o *RunOptions) Run(ctx context.Context) error {
 		if o.Streams == dynamiccontainers.StreamsExact {
 			return o.withExitCode(err)
 		}
-		o.warn("%v; using the container's logs, which merge stderr into stdout and can alter or lose output", err)
+		o.warn("%v; using %s", err, stdio.LogsCaveat)
 		cmd.Streams = dynamiccontainers.StreamsLogs
 	}
 	_, err := o.Client.Run(ctx, o.Pod, cmd)
@@ -275,7 +277,7 @@ func (o *RunOptions) withExitCode(err error) error {
 		return uexec.CodeExitError{Err: err, Code: exit.Code}
 	}
 	if errors.Is(err, dynamiccontainers.ErrNotExact) {
-		return fmt.Errorf("%w; the command has not started; to read the container's logs instead, which can alter or lose output, use --streams=logs", err)
+		return fmt.Errorf("%w; the command has not started; with --streams=logs, run reads %s", err, stdio.LogsCaveat)
 	}
 	start, ok := errors.AsType[*dynamiccontainers.StartError](err)
 	switch {

@@ -26,6 +26,9 @@ import (
 	"k8s.io/streaming/pkg/httpstream"
 )
 
+// LogsCaveat describes the alternative to exact streams, in a message that names it.
+const LogsCaveat = "the container's logs, which can alter or lose output, merge stderr into stdout, and are readable with the view role"
+
 // Attach attaches to a container that is not held, so it misses the earlier output. Like kubectl,
 // it prefers WebSockets. Tests replace it.
 var Attach = func(ctx context.Context, config *rest.Config, attachURL *url.URL, options remotecommand.StreamOptions) error {

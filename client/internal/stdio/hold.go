@@ -71,10 +71,10 @@ var comments = regexp.MustCompile(`(?m)^ *(#.*\n|\n)?`)
 // has no Stdin, the input that is passed to Stream must be nil or empty.
 func Hold(container *v1.Container, gracePeriod time.Duration) (*v1.Container, error) {
 	if len(container.Command) == 0 {
-		return nil, errors.New("no command was specified")
+		return nil, errors.New("no command was specified, and the image's own command cannot be held until the client has attached")
 	}
 	if name := container.Command[0]; strings.HasPrefix(name, "-") || strings.Contains(name, "=") {
-		return nil, fmt.Errorf("env would parse the command %q as an option or a variable", name)
+		return nil, fmt.Errorf("env would parse the command %q as an option or a variable; the command replaces the image's ENTRYPOINT", name)
 	}
 	if container.Lifecycle != nil && container.Lifecycle.PostStart != nil {
 		return nil, errors.New("the postStart hook would run before the command")

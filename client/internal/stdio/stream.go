@@ -107,10 +107,12 @@ func (s session) stream(ctx context.Context, executor remotecommand.Executor, co
 	switch {
 	case handshake.cancel():
 		return false, cmp.Or(err, errShellExited)
-	case err == nil && confirmation == confirmedByMarkers && !end.isComplete():
-		return true, errNoEndMarker
+	case ctx.Err() != nil || confirmation != confirmedByMarkers || end.isComplete():
+		return true, err
+	case err != nil:
+		return true, fmt.Errorf("%w: %w", errNoEndMarker, err)
 	}
-	return true, err
+	return true, errNoEndMarker
 }
 
 // feedInput copies the input of a released command.
