@@ -100,6 +100,14 @@ func FindDeletionRisk(pod *v1.Pod, effects Effects) *DeletionRisk {
 	return nil
 }
 
+// IsTemporary returns true if the container asks the kubelet not to count it for the pod's phase,
+// and so for the result of the pod's Job.
+func IsTemporary(container *v1.Container) bool {
+	return slices.ContainsFunc(container.Env, func(e v1.EnvVar) bool {
+		return e.Name == temporaryVariable && (e.Value == temporaryAttached || e.Value == temporaryLogged)
+	})
+}
+
 // JobOf returns the name of the Job that controls the pod, or "".
 func JobOf(pod *v1.Pod) string {
 	owner := metav1.GetControllerOfNoCopy(pod)

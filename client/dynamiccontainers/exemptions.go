@@ -24,6 +24,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/util/retry"
+	"k8s.io/utils/ptr"
 )
 
 // RemoveAndEndExemptions is like Remove or, if discard is true, like Discard. A pod that has only
@@ -61,25 +62,41 @@ func (c Client) RemoveAndEndExemptions(ctx context.Context, pod *v1.Pod, discard
 // ExemptionsToEnd returns the containers that must count toward the pod's readiness after the
 // removal of the named ones. The result is empty unless only exempt containers would be left.
 //
-// The result has the running containers or, if there are none, those that have yet to start. It
-// never has a container with the ExpiryMarker, whose exit must not affect the pod.
+// The result has the containers that always restart, whatever their state. If there are none, it
+// has the tasks that have not completed. It never has a container with the ExpiryMarker, whose exit
+// must not affect the pod.
 func ExemptionsToEnd(pod *v1.Pod, removed ...string) []string {
 	if !MayEndExemptions(pod, removed...) || !EffectsOfRemoving(pod, removed...).Unready {
 		return nil
 	}
-	var running, starting []string
+	var services, tasks []string
 	for _, name := range lastingExemptions(pod, removed) {
-		switch status := FindStatus(pod, name); {
-		case !hasStarted(status):
-			starting = append(starting, name)
-		case status.State.Running != nil:
-			running = append(running, name)
+		switch c := FindContainer(pod.Spec.Containers, name); {
+		case restartPolicyOf(pod, c) == v1.ContainerRestartPolicyAlways:
+			services = append(services, name)
+		case !HasCompleted(pod, c):
+			tasks = append(tasks, name)
 		}
 	}
-	if len(running) == 0 {
-		return starting
+	if len(services) == 0 {
+		return tasks
 	}
-	return running
+	return services
+}
+
+// HasCompleted returns true if the container has exited, and the kubelet will not restart it. It
+// assumes that any of the container's restartPolicyRules can cause a restart.
+func HasCompleted(pod *v1.Pod, c *v1.Container) bool {
+	status := FindStatus(pod, c.Name)
+	if status == nil || status.State.Terminated == nil || len(c.RestartPolicyRules) > 0 {
+		return false
+	}
+	policy := restartPolicyOf(pod, c)
+	return policy == v1.ContainerRestartPolicyNever || (policy == v1.ContainerRestartPolicyOnFailure && status.State.Terminated.ExitCode == 0)
+}
+
+func restartPolicyOf(pod *v1.Pod, c *v1.Container) v1.ContainerRestartPolicy {
+	return ptr.Deref(c.RestartPolicy, v1.ContainerRestartPolicy(pod.Spec.RestartPolicy))
 }
 
 // MayEndExemptions returns true if the removal, alone or together with a concurrent one, can

@@ -46,8 +46,10 @@ var (
 		container that mounts it.
 
 		A pod whose containers are all exempt from pod readiness is not ready. If the removal would leave such a pod, the same
-		update ends the exemptions of the running containers, except for those of "kubectl dynamic run". If these containers
-		are still starting, this command first waits for them.`))
+		update ends the exemptions of the containers that always restart or, if there are none, of those that have not
+		completed. This command first waits until these containers are ready, and fails without a change if one of them fails.
+		It does not wait for a deferred container. The containers of "kubectl dynamic run" stay exempt, unless they were added
+		with --rm=false.`))
 
 	removeExample = templates.Examples(i18n.T(`
 		# Remove the container shell from the pod web

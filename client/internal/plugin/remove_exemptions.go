@@ -18,6 +18,7 @@ package plugin
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -33,10 +34,12 @@ import (
 func (o *RemoveOptions) removeAndEndExemptions(ctx context.Context, names []string) (pod *corev1.Pod, err error) {
 	ended := dynamiccontainers.ExemptionsToEnd(o.Pod, names...)
 	if o.Wait {
-		// "add" returns before its container starts. Until then, the removed ones keep the pod Ready.
+		// "add" returns before its container is ready. Until then, the removed ones keep the pod Ready.
 		for _, name := range ended {
-			if _, err := o.wait(ctx, o.Pod, name, startedOrBlocked); err != nil {
-				return nil, fmt.Errorf("pod %s was not updated, because it would not be ready until container %s starts: %w; to proceed anyway, use --wait=false", o.Pod.Name, name, err)
+			if err := o.waitForSuccessor(ctx, name); err != nil {
+				return nil, fmt.Errorf("pod %s was not updated, because it would not be ready until container %s is ready: %w; "+
+					"if that container cannot run together with %s, use \"kubectl dynamic swap --in-place\"; to proceed anyway, use --wait=false",
+					o.Pod.Name, name, err, containerList(names))
 			}
 		}
 	}
@@ -56,11 +59,41 @@ func (o *RemoveOptions) removeAndEndExemptions(ctx context.Context, names []stri
 	return pod, nil
 }
 
-// startedOrBlocked is the milestone for a container that has started, or for which waiting is
-// futile. A deferred container can need the capacity that only the removal releases.
-func startedOrBlocked(pod *corev1.Pod, name string) (bool, error) {
-	started, err := dynamiccontainers.Started(pod, name)
-	return started || err != nil || dynamiccontainers.PendingUpdate(pod) != nil, nil
+// waitForSuccessor waits until the container has been ready for startGrace. It does not wait for a
+// deferred container, which can need the capacity that only the removal releases.
+func (o *RemoveOptions) waitForSuccessor(ctx context.Context, name string) error {
+	pod, err := o.wait(ctx, o.Pod, name, func(pod *corev1.Pod, name string) (bool, error) {
+		if isDeferred(pod, name) {
+			return true, nil
+		}
+		return dynamiccontainers.Ready(pod, name)
+	})
+	if err != nil {
+		return err
+	}
+	if isDeferred(pod, name) {
+		o.warn("container %s is deferred until the node has capacity, and pod %s is not ready until that container is ready", name, pod.Name)
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, startGrace)
+	defer cancel()
+	_, err = o.Client.Wait(ctx, pod, name, func(pod *corev1.Pod, name string) (bool, error) {
+		if isReady, _ := dynamiccontainers.Ready(pod, name); !isReady {
+			return false, errors.New("the container did not stay ready")
+		}
+		return false, nil
+	})
+	if errors.Is(err, context.DeadlineExceeded) {
+		return nil
+	}
+	return err
+}
+
+// isDeferred returns true if the kubelet lacks the capacity to allocate the container.
+func isDeferred(pod *corev1.Pod, name string) bool {
+	pending, status := dynamiccontainers.PendingUpdate(pod), dynamiccontainers.FindStatus(pod, name)
+	isUnallocated := status == nil || dynamiccontainers.StateOf(pod, status) == dynamiccontainers.StateUnallocated
+	return isUnallocated && pending != nil && pending.Reason == corev1.PodReasonDeferred
 }
 
 // warnIfAllAreExempt warns if the updated pod has no container that can make it Ready.
@@ -68,8 +101,16 @@ func (o *RemoveOptions) warnIfAllAreExempt(pod *corev1.Pod) {
 	hasSidecar := slices.ContainsFunc(pod.Spec.InitContainers, func(c corev1.Container) bool {
 		return ptr.Deref(c.RestartPolicy, "") == corev1.ContainerRestartPolicyAlways
 	})
-	areAllExempt := len(pod.Spec.Containers) > 0 && dynamiccontainers.EffectsOfRemoving(pod).Unready
-	if areAllExempt && !hasSidecar && o.versionWithoutExemptions() == "" {
+	if len(pod.Spec.Containers) == 0 || !dynamiccontainers.EffectsOfRemoving(pod).Unready {
+		return
+	}
+	keepsPodRunning := func(c corev1.Container) bool {
+		return !dynamiccontainers.IsTemporary(&c) && !dynamiccontainers.HasCompleted(pod, &c)
+	}
+	switch {
+	case !slices.ContainsFunc(pod.Spec.Containers, keepsPodRunning):
+		o.warn("pod %s completes, because no remaining container keeps it running; you cannot add containers to a completed pod", pod.Name)
+	case !hasSidecar && o.versionWithoutExemptions() == "":
 		o.warn("pod %s is not ready with only exempt containers; to make it ready, add a container with --readiness-exempt=false", pod.Name)
 	}
 }

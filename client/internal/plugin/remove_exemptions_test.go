@@ -36,7 +36,7 @@ import (
 )
 
 // podWithExemptions returns a pod whose containers have the state that their names begin with. All
-// but "main" and "other" are exempt.
+// but "main" and "other" are exempt, and a name that ends with "-task" has the restart policy Never.
 func podWithExemptions(names ...string) *corev1.Pod {
 	crashing := failing("CrashLoopBackOff", "")
 	crashing.LastTerminationState = exited(1).State
@@ -45,12 +45,16 @@ func podWithExemptions(names ...string) *corev1.Pod {
 		"exited": exited(0), "crashing": crashing, "starting": unallocated,
 	}
 	pod := newPod(names...)
+	pod.Spec.RestartPolicy = corev1.RestartPolicyAlways
 	pod.Status.Phase = corev1.PodRunning
 	for i, name := range names {
 		state, _, _ := strings.Cut(name, "-")
 		status := statuses[state]
 		status.Name = name
 		pod.Status.ContainerStatuses = append(pod.Status.ContainerStatuses, status)
+		if strings.HasSuffix(name, "-task") {
+			pod.Spec.Containers[i].RestartPolicy = new(corev1.ContainerRestartPolicyNever)
+		}
 		if state == "expiring" {
 			pod.Spec.Containers[i].Env = []corev1.EnvVar{dynamiccontainers.ExpiryMarker}
 		}
@@ -73,13 +77,15 @@ func countedContainers(pod *corev1.Pod) string {
 
 func TestRemoveEndsExemptions(t *testing.T) {
 	for containers, tc := range map[string]struct{ wantCounted, wantWarning string }{
-		"running":             {"running", "ends the readiness exemption of container running,"},
-		"running-1 running-2": {"running-1 running-2", "exemption of containers running-1, running-2,"},
-		"running exited crashing starting expiring": {"running", "exemption of container running,"},
-		"exited crashing starting expiring":         {"starting", "exemption of container starting,"},
-		"exited crashing expiring":                  {"", "pod p is not ready with only exempt containers"},
-		"expiring":                                  {"", "pod p is not ready with only exempt containers"},
-		"other running exited starting expiring":    {"other", ""},
+		"running":                                {"running", "ends the readiness exemption of container running,"},
+		"running-1 running-2":                    {"running-1 running-2", "exemption of containers running-1, running-2,"},
+		"running exited-task starting expiring":  {"running starting", "exemption of containers running, starting,"},
+		"running-task starting":                  {"starting", "exemption of container starting,"},
+		"running-task exited-task":               {"running-task", "exemption of container running-task,"},
+		"exited crashing expiring":               {"exited crashing", "exemption of containers exited, crashing,"},
+		"exited-task":                            {"", "pod p completes"},
+		"expiring":                               {"", "pod p is not ready with only exempt containers"},
+		"other running exited starting expiring": {"other", ""},
 	} {
 		for _, mode := range []string{"retain", "discard", "dry run"} {
 			t.Run(containers+"/"+mode, func(t *testing.T) {
@@ -136,30 +142,42 @@ func TestConcurrentRemovalsEndExemptions(t *testing.T) {
 	}
 }
 
-func TestRemoveWaitsForTheNextContainerToStart(t *testing.T) {
+func TestRemoveWaitsForTheNextContainer(t *testing.T) {
+	const interval, rejected = 700 * time.Millisecond, "pod p was not updated, because it would not be ready until container starting is ready"
+	ready, lateSecret := running, failing("CreateContainerConfigError", "")
+	ready.Ready = true
 	for name, tc := range map[string]struct {
-		// change is what the kubelet reports after a second.
-		change               func(*corev1.PodStatus)
-		wantCounted, wantErr string
+		// The kubelet reports one of the statuses for each watch, and then repeats the last one.
+		statuses                            []corev1.ContainerStatus
+		pendingReason, wantCounted, wantErr string
 	}{
-		"starts":       {func(s *corev1.PodStatus) { s.ContainerStatuses[1].State = running.State }, "starting", ""},
-		"cannot start": {func(s *corev1.PodStatus) { s.ContainerStatuses[1].State = failing("ErrImagePull", "").State }, "starting", ""},
-		"is deferred": {func(s *corev1.PodStatus) {
-			s.Conditions = []corev1.PodCondition{{Type: corev1.PodResizePending, Reason: corev1.PodReasonDeferred}}
-		}, "starting", ""},
-		"is too slow": {func(*corev1.PodStatus) {}, "main", "pod p was not updated, because it would not be ready until container starting starts"},
+		"becomes ready":     {statuses: []corev1.ContainerStatus{ready}, wantCounted: "starting"},
+		"has a late Secret": {statuses: []corev1.ContainerStatus{lateSecret, ready}, wantCounted: "starting"},
+		"is deferred":       {statuses: []corev1.ContainerStatus{unallocated}, pendingReason: corev1.PodReasonDeferred, wantCounted: "starting"},
+		"is infeasible":     {statuses: []corev1.ContainerStatus{unallocated}, pendingReason: corev1.PodReasonInfeasible, wantCounted: "main", wantErr: rejected},
+		"cannot start":      {statuses: []corev1.ContainerStatus{failing("ErrImagePull", "")}, wantCounted: "main", wantErr: "use --wait=false"},
+		"is never ready":    {statuses: []corev1.ContainerStatus{running}, wantCounted: "main", wantErr: rejected},
+		"crashes":           {statuses: []corev1.ContainerStatus{exited(1)}, wantCounted: "main", wantErr: `before it was ready; if that container cannot run together with container main, use "kubectl dynamic swap --in-place"`},
+		"is ready briefly":  {statuses: []corev1.ContainerStatus{ready, exited(1)}, wantCounted: "main", wantErr: "did not stay ready"},
+		"is too slow":       {statuses: []corev1.ContainerStatus{unallocated}, wantCounted: "main", wantErr: rejected},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				pod := podWithExemptions("main", "starting")
 				node := newFakeNode(t, pod)
+				reports := 0
 				node.PrependWatchReactor("pods", func(action clienttesting.Action) (bool, watch.Interface, error) {
 					watcher := watch.NewRaceFreeFake()
-					time.AfterFunc(time.Second, func() {
+					time.AfterFunc(interval, func() {
 						pod := node.pod()
 						pod.ResourceVersion += "0"
 						if hasContainer(pod, "main") {
-							tc.change(&pod.Status)
+							pod.Status.ContainerStatuses[1] = tc.statuses[min(reports, len(tc.statuses)-1)]
+							pod.Status.ContainerStatuses[1].Name = "starting"
+							reports++
+							if tc.pendingReason != "" {
+								pod.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodResizePending, Reason: tc.pendingReason}}
+							}
 						} else {
 							pod.Status.ContainerStatuses[0].State = exited(0).State
 						}
@@ -172,7 +190,7 @@ func TestRemoveWaitsForTheNextContainerToStart(t *testing.T) {
 				})
 				began := time.Now()
 				node.PrependReactor("patch", "pods", func(clienttesting.Action) (bool, runtime.Object, error) {
-					if time.Since(began) < time.Second {
+					if time.Since(began) < interval*time.Duration(len(tc.statuses)) {
 						t.Error("the removal did not wait")
 					}
 					return false, nil, nil
