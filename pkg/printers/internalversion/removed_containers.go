@@ -25,15 +25,19 @@ import (
 )
 
 // countedContainerStatuses returns the statuses that determine the READY, STATUS and RESTARTS
-// columns. If the feature gate is enabled, removed containers are excluded. Unallocated containers
-// are sorted last because STATUS shows the first reason in the list, and Unallocated must not hide
-// a crashing container.
+// columns. If the feature gate is enabled, removed and temporary containers are excluded.
+// Unallocated containers are sorted last because STATUS shows the first reason in the list, and
+// Unallocated must not hide a crashing container.
 func countedContainerStatuses(pod *api.Pod) []api.ContainerStatus {
 	if !utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) {
 		return pod.Status.ContainerStatuses
 	}
 	var allocated, unallocated []api.ContainerStatus
+	temporary := temporaryContainers(pod)
 	for _, status := range pod.Status.ContainerStatuses {
+		if temporary.Has(status.Name) {
+			continue
+		}
 		switch pods.StateOf(pod, &status) {
 		case podcontainers.Allocated:
 			allocated = append(allocated, status)
