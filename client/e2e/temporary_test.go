@@ -126,7 +126,7 @@ func TestLargeOutputDoesNotEvictThePod(t *testing.T) {
 }
 
 // startStrictJob starts a Job that any nonzero exit code fails. finish makes its container succeed.
-func (f *fixture) startStrictJob() (pod *v1.Pod, finish, expectOneSuccess func()) {
+func (f *fixture) startStrictJob(initContainers ...v1.Container) (pod *v1.Pod, finish, expectOneSuccess func()) {
 	job := &batchv1.Job{ObjectMeta: metav1.ObjectMeta{Name: "work"}}
 	job.Spec.PodFailurePolicy = &batchv1.PodFailurePolicy{Rules: []batchv1.PodFailurePolicyRule{{
 		Action:      batchv1.PodFailurePolicyActionFailJob,
@@ -135,6 +135,8 @@ func (f *fixture) startStrictJob() (pod *v1.Pod, finish, expectOneSuccess func()
 	job.Spec.Template.Spec = v1.PodSpec{RestartPolicy: v1.RestartPolicyNever, Containers: []v1.Container{{
 		Name: "main", Image: framework.Busybox, Command: script("trap exit TERM; until [ -e /dev/shm/done ]; do sleep 0.1; done"),
 	}}}
+	job.Spec.Template.Spec.InitContainers = initContainers
+	job.Spec.Template.Spec.TerminationGracePeriodSeconds = new(int64(30))
 	jobs := f.Client.BatchV1().Jobs(f.Namespace)
 	_, err := jobs.Create(f.T.Context(), job, metav1.CreateOptions{})
 	f.Must(err)
@@ -158,15 +160,35 @@ func (f *fixture) startStrictJob() (pod *v1.Pod, finish, expectOneSuccess func()
 func TestRunDoesNotDecideAJob(t *testing.T) {
 	t.Parallel()
 	const untilDone = "echo started; until [ -e /dev/shm/done ]; do sleep 0.1; done; "
-	for name, tc := range map[string]struct{ script, streams string }{
-		"command fails later":                 {untilDone + "sleep 20; exit 1", "exact"},
-		"cut command exits with 0":            {"trap 'exit 0' TERM; " + untilDone + "sleep 60 & wait", "exact"},
-		"cut command exits with 0, with logs": {"trap 'exit 0' TERM; " + untilDone + "sleep 60 & wait", "logs"},
+	const (
+		exitsOnSignal = "trap 'exit 0' TERM; " + untilDone + "sleep 60 & wait"
+		ignoresSignal = "trap '' TERM; " + untilDone + "sleep 60"
+	)
+	sidecars := []v1.Container{{
+		Name: "sidecar", Image: framework.Busybox, RestartPolicy: new(v1.ContainerRestartPolicyAlways),
+		Command: script("trap exit TERM; sleep 3600 & wait"),
+	}}
+	for name, tc := range map[string]struct {
+		script, streams string
+		sidecars        []v1.Container
+		hasDeadline     bool
+	}{
+		"command fails later":                 {script: untilDone + "sleep 20; exit 1", streams: "exact"},
+		"cut command exits with 0":            {script: exitsOnSignal, streams: "exact"},
+		"cut command exits with 0, with logs": {script: exitsOnSignal, streams: "logs"},
+		"sidecar":                             {script: exitsOnSignal, streams: "exact", sidecars: sidecars},
+		"deadline":                            {script: ignoresSignal, streams: "exact", hasDeadline: true},
+		"deadline and sidecar":                {script: ignoresSignal, streams: "exact", hasDeadline: true, sidecars: sidecars},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newTemporaryFixture(t)
-			pod, finish, expectOneSuccess := f.startStrictJob()
+			pod, finish, expectOneSuccess := f.startStrictJob(tc.sidecars...)
 			command, stderr := f.startScript(pod, tc.script, "--streams="+tc.streams)
+			if tc.hasDeadline {
+				// The deadline passes near the end of the command's grace period, however slow the start was.
+				seconds := int(time.Since(pod.Status.StartTime.Time).Seconds()) + 28
+				f.kubectl("patch", "pod", pod.Name, fmt.Sprintf(`--patch={"spec":{"activeDeadlineSeconds":%d}}`, seconds))
+			}
 			finish()
 			f.expectExit(command, stderr, 125)
 			expectOneSuccess()

@@ -27,6 +27,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	v1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/component-helpers/podcontainers"
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
 	"k8s.io/kubernetes/pkg/kubelet/logs"
@@ -94,6 +95,77 @@ func TestPhaseWithTemporaryContainer(t *testing.T) {
 			got := kl.generateAPIPodStatus(tCtx, pod, podStatus, false)
 			assert.Equal(t, tc.want, got.Phase)
 			assert.Empty(t, got.Reason)
+		})
+	}
+}
+
+// statusAfterWorkload returns a status in which "main" has succeeded at the given time, and
+// "command" has exited at the other.
+func statusAfterWorkload(pod *v1.Pod, mainEnd, commandEnd time.Time) *kubecontainer.PodStatus {
+	exited := func(name string, at time.Time) *kubecontainer.Status {
+		return &kubecontainer.Status{
+			Name: name, ID: kubecontainer.ContainerID{Type: "test", ID: name}, Temporary: name == "command",
+			State: kubecontainer.ContainerStateExited, StartedAt: at.Add(-time.Second), FinishedAt: at,
+		}
+	}
+	return asDynamic(pod, &kubecontainer.PodStatus{ID: pod.UID, ContainerStatuses: []*kubecontainer.Status{exited("main", mainEnd), exited("command", commandEnd)}}, nil)
+}
+
+func TestActiveDeadlineWithSlowCommand(t *testing.T) {
+	// The times are in seconds since the pod's start. The deadline is 60.
+	for name, tc := range map[string]struct {
+		mainEnd, commandEnd int
+		isRemoved, restarts bool
+		wantReason          string
+	}{
+		"the command stops after the deadline":  {mainEnd: 50, commandEnd: 80},
+		"the command was removed":               {mainEnd: 50, commandEnd: 80, isRemoved: true},
+		"the workload exits after the deadline": {mainEnd: 61, commandEnd: 80, wantReason: "DeadlineExceeded"},
+		"the workload must restart":             {mainEnd: 50, commandEnd: 80, restarts: true, wantReason: "DeadlineExceeded"},
+		"the command has not delayed the pod":   {mainEnd: 50, commandEnd: 40, wantReason: "DeadlineExceeded"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			tCtx, testKubelet := newDynamicKubelet(t, true)
+			kl := testKubelet.kubelet
+			at := func(seconds int) time.Time { return kl.clock.Now().Add(time.Duration(seconds-100) * time.Second) }
+			pod := podWithCommand()
+			pod.Spec.ActiveDeadlineSeconds = new(int64(60))
+			pod.Status.StartTime = new(metav1.NewTime(at(0)))
+			if tc.isRemoved {
+				pod.Spec.Containers = pod.Spec.Containers[:1]
+			}
+			if tc.restarts {
+				pod.Spec.RestartPolicy = v1.RestartPolicyAlways
+			}
+			kl.podManager.AddPod(pod)
+
+			got := kl.generateAPIPodStatus(tCtx, pod, statusAfterWorkload(pod, at(tc.mainEnd), at(tc.commandEnd)), true)
+			assert.Equal(t, tc.wantReason, got.Reason)
+			assert.Equal(t, tc.wantReason == "", got.Phase == v1.PodSucceeded, "the phase is %s", got.Phase)
+		})
+	}
+}
+
+func (*fakeDynamicRuntime) CancelStarts(_ context.Context, podStatus *kubecontainer.PodStatus) kubecontainer.Pod {
+	return kubecontainer.ConvertPodStatusToRunningPod("test", podStatus)
+}
+
+func TestEvictionWithSlowCommand(t *testing.T) {
+	for mainState, want := range map[kubecontainer.State]v1.PodPhase{
+		kubecontainer.ContainerStateExited:  v1.PodSucceeded,
+		kubecontainer.ContainerStateRunning: v1.PodFailed,
+	} {
+		t.Run(string(mainState), func(t *testing.T) {
+			tCtx, testKubelet := newDynamicKubelet(t, true)
+			kl := testKubelet.kubelet
+			pod := podWithCommand()
+			kl.podManager.AddPod(pod)
+			podStatus := statusAfterWorkload(pod, time.Now().Add(-time.Minute), time.Now())
+			podStatus.FindContainerStatusByName("main").State = mainState
+
+			require.NoError(t, kl.SyncTerminatingPod(tCtx, pod, podStatus, nil, func(s *v1.PodStatus) { s.Phase = v1.PodFailed }))
+			got, _ := kl.statusManager.GetPodStatus(pod.UID)
+			assert.Equal(t, want, got.Phase)
 		})
 	}
 }

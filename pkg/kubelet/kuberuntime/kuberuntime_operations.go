@@ -179,11 +179,12 @@ func (m *kubeGenericRuntimeManager) CancelStarts(ctx context.Context, podStatus 
 // restart policy is Never.
 func (m *kubeGenericRuntimeManager) prepareSandboxStop(ctx context.Context, pod *v1.Pod, podStatus *kubecontainer.PodStatus) kubecontainer.Pod {
 	runningPod := m.CancelStarts(ctx, podStatus)
-	// If the pod has completed or gets no new sandbox, the exit of a sidecar is final.
+	// If the pod has completed or gets no new sandbox, the exit of a sidecar or command is final.
 	hasDied, _, _, _ := runtimeutil.PodSandboxChanged(pod, podStatus)
 	reinitializes := hasDied && shouldRestartOnFailure(pod)
 	for _, running := range runningPod.Containers {
-		if !reinitializes && podcontainers.Find(pod.Spec.InitContainers, running.Name) != nil {
+		isSidecar := podcontainers.Find(pod.Spec.InitContainers, running.Name) != nil
+		if !reinitializes && (isSidecar || isCommand(pod, podStatus, running.Name)) {
 			continue
 		}
 		c := kubecontainer.GetContainerSpec(pod, running.Name)

@@ -18,6 +18,7 @@ package kuberuntime
 
 import (
 	"bytes"
+	"context"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -144,6 +145,14 @@ func TestInterruptedReason(t *testing.T) {
 	}{
 		"the pod terminates":             {value: podcontainers.TemporaryLogged, stop: killPod, want: reasonInterrupted},
 		"the container is not temporary": {stop: killPod},
+		"a sync stops the sandbox of a completed workload": {value: podcontainers.TemporaryLogged, want: reasonInterrupted, stop: func(tCtx ktesting.TContext, f *commandFixture) {
+			f.pod.Spec.RestartPolicy = v1.RestartPolicyOnFailure
+			f.pod.Spec.Containers[1].RestartPolicy = nil
+			status := f.list(tCtx)
+			status.FindContainerStatusByName("main").State = kubecontainer.ContainerStateExited
+			syncAndWait(tCtx, f.m, f.pod, status, false)
+			assert.Empty(tCtx, f.m.pendingRestarts(tCtx.Logger(), f.pod, f.list(tCtx), &v1.PodStatus{}))
+		}},
 		"the command exits on its own": {value: podcontainers.TemporaryAttached, stop: func(tCtx ktesting.TContext, f *commandFixture) {
 			f.container.State = runtimeapi.ContainerState_CONTAINER_EXITED
 			killPod(tCtx, f)
@@ -167,6 +176,72 @@ func TestInterruptedReason(t *testing.T) {
 			status := f.status(tCtx)
 			assert.Equal(t, kubecontainer.ContainerStateExited, status.State)
 			assert.Equal(t, tc.want, status.Reason)
+		})
+	}
+}
+
+func TestCommandDoesNotKeepSidecarsRunning(t *testing.T) {
+	featurestesting.SetDynamicContainersDuringTest(t, true)
+	// The pod has a running sidecar. foo1 and foo2 have succeeded, and foo3 is a running command.
+	for name, tc := range map[string]struct {
+		change      func(*v1.Pod, *kubecontainer.PodStatus)
+		starting    string
+		wantKillPod bool
+	}{
+		"the command runs":       {wantKillPod: true},
+		"the command is pulling": {starting: "foo3", wantKillPod: true},
+		"the command cannot start": {wantKillPod: true, change: func(_ *v1.Pod, s *kubecontainer.PodStatus) {
+			s.ContainerStatuses[2].State = kubecontainer.ContainerStateCreated
+		}},
+		"the command was removed": {wantKillPod: true, change: func(pod *v1.Pod, _ *kubecontainer.PodStatus) {
+			pod.Spec.Containers = pod.Spec.Containers[:2]
+		}},
+		"the sandbox has died": {wantKillPod: true, change: func(_ *v1.Pod, s *kubecontainer.PodStatus) {
+			s.SandboxStatuses[0].State = runtimeapi.PodSandboxState_SANDBOX_NOTREADY
+		}},
+		"the workload runs": {change: func(_ *v1.Pod, s *kubecontainer.PodStatus) {
+			s.ContainerStatuses[0].State = kubecontainer.ContainerStateRunning
+		}},
+		"the workload must restart": {change: func(_ *v1.Pod, s *kubecontainer.PodStatus) { s.ContainerStatuses[0].ExitCode = 1 }},
+		"the workload is starting":  {starting: "foo1"},
+		"the workload is terminating": {change: func(pod *v1.Pod, s *kubecontainer.PodStatus) {
+			pod.Spec.Containers = pod.Spec.Containers[1:]
+			s.ContainerStatuses[0].State = kubecontainer.ContainerStateRunning
+		}},
+		"the command is the workload": {change: func(pod *v1.Pod, _ *kubecontainer.PodStatus) { pod.Spec.Containers = pod.Spec.Containers[2:] }},
+	} {
+		t.Run(name, func(t *testing.T) {
+			tCtx := ktesting.Init(t)
+			_, _, m, err := createTestRuntimeManager(tCtx)
+			require.NoError(t, err)
+			pod, status := makeBasePodAndStatus()
+			pod.Spec.RestartPolicy = v1.RestartPolicyOnFailure
+			pod.Status.Conditions = []v1.PodCondition{{Type: v1.DynamicallyUpdated, Status: v1.ConditionTrue}}
+			pod.Spec.Containers[2].Env = []v1.EnvVar{{Name: podcontainers.TemporaryEnvName, Value: podcontainers.TemporaryLogged}}
+			pod.Spec.InitContainers = []v1.Container{{Name: "sidecar", Image: "busybox", RestartPolicy: new(v1.ContainerRestartPolicyAlways)}}
+			status.ContainerStatuses[0].State = kubecontainer.ContainerStateExited
+			status.ContainerStatuses[1].State = kubecontainer.ContainerStateExited
+			status.ContainerStatuses[2].Temporary = true
+			status.ContainerStatuses = append(status.ContainerStatuses, &kubecontainer.Status{
+				ID: kubecontainer.ContainerID{ID: "sidecar"}, Name: "sidecar", State: kubecontainer.ContainerStateRunning,
+				Hash: kubecontainer.HashContainer(&pod.Spec.InitContainers[0]),
+			})
+			status.ActiveContainerStatuses = status.ContainerStatuses
+			if tc.change != nil {
+				tc.change(pod, status)
+			}
+			ops := operations.NewTracker[*kubecontainer.ContainerOperation](func() {})
+			defer ops.CancelAllAndWait(kubecontainer.ErrPodStopping)
+			if tc.starting != "" {
+				start := newOperation(kubecontainer.StartContainer, tc.starting, kubecontainer.ContainerID{})
+				ops.Run(tCtx, start.Name, start, func(ctx context.Context, _ *kubecontainer.Operation) { <-ctx.Done() })
+			}
+			status = status.WithAllocation(pod, nil, ops)
+			status.Dynamic = true
+
+			actions := m.computePodActions(tCtx, pod, status, false)
+			assert.Equal(t, tc.wantKillPod, actions.KillPod, "KillPod")
+			assert.False(t, actions.CreateSandbox, "CreateSandbox")
 		})
 	}
 }
