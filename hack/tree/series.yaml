@@ -543,6 +543,7 @@
   - pkg/kubelet/kubelet.go.patch
   - pkg/kubelet/kubelet_allocated_test.go
   - pkg/kubelet/kubelet_completion.go
+  - pkg/kubelet/kubelet_delayed_completion.go
   - pkg/kubelet/kubelet_getters
   - pkg/kubelet/kubelet_held_resources.go
   - pkg/kubelet/kubelet_volume_statuses
