@@ -17,6 +17,8 @@ limitations under the License.
 package e2e
 
 import (
+	"context"
+	"errors"
 	"strings"
 	"testing"
 
@@ -85,4 +87,25 @@ func TestWarmPoolReleaseFailsWithEphemeralContainer(t *testing.T) {
 	if label := f.Get(pod).Labels[warmpool.Label]; label != warmpool.Claimed {
 		t.Errorf("the pod is %s, want it to stay claimed", label)
 	}
+}
+
+func TestWarmPoolSkipsPodWithAddedContainer(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	newPool(f, 1, labels.Set{"app": "warm"})
+	pod := &f.List("app=warm")[0]
+	f.expectPlugin(0, "added", "add", pod.Name, "leftover", imageFlag, "--wait=ready", slowNodeFlag, "--", "sleep", "3600")
+	pool, err := warmpool.New(t.Context(), f.Client, f.Namespace)
+	f.Must(err)
+	ctx, cancel := context.WithTimeout(t.Context(), reactionTime)
+	defer cancel()
+	if _, err := pool.Claim(ctx, framework.Sleeper("work")); !errors.Is(err, context.DeadlineExceeded) {
+		t.Fatalf("got error %v, want a timeout, because no pod is idle", err)
+	}
+
+	f.expectPlugin(0, "removed", "remove", pod.Name, "leftover")
+	ctx, cancel = context.WithTimeout(t.Context(), framework.Timeout)
+	defer cancel()
+	_, err = pool.Claim(ctx, framework.Sleeper("work"))
+	f.Must(err)
 }

@@ -179,14 +179,44 @@ func (p *Pool) Claim(ctx context.Context, container v1.Container, volumes ...v1.
 	return claimed, err
 }
 
-// hasWorkload returns true if the pod has the named container and is not being deleted.
-func hasWorkload(pod *v1.Pod, container string) bool {
-	return pod.DeletionTimestamp == nil && dynamiccontainers.FindContainer(pod.Spec.Containers, container) != nil
+// hasWorkload returns true if the pod is claimed for the named workload and is not being deleted.
+func hasWorkload(pod *v1.Pod, workload string) bool {
+	c, err := claimOf(pod)
+	return err == nil && c.Workload == workload && pod.Labels[Label] == Claimed && pod.DeletionTimestamp == nil
+}
+
+// hasAdditions returns true if the pod has a container that was added after its creation. The API
+// server attributes such a container to the subresource through which it was added.
+func hasAdditions(pod *v1.Pod) bool {
+	for _, entry := range pod.ManagedFields {
+		if entry.Subresource != "dynamic" || entry.FieldsV1 == nil {
+			continue
+		}
+		var fields struct {
+			Spec struct {
+				Containers map[string]map[string]any `json:"f:containers"`
+			} `json:"f:spec"`
+		}
+		if data, err := entry.FieldsV1.MarshalJSON(); err != nil || json.Unmarshal(data, &fields) != nil {
+			return true
+		}
+		for _, container := range fields.Spec.Containers {
+			// A manager that has only changed a container does not own its name.
+			if _, ownsName := container["f:name"]; ownsName {
+				return true
+			}
+		}
+	}
+	return len(pod.Spec.EphemeralContainers) > 0
 }
 
 // isIdle returns true if the pod can be claimed.
 func isIdle(pod *v1.Pod) bool {
 	if pod.Labels[Label] != Idle || pod.DeletionTimestamp != nil {
+		return false
+	}
+	// Such a container could read the next workload's data, and would outlast every release.
+	if hasAdditions(pod) {
 		return false
 	}
 	// Until the kubelet observes the latest update, the status is stale.

@@ -198,6 +198,28 @@ func newClaimedPod(t *testing.T) (*fake.Clientset, *Pool, *v1.Pod) {
 	return clientset, pool, pod
 }
 
+func TestReleaseWithAnotherName(t *testing.T) {
+	_, pool, pod := newClaimedPod(t)
+	if err := pool.Release(t.Context(), pod, "other"); err == nil || !strings.Contains(err.Error(), "claimed for work, not other") {
+		t.Errorf("got error %v, want one that names the workload", err)
+	}
+}
+
+func TestClaimMatchesOnlyTheWorkload(t *testing.T) {
+	_, _, taken := newClaimedPod(t)
+	taken.Spec.Containers = append(taken.Spec.Containers, v1.Container{Name: "service"})
+	pool, err := New(t.Context(), fake.NewClientset(taken, idlePod("b", v1.ConditionTrue)), "ns")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if pod, err := pool.Claim(t.Context(), v1.Container{Name: "idle"}); err == nil {
+		t.Errorf("got pod %s for the name of an original container, want an error", pod.Name)
+	}
+	if pod, err := pool.Claim(t.Context(), v1.Container{Name: "service"}); err != nil || pod.Name != "b" {
+		t.Errorf("got pod %v and error %v, want the idle pod", pod, err)
+	}
+}
+
 func TestReleaseOfChangedPod(t *testing.T) {
 	for name, tc := range map[string]struct {
 		change    func(*v1.Pod)
@@ -284,6 +306,7 @@ func TestClaimOfReleasedWorkload(t *testing.T) {
 	// Simulate an informer that has not observed the release yet.
 	old := idlePod("a", v1.ConditionTrue)
 	old.Labels[Label] = Claimed
+	old.Annotations = map[string]string{claimAnnotation: `{"workload": "work"}`}
 	old.Spec.Containers = append(old.Spec.Containers, v1.Container{Name: "work"})
 	if err := pool.pods.GetStore().Update(old); err != nil {
 		t.Fatal(err)
@@ -296,13 +319,21 @@ func TestClaimOfReleasedWorkload(t *testing.T) {
 }
 
 func TestIsIdle(t *testing.T) {
+	managedByDynamic := func(fields string) func(*v1.Pod) {
+		return func(pod *v1.Pod) {
+			pod.ManagedFields = []metav1.ManagedFieldsEntry{{Subresource: "dynamic", FieldsV1: metav1.NewFieldsV1(fields)}}
+		}
+	}
 	for name, tc := range map[string]struct {
 		change func(*v1.Pod)
 		want   bool
 	}{
-		"idle":      {change: func(*v1.Pod) {}, want: true},
-		"claimed":   {change: func(pod *v1.Pod) { pod.Labels[Label] = Claimed }},
-		"not ready": {change: func(pod *v1.Pod) { pod.Status.Conditions[0].Status = v1.ConditionFalse }},
+		"idle":            {change: func(*v1.Pod) {}, want: true},
+		"added container": {change: managedByDynamic(`{"f:spec": {"f:containers": {"k:{\"name\":\"x\"}": {".": {}, "f:name": {}}}}}`)},
+		"released":        {change: managedByDynamic(`{"f:metadata": {"f:labels": {"f:pool": {}}}}`), want: true},
+		"debugged":        {change: func(pod *v1.Pod) { pod.Spec.EphemeralContainers = make([]v1.EphemeralContainer, 1) }},
+		"claimed":         {change: func(pod *v1.Pod) { pod.Labels[Label] = Claimed }},
+		"not ready":       {change: func(pod *v1.Pod) { pod.Status.Conditions[0].Status = v1.ConditionFalse }},
 		"release not yet observed by the kubelet": {change: func(pod *v1.Pod) { pod.Generation = 3; pod.Status.ObservedGeneration = 2 }},
 		"previous workload is terminating": {change: func(pod *v1.Pod) {
 			pod.Status.ContainerStatuses = []v1.ContainerStatus{{Name: "work", State: v1.ContainerState{Running: &v1.ContainerStateRunning{}}}}

@@ -51,6 +51,9 @@ type claim struct {
 
 // newClaim returns the value of claimAnnotation for an idle pod.
 func newClaim(pod *v1.Pod, workload string) (string, error) {
+	if dynamiccontainers.FindContainer(pod.Spec.Containers, workload) != nil {
+		return "", fmt.Errorf("the pool's pods already have a container %s; use another name for the workload", workload)
+	}
 	c := claim{Workload: workload}
 	for _, container := range pod.Spec.Containers {
 		c.Containers = append(c.Containers, container.Name)
@@ -64,6 +67,12 @@ func newClaim(pod *v1.Pod, workload string) (string, error) {
 	}
 	data, err := json.Marshal(c)
 	return string(data), err
+}
+
+// claimOf parses the pod's claimAnnotation.
+func claimOf(pod *v1.Pod) (c claim, err error) {
+	err = json.Unmarshal([]byte(pod.Annotations[claimAnnotation]), &c)
+	return c, err
 }
 
 // digest covers the containers and volumes that would remain in the pod after the release.
@@ -80,10 +89,10 @@ func (c *claim) digest(pod *v1.Pod) (string, error) {
 	return fmt.Sprintf("%x", sha256.Sum256(data)), err
 }
 
-// Release returns a pod to the pool. container is the name that was passed to Claim. In a single
-// update, Release removes every container and volume that anyone has added since the claim,
-// discards the statuses and logs of all removed containers, and labels the pod as Idle. The pod can
-// be claimed again after those containers are gone.
+// Release returns a pod to the pool. Pass the pod that Claim returned, and the name that was passed
+// to Claim. In a single update, Release removes every container and volume that anyone has added
+// since the claim, discards the statuses and logs of all removed containers, and labels the pod as
+// Idle. The pod can be claimed again after those containers are gone.
 //
 // Release returns an error if it cannot restore the pod's containers and volumes, for example
 // because of an ephemeral container, or if the update does not succeed within one minute. The pod
@@ -117,13 +126,16 @@ func (p *Pool) releaseOnce(ctx context.Context, pod *v1.Pod, workload string) er
 	if current.UID != pod.UID || current.DeletionTimestamp != nil || current.Labels[Label] != Claimed {
 		return nil
 	}
-	var c claim
-	if err := json.Unmarshal([]byte(current.Annotations[claimAnnotation]), &c); err != nil {
+	c, err := claimOf(current)
+	if err != nil {
 		return notReusable(pod, "its annotation "+claimAnnotation+" is missing or invalid")
 	}
-	// Another client has claimed the pod since such an attempt.
 	if c.Workload != workload {
-		return nil
+		// Another client has claimed the pod since such an attempt.
+		if hasWorkload(pod, workload) {
+			return nil
+		}
+		return apierrors.NewBadRequest(fmt.Sprintf("pod %s was not released, because it is claimed for %s, not %s; pass the pod and the name of the same claim", pod.Name, c.Workload, workload))
 	}
 	if digest, err := c.digest(current); err != nil || digest != c.Digest {
 		return notReusable(pod, "an ephemeral container was added, or an original container or volume was changed")
