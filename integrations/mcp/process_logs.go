@@ -42,12 +42,14 @@ const (
 )
 
 // printMarker merges stderr into stdout, so that no output of the process can overtake the marker.
-const printMarker = `case $1 in */*) [ -f "$1" ] && [ -x "$1" ] ;; *) command -v -- "$1" >/dev/null ;; esac &&
+// It looks for the program from the process's directory. changeDirectory reports a missing one.
+const printMarker = `(cd "$1" 2>/dev/null || exit 0; case $2 in */*) [ -f "$2" ] && [ -x "$2" ] ;; *) command -v -- "$2" >/dev/null ;; esac) &&
 echo '` + startedMarker + `' || echo '` + notExecutableMarker + `'
-exec "$@" 2>&1`
+shift 2; exec "$@" 2>&1`
 
-func withMarker(command []string) []string {
-	return slices.Concat([]string{"/bin/sh", "-c", printMarker, "sh"}, command)
+// withMarker wraps the command that newContainer has built from the input.
+func withMarker(in containerInput, command []string) []string {
+	return slices.Concat([]string{"/bin/sh", "-c", printMarker, "sh", absolutePath(in.Directory), in.Command[0]}, command)
 }
 
 // awaitMarker waits until a new process has logged its marker. It returns an error only if the

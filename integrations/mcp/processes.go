@@ -69,7 +69,7 @@ func (s *server) startProcess(ctx context.Context, in containerInput) (processRe
 		return processRef{}, err
 	}
 	container.RestartPolicy = new(v1.ContainerRestartPolicyNever)
-	container.Command = withMarker(container.Command)
+	container.Command = withMarker(in, container.Command)
 	for i, arg := range container.Command {
 		container.Command[i] = dynamiccontainers.EscapeReferences(arg)
 	}
