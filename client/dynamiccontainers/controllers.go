@@ -94,7 +94,7 @@ func FindDeletionRisk(pod *v1.Pod, effects Effects) *DeletionRisk {
 		// temporary container, but a client cannot tell which controller manager the cluster runs.
 		return &DeletionRisk{
 			Reason: "container restarts can exhaust the backoffLimit of Job " + JobOf(pod) + ", which then fails and deletes its pods",
-			Fix:    "add only containers with restartPolicy Never, which is the default of \"kubectl dynamic run\", or use add --restart=Never",
+			Fix:    "add only containers with restartPolicy Never, which is the default of \"kubectl dynamic run\", or use add --restart=Never; with swap, use a new name, and -f with restartPolicy Never",
 		}
 	}
 	return nil

@@ -188,3 +188,26 @@ func TestRemoveSucceedsIfThePodCompletes(t *testing.T) {
 	f.waitFor(pod, "helper", dynamiccontainers.Started)
 	f.expectPlugin(0, "container helper removed", "remove", pod.Name, "helper")
 }
+
+func TestErrorsNameTheFlag(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	f.requireExemptions()
+	pod := f.Start(framework.NewPod("main", "old"))
+	file := f.writeDefinition("volumeMounts: [{name: missing, mountPath: /data}]")
+	f.expectPlugin(1, "Not found.*use --volume", "add", pod.Name, "new", imageFlag, "-f", file)
+	f.expectPlugin(0, "removed", "remove", pod.Name, "old")
+	f.expectPlugin(1, "kubectl dynamic remove --discard", "add", pod.Name, "old", imageFlag)
+}
+
+func TestRemoveFailsIfTheNextContainerFails(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	pod := f.Start(framework.NewPod("main"))
+	f.expectPlugin(0, "added", "add", pod.Name, "broken", "--image="+framework.MissingImage)
+	f.expectPlugin(1, "was not updated.*--wait=false", "remove", pod.Name, "main")
+	f.expectPlugin(0, "added", "add", pod.Name, "crashing", imageFlag, "--", "false")
+	f.waitFor(pod, "crashing", dynamiccontainers.Exited)
+	f.expectPlugin(1, "was not updated.*swap --in-place", "remove", pod.Name, "main", "broken")
+	f.ExpectUntouched(pod, "main")
+}

@@ -59,7 +59,7 @@ spec: {accessModes: [ReadWriteOncePod], resources: {requests: {storage: 1Mi}}, s
 		}
 	}
 
-	f.expectPlugin(1, "v1 and v2 would both write to the persistent volume data.*--in-place.*--overlap", "swap", pod.Name, "v1", "v2")
+	f.expectPlugin(1, "v1 and v2 would both write to volume data.*--in-place.*--overlap", "swap", pod.Name, "v1", "v2")
 	if got := f.Get(pod).Generation; got != pod.Generation {
 		t.Errorf("the pod has the generation %d, want no change", got)
 	}

@@ -235,9 +235,9 @@ func (o *AddOptions) warnAboutEffects() {
 		o.warnIfExemptionsAreIgnored()
 	}
 	const effect = "pod %s is not ready whenever container %s is not ready; "
-	switch job := dynamiccontainers.JobOf(o.Pod); {
-	case job != "":
-		o.warn("Job %s waits for container %s to exit, and a failure of that container fails the pod; to prevent that, remove the container when you are done", job, o.Container.Name)
+	switch {
+	case affectsJob(o.Pod, o.Container):
+		o.warnAboutJob(o.Container.Name)
 	case o.isExemptByDefault:
 		o.warnIfExemptionsAreIgnored()
 	case o.Client.ReadinessExempt || !podutils.IsPodReady(o.Pod):

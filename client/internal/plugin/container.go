@@ -57,7 +57,7 @@ func (f *containerFlags) addFlags(cmd *cobra.Command) {
 	flags.StringToStringVar(&f.Requests, "requests", f.Requests, i18n.T("The resource requests of the container, for example cpu=100m,memory=64Mi."))
 	flags.StringToStringVar(&f.Limits, "limits", f.Limits, i18n.T("The resource limits of the container, for example cpu=200m,memory=128Mi."))
 	flags.StringArrayVar(&f.VolumeMounts, "volume-mount", f.VolumeMounts, i18n.T("An existing pod volume to mount, as VOLUME:PATH or VOLUME:PATH:ro. Can be repeated."))
-	flags.StringArrayVar(&f.Volumes, "volume", f.Volumes, i18n.T("A volume to add and remove together with the container, as "+volumeFormats+". If the file of --filename has a mount at PATH, that mount gets this volume. Can be repeated."))
+	flags.StringArrayVar(&f.Volumes, "volume", f.Volumes, i18n.T("A volume to add and remove together with the container, as "+volumeFormats+". If the file of --filename has a mount at PATH, that mount and the file's other mounts of the same name get this volume. Can be repeated."))
 	flags.StringArrayVar(&f.Claims, "claim", f.Claims, i18n.T("An entry of the pod's spec.resourceClaims whose devices the container gets, as NAME or NAME/REQUEST. Can be repeated."))
 	flags.StringVarP(&f.Filename, "filename", "f", f.Filename, i18n.T("A YAML or JSON file with one entry of spec.containers, which is read as by kubectl apply. Use - for standard input. Arguments and other flags override the file."))
 	beforeSet(cmd, "filename", func(value string) error {
@@ -80,8 +80,9 @@ func (f *containerFlags) container(stdin io.Reader, command []string) (*corev1.C
 			return nil, err
 		}
 		if container, err = parseContainer(data); err != nil {
-			return nil, fmt.Errorf("--filename %s must have a single entry of spec.containers, such as \"{name: worker, image: busybox}\": %w", f.Filename, err)
+			return nil, fmt.Errorf("invalid --filename %s: %w", f.Filename, err)
 		}
+		renameSuppliedVolumes(container, f.Volumes)
 	}
 	if err := f.applyTo(container, command); err != nil {
 		return nil, err

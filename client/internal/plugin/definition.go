@@ -24,9 +24,12 @@ import (
 	"fmt"
 	"io"
 	"reflect"
+	"slices"
+	"strings"
 	"unicode/utf8"
 
 	yamlv2 "go.yaml.in/yaml/v2"
+	yamlv3 "go.yaml.in/yaml/v3"
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
 	kjson "sigs.k8s.io/json"
@@ -47,22 +50,22 @@ func parseContainer(data []byte) (*corev1.Container, error) {
 		return nil, err
 	}
 	if len(documents) != 1 {
-		return nil, fmt.Errorf("found %d documents", len(documents))
+		return nil, notOneEntry("%d documents", len(documents))
 	}
 	document := documents[0]
 	// An entry that was cut from a manifest is a list of one.
 	if list, isList := document.([]any); isList {
 		if len(list) != 1 {
-			return nil, fmt.Errorf("found a list with %d entries", len(list))
+			return nil, notOneEntry("a list with %d entries", len(list))
 		}
 		document = list[0]
 	}
 	fields, isMap := document.(map[string]any)
 	switch {
 	case !isMap:
-		return nil, errors.New("found a plain value or a nested list")
+		return nil, notOneEntry("a plain value or a nested list")
 	case fields["kind"] != nil:
-		return nil, fmt.Errorf("found a %v manifest", fields["kind"])
+		return nil, notOneEntry("a %v manifest", fields["kind"])
 	}
 	pruneNulls(fields)
 	definition, err := json.Marshal(fields)
@@ -76,9 +79,13 @@ func parseContainer(data []byte) (*corev1.Container, error) {
 	container := &corev1.Container{}
 	unknownFields, err := kjson.UnmarshalStrict(definition, container)
 	if err != nil {
-		return nil, explainValueError(err)
+		return nil, explainValueError(err, fields)
 	}
 	return container, errors.Join(unknownFields...)
+}
+
+func notOneEntry(format string, args ...any) error {
+	return fmt.Errorf(`found %s; expected a single entry of spec.containers, such as "{name: worker, image: busybox}"`, fmt.Sprintf(format, args...))
 }
 
 // decodeDocuments returns the YAML or JSON documents that are not empty. The visitors of kubectl
@@ -103,7 +110,9 @@ func decodeDocuments(data []byte) (documents []any, err error) {
 			continue
 		}
 		var document any
-		if err := kjson.UnmarshalCaseSensitivePreserveInts(raw.Raw, &document); err != nil {
+		// Only JSON input still has its repeated keys here.
+		repeated, err := kjson.UnmarshalStrict(raw.Raw, &document, kjson.DisallowDuplicateFields)
+		if err := errors.Join(append(repeated, err)...); err != nil {
 			return nil, err
 		}
 		documents = append(documents, document)
@@ -111,7 +120,24 @@ func decodeDocuments(data []byte) (documents []any, err error) {
 	if len(documents) == 1 && hasIgnoredText(text) {
 		return nil, errors.New("found more text after the first value; remove that text, or fix its indentation")
 	}
-	return documents, nil
+	return documents, repeatedKeyError(text)
+}
+
+// repeatedKeyError returns an error if a YAML mapping has a key twice, of which the decoder of
+// kubectl would drop the first. Unlike the strict mode of that decoder, version 3 of the library
+// lets a key override a merged one.
+func repeatedKeyError(text []byte) error {
+	for decoder := yamlv3.NewDecoder(bytes.NewReader(text)); ; {
+		var value any
+		err := decoder.Decode(&value)
+		if repeated, ok := errors.AsType[*yamlv3.TypeError](err); ok {
+			return fmt.Errorf("%s; specify each key once", strings.Join(repeated.Errors, ", "))
+		}
+		// The decoder of kubectl has accepted the syntax.
+		if err != nil {
+			return nil
+		}
+	}
 }
 
 // hasIgnoredText returns true if a YAML document continues after its value, for example with a line
@@ -150,7 +176,7 @@ func pruneNulls(value any) {
 }
 
 // explainValueError adds the fix to an error of the strict decoder.
-func explainValueError(err error) error {
+func explainValueError(err error, fields map[string]any) error {
 	if errors.Is(err, resource.ErrFormatWrong) || errors.Is(err, resource.ErrSuffix) {
 		return errors.New("a quantity in resources or in a divisor is invalid; use a value such as 100m or 64Mi")
 	}
@@ -158,9 +184,39 @@ func explainValueError(err error) error {
 	if !ok {
 		return err
 	}
+	// The path also has the names of embedded Go types, which begin with a capital letter.
+	field := strings.Join(slices.DeleteFunc(strings.Split(mismatch.Field, "."), func(name string) bool {
+		return name != "" && name[0] >= 'A' && name[0] <= 'Z'
+	}), ".")
 	isScalar := mismatch.Value == "number" || mismatch.Value == "bool"
-	if isScalar && mismatch.Type.Kind() == reflect.String {
-		return fmt.Errorf("field %s has a %s instead of a string; quote the value", mismatch.Field, mismatch.Value)
+	switch {
+	case !isScalar || mismatch.Type.Kind() != reflect.String:
+		return fmt.Errorf("field %s must have the type %s, not %s", field, schemaType(mismatch.Type), mismatch.Value)
+	case field == "env.value":
+		return fmt.Errorf("field %s has a %s instead of a string; quote the value of %v", field, mismatch.Value, firstUnquotedVariable(fields))
 	}
-	return fmt.Errorf("field %s must have the type %s, not %s", mismatch.Field, mismatch.Type, mismatch.Value)
+	return fmt.Errorf("field %s has a %s instead of a string; quote the value", field, mismatch.Value)
+}
+
+// schemaType returns the name that the API reference has for the type.
+func schemaType(t reflect.Type) string {
+	switch t.Kind() {
+	case reflect.Struct, reflect.Map:
+		return "object"
+	case reflect.Slice:
+		return "array"
+	}
+	return t.Kind().String()
+}
+
+// firstUnquotedVariable returns the name of the first entry of env whose value is not a string.
+func firstUnquotedVariable(fields map[string]any) any {
+	env, _ := fields["env"].([]any)
+	for _, entry := range env {
+		variable, _ := entry.(map[string]any)
+		if _, isString := variable["value"].(string); !isString && variable["value"] != nil && variable["name"] != nil {
+			return variable["name"]
+		}
+	}
+	return "the variable"
 }

@@ -116,29 +116,42 @@ func TestDefinitionValues(t *testing.T) {
 
 func TestInvalidDefinitions(t *testing.T) {
 	for text, want := range map[string]string{
-		"env: [{name: A, value: 3.10}]":                    "field env.value has a number instead of a string; quote the value",
-		"env: [{name: A, value: no}]":                      "field env.value has a bool instead of a string; quote the value",
-		"args: [chmod, 0400]":                              "field args has a number instead of a string; quote the value",
-		`ports: [{containerPort: "80"}]`:                   "field ports.containerPort must have the type int32, not string",
-		"command: ls":                                      "field command must have the type []string, not string",
-		"resources: {limits: {memory: 1GB}}":               "a quantity in resources",
-		"securityContext: {runasuser: 1}":                  `unknown field "securityContext.runasuser"`,
-		"args: [caf\xe9]":                                  "save the file as UTF-8",
-		"# Nothing.\n---\n":                                "found 0 documents",
-		"image: a\n---\nimage: b":                          "found 2 documents",
-		`{"image": "a"}{"image": "b"}`:                     "found 2 documents",
-		"{image: a}\n{image: b}":                           "more text after the first value",
-		"# JSON\n{\"image\": \"a\"}\n{\"image\": \"b\"}":   "more text after the first value",
-		"image: a\n...\nimage: b":                          "more text after the first value",
-		"  image: a\nsecurityContext: {runAsUser: 1000}\n": "more text after the first value",
-		"- image: a\n- image: b":                           "found a list with 2 entries",
-		"[]":                                               "found a list with 0 entries",
-		"busybox":                                          "found a plain value",
-		"apiVersion: v1\nkind: Pod":                        "found a Pod manifest",
+		"env: [{name: A, value: 3.10}]":                        "field env.value has a number instead of a string; quote the value",
+		"env: [{name: A, value: no}]":                          "field env.value has a bool instead of a string; quote the value",
+		"args: [chmod, 0400]":                                  "field args has a number instead of a string; quote the value",
+		`ports: [{containerPort: "80"}]`:                       "field ports.containerPort must have the type int32, not string",
+		"command: ls":                                          "field command must have the type array, not string",
+		"env: [{name: A, value: a}, {name: B, value: 1}]":      "quote the value of B",
+		"readinessProbe: {exec: {command: [1]}}":               "field readinessProbe.exec.command has a number",
+		"securityContext: root":                                "field securityContext must have the type object, not string",
+		"securityContext: {runAsUser: 1}\nsecurityContext: {}": `line 2: mapping key "securityContext" already defined at line 1`,
+		"---\n---\n- env: [{name: A, name: B}]":                `mapping key "name" already defined`,
+		`{"args": ["\ud83d\ude00"], "args": []}`:               `duplicate field "args"`,
+		"resources: {limits: {memory: 1GB}}":                   "a quantity in resources",
+		"securityContext: {runasuser: 1}":                      `unknown field "securityContext.runasuser"`,
+		"args: [caf\xe9]":                                      "save the file as UTF-8",
+		"# Nothing.\n---\n":                                    "found 0 documents",
+		"image: a\n---\nimage: b":                              "found 2 documents",
+		`{"image": "a"}{"image": "b"}`:                         "found 2 documents",
+		"{image: a}\n{image: b}":                               "more text after the first value",
+		"# JSON\n{\"image\": \"a\"}\n{\"image\": \"b\"}":       "more text after the first value",
+		"image: a\n...\nimage: b":                              "more text after the first value",
+		"  image: a\nsecurityContext: {runAsUser: 1000}\n":     "more text after the first value",
+		"- image: a\n- image: b":                               "found a list with 2 entries",
+		"[]":                                                   "found a list with 0 entries",
+		"busybox":                                              "found a plain value",
+		"apiVersion: v1\nkind: Pod":                            "found a Pod manifest",
 	} {
 		if got, err := parseContainer([]byte(text)); !matchesError(err, want) {
 			t.Errorf("%q: got %v and error %v, want the error %q", text, got, err, want)
 		}
+	}
+}
+
+func TestDefinitionErrorBeginsWithItsCause(t *testing.T) {
+	_, err := (&containerFlags{Filename: "-"}).container(strings.NewReader("imagee: i"), nil)
+	if want := `invalid --filename -: unknown field "imagee"`; err == nil || err.Error() != want {
+		t.Errorf("got error %v, want %s", err, want)
 	}
 }
 

@@ -323,10 +323,34 @@ func withHint(err error, pod *corev1.Pod) error {
 		hinted.ErrStatus.Message += "; lower the requests and limits, or first release quota with kubectl dynamic remove"
 	case apierrors.IsAlreadyExists(err):
 		hinted.ErrStatus.Message += fmt.Sprintf(" in pod %s; use another name", pod.Name)
+	case apierrors.IsInvalid(err) && status.ErrStatus.Details != nil:
+		// kubectl prints the causes of such an error, unless another error wraps it.
+		hinted.ErrStatus.Details = status.ErrStatus.Details.DeepCopy()
+		for i, cause := range status.ErrStatus.Details.Causes {
+			text, hint := cause.Field+": "+cause.Message, hintFor(cause)
+			hinted.ErrStatus.Details.Causes[i].Message += hint
+			hinted.ErrStatus.Message = strings.Replace(hinted.ErrStatus.Message, text, text+hint, 1)
+		}
+		if hinted.ErrStatus.Message == status.ErrStatus.Message {
+			return err
+		}
 	default:
 		return err
 	}
 	return &hinted
+}
+
+// hintFor returns the suffix that names the flag for fixing an invalid field, or "".
+func hintFor(cause metav1.StatusCause) string {
+	switch {
+	case !strings.HasPrefix(cause.Field, "spec.containers["):
+		return ""
+	case cause.Type == metav1.CauseTypeFieldValueNotFound && strings.Contains(cause.Field, ".volumeMounts["):
+		return "; to add a volume, use --volume with the path of the mount"
+	case cause.Type == metav1.CauseTypeForbidden && strings.Count(cause.Field, ".") == 2 && strings.HasSuffix(cause.Field, ".name"):
+		return "; to free the name of a removed container, use kubectl dynamic remove --discard"
+	}
+	return ""
 }
 
 // removalAdvice returns a line with the command that removes the container, or "" if that command

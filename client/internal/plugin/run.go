@@ -211,6 +211,7 @@ func (o *RunOptions) Run(ctx context.Context) error {
 	if err := o.validate(ctx, o.Pod, o.Client.EffectsOfAdding(o.Pod, o.Container), o.Container); err != nil {
 		return err
 	}
+	o.warnIfJobIsAffected()
 	progress := newProgress(o.ErrOut)
 	defer progress.stop()
 	cmd := dynamiccontainers.Command{

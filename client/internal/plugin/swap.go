@@ -17,6 +17,7 @@ limitations under the License.
 package plugin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -174,9 +175,12 @@ func (o *SwapOptions) completeRequest(names, command []string) error {
 
 	var file *corev1.Container
 	flags := &corev1.Container{}
-	err := errors.Join(o.applyTo(flags, command), o.mountVolumes(flags, o.Volumes))
+	err := o.applyTo(flags, command)
 	if err == nil && o.Filename != "" {
 		file, err = o.container(o.In, command)
+	}
+	if err == nil {
+		err = o.mountVolumes(cmp.Or(file, flags), o.Volumes)
 	}
 	r.Volumes = o.newVolumes
 	r.Define = func(c *corev1.Container) {
@@ -187,14 +191,8 @@ func (o *SwapOptions) completeRequest(names, command []string) error {
 			_ = o.applyTo(c, command) // The flags are valid.
 		}
 		for _, mount := range flags.VolumeMounts {
-			// As in "add", --volume only supplies the source of a mount in the file.
-			isNew := slices.ContainsFunc(r.Volumes, func(v corev1.Volume) bool { return v.Name == mount.Name })
-			if own := findMount(c, mount.MountPath); file != nil && own != nil && isNew {
-				own.Name = mount.Name
-				continue
-			}
-			// Any other mount from a flag replaces the mount at the same path.
-			c.VolumeMounts = append(slices.DeleteFunc(c.VolumeMounts, func(m corev1.VolumeMount) bool { return m.MountPath == mount.MountPath }), mount)
+			// A mount from a flag replaces the mount at the same path.
+			c.VolumeMounts = append(slices.DeleteFunc(c.VolumeMounts, func(m corev1.VolumeMount) bool { return isSamePath(m.MountPath, mount.MountPath) }), mount)
 		}
 	}
 	return err

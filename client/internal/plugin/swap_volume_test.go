@@ -40,3 +40,15 @@ func TestSwapVolumeSuppliesTheMountOfTheFile(t *testing.T) {
 		t.Errorf("unexpected mounts (-want +got):\n%s", diff)
 	}
 }
+
+func TestSwapVolumeReplacesTheMountAtTheSamePath(t *testing.T) {
+	o := &SwapOptions{containerFlags: containerFlags{Volumes: []string{"emptydir:/h/"}}, Request: swap.Request{MaxConcurrency: 1}}
+	if err := o.completeRequest([]string{"a", "b"}, nil); err != nil {
+		t.Fatal(err)
+	}
+	got := corev1.Container{VolumeMounts: []corev1.VolumeMount{{Name: "host", MountPath: "/h"}}}
+	o.Request.Define(&got)
+	if diff := cmp.Diff([]corev1.VolumeMount{{Name: o.Request.Volumes[0].Name, MountPath: "/h/"}}, got.VolumeMounts); diff != "" {
+		t.Errorf("unexpected mounts (-want +got):\n%s", diff)
+	}
+}

@@ -122,8 +122,12 @@ func (o *SwapOptions) selectPodsOf(workload runtime.Object, name string) error {
 	// The function only reads the template. It fails for a Service, which has none.
 	_, _ = polymorphichelpers.UpdatePodSpecForObjectFn(workload, func(template *corev1.PodSpec) error {
 		for _, c := range append(template.InitContainers, template.Containers...) {
-			if c.Name == o.Request.Old && (o.Request.Method != swap.Restart || c.Image != o.Image) {
+			switch {
+			case c.Name != o.Request.Old:
+			case o.Image != "" && o.Image != c.Image:
 				o.warn("the pod template of %s is not changed, so new pods still get container %s with image %s", name, c.Name, c.Image)
+			case o.Request.Method != swap.Restart:
+				o.warn("the pod template of %s is not changed, so new pods still get container %s instead of %s", name, c.Name, o.Request.New)
 			}
 		}
 		return nil

@@ -42,8 +42,8 @@ const volumeFormats = "secret:NAME:PATH, configmap:NAME:PATH, image:IMAGE:PATH, 
 const none = "<none>"
 
 // mountVolumes mounts a new volume into the container for each value of --volume. The next update
-// adds these volumes. A mount that the container has at the same path gets the new volume, and
-// keeps its other fields, such as subPath.
+// adds these volumes. If the container has a mount at the same path, renameSuppliedVolumes has
+// named the new volume.
 func (o *updateOptions) mountVolumes(container *corev1.Container, values []string) error {
 	o.newVolumes = nil
 	for i, value := range values {
@@ -63,8 +63,7 @@ func (o *updateOptions) mountVolumes(container *corev1.Container, values []strin
 		}
 		var volume corev1.Volume
 		if mount := findMount(container, mountPath); mount != nil {
-			volume = dynamiccontainers.Mount(&corev1.Container{}, mountPath, source)
-			mount.Name = volume.Name
+			volume = corev1.Volume{Name: mount.Name, VolumeSource: source}
 		} else {
 			volume = dynamiccontainers.Mount(container, mountPath, source)
 		}
@@ -72,6 +71,32 @@ func (o *updateOptions) mountVolumes(container *corev1.Container, values []strin
 	}
 	o.Client = o.Client.WithVolumes(o.newVolumes...)
 	return nil
+}
+
+// renameSuppliedVolumes gives a new name to each volume of a file that --volume supplies. Any
+// other use of that volume gets the new name too, unless it has its own --volume. That use would
+// otherwise refer to a volume of the pod that happens to have the file's name.
+func renameSuppliedVolumes(file *corev1.Container, values []string) {
+	renamed := map[string]string{}
+	for i := range file.VolumeMounts {
+		mount := &file.VolumeMounts[i]
+		if slices.ContainsFunc(values, func(value string) bool { return isVolumeAt(value, mount.MountPath) }) {
+			name := dynamiccontainers.Mount(&corev1.Container{}, mount.MountPath, corev1.VolumeSource{}).Name
+			renamed[mount.Name] = cmp.Or(renamed[mount.Name], name)
+			mount.Name = name
+		}
+	}
+	// A mount without a name shares no volume.
+	delete(renamed, "")
+	for i := range file.VolumeMounts {
+		mount := &file.VolumeMounts[i]
+		mount.Name = cmp.Or(renamed[mount.Name], mount.Name)
+	}
+	for _, variable := range file.Env {
+		if from := variable.ValueFrom; from != nil && from.FileKeyRef != nil {
+			from.FileKeyRef.VolumeName = cmp.Or(renamed[from.FileKeyRef.VolumeName], from.FileKeyRef.VolumeName)
+		}
+	}
 }
 
 // splitVolume splits a value of --volume. mountPath is empty unless the value has an absolute one.

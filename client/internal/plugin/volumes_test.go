@@ -18,7 +18,6 @@ package plugin
 
 import (
 	"encoding/json"
-	"slices"
 	"strings"
 	"testing"
 
@@ -118,17 +117,28 @@ func TestRemoveWarnsAboutRetainedSecret(t *testing.T) {
 }
 
 func TestVolumeSuppliesTheMountOfTheFile(t *testing.T) {
-	container := &corev1.Container{VolumeMounts: []corev1.VolumeMount{
-		{Name: "config", MountPath: "/etc/app/", SubPath: "app", ReadOnly: true},
-		{Name: "config", MountPath: "/other"},
-	}}
-	want := slices.Clone(container.VolumeMounts)
-	var o updateOptions
-	if err := o.mountVolumes(container, []string{"configmap:settings:/etc/app", "emptydir:/tmp"}); err != nil {
+	flags := containerFlags{Filename: "-", Volumes: []string{"configmap:settings:/etc/app", "emptydir:/tmp", "memory:/own"}, VolumeMounts: []string{"config:/pod"}}
+	container, err := flags.container(strings.NewReader(`{image: i, volumeMounts: [
+		{name: config, mountPath: /out, subPath: out}, {name: config, mountPath: /etc/app/, subPath: app, readOnly: true},
+		{name: config, mountPath: /own}, {name: data, mountPath: /data}]}`), nil)
+	if err != nil {
 		t.Fatal(err)
 	}
-	want[0].Name = o.newVolumes[0].Name
-	want = append(want, corev1.VolumeMount{Name: o.newVolumes[1].Name, MountPath: "/tmp"})
+	var o updateOptions
+	if err := o.mountVolumes(container, flags.Volumes); err != nil {
+		t.Fatal(err)
+	}
+	want := []corev1.VolumeMount{
+		{Name: o.newVolumes[0].Name, MountPath: "/out", SubPath: "out"},
+		{Name: o.newVolumes[0].Name, MountPath: "/etc/app/", SubPath: "app", ReadOnly: true},
+		{Name: o.newVolumes[2].Name, MountPath: "/own"},
+		{Name: "data", MountPath: "/data"},
+		{Name: "config", MountPath: "/pod"},
+		{Name: o.newVolumes[1].Name, MountPath: "/tmp"},
+	}
+	if name := o.newVolumes[0].Name; !strings.HasPrefix(name, dynamiccontainers.ContainerVolumePrefix) || name == o.newVolumes[2].Name {
+		t.Errorf("got the volumes %v, want new and distinct names", o.newVolumes)
+	}
 	if diff := cmp.Diff(want, container.VolumeMounts); diff != "" {
 		t.Errorf("unexpected mounts (-want +got):\n%s", diff)
 	}

@@ -61,7 +61,7 @@ func (u *upgrade) applicability(old *v1.Container) error {
 	case isInit && u.request.Method != Restart:
 		return fmt.Errorf("container %s is a native sidecar, which cannot be removed%s", old.Name, u.restartAdvice())
 	case u.request.Method == Restart && policy != v1.ContainerRestartPolicyAlways:
-		return fmt.Errorf("container %s has the restart policy %s, so it could not be restarted for a rollback; pass a new name and --in-place", old.Name, policy)
+		return fmt.Errorf("container %s has the restart policy %s, so it could not be restarted for a rollback; pass a new name and --in-place%s", old.Name, policy, u.policyAdvice(c))
 	case slices.ContainsFunc(c.RestartPolicyRules, restartsAll):
 		return errors.New("a failure of the new container would restart the whole pod; use -f to define it without the rule RestartAllContainers, or create a new pod")
 	case u.request.Method != Overlap:
@@ -77,6 +77,15 @@ func (u *upgrade) applicability(old *v1.Container) error {
 		return fmt.Errorf("container %s could answer the only probe of the new container; use -f to add a readiness probe, or use --in-place%s", old.Name, u.restartAdvice())
 	}
 	return nil
+}
+
+// policyAdvice says how to avoid the restarts of the new container, if they put the pod at risk.
+func (u *upgrade) policyAdvice(c *v1.Container) string {
+	canRestart := dynamiccontainers.Client{}.EffectsOfAdding(u.pod, c).Restart
+	if dynamiccontainers.FindDeletionRisk(u.pod, effects(canRestart)) == nil || dynamiccontainers.FindDeletionRisk(u.pod, effects(false)) != nil {
+		return ""
+	}
+	return ", and use -f to define the new container with restartPolicy Never"
 }
 
 func (u *upgrade) restartAdvice() string {

@@ -28,6 +28,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	v1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"dynamic-containers/client/dynamiccontainers"
@@ -55,6 +56,13 @@ func TestSkippedPods(t *testing.T) {
 			modify: func(pod *v1.Pod) { pod.Spec.InitContainers[0].RestartPolicy = nil },
 		},
 		"restart policy Never": {scenario: scenario{method: Restart, neverRestarts: true}, want: "restart policy Never.*--in-place"},
+		"Job with OnFailure": {
+			scenario: scenario{method: Restart}, want: "--in-place, and use -f .* restartPolicy Never",
+			modify: func(pod *v1.Pod) {
+				pod.Spec.RestartPolicy = v1.RestartPolicyOnFailure
+				pod.OwnerReferences = []metav1.OwnerReference{{APIVersion: "batch/v1", Kind: "Job", Name: "job", Controller: new(true)}}
+			},
+		},
 		"probe on a named port": {
 			scenario: scenario{method: Overlap}, want: "uses port 80.*--in-place",
 			modify: func(pod *v1.Pod) {

@@ -48,7 +48,7 @@ func (u *upgrade) sharedStorageError(old *v1.Container) error {
 	}
 	for _, written := range writableLocations(u.pod, old) {
 		if slices.ContainsFunc(writableLocations(u.pod, replacement), written.overlaps) {
-			return fmt.Errorf("containers %s and %s would both write to the persistent volume %s; to stop %[1]s first, %[4]s; if two versions can share its files, use --overlap",
+			return fmt.Errorf("containers %s and %s would both write to volume %s, whose files persist; to stop %[1]s first, %[4]s; if two versions can share its files, use --overlap",
 				old.Name, u.request.New, written.volume, fix)
 		}
 	}

@@ -38,7 +38,7 @@ func TestSharedStorage(t *testing.T) {
 	} {
 		volumes = append(volumes, v1.Volume{Name: name, VolumeSource: source})
 	}
-	const rejected = "proxy and proxy2 would both write to the persistent volume .*--in-place.*--overlap"
+	const rejected = "proxy and proxy2 would both write to volume .*, whose files persist.*--in-place.*--overlap"
 	type mount = v1.VolumeMount
 	for name, tc := range map[string]struct {
 		// The new container has the mount of the old one, unless next has a name.
