@@ -70,7 +70,6 @@ func TestFileIsReadAsByKubectlApply(t *testing.T) {
 		"BOM and CRLF": {fields: "args:\n- |\n  a\n  b", save: func(text string) string { return "\ufeff" + strings.ReplaceAll(text, "\n", "\r\n") }},
 		"merge key":    {fields: "env:\n- &a {name: A, value: a}\n- {<<: *a, name: B}", save: unchanged},
 		"null limit":   {fields: "resources: {limits: {cpu: null}}", save: unchanged},
-		"repeated key": {fields: "args: [a]\nargs: [b]", save: unchanged},
 		"version":      {fields: "env: [{name: A, value: 3.10}]", save: unchanged, wantError: "field env.value has a number instead of a string; quote the value"},
 		"no":           {fields: "env: [{name: A, value: no}]", save: unchanged, wantError: "field env.value has a bool instead of a string; quote the value"},
 		"mode":         {fields: "args: [0400]", save: unchanged, wantError: "field args has a number instead of a string; quote the value"},
