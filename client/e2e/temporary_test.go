@@ -92,7 +92,12 @@ func TestFirstLineStandsAloneInRetainedLogs(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
 	pod := f.Start(framework.NewPod("main"))
-	f.expectPlugin(0, "", "run", pod.Name, "w", "--retain", imageFlag, "--", "echo", `{"n":1}`)
+	retain := "--retain"
+	if f.exemptionWarning() != "" {
+		// The kubectl of Kubernetes 1.38 cannot read the logs of a removed container.
+		retain = "--rm=false"
+	}
+	f.expectPlugin(0, "", "run", pod.Name, "w", retain, imageFlag, "--", "echo", `{"n":1}`)
 	if logs := f.kubectl("logs", pod.Name, "--container=w"); !strings.Contains(logs, "\n"+`{"n":1}`+"\n") {
 		t.Errorf("got the logs %q", logs)
 	}
