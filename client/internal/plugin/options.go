@@ -323,6 +323,9 @@ func withHint(err error, pod *corev1.Pod) error {
 		hinted.ErrStatus.Message += "; lower the requests and limits, or first release quota with kubectl dynamic remove"
 	case apierrors.IsAlreadyExists(err):
 		hinted.ErrStatus.Message += fmt.Sprintf(" in pod %s; use another name", pod.Name)
+	case err.Error() != status.Error():
+		// The library has added its own explanation, such as a timeout.
+		return err
 	case apierrors.IsInvalid(err) && status.ErrStatus.Details != nil:
 		// kubectl prints the causes of such an error, unless another error wraps it.
 		hinted.ErrStatus.Details = status.ErrStatus.Details.DeepCopy()
