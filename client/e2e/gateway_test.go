@@ -90,6 +90,10 @@ func TestRunToleratesSingleFaults(t *testing.T) {
 			server.ServeHTTP(httptest.NewRecorder(), r)
 			http.Error(w, "etcdserver: leader changed", http.StatusInternalServerError)
 		}, "logs"},
+		"response is cut": {isSubresource("dynamic"), 1, func(w http.ResponseWriter, r *http.Request, server *httputil.ReverseProxy) {
+			server.ServeHTTP(httptest.NewRecorder(), r)
+			w.Header().Set("Content-Length", "100")
+		}, "exact"},
 		"watch is silent": {isWatch, 2, func(w http.ResponseWriter, r *http.Request, _ *httputil.ReverseProxy) {
 			w.Header().Set("Content-Type", "application/json")
 			_ = http.NewResponseController(w).Flush()

@@ -30,6 +30,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 	"k8s.io/cli-runtime/pkg/printers"
+	"k8s.io/klog/v2"
 	cmdutil "k8s.io/kubectl/pkg/cmd/util"
 	"k8s.io/kubectl/pkg/util/completion"
 	"k8s.io/kubectl/pkg/util/i18n"
@@ -241,6 +242,10 @@ func (o *RunOptions) Run(ctx context.Context) error {
 		}
 		o.warn("%v; using %s", err, stdio.LogsCaveat)
 		cmd.Streams = dynamiccontainers.StreamsLogs
+	}
+	// client-go logs some errors that Run then retries, which would alter the command's stderr.
+	if !klog.V(1).Enabled() {
+		ctx = klog.NewContext(ctx, klog.Logger{})
 	}
 	_, err := o.Client.Run(ctx, o.Pod, cmd)
 	return o.withExitCode(err)
