@@ -85,7 +85,8 @@ func Exited(pod *v1.Pod, name string) (bool, error) {
 	return isTerminal(pod), nil
 }
 
-// interruptionCause continues the sentence about a temporary container that the kubelet has stopped.
+// interruptionCause continues the sentence about a temporary container that the kubelet has
+// stopped.
 func interruptionCause(pod *v1.Pod) string {
 	ready := findCondition(pod, v1.PodReady, v1.ConditionFalse)
 	if ready != nil && slices.Contains([]string{"PodCompleted", "PodFailed"}, ready.Reason) {

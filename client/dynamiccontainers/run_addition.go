@@ -49,8 +49,9 @@ func (r *run) addTemporary(ctx context.Context, container *v1.Container, holding
 	if !mayBeDeniedByPolicy(err) {
 		return pod, err
 	}
-	// A policy can require that each container has logs. But a rejection can also pass, as when the pod
-	// starts, so it must occur both before and after admission has accepted the logged container.
+	// A policy can require that each container has logs. But a rejection can also pass, as when the
+	// pod starts, so it must occur both before and after admission has accepted the logged
+	// container.
 	dryRun := *r
 	dryRun.client.DryRun = true
 	if _, dryRunErr := dryRun.addOnce(ctx, logged); dryRunErr != nil {

@@ -36,7 +36,8 @@ import (
 )
 
 // podWithExemptions returns a pod whose containers have the state that their names begin with. All
-// but "main" and "other" are exempt, and a name that ends with "-task" has the restart policy Never.
+// but "main" and "other" are exempt, and a name that ends with "-task" has the restart policy
+// Never.
 func podWithExemptions(names ...string) *corev1.Pod {
 	crashing := failing("CrashLoopBackOff", "")
 	crashing.LastTerminationState = exited(1).State
