@@ -39,6 +39,8 @@ import (
 type DynamicREST struct {
 	store  *genericregistry.Store
 	writes writeQueue
+	// etcdLimit is nil if the limit is disabled.
+	etcdLimit *etcdLimit
 }
 
 var _ rest.Patcher = &DynamicREST{}
@@ -60,6 +62,9 @@ func (r *DynamicREST) New() runtime.Object {
 func (r *DynamicREST) Destroy() {
 	// Given that underlying store is shared with REST,
 	// we don't destroy it here explicitly.
+	if r.etcdLimit != nil {
+		r.etcdLimit.usage.close()
+	}
 }
 
 // Get retrieves the object from the storage. It is required to support Patch.
@@ -69,7 +74,8 @@ func (r *DynamicREST) Get(ctx context.Context, name string, options *metav1.GetO
 
 // Update adds and removes regular containers, and applies any change that the main resource or
 // pods/resize allows. It returns NotFound if the pod does not exist, Conflict if the resource
-// version is stale, and Invalid if the update fails validation.
+// version is stale, Invalid if the update fails validation, and TooManyRequests if it raises the
+// number of containers while etcd is near its quota.
 func (r *DynamicREST) Update(ctx context.Context, name string, objInfo rest.UpdatedObjectInfo, createValidation rest.ValidateObjectFunc, updateValidation rest.ValidateObjectUpdateFunc, forceAllowCreate bool, options *metav1.UpdateOptions) (runtime.Object, bool, error) {
 	state := &registrypod.AdmissionState{}
 	// forceAllowCreate is true only for server-side apply, which keeps the client's container order,
@@ -86,6 +92,9 @@ func (r *DynamicREST) Update(ctx context.Context, name string, objInfo rest.Upda
 	}
 	if forceAllowCreate && options.FieldManager == "kubectl" {
 		objInfo = rest.WrapUpdatedObjectInfo(objInfo, skipLastAppliedSync)
+	}
+	if r.etcdLimit != nil {
+		updateValidation = r.etcdLimit.before(updateValidation)
 	}
 	ctx = registrypod.WithAdmissionState(ctx, state)
 	update := func(objInfo rest.UpdatedObjectInfo) (runtime.Object, bool, error) {

@@ -46,7 +46,8 @@ func updateAndChargeOnce(ctx context.Context, store *genericregistry.Store, name
 	}
 	obj, created, err := store.Update(ctx, name, objInfo, createValidation, admit, forceAllowCreate, options)
 	// After any other error, such as a timeout, the update may have been stored.
-	if apierrors.IsConflict(err) || apierrors.IsForbidden(err) || apierrors.IsInvalid(err) {
+	isRejected := apierrors.IsForbidden(err) || apierrors.IsInvalid(err) || apierrors.HasStatusCause(err, CauseTypeStorageNearQuota)
+	if apierrors.IsConflict(err) || isRejected {
 		charges.Refund(klog.FromContext(ctx))
 	}
 	return obj, created, err
