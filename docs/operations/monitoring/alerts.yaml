@@ -94,18 +94,14 @@ groups:
       summary: The kubelet on {{ $labels.instance }} cannot checkpoint pod allocations
       runbook: docs/operations/troubleshooting.md#the-kubelet-cannot-checkpoint-allocations
 
-  # The kubelet sends one status at a time, so a throttled request waits only briefly, however long
-  # the queue behind it is. The rule therefore measures the share of time spent waiting. A status
-  # is a GET and a PATCH, and if the PATCH is slow, the next GET does not wait at all. Events have a
-  # limit of their own, and mostly use POST. Other components export the same metric.
+  # The threshold is half of the time that a start may take in AddedContainersStartSlowly.
   - alert: KubeletAPIRequestsThrottled
     expr: |
-      sum by (instance) (rate(rest_client_rate_limiter_duration_seconds_sum{verb=~"GET|PATCH"}[2m])) > 0.1
-      and on (instance) kubelet_running_pods
+      histogram_quantile(0.5, sum by (instance, le) (rate(kubelet_dynamic_pod_status_wait_duration_seconds_bucket[2m]))) > 0.25
     for: 3m
     labels: {severity: warning}
     annotations:
-      summary: The kubelet on {{ $labels.instance }} delays pod statuses because of kubeAPIQPS
+      summary: The kubelet on {{ $labels.instance }} delays the statuses of dynamically updated pods by {{ $value | humanizeDuration }}
       runbook: docs/operations/troubleshooting.md#statuses-are-late
 
   # High churn can fill the rest within seconds, so the rule has no delay.

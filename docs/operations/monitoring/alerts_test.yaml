@@ -151,16 +151,18 @@ tests:
 - name: throttled kubelets
   interval: 1m
   input_series:
-  - {series: 'rest_client_rate_limiter_duration_seconds_sum{instance="throttled", verb="GET"}', values: '0+30x20'}
-  - {series: 'kubelet_running_pods{instance="throttled"}', values: '30x20'}
-  - {series: 'rest_client_rate_limiter_duration_seconds_sum{instance="slow-writes", verb="GET"}', values: '0+3x20'}
-  - {series: 'rest_client_rate_limiter_duration_seconds_sum{instance="slow-writes", verb="PATCH"}', values: '0+25x20'}
-  - {series: 'kubelet_running_pods{instance="slow-writes"}', values: '30x20'}
-  - {series: 'rest_client_rate_limiter_duration_seconds_sum{instance="burst", verb="GET"}', values: '0x5 30x15'}
-  - {series: 'kubelet_running_pods{instance="burst"}', values: '30x20'}
-  - {series: 'rest_client_rate_limiter_duration_seconds_sum{instance="events", verb="POST"}', values: '0+30x20'}
-  - {series: 'kubelet_running_pods{instance="events"}', values: '30x20'}
-  - {series: 'rest_client_rate_limiter_duration_seconds_sum{instance="scheduler", verb="GET"}', values: '0+30x20'}
+  - {series: 'kubelet_dynamic_pod_status_wait_duration_seconds_bucket{instance="throttled", le="0.25"}', values: '0+10x20'}
+  - {series: 'kubelet_dynamic_pod_status_wait_duration_seconds_bucket{instance="throttled", le="1"}', values: '0+600x20'}
+  - {series: 'kubelet_dynamic_pod_status_wait_duration_seconds_bucket{instance="throttled", le="+Inf"}', values: '0+600x20'}
+  - {series: 'kubelet_dynamic_pod_status_wait_duration_seconds_bucket{instance="few-late", le="0.25"}', values: '0+500x20'}
+  - {series: 'kubelet_dynamic_pod_status_wait_duration_seconds_bucket{instance="few-late", le="1"}', values: '0+600x20'}
+  - {series: 'kubelet_dynamic_pod_status_wait_duration_seconds_bucket{instance="few-late", le="+Inf"}', values: '0+600x20'}
+  - {series: 'kubelet_dynamic_pod_status_wait_duration_seconds_bucket{instance="burst", le="0.25"}', values: '0x20'}
+  - {series: 'kubelet_dynamic_pod_status_wait_duration_seconds_bucket{instance="burst", le="1"}', values: '0x5 600x15'}
+  - {series: 'kubelet_dynamic_pod_status_wait_duration_seconds_bucket{instance="burst", le="+Inf"}', values: '0x5 600x15'}
+  - {series: 'kubelet_dynamic_pod_status_wait_duration_seconds_bucket{instance="idle", le="0.25"}', values: '0x20'}
+  - {series: 'kubelet_dynamic_pod_status_wait_duration_seconds_bucket{instance="idle", le="1"}', values: '0x20'}
+  - {series: 'kubelet_dynamic_pod_status_wait_duration_seconds_bucket{instance="idle", le="+Inf"}', values: '0x20'}
   promql_expr_test:
   - expr: *firing
     eval_time: 2m
@@ -168,7 +170,6 @@ tests:
     eval_time: 7m
     exp_samples:
     - {labels: '{alertname="KubeletAPIRequestsThrottled", instance="throttled"}', value: 1}
-    - {labels: '{alertname="KubeletAPIRequestsThrottled", instance="slow-writes"}', value: 1}
 
 - name: size of etcd
   interval: 1m

@@ -103,5 +103,6 @@ func registerDynamicContainers() {
 		AddedContainerStartDuration,
 		AllocationCheckpointDuration,
 		OverdueContainerRemovals,
+		DynamicPodStatusWaitDuration,
 	)
 }

@@ -28,16 +28,26 @@ import (
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
 )
 
-// statusDebounceDelay is how long a status waits if it only reports that added containers are being
-// created, or that removed containers are terminating. Most starts and stops complete within that
-// time. One request then reports both steps, and does not compete with the runtime for the CPU.
-const statusDebounceDelay = 250 * time.Millisecond
+const (
+	// statusDebounceDelay is how long a status waits if it only reports that added containers are
+	// being created, or that removed containers are terminating or being discarded. Even on a busy
+	// node, most of these operations complete within that time. One request then reports both steps,
+	// and does not compete with the runtime for the CPU.
+	statusDebounceDelay = time.Second
+	// notReadyDebounceDelay applies instead if a removal makes the pod not ready, because Services
+	// send traffic to the pod until the API server has that status.
+	notReadyDebounceDelay = 250 * time.Millisecond
+)
 
 // statusDebounce describes a series of statuses that can wait. The zero value delays nothing.
 type statusDebounce struct {
 	// after is the version of the status before the series.
 	after    uint64
 	deadline time.Time
+	// wasReady is true if the pod was ready before the series or during it.
+	wasReady bool
+	// hasRemoval is true if the series reports a change to a removed container.
+	hasRemoval bool
 }
 
 // delays returns true until the deadline, unless an earlier status still has to be sent.
@@ -50,34 +60,42 @@ func (m *manager) debounce(logger klog.Logger, pod *v1.Pod, previous, next *vers
 	if !kubecontainer.AllocatesPodSpec(pod) || !isTransient(pod, &previous.status, &next.status) {
 		return
 	}
-	// A series keeps its first deadline, so that frequent updates cannot delay the status forever.
-	if !previous.debounce.deadline.IsZero() {
-		next.debounce = previous.debounce
-		return
+	now := time.Now()
+	series := previous.debounce
+	if !now.Before(series.deadline) {
+		series = statusDebounce{after: previous.version}
 	}
-	logger.V(4).Info("Delaying a status update that only reports starting or terminating containers", "pod", klog.KObj(pod), "delay", statusDebounceDelay)
-	next.debounce = statusDebounce{after: previous.version, deadline: time.Now().Add(statusDebounceDelay)}
-	time.AfterFunc(statusDebounceDelay, func() {
-		select {
-		case m.podStatusChannel <- struct{}{}:
-		default:
-		}
+	series.wasReady = series.wasReady || podutil.IsPodReadyConditionTrue(previous.status)
+	series.hasRemoval = series.hasRemoval || slices.ContainsFunc(next.status.ContainerStatuses, func(s v1.ContainerStatus) bool {
+		return isBeingRemoved(pod, &previous.status, s)
 	})
+
+	delay := statusDebounceDelay
+	if series.hasRemoval && series.wasReady && !podutil.IsPodReadyConditionTrue(next.status) {
+		delay = notReadyDebounceDelay
+	}
+	// The deadline is never extended, so that frequent updates cannot delay the status forever.
+	if deadline := now.Add(delay); series.deadline.IsZero() || deadline.Before(series.deadline) {
+		logger.V(4).Info("Delaying a status update that only reports starting or terminating containers", "pod", klog.KObj(pod), "delay", delay)
+		series.deadline = deadline
+		time.AfterFunc(delay, m.requestSync)
+	}
+	next.debounce = series
 }
 
-// isTransient returns true if the start of an added container or the stop of a removed one has
-// just begun, and no other container has changed. pod has the allocated spec.
+// isTransient returns true if the start of an added container, or the stop or the deletion of a
+// removed one, has just begun, and no other container has changed. pod has the allocated spec.
 func isTransient(pod *v1.Pod, previous, next *v1.PodStatus) bool {
 	hasBegun := func(s v1.ContainerStatus) bool {
-		old, existed := podutil.GetContainerStatus(previous.ContainerStatuses, s.Name)
-		if podcontainers.Find(pod.Spec.Containers, s.Name) == nil {
-			return s.State.Running != nil && old.State.Running != nil && !apiequality.Semantic.DeepEqual(s, old)
-		}
-		return !existed && s.State.Waiting != nil && s.State.Waiting.Reason == "ContainerCreating"
+		return isBeingAdded(pod, previous, s) || isBeingRemoved(pod, previous, s)
 	}
 	hasChanged := func(s v1.ContainerStatus) bool {
 		old, _ := podutil.GetContainerStatus(previous.ContainerStatuses, s.Name)
 		return !hasBegun(s) && !apiequality.Semantic.DeepEqual(s, old)
+	}
+	isGone := func(old v1.ContainerStatus) bool {
+		_, exists := podutil.GetContainerStatus(next.ContainerStatuses, old.Name)
+		return !exists
 	}
 
 	// Other components wait for the status of a pod that is starting, completing or being deleted.
@@ -89,9 +107,30 @@ func isTransient(pod *v1.Pod, previous, next *v1.PodStatus) bool {
 		return false
 	}
 	// A change to any other container must be reported at once.
-	if slices.ContainsFunc(next.ContainerStatuses, hasChanged) {
+	if slices.ContainsFunc(next.ContainerStatuses, hasChanged) || slices.ContainsFunc(previous.ContainerStatuses, isGone) {
 		return false
 	}
 	return apiequality.Semantic.DeepEqual(next.InitContainerStatuses, previous.InitContainerStatuses) &&
 		apiequality.Semantic.DeepEqual(next.EphemeralContainerStatuses, previous.EphemeralContainerStatuses)
+}
+
+// isBeingAdded returns true if s is the first status of a container that is being created.
+func isBeingAdded(pod *v1.Pod, previous *v1.PodStatus, s v1.ContainerStatus) bool {
+	if s.State.Waiting == nil || s.State.Waiting.Reason != "ContainerCreating" {
+		return false
+	}
+	_, existed := podutil.GetContainerStatus(previous.ContainerStatuses, s.Name)
+	return !existed && podcontainers.Find(pod.Spec.Containers, s.Name) != nil
+}
+
+// isBeingRemoved returns true if s is a changed status of a removed container that is still
+// running, or that has terminated and is about to be discarded.
+func isBeingRemoved(pod *v1.Pod, previous *v1.PodStatus, s v1.ContainerStatus) bool {
+	if podcontainers.Find(pod.Spec.Containers, s.Name) != nil {
+		return false
+	}
+	old, _ := podutil.GetContainerStatus(previous.ContainerStatuses, s.Name)
+	isStopping := s.State.Running != nil && old.State.Running != nil
+	isDiscarded := s.State.Terminated != nil && podcontainers.IsDiscarded(pod.Annotations, s.Name)
+	return (isStopping || isDiscarded) && !apiequality.Semantic.DeepEqual(s, old)
 }

@@ -17,6 +17,7 @@ limitations under the License.
 package status
 
 import (
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -25,6 +26,7 @@ import (
 
 	v1 "k8s.io/api/core/v1"
 	"k8s.io/client-go/kubernetes/fake"
+	"k8s.io/component-helpers/podcontainers"
 	featurestesting "k8s.io/kubernetes/pkg/features/testing"
 	"k8s.io/kubernetes/test/utils/ktesting"
 )
@@ -36,24 +38,41 @@ func TestStatusDebounce(t *testing.T) {
 	waiting := func(name, reason string) v1.ContainerStatus {
 		return v1.ContainerStatus{Name: name, State: v1.ContainerState{Waiting: &v1.ContainerStateWaiting{Reason: reason}}}
 	}
+	terminated := v1.ContainerStatus{Name: "old", State: v1.ContainerState{Terminated: &v1.ContainerStateTerminated{}}}
 	type statuses = []v1.ContainerStatus
 	main := running("main", true)
 	old := running("old", true)
+	stopping := running("old", false)
 	creating := waiting("a", "ContainerCreating")
 	for name, tc := range map[string]struct {
-		// The updates follow the status {main, old}, 100 ms apart. The allocated spec has lost old if
-		// removed is true.
+		// The updates follow the ready status {main, old}, 100 ms apart. The allocated spec has lost
+		// old if removed is true.
 		updates   []statuses
 		removed   bool
-		wantDelay time.Duration
+		discarded bool
+		// notReady applies to all updates, and wasNotReady also to the status before them.
+		notReady    bool
+		wasNotReady bool
+		wantDelay   time.Duration
 	}{
-		"addition":           {updates: []statuses{{main, old, creating}}, wantDelay: statusDebounceDelay},
-		"removal":            {updates: []statuses{{main, running("old", false)}}, removed: true, wantDelay: statusDebounceDelay},
-		"series":             {updates: []statuses{{main, old, creating}, {main, old, creating, waiting("b", "ContainerCreating")}}, wantDelay: statusDebounceDelay - 100*time.Millisecond},
+		"addition":           {updates: []statuses{{main, old, creating}}, wantDelay: time.Second},
+		"removal":            {updates: []statuses{{main, stopping}}, removed: true, wantDelay: time.Second},
+		"series":             {updates: []statuses{{main, old, creating}, {main, old, creating, waiting("b", "ContainerCreating")}}, wantDelay: 900 * time.Millisecond},
 		"start completes":    {updates: []statuses{{main, old, creating}, {main, old, running("a", true)}}},
 		"start fails":        {updates: []statuses{{main, old, waiting("a", "ErrImagePull")}}},
 		"neighbor changes":   {updates: []statuses{{running("main", false), old, creating}}},
 		"earlier one unsent": {updates: []statuses{{running("main", false), old}, {running("main", false), old, creating}}},
+
+		"addition makes the pod not ready":     {updates: []statuses{{main, old, creating}}, notReady: true, wantDelay: time.Second},
+		"removal makes the pod not ready":      {updates: []statuses{{main, stopping}}, removed: true, notReady: true, wantDelay: 250 * time.Millisecond},
+		"removal follows such an addition":     {updates: []statuses{{main, old, creating}, {main, stopping, creating}}, removed: true, notReady: true, wantDelay: 250 * time.Millisecond},
+		"removal from a pod that is not ready": {updates: []statuses{{main, stopping}}, removed: true, wasNotReady: true, wantDelay: time.Second},
+
+		"retained container exits":             {updates: []statuses{{main, stopping}, {main, terminated}}, removed: true},
+		"discarded container exits":            {updates: []statuses{{main, stopping}, {main, terminated}}, removed: true, discarded: true, wantDelay: 900 * time.Millisecond},
+		"discard makes the pod not ready":      {updates: []statuses{{main, terminated}}, removed: true, discarded: true, notReady: true, wantDelay: 250 * time.Millisecond},
+		"discard completes":                    {updates: []statuses{{main, terminated}, {main}}, removed: true, discarded: true},
+		"discard completes during an addition": {updates: []statuses{{main, terminated}, {main, creating}}, removed: true, discarded: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			featurestesting.SetDynamicContainersDuringTest(t, true)
@@ -62,18 +81,28 @@ func TestStatusDebounce(t *testing.T) {
 				pod := getTestPod()
 				pod.Spec.Containers = []v1.Container{{Name: "main"}, {Name: "old"}, {Name: "a"}, {Name: "b"}}
 				m := newTestManager(fake.NewSimpleClientset(pod))
-				m.SetPodStatus(tCtx.Logger(), pod, v1.PodStatus{Phase: v1.PodRunning, ContainerStatuses: statuses{main, old}})
+				setStatus := func(containers statuses, notReady bool) {
+					ready := v1.PodCondition{Type: v1.PodReady, Status: v1.ConditionTrue}
+					if notReady {
+						ready.Status = v1.ConditionFalse
+					}
+					m.SetPodStatus(tCtx.Logger(), pod, v1.PodStatus{Phase: v1.PodRunning, Conditions: []v1.PodCondition{ready}, ContainerStatuses: containers})
+				}
+				setStatus(statuses{main, old}, tc.wasNotReady)
 				assert.Equal(t, 1, m.consumeUpdates(tCtx))
 				if tc.removed {
-					pod.Spec.Containers = pod.Spec.Containers[:1]
+					pod.Spec.Containers = slices.Delete(pod.Spec.Containers, 1, 2)
+				}
+				if tc.discarded {
+					pod.Annotations = map[string]string{podcontainers.DiscardAnnotationPrefix + "old": "true"}
 				}
 				for _, update := range tc.updates {
 					time.Sleep(100 * time.Millisecond)
-					m.SetPodStatus(tCtx.Logger(), pod, v1.PodStatus{Phase: v1.PodRunning, ContainerStatuses: update})
+					setStatus(update, tc.notReady || tc.wasNotReady)
 				}
 
 				var delay time.Duration
-				for ; m.consumeUpdates(tCtx) == 0 && delay < time.Second; delay += time.Millisecond {
+				for ; m.consumeUpdates(tCtx) == 0 && delay < 2*time.Second; delay += time.Millisecond {
 					time.Sleep(time.Millisecond)
 					synctest.Wait()
 				}

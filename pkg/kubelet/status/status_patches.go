@@ -27,6 +27,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+	clientset "k8s.io/client-go/kubernetes"
 	"k8s.io/component-helpers/podcontainers"
 	"k8s.io/klog/v2"
 	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
@@ -75,9 +76,9 @@ func ReportContainersNeverRan(desired *v1.Pod, status *v1.PodStatus) bool {
 
 // patchPodStatus is statusutil.PatchPodStatus for a pod whose containers can change. pod must be
 // the current version from the API server.
-func (m *manager) patchPodStatus(ctx context.Context, pod *v1.Pod, status v1.PodStatus) (*v1.Pod, []byte, bool, error) {
+func (m *manager) patchPodStatus(ctx context.Context, client clientset.Interface, pod *v1.Pod, status v1.PodStatus) (*v1.Pod, []byte, bool, error) {
 	if !kubecontainer.AllocatesPodSpec(pod) {
-		return statusutil.PatchPodStatus(ctx, m.kubeClient, pod.Namespace, pod.Name, pod.UID, pod.Status, status)
+		return statusutil.PatchPodStatus(ctx, client, pod.Namespace, pod.Name, pod.UID, pod.Status, status)
 	}
 	logger := klog.FromContext(ctx)
 	status.ContainerStatuses = m.withOriginalContainersFirst(pod, status.ContainerStatuses)
@@ -88,9 +89,9 @@ func (m *manager) patchPodStatus(ctx context.Context, pod *v1.Pod, status v1.Pod
 	// The API server accepts additions until it has stored a terminal phase or a deletion.
 	acceptsAdditions := !podutil.IsPodTerminal(pod) && pod.DeletionTimestamp == nil
 	if status.Phase == v1.PodSucceeded && acceptsAdditions {
-		return m.patchSucceeded(ctx, pod, status)
+		return patchSucceeded(ctx, client, pod, status)
 	}
-	newPod, patchBytes, unchanged, err := m.patch(ctx, pod, status, "")
+	newPod, patchBytes, unchanged, err := patchAtVersion(ctx, client, pod, status, "")
 	if !apierrors.IsInvalid(err) {
 		return newPod, patchBytes, unchanged, err
 	}
@@ -108,17 +109,17 @@ func (m *manager) patchPodStatus(ctx context.Context, pod *v1.Pod, status v1.Pod
 		return nil, nil, false, err
 	}
 	logger.V(4).Info("API server rejected the restart of a removed container, retrying the status update in two steps", "pod", klog.KObj(pod))
-	newPod, _, _, err = m.patch(ctx, pod, intermediate, "")
+	newPod, _, _, err = patchAtVersion(ctx, client, pod, intermediate, "")
 	if err != nil {
 		return nil, nil, false, err
 	}
-	return m.patch(ctx, newPod, status, "")
+	return patchAtVersion(ctx, client, newPod, status, "")
 }
 
 // patchSucceeded stores a status with the phase Succeeded. If the pod's spec has changed, it
 // returns an error and leaves the phase unchanged.
-func (m *manager) patchSucceeded(ctx context.Context, pod *v1.Pod, status v1.PodStatus) (*v1.Pod, []byte, bool, error) {
-	newPod, patch, unchanged, err := m.patch(ctx, pod, status, pod.ResourceVersion)
+func patchSucceeded(ctx context.Context, client clientset.Interface, pod *v1.Pod, status v1.PodStatus) (*v1.Pod, []byte, bool, error) {
+	newPod, patch, unchanged, err := patchAtVersion(ctx, client, pod, status, pod.ResourceVersion)
 	if !apierrors.IsConflict(err) {
 		return newPod, patch, unchanged, err
 	}
@@ -126,7 +127,7 @@ func (m *manager) patchSucceeded(ctx context.Context, pod *v1.Pod, status v1.Pod
 	// Other clients can write so often that every attempt conflicts. Only a JSON patch can have the
 	// generation as its precondition, but it cannot merge conditions, so it sets only the phase.
 	status.Phase = pod.Status.Phase
-	if _, _, _, err := m.patch(ctx, pod, status, ""); err != nil {
+	if _, _, _, err := patchAtVersion(ctx, client, pod, status, ""); err != nil {
 		return nil, nil, false, err
 	}
 	patch, err = json.Marshal([]map[string]any{
@@ -137,7 +138,7 @@ func (m *manager) patchSucceeded(ctx context.Context, pod *v1.Pod, status v1.Pod
 	if err != nil {
 		return nil, nil, false, err
 	}
-	newPod, err = m.kubeClient.CoreV1().Pods(pod.Namespace).Patch(ctx, pod.Name, types.JSONPatchType, patch, metav1.PatchOptions{}, "status")
+	newPod, err = client.CoreV1().Pods(pod.Namespace).Patch(ctx, pod.Name, types.JSONPatchType, patch, metav1.PatchOptions{}, "status")
 	if err != nil {
 		return nil, nil, false, fmt.Errorf("failed to set the phase Succeeded for generation %d of pod %q/%q: %w", pod.Generation, pod.Namespace, pod.Name, err)
 	}
@@ -156,7 +157,7 @@ func (m *manager) failCachedStatus(pod *v1.Pod) {
 	}
 }
 
-// patch replaces the pod's status. If resourceVersion is set, it is a precondition.
-func (m *manager) patch(ctx context.Context, pod *v1.Pod, status v1.PodStatus, resourceVersion string) (*v1.Pod, []byte, bool, error) {
-	return statusutil.PatchPodStatusAtVersion(ctx, m.kubeClient, pod.Namespace, pod.Name, pod.UID, resourceVersion, pod.Status, status)
+// patchAtVersion replaces the pod's status. If resourceVersion is set, it is a precondition.
+func patchAtVersion(ctx context.Context, client clientset.Interface, pod *v1.Pod, status v1.PodStatus, resourceVersion string) (*v1.Pod, []byte, bool, error) {
+	return statusutil.PatchPodStatusAtVersion(ctx, client, pod.Namespace, pod.Name, pod.UID, resourceVersion, pod.Status, status)
 }

@@ -49,7 +49,7 @@ func TestPatchOfSucceededPod(t *testing.T) {
 			pod.Spec.Containers = tc.containers
 			m := &manager{kubeClient: fake.NewClientset(pod)}
 
-			_, patch, _, err := m.patchPodStatus(ktesting.Init(t), pod, succeeded)
+			_, patch, _, err := m.patchPodStatus(ktesting.Init(t), m.kubeClient, pod, succeeded)
 
 			require.NoError(t, err)
 			assert.Contains(t, string(patch), tc.want)
@@ -89,7 +89,7 @@ func TestSucceededIsDelayedOnlyByChangesOfTheSpec(t *testing.T) {
 			})
 			m := &manager{kubeClient: client}
 
-			_, _, _, err := m.patchPodStatus(ktesting.Init(t), pod, succeeded)
+			_, _, _, err := m.patchPodStatus(ktesting.Init(t), m.kubeClient, pod, succeeded)
 
 			assert.Equal(t, tc.wantPhase == v1.PodSucceeded, err == nil, "error: %v", err)
 			assert.Len(t, client.Actions(), tc.wantPatches)
@@ -114,7 +114,7 @@ func TestRejectedRestartOfRemovedContainerIsPatchedInTwoSteps(t *testing.T) {
 	})
 	m := &manager{kubeClient: client}
 
-	patched, _, _, err := m.patchPodStatus(ktesting.Init(t), pod, restarted)
+	patched, _, _, err := m.patchPodStatus(ktesting.Init(t), m.kubeClient, pod, restarted)
 
 	require.NoError(t, err)
 	require.Len(t, patches, 3)
