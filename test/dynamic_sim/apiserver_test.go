@@ -179,6 +179,8 @@ type apiClient struct {
 	w *world
 	// connection is done after the kubelet has crashed.
 	connection context.Context
+	// isForWriters is true for the client of the status writers, which serve the marked pods.
+	isForWriters bool
 }
 
 type coreClient struct {
@@ -205,6 +207,9 @@ func (c *apiClient) serve(ctx context.Context, method, name string, effect func(
 	defer c.w.mu.Unlock()
 	call := &call{method: method, pod: name, client: c.connection, server: context.Background()}
 	c.w.meter.countCall(call)
+	if c.isForWriters {
+		c.w.meter.count(writerRequests)
+	}
 	return c.w.serve(ctx, call, effect)
 }
 

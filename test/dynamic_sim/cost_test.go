@@ -40,6 +40,7 @@ const (
 	syncs            = "syncs"
 	emittedEvents    = "events"
 	checkpointWrites = "checkpoint writes"
+	writerRequests   = "requests of status writers"
 )
 
 // maxCycleCost is the cost of adding a container to an idle pod and removing it again. Lower a
@@ -57,6 +58,7 @@ var maxCycleCost = cost{
 	"ContainerStatus":           5,
 	"GetPod":                    2,
 	"PatchStatus":               2,
+	writerRequests:              4,
 	emittedEvents:               8,
 	syncs:                       5,
 	checkpointWrites:            6,
@@ -90,6 +92,27 @@ func TestCycleCost(t *testing.T) {
 		if large[key] > small[key] {
 			t.Errorf("%s: got %d per cycle with 100 idle containers, but %d with one", key, large[key], small[key])
 		}
+	}
+}
+
+// TestSlowCycleCost checks that neither a slow start nor a discard adds a status update to a cycle,
+// and that the status writers send all of them.
+func TestSlowCycleCost(t *testing.T) {
+	s := newSimulator()
+	defer s.stop()
+	// The steps avoid the periodic status sync, which sends a status that could have waited.
+	r := s.run(trace{Seed: 2, Steps: []step{
+		{Op: "create", Pod: "p", Containers: []containerSpec{{Name: "main"}}},
+		{At: 63 * time.Second, Op: "add", Pod: "p", Containers: []containerSpec{{Name: "task", Image: "slow-500ms"}}},
+		{At: 73 * time.Second, Op: "remove", Pod: "p", Names: []string{"task"}, Discard: []string{"task"}},
+		{At: 2 * time.Minute, Op: "expect", Pod: "p", Status: "main=Ready"},
+	}}, options{Costs: true})
+	if len(r.Violations) > 0 {
+		t.Fatalf("got the violations %v", r.Violations)
+	}
+	cycle := r.Costs[3].minus(r.Costs[1])
+	if cycle["RemoveContainer"] != 1 || cycle["PatchStatus"] != 2 || cycle[writerRequests] != 4 {
+		t.Errorf("got the cost %v, want one deletion, and two status updates by the writers", cycle)
 	}
 }
 

@@ -142,6 +142,10 @@ func (w *world) startKubelet() {
 		PodStartupLatencyTracker:  startupTracker,
 		NodeStartupLatencyTracker: util.NewNodeStartupLatencyTracker(w.logger),
 	}
+	// The unpatched kubelet has no such field. TestCycleCost fails if the writers are not used.
+	if field := reflect.ValueOf(deps).Elem().FieldByName("StatusWriterClient"); field.IsValid() {
+		field.Set(reflect.ValueOf(&apiClient{Clientset: w.clientset, w: w, connection: ctx, isForWriters: true}))
+	}
 	source := deps.PodConfig.Channel(ctx, kubetypes.ApiserverSource)
 	must(os.MkdirAll(w.rootDir(), 0o755))
 	k, err := kubelet.NewMainKubelet(ctx, newKubeletConfig(w.trace), deps, &runtimeconfig.ContainerRuntimeOptions{},
