@@ -18,6 +18,8 @@ package storage
 
 import (
 	"context"
+	"errors"
+	"net/http"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -45,10 +47,19 @@ func updateAndChargeOnce(ctx context.Context, store *genericregistry.Store, name
 		return updateValidation(ctx, obj, old)
 	}
 	obj, created, err := store.Update(ctx, name, objInfo, createValidation, admit, forceAllowCreate, options)
-	// After any other error, such as a timeout, the update may have been stored.
-	isRejected := apierrors.IsForbidden(err) || apierrors.IsInvalid(err) || apierrors.HasStatusCause(err, CauseTypeStorageNearQuota)
-	if apierrors.IsConflict(err) || isRejected {
+	if isRejection(err) {
 		charges.Refund(klog.FromContext(ctx))
 	}
 	return obj, created, err
+}
+
+// isRejection returns true for every 4xx, because a webhook chooses the code of its denial. After
+// any other error, such as a timeout, the update may have been stored.
+func isRejection(err error) bool {
+	var status apierrors.APIStatus
+	if !errors.As(err, &status) {
+		return false
+	}
+	code := status.Status().Code
+	return code >= http.StatusBadRequest && code < http.StatusInternalServerError
 }
