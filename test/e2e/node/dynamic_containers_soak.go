@@ -32,6 +32,7 @@ import (
 	"github.com/onsi/gomega"
 	v1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/component-helpers/podcontainers"
 	"k8s.io/kubernetes/pkg/features"
 	"k8s.io/kubernetes/test/e2e/framework"
 	e2epod "k8s.io/kubernetes/test/e2e/framework/pod"
@@ -60,7 +61,9 @@ var _ = SIGDescribe("Dynamic Containers soak test", framework.WithFeatureGate(fe
 					pod.Spec.Containers = pod.Spec.Containers[:1]
 					for range perRound {
 						soakContainers++
-						names = append(names, fmt.Sprintf("w%d", soakContainers))
+						names = append(names, fmt.Sprintf("w%05d", soakContainers))
+						// The API server deletes this annotation along with the container.
+						metav1.SetMetaDataAnnotation(&pod.ObjectMeta, podcontainers.ReadinessExemptAnnotationPrefix+names[len(names)-1], "true")
 						pod.Spec.Containers = append(pod.Spec.Containers, soakContainer(names[len(names)-1], len(names) == 1))
 					}
 				})
@@ -84,6 +87,8 @@ var _ = SIGDescribe("Dynamic Containers soak test", framework.WithFeatureGate(fe
 
 		run(warmUp)
 		before := countOnNode(ctx, f, kubelet, pod)
+		warmedUp, err := podClient.Get(ctx, pod.Name, metav1.GetOptions{})
+		framework.ExpectNoError(err)
 		run(rounds)
 		after := countOnNode(ctx, f, kubelet, pod)
 		var table strings.Builder
@@ -101,6 +106,8 @@ var _ = SIGDescribe("Dynamic Containers soak test", framework.WithFeatureGate(fe
 		current, err := podClient.Get(ctx, pod.Name, metav1.GetOptions{})
 		framework.ExpectNoError(err)
 		expectUntouched(pod, current, "main")
+		// Only the generations and the resource version get longer.
+		gomega.Expect(current.Size()).To(gomega.BeNumerically("~", warmedUp.Size(), 100), "bytes of the whole pod, including its managed fields")
 	})
 })
 

@@ -74,6 +74,19 @@ func dedupeErrors(errs field.ErrorList) field.ErrorList {
 	return result
 }
 
+// maxDynamicErrors limits the errors in a response. Joining them into a message takes quadratic
+// time.
+const maxDynamicErrors = 100
+
+// LimitDynamicErrors replaces the errors after the first maxDynamicErrors with one error at path.
+// Every validation of dynamic pods whose errors can grow with the request must call it.
+func LimitDynamicErrors(errs field.ErrorList, path *field.Path) field.ErrorList {
+	if omitted := len(errs) - maxDynamicErrors; omitted > 0 {
+		return append(errs[:maxDynamicErrors], field.Forbidden(path, fmt.Sprintf("%d more errors are not shown", omitted)))
+	}
+	return errs
+}
+
 // dropPreexistingErrors drops the errors in newPod that oldPod already has. A stored pod can have
 // errors if it was created under other rules, such as before privileged containers were disallowed.
 func dropPreexistingErrors(errs field.ErrorList, newPod, oldPod *core.Pod, opts PodValidationOptions) field.ErrorList {

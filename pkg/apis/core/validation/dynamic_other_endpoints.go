@@ -93,7 +93,7 @@ func validateAddedEphemeralContainers(newPod, oldPod *core.Pod, path *field.Path
 			allErrs = append(allErrs, nameInUseError(path.Index(i).Child("name"), name, statusField, oldPod))
 		}
 	}
-	return allErrs
+	return LimitDynamicErrors(allErrs, path)
 }
 
 // withoutRemovedStatuses returns a pod that has only the statuses of the containers in the spec,

@@ -149,5 +149,5 @@ func validatePodVolumeStatuses(statuses []core.PodVolumeStatus, path *field.Path
 			allErrs = append(allErrs, field.NotSupported(path.Index(i).Child("hostPhase"), status.HostPhase, supportedVolumeHostPhases))
 		}
 	}
-	return allErrs
+	return LimitDynamicErrors(allErrs, path)
 }

@@ -29,6 +29,7 @@ import (
 	utilfeature "k8s.io/apiserver/pkg/util/feature"
 	"k8s.io/component-helpers/podcontainers"
 	api "k8s.io/kubernetes/pkg/apis/core"
+	corevalidation "k8s.io/kubernetes/pkg/apis/core/validation"
 	"k8s.io/kubernetes/pkg/features"
 )
 
@@ -86,11 +87,11 @@ func forbidDiscardAnnotations(newPod, oldPod *api.Pod) (errs field.ErrorList) {
 	for _, key := range changedAnnotations(newPod, oldPod, podcontainers.DiscardAnnotationPrefix) {
 		errs = append(errs, field.Forbidden(field.NewPath("metadata", "annotations").Key(key), "may only be set through the pods/dynamic subresource"))
 	}
-	return errs
+	return corevalidation.LimitDynamicErrors(errs, field.NewPath("metadata", "annotations"))
 }
 
-// discardAnnotationsFilter keeps the discard annotations out of the managed fields. The field
-// manager runs before dropStaleDiscardAnnotations, so it would list each annotation forever.
+// discardAnnotationsFilter keeps the discard annotations out of the managed fields. Otherwise,
+// the next apply of a field manager would delete its annotation before the kubelet has seen it.
 type discardAnnotationsFilter struct {
 	next fieldpath.Filter
 }

@@ -38,7 +38,8 @@ import (
 // for each container (532 KiB, including ten retained statuses), and 200 bytes for each volume
 // (100 KiB, including managed fields).
 const (
-	// maxDynamicPodSize limits the metadata and spec, in bytes of protobuf. Managed fields count.
+	// maxDynamicPodSize limits the metadata and spec, in bytes of protobuf. Managed fields count,
+	// and so does extraStatusSize.
 	maxDynamicPodSize = 384 * 1024
 	// MaxDynamicContainers limits the regular containers, including terminating ones.
 	MaxDynamicContainers = 256
@@ -48,10 +49,6 @@ const (
 	// Every valid reference is shorter.
 	maxDynamicImageLength = 1024
 )
-
-// maxDynamicErrors limits the errors in a response. Joining them into a message takes quadratic
-// time.
-const maxDynamicErrors = 100
 
 // maxTotalResources limits the sum of the containers' requests, and the sum of their limits. The
 // kernel rejects a much larger CPU quota for the pod cgroup, and a much larger amount of memory
@@ -78,6 +75,9 @@ func validateDynamicLimits(newPod, oldPod *api.Pod) field.ErrorList {
 
 	allErrs := validateValueLengths(newPod.Spec.Containers, oldPod.Spec.Containers, specPath.Child("containers"))
 	allErrs = append(allErrs, validateValueLengths(newPod.Spec.InitContainers, oldPod.Spec.InitContainers, specPath.Child("initContainers"))...)
+	for _, i := range changes.Added {
+		allErrs = append(allErrs, validateRuntimeAnnotationsSize(&changes.New[i], specPath.Child("containers").Index(i))...)
+	}
 	for _, i := range addedVolumes {
 		if image := newPod.Spec.Volumes[i].Image; image != nil && len(image.Reference) > maxDynamicImageLength {
 			allErrs = append(allErrs, field.TooLong(specPath.Child("volumes").Index(i).Child("image", "reference"), "", maxDynamicImageLength))
@@ -99,19 +99,30 @@ func validateDynamicLimits(newPod, oldPod *api.Pod) field.ErrorList {
 // limit of pods/dynamic.
 func ValidateDynamicPodSize(newPod, oldPod *api.Pod) *field.Error {
 	specPath := field.NewPath("spec")
-	size, err := sizeWithoutStatus(newPod)
-	if err == nil && size > maxDynamicPodSize {
-		var oldSize int
-		if oldSize, err = sizeWithoutStatus(oldPod); err == nil && size > oldSize {
-			return field.Forbidden(specPath, fmt.Sprintf(
-				"the metadata and spec of the pod would have %d bytes, but pods/dynamic allows at most %d; remove containers or annotations, or move large values to a ConfigMap",
-				size, maxDynamicPodSize))
-		}
+	if size, err := limitedSize(newPod); err == nil && size <= maxDynamicPodSize {
+		return nil
 	}
+	// Admission calls this function before PrepareForUpdate has dropped the stale managed fields.
+	stored := *newPod
+	dropStaleManagedFields(&stored)
+	size, err := limitedSize(&stored)
 	if err != nil {
 		return field.InternalError(specPath, err)
 	}
-	return nil
+	oldSize, err := limitedSize(oldPod)
+	if err != nil {
+		return field.InternalError(specPath, err)
+	}
+	if size <= max(maxDynamicPodSize, oldSize) {
+		return nil
+	}
+	var detail string
+	if extra := extraStatusSize(newPod); extra > 0 {
+		detail = fmt.Sprintf(" (including %d to report the supplementalGroups, volumeMounts and resource claims of each container)", extra)
+	}
+	return field.Forbidden(specPath, fmt.Sprintf(
+		"the metadata and spec of the pod would have %d bytes%s, but pods/dynamic allows at most %d; remove containers or annotations, or move large values to a ConfigMap",
+		size, detail, maxDynamicPodSize))
 }
 
 func countContainers(pod *api.Pod) int {
@@ -190,31 +201,12 @@ func validateTotalResources(newPod, oldPod *api.Pod, path *field.Path) (allErrs 
 	return allErrs
 }
 
-func sizeWithoutStatus(pod *api.Pod) (int, error) {
+// limitedSize returns the size that maxDynamicPodSize limits.
+func limitedSize(pod *api.Pod) (int, error) {
 	external := v1.Pod{ObjectMeta: pod.ObjectMeta}
 	// The generation and the resource version grow even if an update shrinks the pod.
 	external.Generation = 0
 	external.ResourceVersion = ""
 	err := apiv1.Convert_core_PodSpec_To_v1_PodSpec(&pod.Spec, &external.Spec, nil)
-	return external.Size() + imageVolumeStatusSize(pod), err
-}
-
-// imageVolumeStatusSize returns how many bytes the status can have in addition to the spec, because
-// it reports an image reference for each mount of an image volume.
-func imageVolumeStatusSize(pod *api.Pod) (size int) {
-	const maxImageRefLength = 256
-	images := sets.New[string]()
-	for i := range pod.Spec.Volumes {
-		if pod.Spec.Volumes[i].Image != nil {
-			images.Insert(pod.Spec.Volumes[i].Name)
-		}
-	}
-	for i := range pod.Spec.Containers {
-		for _, mount := range pod.Spec.Containers[i].VolumeMounts {
-			if images.Has(mount.Name) {
-				size += maxImageRefLength
-			}
-		}
-	}
-	return size
+	return external.Size() + extraStatusSize(pod), err
 }

@@ -62,6 +62,7 @@ func (podDynamicStrategy) PrepareForUpdate(ctx context.Context, obj, old runtime
 	reportVolumesOfRemovedContainers(newPod, oldPod)
 	dropAnnotationsOfRemovedContainers(newPod, oldPod)
 	dropStaleDiscardAnnotations(newPod, oldPod)
+	dropStaleManagedFields(newPod)
 
 	if utilfeature.DefaultFeatureGate.Enabled(features.PodLevelResourcesFixDefaulting) {
 		if newPod.Spec.Resources == nil && oldPod.Spec.Resources != nil {
@@ -162,10 +163,7 @@ func (podDynamicStrategy) ValidateUpdate(ctx context.Context, obj, old runtime.O
 		errs = append(errs, validateTemporaryContainers(newPod, oldPod)...)
 		errs = append(errs, validateDiscardAnnotations(newPod, oldPod)...)
 	}
-	if omitted := len(errs) - maxDynamicErrors; omitted > 0 {
-		return append(errs[:maxDynamicErrors], field.Forbidden(field.NewPath("spec"), fmt.Sprintf("%d more errors are not shown", omitted)))
-	}
-	return errs
+	return corevalidation.LimitDynamicErrors(errs, field.NewPath("spec"))
 }
 
 // WarningsOnUpdate returns the warnings that the added containers and volumes would cause in a
@@ -179,7 +177,7 @@ func (podDynamicStrategy) WarningsOnUpdate(ctx context.Context, obj, old runtime
 		warnings = append(warnings, "spec.containers: this update removes every existing container; "+
 			"to add a container and keep the others, use a strategic merge patch instead of a JSON merge patch")
 	}
-	return slices.Concat(warnings, warningsForAdditions(ctx, newPod, oldPod), warningsForReadinessExemptions(newPod, oldPod))
+	return slices.Concat(warnings, warningsForAdditions(ctx, newPod, oldPod), warningsForPortNames(newPod, oldPod), warningsForReadinessExemptions(newPod, oldPod))
 }
 
 func warningsForAdditions(ctx context.Context, newPod, oldPod *api.Pod) []string {
@@ -187,8 +185,8 @@ func warningsForAdditions(ctx context.Context, newPod, oldPod *api.Pod) []string
 	for _, i := range corevalidation.DiffContainers(&newPod.Spec, &oldPod.Spec).Added {
 		prefixes = append(prefixes, field.NewPath("spec", "containers").Index(i).String())
 	}
+	pod := withoutDuplicatePortNames(newPod)
 	// The search for overlapping paths in a volume takes quadratic time, so omit the existing volumes.
-	pod := *newPod
 	pod.Spec.Volumes = make([]api.Volume, len(newPod.Spec.Volumes))
 	for _, i := range pods.DiffVolumes(newPod.Spec.Volumes, oldPod.Spec.Volumes).Added {
 		pod.Spec.Volumes[i] = newPod.Spec.Volumes[i]
@@ -198,7 +196,7 @@ func warningsForAdditions(ctx context.Context, newPod, oldPod *api.Pod) []string
 	if len(prefixes) == 0 {
 		return nil
 	}
-	return slices.DeleteFunc(podutil.GetWarningsForPod(ctx, &pod, nil), func(warning string) bool {
+	return slices.DeleteFunc(podutil.GetWarningsForPod(ctx, pod, nil), func(warning string) bool {
 		return !slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(warning, prefix) })
 	})
 }

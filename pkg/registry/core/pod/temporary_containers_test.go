@@ -88,10 +88,10 @@ func TestAddTemporaryContainer(t *testing.T) {
 	}
 
 	t.Run("many errors", func(t *testing.T) {
-		env := slices.Repeat(temporaryEnv("logged"), 2*maxDynamicErrors)
+		env := slices.Repeat(temporaryEnv("logged"), 2*wantMaxErrors)
 		errs := validateChange(t, dynamicTestPod(), addContainerWithEnv(env))
-		require.Len(t, errs, maxDynamicErrors+1)
-		assert.Contains(t, errs[maxDynamicErrors].Detail, "more errors are not shown")
+		require.Len(t, errs, wantMaxErrors+1)
+		assert.Contains(t, errs[wantMaxErrors].Detail, "more errors are not shown")
 	})
 }
 
