@@ -42,6 +42,7 @@ import (
 	"k8s.io/client-go/kubernetes/fake"
 	podtest "k8s.io/kubernetes/pkg/api/pod/testing"
 	api "k8s.io/kubernetes/pkg/apis/core"
+	_ "k8s.io/kubernetes/pkg/apis/core/install"
 	registrypod "k8s.io/kubernetes/pkg/registry/core/pod"
 )
 
@@ -116,6 +117,7 @@ func TestRefundAfterFailedRetry(t *testing.T) {
 				Storage:        genericregistry.DryRunnableStorage{Storage: conflictingStorage{pod: pod}},
 			}
 			ctx := genericapirequest.WithNamespace(t.Context(), pod.Namespace)
+			ctx = genericapirequest.WithRequestInfo(ctx, &genericapirequest.RequestInfo{APIVersion: "v1", Resource: "pods"})
 			_, _, err = updateAndChargeOnce(ctx, store, pod.Name, rest.DefaultUpdatedObjectInfo(pod), nil, admit, false, &metav1.UpdateOptions{})
 
 			require.ErrorIs(t, err, tc.err)
