@@ -322,6 +322,7 @@
   - pkg/controlplane/
   - pkg/registry/
   - pkg/registry/core/pod/storage/
+  - staging/src/k8s.io/apiserver/pkg/storage/
 
 # kubelet. The components come first, and then the sync that uses them.
 
@@ -540,6 +541,7 @@
 
     Upstream: carried
   files:
+  - cmd/kubelet/
   - pkg/kubelet/kubelet.go.patch
   - pkg/kubelet/kubelet_allocated_test.go
   - pkg/kubelet/kubelet_completion.go
