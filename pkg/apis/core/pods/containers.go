@@ -17,7 +17,10 @@ limitations under the License.
 package pods
 
 import (
+	"slices"
+
 	v1 "k8s.io/api/core/v1"
+	apiequality "k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/component-helpers/podcontainers"
 	api "k8s.io/kubernetes/pkg/apis/core"
 )
@@ -46,4 +49,21 @@ func HasContainer(containers []api.Container, name string) bool {
 // podcontainers.Diff for internal types.
 func DiffContainers(newContainers, oldContainers []api.Container) podcontainers.Changes[api.Container] {
 	return podcontainers.DiffFunc(newContainers, oldContainers, func(c *api.Container) string { return c.Name })
+}
+
+// IsResize returns true if the specs differ in their pod-level resources, or in the resources of a
+// regular or init container that both have.
+func IsResize(newSpec, oldSpec *api.PodSpec) bool {
+	return !apiequality.Semantic.DeepEqual(newSpec.Resources, oldSpec.Resources) ||
+		isAnyResized(DiffContainers(newSpec.Containers, oldSpec.Containers)) ||
+		isAnyResized(DiffContainers(newSpec.InitContainers, oldSpec.InitContainers))
+}
+
+func isAnyResized(changes podcontainers.Changes[api.Container]) bool {
+	return slices.ContainsFunc(changes.Existing, func(i int) bool { return IsContainerResize(&changes.New[i], changes.Old[i]) })
+}
+
+// IsContainerResize returns true if two versions of a container differ in their resources.
+func IsContainerResize(newContainer, oldContainer *api.Container) bool {
+	return !apiequality.Semantic.DeepEqual(newContainer.Resources, oldContainer.Resources)
 }

@@ -67,7 +67,7 @@ func ValidatePodDynamicUpdate(newPod, oldPod *core.Pod, opts, addedOpts PodValid
 	if errs := validateRegularContainerNames(&newPod.Spec, changes.Added, containersPath); len(errs) > 0 {
 		return errs
 	}
-	if errs := validateStaticOrWindowsPodUpdate(newPod, oldPod, changes); len(errs) > 0 {
+	if errs := validateStaticOrWindowsPodUpdate(newPod, oldPod); len(errs) > 0 {
 		return errs
 	}
 	// The subresource is also served if only the feature gate for volumes is enabled.

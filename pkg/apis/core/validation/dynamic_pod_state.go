@@ -23,18 +23,19 @@ import (
 	apiequality "k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 	"k8s.io/kubernetes/pkg/apis/core"
+	podshelper "k8s.io/kubernetes/pkg/apis/core/pods"
 )
 
 // validateStaticOrWindowsPodUpdate validates that an update to a mirror pod or a Windows pod makes
 // none of the changes that pods/dynamic allows in addition to those of the main resource.
-func validateStaticOrWindowsPodUpdate(newPod, oldPod *core.Pod, changes ContainerChanges) field.ErrorList {
+func validateStaticOrWindowsPodUpdate(newPod, oldPod *core.Pod) field.ErrorList {
 	_, isMirror := oldPod.Annotations[core.MirrorPodAnnotationKey]
 	isWindows := oldPod.Spec.OS != nil && oldPod.Spec.OS.Name == core.Windows
 	if !isMirror && !isWindows {
 		return nil
 	}
 	sameContainers := slices.EqualFunc(newPod.Spec.Containers, oldPod.Spec.Containers, sameName)
-	sameResources := !resourcesChanged(newPod, oldPod, changes)
+	sameResources := !podshelper.IsResize(&newPod.Spec, &oldPod.Spec)
 	sameVolumes := apiequality.Semantic.DeepEqual(newPod.Spec.Volumes, oldPod.Spec.Volumes)
 	if sameContainers && sameResources && sameVolumes {
 		return nil

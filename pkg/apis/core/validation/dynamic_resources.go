@@ -19,20 +19,20 @@ package validation
 import (
 	"fmt"
 	"iter"
-	"slices"
 
 	apiequality "k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 	"k8s.io/kubernetes/pkg/apis/core"
 	"k8s.io/kubernetes/pkg/apis/core/helper/qos"
+	podshelper "k8s.io/kubernetes/pkg/apis/core/pods"
 	"k8s.io/utils/ptr"
 )
 
 // validateDynamicResources validates the effect of an update on the pod's overall resources against
 // the rules of pods/resize.
 func validateDynamicResources(newPod, oldPod *core.Pod, changes ContainerChanges, specPath *field.Path, opts PodValidationOptions) field.ErrorList {
-	resized := resourcesChanged(newPod, oldPod, changes)
+	resized := podshelper.IsResize(&newPod.Spec, &oldPod.Spec)
 	if !resized && !changes.Any() {
 		return nil
 	}
@@ -81,22 +81,6 @@ func hasRequestsOrLimits(resources *core.ResourceRequirements) bool {
 		return false
 	}
 	return len(resources.Requests) > 0 || len(resources.Limits) > 0
-}
-
-// resourcesChanged returns true if the update changes the pod-level resources or the resources of
-// an existing regular or init container.
-func resourcesChanged(newPod, oldPod *core.Pod, changes ContainerChanges) bool {
-	if !apiequality.Semantic.DeepEqual(newPod.Spec.Resources, oldPod.Spec.Resources) {
-		return true
-	}
-	for _, i := range changes.Existing {
-		if !apiequality.Semantic.DeepEqual(changes.New[i].Resources, changes.Old[i].Resources) {
-			return true
-		}
-	}
-	return !slices.EqualFunc(newPod.Spec.InitContainers, oldPod.Spec.InitContainers, func(a, b core.Container) bool {
-		return apiequality.Semantic.DeepEqual(a.Resources, b.Resources)
-	})
 }
 
 // validateQOSUnchanged validates that the QoS class does not change. If possible, the errors point

@@ -36,7 +36,7 @@ func setDynamicallyUpdated(newPod, oldPod *api.Pod) {
 	}
 	containers := pods.DiffContainers(newPod.Spec.Containers, oldPod.Spec.Containers)
 	volumes := pods.DiffVolumes(newPod.Spec.Volumes, oldPod.Spec.Volumes)
-	if !containers.Any() && !volumes.Any() && !isResize(&newPod.Spec, &oldPod.Spec) {
+	if !containers.Any() && !volumes.Any() && !pods.IsResize(&newPod.Spec, &oldPod.Spec) {
 		return
 	}
 	// There is no observedGeneration, because kubectl wait ignores a condition with an old one.

@@ -159,7 +159,7 @@ func validateValueLengths(containers, oldContainers []api.Container, path *field
 			allErrs = append(allErrs, field.TooLong(path.Index(i).Child("image"), "", maxDynamicImageLength))
 		}
 	}
-	for _, i := range changes.AddedOrChanged(func(c, old *api.Container) bool { return !apiequality.Semantic.DeepEqual(c.Resources, old.Resources) }) {
+	for _, i := range changes.AddedOrChanged(pods.IsContainerResize) {
 		allErrs = append(allErrs, validateQuantitySizes(&containers[i].Resources, path.Index(i).Child("resources"))...)
 	}
 	return allErrs

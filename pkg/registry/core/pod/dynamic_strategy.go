@@ -24,7 +24,6 @@ import (
 
 	"sigs.k8s.io/structured-merge-diff/v6/fieldpath"
 
-	apiequality "k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 	utilfeature "k8s.io/apiserver/pkg/util/feature"
@@ -71,7 +70,7 @@ func (podDynamicStrategy) PrepareForUpdate(ctx context.Context, obj, old runtime
 		}
 		// A resize gets the same defaults as through pods/resize, because quota relies on them. Other
 		// updates get none, because the current containers would then constrain later additions.
-		if newPod.Spec.Resources != nil && isResize(&newPod.Spec, &oldPod.Spec) {
+		if newPod.Spec.Resources != nil && pods.IsResize(&newPod.Spec, &oldPod.Spec) {
 			podutil.DefaultPodLevelResources(newPod)
 		}
 	}
@@ -82,17 +81,6 @@ func (podDynamicStrategy) PrepareForUpdate(ctx context.Context, obj, old runtime
 	updatePodGeneration(newPod, oldPod)
 	setDynamicallyUpdated(newPod, oldPod)
 	reportPendingResources(newPod, oldPod)
-}
-
-// isResize returns true if the resources of the pod or of an existing container have changed.
-func isResize(newSpec, oldSpec *api.PodSpec) bool {
-	containers := pods.DiffContainers(slices.Concat(newSpec.InitContainers, newSpec.Containers), slices.Concat(oldSpec.InitContainers, oldSpec.Containers))
-	for _, i := range containers.Existing {
-		if !apiequality.Semantic.DeepEqual(containers.New[i].Resources, containers.Old[i].Resources) {
-			return true
-		}
-	}
-	return !apiequality.Semantic.DeepEqual(newSpec.Resources, oldSpec.Resources)
 }
 
 // dropAnnotationsOfRemovedContainers drops the legacy AppArmor annotations and the readiness
