@@ -45,6 +45,16 @@ func HasContainer(containers []api.Container, name string) bool {
 	return false
 }
 
+// FindStatus returns the status with the given name, or nil. The result points into the list.
+func FindStatus(statuses []api.ContainerStatus, name string) *api.ContainerStatus {
+	for i := range statuses {
+		if statuses[i].Name == name {
+			return &statuses[i]
+		}
+	}
+	return nil
+}
+
 // DiffContainers returns the changes from oldContainers to newContainers. It is the equivalent of
 // podcontainers.Diff for internal types.
 func DiffContainers(newContainers, oldContainers []api.Container) podcontainers.Changes[api.Container] {

@@ -56,13 +56,12 @@ func validateRegularContainerNames(spec *core.PodSpec, added []int, path *field.
 // statusFieldWithContainer returns the name of the pod status field that has an entry for the named
 // container, or "" if no field has one.
 func statusFieldWithContainer(status *core.PodStatus, name string) string {
-	hasName := func(s core.ContainerStatus) bool { return s.Name == name }
 	switch {
-	case slices.ContainsFunc(status.ContainerStatuses, hasName):
+	case podshelper.FindStatus(status.ContainerStatuses, name) != nil:
 		return "containerStatuses"
-	case slices.ContainsFunc(status.InitContainerStatuses, hasName):
+	case podshelper.FindStatus(status.InitContainerStatuses, name) != nil:
 		return "initContainerStatuses"
-	case slices.ContainsFunc(status.EphemeralContainerStatuses, hasName):
+	case podshelper.FindStatus(status.EphemeralContainerStatuses, name) != nil:
 		return "ephemeralContainerStatuses"
 	}
 	return ""
@@ -70,9 +69,8 @@ func statusFieldWithContainer(status *core.PodStatus, name string) string {
 
 // nameInUseError returns the error for an added container whose name is in the pod's status.
 func nameInUseError(path *field.Path, name, statusField string, pod *core.Pod) *field.Error {
-	isTerminating := slices.ContainsFunc(pod.Status.ContainerStatuses, func(s core.ContainerStatus) bool {
-		return s.Name == name && podshelper.StateOf(pod, &s) == podcontainers.Removing
-	})
+	status := podshelper.FindStatus(pod.Status.ContainerStatuses, name)
+	isTerminating := status != nil && podshelper.StateOf(pod, status) == podcontainers.Removing
 	var reason string
 	switch {
 	case statusField != "containerStatuses":

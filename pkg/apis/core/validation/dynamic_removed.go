@@ -117,9 +117,8 @@ func resourceFieldReferences(pod *core.Pod, status *core.PodStatus) map[string][
 
 // hasStarted returns true if the named container is running or has terminated.
 func hasStarted(statuses []core.ContainerStatus, name string) bool {
-	return slices.ContainsFunc(statuses, func(s core.ContainerStatus) bool {
-		return s.Name == name && (s.State.Running != nil || s.State.Terminated != nil)
-	})
+	status := podshelper.FindStatus(statuses, name)
+	return status != nil && (status.State.Running != nil || status.State.Terminated != nil)
 }
 
 // validateAnnotationsAfterRemoval wraps ValidatePodSpecificAnnotationUpdates to allow deleting the

@@ -34,7 +34,7 @@ import (
 func reportPendingRemovals(newPod, oldPod *api.Pod) {
 	statuses := slices.Clone(newPod.Status.ContainerStatuses)
 	for _, c := range pods.DiffContainers(newPod.Spec.Containers, oldPod.Spec.Containers).Removed {
-		status := findStatus(statuses, c.Name)
+		status := pods.FindStatus(statuses, c.Name)
 		// The kubelet has reported the container as allocated, so clients already know it.
 		if status != nil && !isUnallocated(status) {
 			continue
@@ -63,7 +63,7 @@ func preservePendingRemovals(newPod, oldPod *api.Pod) {
 		if old.State.Waiting == nil || old.State.Waiting.Reason != podcontainers.ReasonRemovalPending {
 			continue
 		}
-		if status := findStatus(newPod.Status.ContainerStatuses, old.Name); status == nil || isUnallocated(status) {
+		if status := pods.FindStatus(newPod.Status.ContainerStatuses, old.Name); status == nil || isUnallocated(status) {
 			newPod.Status.ContainerStatuses = setStatus(newPod.Status.ContainerStatuses, old)
 		}
 	}
@@ -84,15 +84,8 @@ func isStaleStatus(newPod, oldPod *api.Pod) bool {
 	return newPod.Status.ObservedGeneration != 0 && newPod.Status.ObservedGeneration < oldPod.Generation
 }
 
-func findStatus(statuses []api.ContainerStatus, name string) *api.ContainerStatus {
-	if i := slices.IndexFunc(statuses, func(s api.ContainerStatus) bool { return s.Name == name }); i >= 0 {
-		return &statuses[i]
-	}
-	return nil
-}
-
 func setStatus(statuses []api.ContainerStatus, status api.ContainerStatus) []api.ContainerStatus {
-	if existing := findStatus(statuses, status.Name); existing != nil {
+	if existing := pods.FindStatus(statuses, status.Name); existing != nil {
 		*existing = status
 		return statuses
 	}

@@ -18,7 +18,6 @@ package pod
 
 import (
 	"fmt"
-	"slices"
 	"strconv"
 
 	"k8s.io/apimachinery/pkg/api/errors"
@@ -65,15 +64,7 @@ func removedContainerStatus(pod *api.Pod, container string) *api.ContainerStatus
 	if len(validation.IsDNS1123Label(container)) > 0 {
 		return nil
 	}
-	return containerStatus(pod, container)
-}
-
-func containerStatus(pod *api.Pod, container string) *api.ContainerStatus {
-	i := slices.IndexFunc(pod.Status.ContainerStatuses, func(s api.ContainerStatus) bool { return s.Name == container })
-	if i < 0 {
-		return nil
-	}
-	return &pod.Status.ContainerStatuses[i]
+	return pods.FindStatus(pod.Status.ContainerStatuses, container)
 }
 
 // allocatedPort returns the first port declared by an allocated container, so that an unallocated
@@ -85,7 +76,7 @@ func allocatedPort(pod *api.Pod) string {
 	}
 	for i := range pod.Spec.Containers {
 		container := &pod.Spec.Containers[i]
-		status := containerStatus(pod, container.Name)
+		status := pods.FindStatus(pod.Status.ContainerStatuses, container.Name)
 		if len(container.Ports) == 0 || status == nil || pods.StateOf(pod, status) != podcontainers.Allocated {
 			continue
 		}
