@@ -69,7 +69,7 @@ func validateContainerUnchanged(newCtr, oldCtr *core.Container, path *field.Path
 		if name == "Image" || name == "Resources" {
 			continue
 		}
-		allErrs = append(allErrs, field.Forbidden(path.Child(jsonName[v1.Container](name)), fmt.Sprintf(
+		allErrs = append(allErrs, field.Forbidden(path.Child(JSONName[v1.Container](name)), fmt.Sprintf(
 			"only the image and the cpu and memory resources of existing container %q can be changed; to change other fields, remove the container and add one with another name", newCtr.Name)))
 	}
 	return allErrs

@@ -45,7 +45,7 @@ func validateDynamicPodFields(newPod, oldPod *core.Pod, specPath *field.Path, op
 	// wrongly claims that containers cannot change.
 	var allErrs field.ErrorList
 	for _, name := range changedFields(&requested.Spec, &permitted.Spec) {
-		allErrs = append(allErrs, field.Forbidden(specPath.Child(jsonName[v1.PodSpec](name)),
+		allErrs = append(allErrs, field.Forbidden(specPath.Child(JSONName[v1.PodSpec](name)),
 			"cannot be changed on an existing pod; create a new pod instead"))
 	}
 
@@ -113,9 +113,9 @@ func changedFields[T any](a, b *T) []string {
 	return names
 }
 
-// jsonName returns the name by which users know a Go field of an internal type. Internal types have
+// JSONName returns the name by which users know a Go field of an internal type. Internal types have
 // no JSON tags, so V1 is the corresponding v1 type.
-func jsonName[V1 any](name string) string {
+func JSONName[V1 any](name string) string {
 	if f, found := reflect.TypeFor[V1]().FieldByName(name); found {
 		if tag, _, _ := strings.Cut(f.Tag.Get("json"), ","); tag != "" {
 			return tag

@@ -123,7 +123,7 @@ func TestValidatePodDynamicUpdateFieldsAreImmutableByDefault(t *testing.T) {
 			}
 
 			errs := ValidatePodDynamicUpdate(newPod, oldPod, PodValidationOptions{}, PodValidationOptions{})
-			want := field.Forbidden(field.NewPath("spec", jsonName[v1.PodSpec](specField.Name)),
+			want := field.Forbidden(field.NewPath("spec", JSONName[v1.PodSpec](specField.Name)),
 				"cannot be changed on an existing pod; create a new pod instead")
 			if !slices.ContainsFunc(errs, func(err *field.Error) bool { return err.Error() == want.Error() }) {
 				t.Errorf("got errors %v, want %v among them", errs, want)

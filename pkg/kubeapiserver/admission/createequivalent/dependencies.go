@@ -17,7 +17,6 @@ limitations under the License.
 package createequivalent
 
 import (
-	"cmp"
 	"fmt"
 	"reflect"
 	"slices"
@@ -27,6 +26,7 @@ import (
 	apiequality "k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/apimachinery/pkg/util/sets"
 	api "k8s.io/kubernetes/pkg/apis/core"
+	"k8s.io/kubernetes/pkg/apis/core/validation"
 	"k8s.io/utils/dump"
 	"k8s.io/utils/ptr"
 )
@@ -117,7 +117,7 @@ func changedPodFields(pod, mutated *api.Pod) (paths []string) {
 	mutatedSpec := reflect.ValueOf(&mutated.Spec).Elem()
 	for field, value := range reflect.ValueOf(&pod.Spec).Elem().Fields() {
 		if !independentFields.Has(field.Name) && !equalIgnoringDuplicates(value.Interface(), mutatedSpec.FieldByIndex(field.Index).Interface()) {
-			paths = append(paths, "spec."+jsonName(field.Name))
+			paths = append(paths, "spec."+validation.JSONName[v1.PodSpec](field.Name))
 		}
 	}
 	return paths
@@ -299,11 +299,4 @@ func changedKeys(a, b map[string]string) []string {
 		valueB, inB := b[key]
 		return inA == inB && valueA == valueB
 	})
-}
-
-// jsonName returns the JSON name of a field of the internal PodSpec.
-func jsonName(name string) string {
-	field, _ := reflect.TypeFor[v1.PodSpec]().FieldByName(name)
-	tag, _, _ := strings.Cut(field.Tag.Get("json"), ",")
-	return cmp.Or(tag, name)
 }
