@@ -83,7 +83,8 @@ func (m mutator) Admit(ctx context.Context, a admission.Attributes, o admission.
 	if err != nil {
 		return err
 	}
-	if err := checkSize(pod, oldPod); err != nil {
+	// Anticipate validation, so that each mutator does not get copies of a huge pod.
+	if err := registrypod.ValidateDynamicPodSize(pod, oldPod); err != nil {
 		return admission.NewForbidden(a, err)
 	}
 	if err := validateUniqueNames(pod); err != nil {
@@ -151,20 +152,6 @@ func unpack(ctx context.Context, a admission.Attributes) (pod, oldPod *api.Pod, 
 	}
 	pod, oldPod, err = podadmission.PodsOf(a)
 	return pod, oldPod, state, err
-}
-
-// checkSize anticipates validation, so that each mutator does not get copies of a huge pod.
-func checkSize(pod, oldPod *api.Pod) error {
-	if len(pod.Spec.Containers) > registrypod.MaxDynamicContainers && len(addedContainers(pod, oldPod)) > 0 {
-		return fmt.Errorf("spec.containers: pods/dynamic allows at most %d regular containers; remove containers first, or use another pod", registrypod.MaxDynamicContainers)
-	}
-	if len(pod.Spec.Volumes) > registrypod.MaxDynamicVolumes && len(addedVolumes(pod, oldPod)) > 0 {
-		return fmt.Errorf("spec.volumes: pods/dynamic allows at most %d volumes; remove volumes first, or use another pod", registrypod.MaxDynamicVolumes)
-	}
-	if err := registrypod.ValidateDynamicPodSize(pod, oldPod); err != nil {
-		return err
-	}
-	return nil
 }
 
 // addedContainers returns pointers into pod.

@@ -41,10 +41,10 @@ const (
 	// maxDynamicPodSize limits the metadata and spec, in bytes of protobuf. Managed fields count,
 	// and so does extraStatusSize.
 	maxDynamicPodSize = 384 * 1024
-	// MaxDynamicContainers limits the regular containers, including terminating ones.
-	MaxDynamicContainers = 256
-	// MaxDynamicVolumes limits the volumes, including removed ones that the status still lists.
-	MaxDynamicVolumes = 512
+	// maxDynamicContainers limits the regular containers, including terminating ones.
+	maxDynamicContainers = 256
+	// maxDynamicVolumes limits the volumes, including removed ones that the status still lists.
+	maxDynamicVolumes = 512
 	// maxDynamicImageLength limits an image reference, which error messages in the status repeat.
 	// Every valid reference is shorter.
 	maxDynamicImageLength = 1024
@@ -58,27 +58,18 @@ var maxTotalResources = api.ResourceList{api.ResourceCPU: resource.MustParse("10
 // validateDynamicLimits validates that an update does not grow a pod beyond the limits. A pod that
 // already exceeds them can shrink.
 func validateDynamicLimits(newPod, oldPod *api.Pod) field.ErrorList {
+	if err := validateCounts(newPod, oldPod); err != nil {
+		return field.ErrorList{err}
+	}
+
 	specPath := field.NewPath("spec")
 	changes := pods.DiffContainers(newPod.Spec.Containers, oldPod.Spec.Containers)
-	if count := countContainers(newPod); count > MaxDynamicContainers && len(changes.Added) > 0 {
-		return field.ErrorList{field.Forbidden(specPath.Child("containers"), fmt.Sprintf(
-			"the pod would have %d regular containers, including terminating ones, but pods/dynamic allows at most %d; remove containers first, or use another pod",
-			count, MaxDynamicContainers))}
-	}
-
-	addedVolumes := pods.DiffVolumes(newPod.Spec.Volumes, oldPod.Spec.Volumes).Added
-	if count := countVolumes(newPod); count > MaxDynamicVolumes && len(addedVolumes) > 0 {
-		return field.ErrorList{field.Forbidden(specPath.Child("volumes"), fmt.Sprintf(
-			"the pod would have %d volumes, including those that are not unmounted yet, but pods/dynamic allows at most %d; remove volumes first, or use another pod",
-			count, MaxDynamicVolumes))}
-	}
-
 	allErrs := validateValueLengths(newPod.Spec.Containers, oldPod.Spec.Containers, specPath.Child("containers"))
 	allErrs = append(allErrs, validateValueLengths(newPod.Spec.InitContainers, oldPod.Spec.InitContainers, specPath.Child("initContainers"))...)
 	for _, i := range changes.Added {
 		allErrs = append(allErrs, validateRuntimeAnnotationsSize(&changes.New[i], specPath.Child("containers").Index(i))...)
 	}
-	for _, i := range addedVolumes {
+	for _, i := range pods.DiffVolumes(newPod.Spec.Volumes, oldPod.Spec.Volumes).Added {
 		if image := newPod.Spec.Volumes[i].Image; image != nil && len(image.Reference) > maxDynamicImageLength {
 			allErrs = append(allErrs, field.TooLong(specPath.Child("volumes").Index(i).Child("image", "reference"), "", maxDynamicImageLength))
 		}
@@ -89,15 +80,40 @@ func validateDynamicLimits(newPod, oldPod *api.Pod) field.ErrorList {
 	if len(allErrs) == 0 {
 		allErrs = validateTotalResources(newPod, oldPod, specPath.Child("containers"))
 	}
-	if err := ValidateDynamicPodSize(newPod, oldPod); err != nil {
+	if err := validateBytes(newPod, oldPod); err != nil {
 		allErrs = append(allErrs, err)
 	}
 	return allErrs
 }
 
-// ValidateDynamicPodSize returns an error if an update grows the pod's metadata and spec beyond the
-// limit of pods/dynamic.
+// ValidateDynamicPodSize returns an error if an update adds too many containers, volumes or bytes.
+// It is for admission, which can run before the new pod's status is reset, and ignores that status.
 func ValidateDynamicPodSize(newPod, oldPod *api.Pod) *field.Error {
+	withoutStatus := &api.Pod{ObjectMeta: newPod.ObjectMeta, Spec: newPod.Spec}
+	if err := validateCounts(withoutStatus, oldPod); err != nil {
+		return err
+	}
+	return validateBytes(withoutStatus, oldPod)
+}
+
+// validateCounts returns an error if an update adds containers or volumes beyond their limits.
+func validateCounts(newPod, oldPod *api.Pod) *field.Error {
+	specPath := field.NewPath("spec")
+	if count := countContainers(newPod); count > maxDynamicContainers && len(pods.DiffContainers(newPod.Spec.Containers, oldPod.Spec.Containers).Added) > 0 {
+		return field.Forbidden(specPath.Child("containers"), fmt.Sprintf(
+			"the pod would have %d regular containers, including terminating ones, but pods/dynamic allows at most %d; remove containers first, or use another pod",
+			count, maxDynamicContainers))
+	}
+	if count := countVolumes(newPod); count > maxDynamicVolumes && len(pods.DiffVolumes(newPod.Spec.Volumes, oldPod.Spec.Volumes).Added) > 0 {
+		return field.Forbidden(specPath.Child("volumes"), fmt.Sprintf(
+			"the pod would have %d volumes, including those that are not unmounted yet, but pods/dynamic allows at most %d; remove volumes first, or use another pod",
+			count, maxDynamicVolumes))
+	}
+	return nil
+}
+
+// validateBytes returns an error if an update grows the pod's metadata and spec beyond their limit.
+func validateBytes(newPod, oldPod *api.Pod) *field.Error {
 	specPath := field.NewPath("spec")
 	if size, err := limitedSize(newPod); err == nil && size <= maxDynamicPodSize {
 		return nil

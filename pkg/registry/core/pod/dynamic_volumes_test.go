@@ -29,7 +29,7 @@ import (
 
 func TestDynamicVolumeLimits(t *testing.T) {
 	unmounting := &api.Pod{}
-	for i := range MaxDynamicVolumes {
+	for i := range maxDynamicVolumes {
 		unmounting.Status.VolumeStatuses = append(unmounting.Status.VolumeStatuses, api.PodVolumeStatus{Name: fmt.Sprint("v", i)})
 	}
 	pod := unmounting.DeepCopy()

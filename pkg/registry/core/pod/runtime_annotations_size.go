@@ -31,7 +31,7 @@ import (
 // maxRuntimeAnnotationsSize limits the fields of an added container that the kubelet copies into
 // the annotations of the runtime container. Those outlive the container's spec, so
 // maxDynamicPodSize does not limit their sum. The runtime lists all containers of the node in one
-// message, and the node is not ready while that message exceeds 16 MiB. MaxDynamicContainers
+// message, and the node is not ready while that message exceeds 16 MiB. maxDynamicContainers
 // terminating containers need at most 4 MiB for these fields.
 const maxRuntimeAnnotationsSize = 16 * 1024
 
