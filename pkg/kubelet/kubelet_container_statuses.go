@@ -285,7 +285,7 @@ func (kl *Kubelet) removedContainerStatuses(ctx context.Context, pod *v1.Pod, po
 	}
 	statuses := kl.convertToAPIContainerStatuses(ctx, pod, &kubecontainer.PodStatus{ContainerStatuses: removed}, oldPodStatus.ContainerStatuses, specs, nil, false, false, false)
 	// Removed containers share a budget of their own for termination messages.
-	maxMessageLength := kubecontainer.MaxPodTerminationMessageLogLength / min(len(statuses), kubecontainer.MaxRemovedContainerStatuses)
+	maxMessageLength := kubecontainer.MaxPodTerminationMessageLogLength / min(len(statuses), podcontainers.MaxRemovedContainerStatuses)
 	for i := range statuses {
 		s := &statuses[i]
 		old, _ := podutil.GetContainerStatus(oldPodStatus.ContainerStatuses, s.Name)

@@ -405,7 +405,7 @@ func TestRetainedStatusesHaveTheirOwnMessageBudget(t *testing.T) {
 	pod.Spec.RestartPolicy = v1.RestartPolicyNever
 	kl.podManager.SetPods([]*v1.Pod{pod})
 	podStatus := &kubecontainer.PodStatus{ID: pod.UID}
-	for i := range kubecontainer.MaxRemovedContainerStatuses + 1 {
+	for i := range podcontainers.MaxRemovedContainerStatuses + 1 {
 		podStatus.ContainerStatuses = append(podStatus.ContainerStatuses, &kubecontainer.Status{
 			Name: fmt.Sprintf("w%d", i), State: kubecontainer.ContainerStateExited,
 			Message: strings.Repeat("x", kubecontainer.MaxContainerTerminationMessageLength),
@@ -416,9 +416,9 @@ func TestRetainedStatusesHaveTheirOwnMessageBudget(t *testing.T) {
 	kl.statusManager.SetPodStatus(tCtx.Logger(), pod, kl.generateAPIPodStatus(tCtx, pod, asDynamic(pod, podStatus, nil), false))
 
 	got, _ := kl.statusManager.GetPodStatus(pod.UID)
-	require.Len(t, got.ContainerStatuses, kubecontainer.MaxRemovedContainerStatuses+1)
+	require.Len(t, got.ContainerStatuses, podcontainers.MaxRemovedContainerStatuses+1)
 	for _, s := range got.ContainerStatuses {
-		want := kubecontainer.MaxPodTerminationMessageLogLength / kubecontainer.MaxRemovedContainerStatuses
+		want := kubecontainer.MaxPodTerminationMessageLogLength / podcontainers.MaxRemovedContainerStatuses
 		if s.Name == "main" {
 			want = kubecontainer.MaxContainerTerminationMessageLength
 		}

@@ -26,6 +26,7 @@ import (
 	"sync"
 	"time"
 
+	"k8s.io/component-helpers/podcontainers"
 	"k8s.io/klog/v2"
 )
 
@@ -100,7 +101,7 @@ func (b *benchmark) churnAt(ctx context.Context, name string, pods []string, rat
 	// be pruned before the watcher sees the termination.
 	removing := map[string]chan struct{}{}
 	for _, pod := range pods {
-		removing[pod] = make(chan struct{}, maxRetainedStatuses)
+		removing[pod] = make(chan struct{}, podcontainers.MaxRemovedContainerStatuses)
 	}
 	inFlight := max(churnInFlight*len(pods), minInFlight) + int(rate*b.options.churnDwell.Seconds())
 	sustained, err = b.atRate(ctx, name, rate, inFlight, func(ctx context.Context, i int, at time.Duration) error {

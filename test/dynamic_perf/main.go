@@ -38,6 +38,7 @@ import (
 
 	"github.com/spf13/pflag"
 	"k8s.io/apimachinery/pkg/util/sets"
+	"k8s.io/component-helpers/podcontainers"
 	"k8s.io/klog/v2"
 	imageutils "k8s.io/kubernetes/test/utils/image"
 )
@@ -138,8 +139,8 @@ func (o *options) validate(args []string) error {
 	if slices.Min(slices.Concat([]int{o.runs, o.fill, o.nodes, o.claims, o.churnSize}, o.containers, o.churnPods)) < 1 {
 		return fmt.Errorf("--runs, --containers, --fill, --nodes, --claims, --churn-pods and --churn-containers must be at least 1")
 	}
-	if o.batch < 1 || o.batch > maxRetainedStatuses {
-		return fmt.Errorf("--batch must be from 1 to %d: the kubelet retains only that many statuses of removed containers", maxRetainedStatuses)
+	if o.batch < 1 || o.batch > podcontainers.MaxRemovedContainerStatuses {
+		return fmt.Errorf("--batch must be from 1 to %d: the kubelet retains only that many statuses of removed containers", podcontainers.MaxRemovedContainerStatuses)
 	}
 	if slices.ContainsFunc(o.churnRates, func(rate float64) bool { return rate <= 0 }) {
 		return fmt.Errorf("--churn-rates must be positive")

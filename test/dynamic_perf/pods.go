@@ -35,9 +35,6 @@ const (
 	cpuShares = 10
 	// gracePeriodSeconds is the grace period of all pods. It is longer than any removal should take.
 	gracePeriodSeconds = 30
-	// maxRetainedStatuses is the number of statuses of removed containers that the kubelet retains. If
-	// more containers were removed at once, some terminations could not be observed.
-	maxRetainedStatuses = 10
 	// maxConcurrentCreates limits concurrent pod creations during setup, so that the node is not still
 	// busy when the measurement starts.
 	maxConcurrentCreates = 5

@@ -31,10 +31,6 @@ import (
 	"k8s.io/utils/ptr"
 )
 
-// MaxRemovedContainerStatuses is the number of removed containers per pod that the kubelet retains
-// after they exit, each with its status, runtime container and logs.
-const MaxRemovedContainerStatuses = 10
-
 // DynamicStatus is the part of a PodStatus that does not come from the container runtime: what else
 // a sync must know to tell the state of each container. It is empty in the pod cache. If
 // AllocatesPodSpec is true, the pod worker sets it in a copy for each sync (WithAllocation).
@@ -216,7 +212,7 @@ func (podStatus *PodStatus) RetainedStatuses(allocatedPod *v1.Pod) []*Status {
 	retained := slices.DeleteFunc(podStatus.lastExits(allocatedPod), func(s *Status) bool {
 		return podcontainers.IsDiscarded(allocatedPod.Annotations, s.Name)
 	})
-	return retained[:min(len(retained), MaxRemovedContainerStatuses)]
+	return retained[:min(len(retained), podcontainers.MaxRemovedContainerStatuses)]
 }
 
 // DiscardedStatuses returns the removed containers that have exited and that the user discards.

@@ -26,6 +26,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	v1 "k8s.io/api/core/v1"
+	"k8s.io/component-helpers/podcontainers"
 	featurestesting "k8s.io/kubernetes/pkg/features/testing"
 	"k8s.io/kubernetes/pkg/kubelet/operations"
 	kubetypes "k8s.io/kubernetes/pkg/kubelet/types"
@@ -145,7 +146,7 @@ func TestRemovedContainerRetention(t *testing.T) {
 	failedToStart := exited("a/2", 0)
 	failedToStart.StartedAt = time.Unix(0, 0)
 	var recent []*Status
-	for i := range MaxRemovedContainerStatuses {
+	for i := range podcontainers.MaxRemovedContainerStatuses {
 		recent = append(recent, exited(fmt.Sprint(i), time.Duration(i)*time.Second))
 	}
 	for name, tc := range map[string]struct {

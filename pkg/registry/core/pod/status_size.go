@@ -19,12 +19,11 @@ package pod
 import (
 	v1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
+	"k8s.io/component-helpers/podcontainers"
 	api "k8s.io/kubernetes/pkg/apis/core"
 )
 
 const (
-	// maxRetainedStatuses is how many statuses of removed containers the kubelet retains.
-	maxRetainedStatuses = 10
 	// imageRefSize is for the image reference that the status reports for each mount of an image
 	// volume.
 	imageRefSize = 256
@@ -69,6 +68,6 @@ func supplementalGroupsSize(pod *api.Pod) int {
 	}
 	withGroups := v1.LinuxContainerUser{SupplementalGroups: pod.Spec.SecurityContext.SupplementalGroups}
 	var withoutGroups v1.LinuxContainerUser
-	statuses := len(pod.Spec.InitContainers) + len(pod.Spec.EphemeralContainers) + countContainers(pod) + maxRetainedStatuses
+	statuses := len(pod.Spec.InitContainers) + len(pod.Spec.EphemeralContainers) + countContainers(pod) + podcontainers.MaxRemovedContainerStatuses
 	return statuses * (withGroups.Size() - withoutGroups.Size())
 }
