@@ -25,25 +25,16 @@ limitations under the License.
 package dynamiccontainers
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
-	"errors"
-	"fmt"
-	"net/http"
-	"regexp"
 	"slices"
 	"time"
 
 	v1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
-	"k8s.io/apimachinery/pkg/util/rand"
 	"k8s.io/apimachinery/pkg/util/strategicpatch"
-	"k8s.io/apimachinery/pkg/util/validation"
 	"k8s.io/apimachinery/pkg/util/wait"
 	corev1ac "k8s.io/client-go/applyconfigurations/core/v1"
 	corev1client "k8s.io/client-go/kubernetes/typed/core/v1"
@@ -52,10 +43,6 @@ import (
 
 	"dynamic-containers/client/internal/transport"
 )
-
-// ErrNotServed is returned if the API server does not serve the pods/dynamic subresource.
-var ErrNotServed = errors.New("the API server does not serve the pods/dynamic subresource: enable the DynamicContainers feature gate " +
-	"and do not list the subresource in --disable-pod-subresources")
 
 // replaceBackoff limits the retries of Replace when other clients update the pod concurrently.
 var replaceBackoff = wait.Backoff{Steps: 20, Duration: 5 * time.Millisecond, Factor: 1.3, Jitter: 1}
@@ -173,22 +160,6 @@ func (c Client) apply(ctx context.Context, pod *v1.Pod, annotations map[string]s
 	})
 }
 
-// applyConfiguration converts a container to an apply configuration without the unset fields.
-func applyConfiguration(container *v1.Container) (*corev1ac.ContainerApplyConfiguration, error) {
-	data, err := json.Marshal(container)
-	if err != nil {
-		return nil, err
-	}
-	configuration := &corev1ac.ContainerApplyConfiguration{}
-	if err := json.Unmarshal(data, configuration); err != nil {
-		return nil, err
-	}
-	if r := &container.Resources; r.Limits == nil && r.Requests == nil && r.Claims == nil {
-		configuration.Resources = nil
-	}
-	return configuration, nil
-}
-
 // Add adds containers to the pod. Unless a container sets its own restart policy, it inherits that
 // of the pod, which is usually Always. To run a command once, use Run. Add returns an AlreadyExists
 // error if the spec already has a container with one of the names.
@@ -249,53 +220,6 @@ func (c Client) remove(ctx context.Context, pod *v1.Pod, r removal) (*v1.Pod, er
 		removed := slices.Concat(containersNamed(current, r.containers), containersNamed(pod, r.containers))
 		return c.deleteUnusedVolumes(ctx, updated, removed)
 	})
-}
-
-// removal deletes containers and expiries by name.
-type removal struct {
-	containers, expiries []string
-	discard              bool
-	// resourceVersion is a precondition, unless it is empty.
-	resourceVersion string
-}
-
-// patch returns a strategic merge patch. The patch also deletes the containers' exemptions, and the
-// volumes that are orphaned as a result.
-func (r removal) patch(pod *v1.Pod) map[string]any {
-	spec := map[string]any{"containers": deletions(r.containers)}
-	if volumes := OrphanedVolumes(pod, r.containers...); len(volumes) > 0 {
-		spec["volumes"] = deletions(volumes)
-	}
-	// The map must not be nil, because null deletes all entries.
-	annotations := map[string]any{}
-	// Kubernetes 1.38 does not drop these annotations on its own.
-	for _, key := range staleDiscardAnnotations(pod) {
-		annotations[key] = nil
-	}
-	for _, name := range r.expiries {
-		annotations[ExpiryAnnotationPrefix+name] = nil
-	}
-	for _, name := range r.containers {
-		annotations[ReadinessExemptAnnotationPrefix+name] = nil
-		if r.discard {
-			annotations[DiscardAnnotationPrefix+name] = "true"
-		}
-	}
-	metadata := map[string]any{"uid": pod.UID, "annotations": annotations}
-	if r.resourceVersion != "" {
-		metadata["resourceVersion"] = r.resourceVersion
-	}
-	return map[string]any{"metadata": metadata, "spec": spec}
-}
-
-// deletions returns the list of a strategic merge patch that deletes the named items. The list is
-// never nil, because null deletes all items.
-func deletions(names []string) []map[string]string {
-	list := []map[string]string{}
-	for _, name := range names {
-		list = append(list, map[string]string{"name": name, "$patch": "delete"})
-	}
-	return list
 }
 
 // Replace atomically removes the named containers and inserts the given containers at the position
@@ -383,142 +307,4 @@ func (c Client) Update(ctx context.Context, pod, modified *v1.Pod) (*v1.Pod, err
 		return c.patchSubresource(ctx, pod, "", types.StrategicMergePatchType, patch)
 	}
 	return c.patch(ctx, pod, types.StrategicMergePatchType, patch)
-}
-
-// jsonPatchOperation is one element of a JSON patch (RFC 6902).
-type jsonPatchOperation struct {
-	Op    string `json:"op"`
-	From  string `json:"from,omitempty"`
-	Path  string `json:"path"`
-	Value any    `json:"value,omitempty"`
-}
-
-// replacementPatch returns the JSON patch for Replace. Unlike a merge patch, a JSON patch cannot
-// modify a container that another client added concurrently with the same name. The patch fails if
-// the containers to remove are no longer at the same indices.
-func replacementPatch(pod *v1.Pod, removed []string, added []v1.Container) []jsonPatchOperation {
-	operations := []jsonPatchOperation{{Op: "test", Path: "/metadata/uid", Value: pod.UID}}
-	path := func(i int) string { return fmt.Sprintf("/spec/containers/%d", i) }
-	var currentNames []string
-	// Preserve the position, because clients such as kubectl default to the first container.
-	insertAt := -1
-	for i, container := range pod.Spec.Containers {
-		currentNames = append(currentNames, container.Name)
-		if slices.Contains(removed, container.Name) {
-			operations = append(operations, jsonPatchOperation{Op: "test", Path: path(i) + "/name", Value: container.Name})
-			if insertAt < 0 {
-				insertAt = i
-			}
-		}
-	}
-	// Iterate backward so that the lower indices stay valid.
-	for i, name := range slices.Backward(slices.Clone(currentNames)) {
-		if slices.Contains(removed, name) && FindContainer(added, name) == nil {
-			operations = append(operations, jsonPatchOperation{Op: "remove", Path: path(i)})
-			currentNames = slices.Delete(currentNames, i, i+1)
-		}
-	}
-	for i := range added {
-		if insertAt < 0 {
-			operations = append(operations, jsonPatchOperation{Op: "add", Path: "/spec/containers/-", Value: &added[i]})
-		} else if from := slices.Index(currentNames, added[i].Name); from < 0 || !slices.Contains(removed, added[i].Name) {
-			operations = append(operations, jsonPatchOperation{Op: "add", Path: path(insertAt + i), Value: &added[i]})
-			currentNames = slices.Insert(currentNames, insertAt+i, added[i].Name)
-		} else {
-			operations = append(operations, jsonPatchOperation{Op: "move", From: path(from), Path: path(insertAt + i)})
-			currentNames = slices.Insert(slices.Delete(currentNames, from, from+1), insertAt+i, added[i].Name)
-		}
-	}
-	return operations
-}
-
-// isStalePatch returns true if the API server could not apply a JSON patch to the current pod.
-// Unlike a validation error, this Invalid error has no causes.
-func isStalePatch(err error) bool {
-	var status apierrors.APIStatus
-	if !apierrors.IsInvalid(err) || !errors.As(err, &status) {
-		return false
-	}
-	details := status.Status().Details
-	return details == nil || len(details.Causes) == 0
-}
-
-// IsRejected returns true if the error means that the API server definitely did not persist the
-// update. After any other error, such as a lost connection or a 5xx response, the outcome is
-// unknown.
-func IsRejected(err error) bool {
-	if errors.Is(err, ErrNotServed) {
-		return true
-	}
-	var status apierrors.APIStatus
-	return errors.As(err, &status) && status.Status().Code < http.StatusInternalServerError
-}
-
-// unsafeInYAML matches the characters that JSON allows unescaped, but that YAML rejects or changes.
-// The API server parses an apply patch as YAML.
-var unsafeInYAML = regexp.MustCompile(`[\x{7f}-\x{9f}\x{fffe}\x{ffff}]`)
-
-// patch sends a patch to the pods/dynamic subresource.
-func (c Client) patch(ctx context.Context, pod *v1.Pod, patchType types.PatchType, patch any) (*v1.Pod, error) {
-	return c.patchSubresource(ctx, pod, "dynamic", patchType, patch)
-}
-
-func (c Client) patchSubresource(ctx context.Context, pod *v1.Pod, subresource string, patchType types.PatchType, patch any) (*v1.Pod, error) {
-	data, err := json.Marshal(patch)
-	if err != nil {
-		return nil, err
-	}
-	data = unsafeInYAML.ReplaceAllFunc(data, func(char []byte) []byte { return fmt.Appendf(nil, `\u%04x`, bytes.Runes(char)[0]) })
-	options := metav1.PatchOptions{FieldManager: c.FieldManager}
-	if c.DryRun {
-		options.DryRun = []string{metav1.DryRunAll}
-	}
-	var updated *v1.Pod
-	err = c.retryQuota(ctx, func() (err error) {
-		ctx, cancel := context.WithTimeout(ctx, requestTimeout)
-		defer cancel()
-		updated, err = c.Pods.Pods(pod.Namespace).Patch(ctx, pod.Name, patchType, data, options, subresource)
-		return err
-	})
-	if err == nil {
-		return updated, nil
-	}
-	if exceedsQuota(err) {
-		return nil, c.explainQuotaDenial(ctx, pod, err)
-	}
-	// The API server's errors do not identify a recreated pod or a disabled subresource. Get the pod
-	// to detect these cases.
-	if apierrors.IsNotFound(err) || apierrors.IsConflict(err) || apierrors.IsInvalid(err) {
-		if _, getErr := c.get(ctx, pod); apierrors.IsNotFound(getErr) {
-			return nil, getErr
-		} else if getErr == nil && apierrors.IsNotFound(err) {
-			return nil, ErrNotServed
-		}
-	}
-	return nil, err
-}
-
-// get returns the current version of the pod, or a NotFound error if the UID has changed.
-func (c Client) get(ctx context.Context, pod *v1.Pod) (*v1.Pod, error) {
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
-	defer cancel()
-	current, err := c.Pods.Pods(pod.Namespace).Get(ctx, pod.Name, metav1.GetOptions{})
-	if err == nil && current.UID != pod.UID {
-		return nil, apierrors.NewNotFound(v1.Resource("pods"), fmt.Sprintf("%s with UID %s", pod.Name, pod.UID))
-	}
-	return current, err
-}
-
-// GenerateName returns the prefix followed by five random characters. The result is not the name of
-// a regular container or a retained status in the pod. A long prefix is truncated so that the
-// result is a valid container name.
-func GenerateName(pod *v1.Pod, prefix string) string {
-	const randomLength = 5
-	prefix = prefix[:min(len(prefix), validation.DNS1123LabelMaxLength-randomLength)]
-	for {
-		name := prefix + rand.String(randomLength)
-		if FindContainer(pod.Spec.Containers, name) == nil && FindStatus(pod, name) == nil {
-			return name
-		}
-	}
 }

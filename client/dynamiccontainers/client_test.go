@@ -17,10 +17,8 @@ limitations under the License.
 package dynamiccontainers
 
 import (
-	"errors"
 	"net/http"
 	"slices"
-	"strings"
 	"testing"
 
 	v1 "k8s.io/api/core/v1"
@@ -29,7 +27,6 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/sets"
-	"k8s.io/apimachinery/pkg/util/validation"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 	"k8s.io/client-go/kubernetes/fake"
 	clienttesting "k8s.io/client-go/testing"
@@ -54,19 +51,6 @@ func describe(pod *v1.Pod) []string {
 		containers = append(containers, c.Name+"="+c.Image)
 	}
 	return containers
-}
-
-func TestApplyPreservesControlCharacters(t *testing.T) {
-	pod := newPod("main")
-	for _, arg := range []string{"a\u0085b", "\x7f\ufffe"} {
-		updated, err := Client{Pods: fake.NewClientset(pod).CoreV1(), FieldManager: "a"}.Apply(t.Context(), pod, v1.Container{Name: "x", Args: []string{arg}})
-		if err != nil {
-			t.Fatal(err)
-		}
-		if got := updated.Spec.Containers[1].Args[0]; got != arg {
-			t.Errorf("got %q, want %q", got, arg)
-		}
-	}
 }
 
 func TestApply(t *testing.T) {
@@ -197,57 +181,4 @@ func rejectInvalidPatch(clientset *fake.Clientset, action clienttesting.Action) 
 		names.Insert(container.Name)
 	}
 	return false, nil, nil
-}
-
-func TestServerErrors(t *testing.T) {
-	pods := v1.Resource("pods")
-	other := newPod("a")
-	other.UID = "other"
-	for name, tc := range map[string]struct {
-		current *v1.Pod
-		err     error
-		want    func(error) bool
-	}{
-		"subresource not served":              {current: newPod("a"), err: apierrors.NewNotFound(pods, "p"), want: func(err error) bool { return errors.Is(err, ErrNotServed) }},
-		"pod deleted":                         {err: apierrors.NewNotFound(pods, "p"), want: apierrors.IsNotFound},
-		"pod deleted, reported as a conflict": {err: apierrors.NewConflict(pods, "p", errors.New("uid mismatch")), want: apierrors.IsNotFound},
-		"pod recreated with the same name":    {current: other, err: apierrors.NewInvalid(v1.SchemeGroupVersion.WithKind("Pod").GroupKind(), "p", nil), want: apierrors.IsNotFound},
-		"invalid update":                      {current: newPod("a"), err: apierrors.NewInvalid(v1.SchemeGroupVersion.WithKind("Pod").GroupKind(), "p", nil), want: apierrors.IsInvalid},
-		"forbidden":                           {current: newPod("a"), err: apierrors.NewForbidden(pods, "p", errors.New("no")), want: apierrors.IsForbidden},
-		"field manager conflict":              {current: newPod("a"), err: apierrors.NewConflict(pods, "p", errors.New("conflict with b")), want: apierrors.IsConflict},
-	} {
-		t.Run(name, func(t *testing.T) {
-			clientset := fake.NewClientset()
-			if tc.current != nil {
-				clientset = fake.NewClientset(tc.current)
-			}
-			clientset.PrependReactor("patch", "pods", func(clienttesting.Action) (bool, runtime.Object, error) { return true, nil, tc.err })
-			client := Client{Pods: clientset.CoreV1()}
-			if _, err := client.Remove(t.Context(), newPod("a"), "a"); !tc.want(err) {
-				t.Errorf("Remove: unexpected error %v", err)
-			}
-			if _, err := client.Apply(t.Context(), newPod("a")); !tc.want(err) {
-				t.Errorf("Apply: unexpected error %v", err)
-			}
-			if _, err := client.Add(t.Context(), newPod("a"), newContainer("w", "image")); !tc.want(err) {
-				t.Errorf("Add: unexpected error %v", err)
-			}
-		})
-	}
-}
-
-func TestGenerateName(t *testing.T) {
-	pod := newPod("main")
-	for _, prefix := range []string{"run-", strings.Repeat("a", 100)} {
-		name := GenerateName(pod, prefix)
-		if errs := validation.IsDNS1123Label(name); len(errs) > 0 {
-			t.Errorf("%s is not a valid container name: %v", name, errs)
-		}
-		if want := prefix[:min(len(prefix), 20)]; !strings.HasPrefix(name, want) {
-			t.Errorf("%s does not begin with %s", name, want)
-		}
-		if again := GenerateName(pod, prefix); again == name {
-			t.Errorf("got %s twice", name)
-		}
-	}
 }
