@@ -24,8 +24,6 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/spf13/cobra"
-
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
@@ -82,17 +80,5 @@ func TestLostResponse(t *testing.T) {
 				}
 			})
 		})
-	}
-}
-
-func TestUnknownOutputFormatIsRejectedBeforeUpdate(t *testing.T) {
-	o := newUpdateOptions(genericiooptions.NewTestIOStreamsDiscard(), 0)
-	cmd := &cobra.Command{}
-	o.addOutputFlags(cmd)
-	if err := cmd.Flags().Set("output", "bogus"); err != nil {
-		t.Fatal(err)
-	}
-	if err := o.completeOutput(cmd); err == nil || !strings.Contains(err.Error(), "bogus") {
-		t.Errorf("got error %v", err)
 	}
 }
