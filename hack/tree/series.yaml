@@ -725,7 +725,7 @@
     fixed bugs.
 
     Start with README.md. Then read the traces (trace, steps, generator), the fakes (world,
-    apiserver, runtime, cgroups) and the rules (checker, safety, progress).
+    apiserver, runtime, cgroups) and the rules (checker, and a file for each guarantee).
 
     Upstream: carried
   files:

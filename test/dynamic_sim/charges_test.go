@@ -34,6 +34,9 @@ import (
 // The rules in this file are G9. They compare what the real quota evaluator and the real scheduler
 // compute from the pod object with the runtime, the pod cgroup and the allocation.
 
+// Until the kubelet has reported a pod for the first time, only its spec is charged.
+const resizeBeforeStatus exemption = "resize-before-status"
+
 // amounts holds millicores and bytes. Zero means that a value is not set.
 type amounts [4]int64
 

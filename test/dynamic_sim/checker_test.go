@@ -36,8 +36,7 @@ import (
 )
 
 // checker records what crosses the API and the CRI, and reports violations. This file maintains the
-// history. The rules are in safety_test.go, progress_test.go, volumes_test.go, readiness_test.go,
-// temporary_test.go, charges_test.go, quota_test.go, differential_test.go and neighbors_test.go.
+// history. Each guarantee has its rules in a file of its own, which README.md lists.
 type checker struct {
 	w    *world
 	pods map[string]*podHistory
@@ -223,10 +222,6 @@ type attempt struct {
 func newChecker(w *world) *checker {
 	return &checker{w: w, pods: map[string]*podHistory{}, attempts: map[*container]*attempt{}, obligations: map[obligationKey]*obligation{}}
 }
-
-// violatedUpstream are the rules that Kubernetes 1.37 itself violates; see testdata/exemptions.
-// G1 requires the same behavior, so they apply only to dynamic pods.
-var violatedUpstream = []string{"G5/ContainerCgroupMismatch", "G5/PodCgroupMismatch"}
 
 // report records the first violation of each rule in each pod. One that may be inherited does not
 // hide one that cannot be.

@@ -26,33 +26,8 @@ import (
 
 // exemption is a behavior of Kubernetes 1.37 that a rule would report. G1 requires the same
 // behavior of the patched kubelet. testdata/exemptions has a trace with each exemption's name.
+// The constants are next to their rules.
 type exemption string
-
-const (
-	// After a restart, the kubelet briefly reports a container that started in the last 10 seconds as
-	// ready, whatever its probes return.
-	readyAfterKubeletRestart exemption = "ready-after-kubelet-restart"
-	// If a resize takes effect but its call fails, the kubelet assumes the old values until a retry.
-	// If the resize is reverted first, there is no retry.
-	unconfirmedResize exemption = "unconfirmed-resize"
-	// If a container exits just before the kubelet stops it for a restart or a new sandbox, the
-	// container runs again.
-	exitBeforeStop exemption = "exit-before-stop"
-	// If the runtime fails to inspect a terminal pod while the kubelet starts, the kubelet counts that
-	// pod as active, and can reject a running pod. The simulator does not inject this failure.
-	failedInspection exemption = "failed-inspection"
-	// If the kubelet restarts during an eviction, it reruns the containers that it has already
-	// deleted. Removed containers that it has deleted lose their statuses.
-	interruptedEviction exemption = "interrupted-eviction"
-	// A pod is Pending while its init containers run again.
-	pendingWhileReinitializing exemption = "pending-while-reinitializing"
-	// The kubelet releases the resources of a force-deleted pod before its containers have stopped.
-	forceDeletion exemption = "force-deletion"
-	// The restart of an unhealthy or updated sidecar does not wait for the regular containers.
-	sidecarRestart exemption = "sidecar-restart"
-	// Until the kubelet has reported a pod for the first time, only its spec is charged.
-	resizeBeforeStatus exemption = "resize-before-status"
-)
 
 var exemptions = []exemption{
 	readyAfterKubeletRestart, unconfirmedResize, exitBeforeStop, failedInspection,

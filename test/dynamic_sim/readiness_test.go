@@ -31,6 +31,10 @@ import (
 // The rules in this file say which containers count for pod readiness. expectPodState checks that
 // the Ready condition follows those containers.
 
+// After a restart, the kubelet briefly reports a container that started in the last 10 seconds as
+// ready, whatever its probes return.
+const readyAfterKubeletRestart exemption = "ready-after-kubelet-restart"
+
 func updateExemptions(pod *v1.Pod, s step) {
 	for _, name := range s.Exempt {
 		metav1.SetMetaDataAnnotation(&pod.ObjectMeta, podcontainers.ReadinessExemptAnnotationPrefix+name, "true")
