@@ -27,7 +27,7 @@ import (
 
 	v1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	"k8s.io/apimachinery/pkg/api/resource"
+	apiresource "k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apiserver/pkg/admission"
@@ -85,14 +85,14 @@ func TestRefundAfterFailedRetry(t *testing.T) {
 			client := fake.NewClientset(&v1.ResourceQuota{
 				ObjectMeta: metav1.ObjectMeta{Namespace: pod.Namespace, Name: "quota", ResourceVersion: "1"},
 				Status: v1.ResourceQuotaStatus{
-					Hard: v1.ResourceList{"count/pods": resource.MustParse("10")},
-					Used: v1.ResourceList{"count/pods": resource.MustParse("0")},
+					Hard: v1.ResourceList{"count/pods": apiresource.MustParse("10")},
+					Used: v1.ResourceList{"count/pods": apiresource.MustParse("0")},
 				},
 			})
 			used := func() int64 {
 				quota, err := client.CoreV1().ResourceQuotas(pod.Namespace).Get(t.Context(), "quota", metav1.GetOptions{})
 				require.NoError(t, err)
-				return quota.Status.Used.Name("count/pods", resource.DecimalSI).Value()
+				return quota.Status.Used.Name("count/pods", apiresource.DecimalSI).Value()
 			}
 			plugin, err := resourcequota.NewResourceQuota(nil, 1)
 			require.NoError(t, err)
