@@ -97,7 +97,7 @@ func (b *benchmark) run(ctx context.Context) (err error) {
 	if err := b.checkServed(); err != nil {
 		return err
 	}
-	for name, count := range map[string]int{"claims": b.options.claims, "churn": slices.Max(append(b.options.churnPods, 1))} {
+	for name, count := range map[string]int{"claims": b.options.claims, "churn": slices.Max(append(b.options.churnPods, 1)), "statuses": b.options.churnPods[0] + 1} {
 		if b.options.scenarios.Has(name) {
 			if err := b.checkPodCapacity(ctx, name, count); err != nil {
 				return err

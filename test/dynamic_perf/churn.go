@@ -23,22 +23,9 @@ import (
 	"maps"
 	"runtime"
 	"slices"
-	"sync"
 	"time"
 
-	"k8s.io/component-helpers/podcontainers"
 	"k8s.io/klog/v2"
-)
-
-const (
-	// churnLatencyLimit bounds the 95th percentile of the time until an added container is reported as
-	// running. A rate counts as sustained only below this limit.
-	churnLatencyLimit = time.Second
-	// churnInFlight is the maximum number of concurrent cycles per pod. Reaching it means that the
-	// rate is too high, and more cycles would only lengthen the queue. minInFlight is the lower bound
-	// of the total limit, so that high rates can also be tested with few pods.
-	churnInFlight = 10
-	minInFlight   = 100
 )
 
 // churn adds and removes containers for each combination of --churn-pods and --churn-rates.
@@ -69,7 +56,7 @@ func (b *benchmark) churn(ctx context.Context) error {
 				highest = max(highest, rate)
 			}
 		}
-		b.report.measure(fmt.Sprintf("churn in %d pods", count), fmt.Sprintf("highest rate with p95 under %v", churnLatencyLimit), highest, "cycles/s")
+		b.report.measure(fmt.Sprintf("churn in %d pods", count), highestRate, highest, "cycles/s")
 		if err := b.deletePods(ctx, pods...); err != nil {
 			return err
 		}
@@ -90,62 +77,15 @@ func (b *benchmark) throughput(ctx context.Context) error {
 	return nil
 }
 
-// churnAt starts cycles at a mean rate. Each cycle adds a container, waits until it is running,
-// lets it run for --churn-dwell, removes it, and waits until it has terminated.
+// churnAt starts cycles at a mean rate, and reports their latencies and their cost.
 func (b *benchmark) churnAt(ctx context.Context, name string, pods []string, rate float64) (sustained bool, err error) {
-	var lock sync.Mutex
-	var additions, removals []sample
-	var arrivals []arrival
-	var delays []time.Duration
-	// Limit concurrent removals per pod to the number of retained statuses. Otherwise a status could
-	// be pruned before the watcher sees the termination.
-	removing := map[string]chan struct{}{}
-	for _, pod := range pods {
-		removing[pod] = make(chan struct{}, podcontainers.MaxRemovedContainerStatuses)
-	}
-	inFlight := max(churnInFlight*len(pods), minInFlight) + int(rate*b.options.churnDwell.Seconds())
-	sustained, err = b.atRate(ctx, name, rate, inFlight, func(ctx context.Context, i int, at time.Duration) error {
-		pod := pods[i%len(pods)]
-		names, added, err := b.add(ctx, pod, 1)
-		if err != nil {
-			return err
-		}
-		if err := sleep(ctx, b.options.churnDwell); err != nil {
-			return err
-		}
-		select {
-		case removing[pod] <- struct{}{}:
-		default:
-			due := time.Now()
-			removing[pod] <- struct{}{}
-			lock.Lock()
-			delays = append(delays, time.Since(due))
-			lock.Unlock()
-		}
-		defer func() { <-removing[pod] }()
-		removed, err := b.remove(ctx, pod, names...)
-		if err != nil {
-			return err
-		}
-		lock.Lock()
-		defer lock.Unlock()
-		additions = append(additions, added...)
-		removals = append(removals, removed...)
-		arrivals = append(arrivals, arrival{at, pod, added[0]})
-		return nil
-	})
+	cycles := b.newCycles(pods)
+	sustained, err = b.atRate(ctx, name, rate, cycles.inFlightLimit(rate), cycles.run)
 	if err != nil {
 		return false, err
 	}
-	b.report.add(name, opAdd, additions...)
-	b.report.add(name, opRemove, removals...)
-	b.report.windows(name, opAdd, milestoneFirstInstruction, arrivals)
-	b.report.measure(name, "median first instruction of the worst pod", milliseconds(worstPod(arrivals)), "ms")
-	b.report.measure(name, "removals delayed", float64(len(delays)), "")
-	if len(delays) > 0 {
-		b.report.measure(name, "longest delay of a removal", milliseconds(slices.Max(delays)), "ms")
-	}
-	return sustained && percentile(durations(additions, milestoneRunning), 95) < churnLatencyLimit, nil
+	cycles.report(name)
+	return sustained && cycles.meetSLO(), nil
 }
 
 // atRate starts cycles at a mean rate for --churn-duration, without waiting for earlier cycles, and

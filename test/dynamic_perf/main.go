@@ -100,14 +100,15 @@ func parseOptions(args []string) (options, error) {
 	flags.StringToIntVar(&o.pids, "pid", nil, "Processes to measure during churn, as name=pid. May be repeated. The process named kubelet is paused for a few seconds during each baseline sample. The removal baseline and the containers and fill scenarios require the kubelet's PID.")
 	flags.StringVar(&o.kubeletDir, "kubelet-dir", "", "Root directory of the kubelet. If set, the churn scenario counts pod checkpoint writes.")
 	flags.DurationVar(&o.timeout, "timeout", 5*time.Minute, "How long to wait for a single operation before the run fails.")
-	flags.StringSliceVar(&names, "scenarios", defaultScenarios, "Scenarios to run, in this fixed order: "+strings.Join(scenarioNames(), ", ")+". The summary covers only the default ones. Some scenarios are compared with the runtime baseline only if plain also runs. "+
+	flags.StringSliceVar(&names, "scenarios", defaultScenarios, "Scenarios to run, in this fixed order: "+strings.Join(scenarioNames(), ", ")+". The summary covers only statuses and the default ones. Some scenarios are compared with the runtime baseline only if plain also runs. "+
+		"statuses raises the churn in the first of --churn-pods through --churn-rates, until it misses the SLO of KEP-5972. "+
 		race+" counts the pods that a full node rejects during --churn-duration. "+
 		controlPlane+" updates pods on --nodes simulated nodes, using --churn-rates, --churn-dwell and --churn-duration.")
 	flags.BoolVar(&o.checkOnly, "check-flags", false, "Validate the flags and exit.")
 	if err := flags.MarkHidden("check-flags"); err != nil {
 		return o, err
 	}
-	flags.IntVar(&o.runs, "runs", 9, "Number of runs of each scenario except fill, churn, throughput, race and controlplane.")
+	flags.IntVar(&o.runs, "runs", 9, "Number of runs of each scenario except fill, churn, statuses, throughput, race and controlplane.")
 	flags.DurationVar(&o.pause, "pause", 150*time.Millisecond, "Mean pause between samples. Each pause is randomized between 50 and 150 percent of this value.")
 	flags.IntSliceVar(&o.containers, "containers", []int{30}, "Numbers of idle containers in the pods of the containers scenario.")
 	flags.IntVar(&o.fill, "fill", 100, "Number of containers that the fill scenario adds to one pod.")

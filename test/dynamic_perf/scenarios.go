@@ -50,12 +50,13 @@ var scenarios = []scenario{
 	{"exit", (*benchmark).exit},
 	{"volumes", (*benchmark).volumes},
 	{"churn", (*benchmark).churn},
+	{"statuses", (*benchmark).statuses},
 	{"throughput", (*benchmark).throughput},
 	{race, (*benchmark).race},
 	{controlPlane, (*benchmark).controlPlane},
 }
 
-// defaultScenarios are the scenarios that the summary covers.
+// defaultScenarios are the scenarios that a comparison of two builds needs.
 var defaultScenarios = []string{"plain", "containers", "batch", "churn"}
 
 func scenarioNames() []string {

@@ -157,6 +157,9 @@ func TestScenariosTakeAllSamplesAndDeleteTheirPods(t *testing.T) {
 		if s.name == "churn" || s.name == controlPlane {
 			continue // These scenarios read metrics, which the fake API server does not serve.
 		}
+		if s.name == "statuses" {
+			continue // The fake kubelet has no readiness gates.
+		}
 		if s.name == "exit" {
 			continue // The fake runtime sends no events.
 		}

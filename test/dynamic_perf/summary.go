@@ -29,6 +29,7 @@ const (
 	unitCalls         = "runtime-calls/op"
 	unitStatusUpdates = "status-updates/op"
 	unitStorage       = "etcd-B/op"
+	unitRate          = "cycles/s"
 )
 
 // summaryRow is a result that two builds are compared by. The name has no spaces.
@@ -99,6 +100,8 @@ func (r *report) summaryTable() string {
 			fmt.Fprintf(w, "%s\t%6.1f runtime calls per cycle\n", row.name, row.value)
 		case unitStatusUpdates:
 			fmt.Fprintf(w, "%s\t%6.1f status updates per cycle\n", row.name, row.value)
+		case unitRate:
+			fmt.Fprintf(w, "%s\t%6.2f cycles per second within the SLO\n", row.name, row.value)
 		case unitStorage:
 			fmt.Fprintf(w, "%s\t%6.1f KB in etcd per cycle\n", row.name, row.value/1000)
 		}
