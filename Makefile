@@ -134,6 +134,11 @@ bench: tree ## Benchmark adding and removing containers against the runtime base
 	@hack/build.sh cluster dynamic_perf
 	@hack/bench/run.sh $(FLAGS)
 
+.PHONY: bench-clients
+bench-clients: tree ## Compare the plugin, the library and MCP with their plain equivalents (FLAGS=-bench=Run)
+	@hack/build.sh cluster
+	@hack/bench/run.sh clients $(FLAGS)
+
 .PHONY: bench-compare
 bench-compare: tree ## Compare the benchmark with another build (WITH=1.38 or WITH=<directory of binaries>)
 	$(if $(WITH),,$(error Set WITH to 1.38 or to a directory of binaries, as in 'make bench-compare WITH=1.38'))

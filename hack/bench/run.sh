@@ -22,10 +22,13 @@
 # container. A cluster that is already running keeps its settings.
 #
 # Usage: hack/bench/run.sh [test/dynamic_perf flag...]
+#        hack/bench/run.sh clients [go test flag...]
 #
 # Prints a summary. Writes dynamic_perf.txt, dynamic_perf.json (PerfData) and summary.txt (for
-# benchstat) to BENCH_OUT, by default _output/bench/<run>. With the exit scenario, also writes the
-# round trips of a short command to round_trip.txt.
+# benchstat) to BENCH_OUT, by default _output/bench/<run>.
+#
+# The second form instead compares the plugin, the library and the MCP server with their plain
+# equivalents, and writes clients.txt.
 
 set -o errexit -o nounset -o pipefail
 
@@ -34,13 +37,15 @@ source "$(dirname "${BASH_SOURCE[0]}")/../lib/common.sh"
 CLUSTER=${REPO_ROOT}/hack/local-up-cluster.sh
 OUT=${BENCH_OUT:-${REPO_ROOT}/_output/bench/$(date +%Y%m%d-%H%M%S)}
 
-deps::built dynamic_perf
-if [[ " $* " == *" --help "* || " $* " == *" -h "* ]]; then
-  exec "${GO_OUT}/dynamic_perf" --help
+if [[ ${1:-} != clients ]]; then
+  deps::built dynamic_perf
+  if [[ " $* " == *" --help "* || " $* " == *" -h "* ]]; then
+    exec "${GO_OUT}/dynamic_perf" --help
+  fi
+  (( EUID == 0 )) ||
+    log::die "must run as root: the benchmark calls the container runtime directly and briefly suspends the kubelet"
+  "${GO_OUT}/dynamic_perf" --check-flags "$@"
 fi
-(( EUID == 0 )) ||
-  log::die "must run as root: the benchmark calls the container runtime directly and briefly suspends the kubelet"
-"${GO_OUT}/dynamic_perf" --check-flags "$@"
 
 cluster='{}' child_pid=''
 cleanup() {
@@ -83,13 +88,14 @@ cluster::acquire
 # If the cluster is already running, this restarts components that were rebuilt.
 "${CLUSTER}" up
 cluster=$("${CLUSTER}" status -o json)
+if [[ ${1:-} == clients ]]; then
+  mkdir -p "${OUT}"
+  CLIENT_KUBECONFIG=$(jq --raw-output .kubeconfig <<<"${cluster}") GO_OUT=${GO_OUT} GOWORK=$(go::workspace) \
+    run go test -C "${REPO_ROOT}" -vet=off -p=1 -timeout=1h -run='^$' -bench=. -benchtime=9x \
+    ./{client,integrations}/e2e "${@:2}" > >(tee "${OUT}/clients.txt")
+  exit
+fi
 mapfile -t flags < <(jq --raw-output --from-file "${REPO_ROOT}/hack/bench/flags.jq" <<<"${cluster}")
 # The controlplane scenario looks up kwok in PATH.
 export PATH=${GO_OUT}:${PATH}
 run "${GO_OUT}/dynamic_perf" "${flags[@]}" --output-dir="${OUT}" "$@"
-if grep --quiet '^exit ' "${OUT}/dynamic_perf.txt"; then
-  log::step "measuring the round trip of 'sleep 0.3', excluding its 300 ms"
-  CLIENT_KUBECONFIG=$(jq --raw-output .kubeconfig <<<"${cluster}") GO_OUT=${GO_OUT} GOWORK=$(go::workspace) \
-    run go test -C "${REPO_ROOT}" -vet=off -run='^$' -bench=RoundTrip -benchtime=20x \
-    ./{client,integrations}/e2e > >(tee "${OUT}/round_trip.txt")
-fi

@@ -81,6 +81,7 @@ needs test-quick              build check:clone
 # hack/testing/slow.sh adds the needs of the selected suites.
 needs test-slow               up check:{root,clone}
 needs bench                   up check:root
+needs bench-clients           bench
 needs bench-compare           bench disk:16
 needs verify                  build verify/{boilerplate,lint-python,prose,shellcheck,upstream} disk:14
 needs verify-all              verify verify/{alerts,codegen,vulnerabilities} disk:20

@@ -378,14 +378,3 @@ func TestMCPServerIsKilled(t *testing.T) {
 	}
 	f.Eventually("the expiry of the workspace", func() bool { return len(f.List("workspace=claimed")) == 0 })
 }
-
-// BenchmarkMCPRoundTrip reports the median time that a command needs on top of its own 300 ms.
-func BenchmarkMCPRoundTrip(b *testing.B) {
-	a := startAgent(newMCPFixture(b))
-	id, _ := a.createWorkspace()
-	pod := a.Start(framework.NewPod("main"))
-	framework.ReportOverheads(b, map[string]func(){
-		"mcp":          func() { a.call("run_command", arguments{"workspace": id, "command": []string{"sleep", "0.3"}}) },
-		"kubectl-exec": func() { a.Must(a.Command("kubectl", "exec", pod.Name, "--", "sleep", "0.3").Run()) },
-	})
-}

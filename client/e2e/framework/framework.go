@@ -20,7 +20,6 @@ package framework
 
 import (
 	"context"
-	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -188,23 +187,4 @@ func NewPod(containers ...string) *v1.Pod {
 		pod.Spec.Containers = append(pod.Spec.Containers, Sleeper(name))
 	}
 	return pod
-}
-
-// ReportOverheads reports the median time that each method needs on top of 300 ms.
-func ReportOverheads(b *testing.B, methods map[string]func()) {
-	// Interleave the methods, so that a change in the speed of the machine affects them equally.
-	overheads := map[string][]time.Duration{}
-	for b.Loop() {
-		for name, run := range methods {
-			time.Sleep(250*time.Millisecond + rand.N(500*time.Millisecond))
-			start := time.Now()
-			run()
-			overheads[name] = append(overheads[name], time.Since(start)-300*time.Millisecond)
-		}
-	}
-	b.ReportMetric(0, "ns/op")
-	for name, values := range overheads {
-		slices.Sort(values)
-		b.ReportMetric(values[len(values)/2].Seconds()*1000, "ms/"+name)
-	}
 }

@@ -1,0 +1,65 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package framework
+
+import (
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+)
+
+// Way performs an operation once, and returns how long that took without its setup and cleanup.
+type Way func() time.Duration
+
+// Timed returns the way that consists of the operation alone.
+func Timed(operation func()) Way {
+	return func() time.Duration {
+		start := time.Now()
+		operation()
+		return time.Since(start)
+	}
+}
+
+// Compare reports the median times of a way and of its plain equivalent, and their ratio. The two
+// take turns, so that a change in the speed of the machine affects both.
+func Compare(b *testing.B, way, plain Way) {
+	var times, plainTimes []time.Duration
+	for b.Loop() {
+		times = append(times, afterPause(way, times))
+		plainTimes = append(plainTimes, afterPause(plain, times))
+	}
+	b.ReportMetric(0, "ns/op")
+	b.ReportMetric(medianMilliseconds(times), "ms")
+	b.ReportMetric(medianMilliseconds(plainTimes), "plain-ms")
+	b.ReportMetric(medianMilliseconds(times)/medianMilliseconds(plainTimes), "ratio")
+}
+
+// afterPause first lets the node finish what the previous sample has left, such as deleting its
+// containers. The random part keeps the samples from synchronizing with periodic work.
+func afterPause(way Way, earlier []time.Duration) time.Duration {
+	pause := 150*time.Millisecond + rand.N(100*time.Millisecond)
+	if len(earlier) > 0 {
+		pause += earlier[len(earlier)-1] / 2
+	}
+	time.Sleep(pause)
+	return way()
+}
+
+func medianMilliseconds(times []time.Duration) float64 {
+	return slices.Sorted(slices.Values(times))[len(times)/2].Seconds() * 1000
+}
