@@ -32,8 +32,13 @@ import (
 // Stop slots limit the rate at which the runtime signals the containers of a dynamic pod. The
 // containerd shim buffers 32 process exits, and each stop causes at least two. If the buffer
 // overflows, the shim blocks for minutes.
+//
+// Other runtimes have no such buffer, and measureLatency would harm CRI-O: the statistics of a
+// stopping container wait for its exit, under a mutex that each deletion on the node needs.
 
 const (
+	// containerdName is the name that containerd reports as a CRI runtime.
+	containerdName = "containerd"
 	// maxConcurrentStops limits the containers per pod that the runtime signals at a time.
 	maxConcurrentStops = 10
 	// The CRI does not report the delivery of a signal, so a slow runtime looks like a container in
@@ -45,9 +50,9 @@ const (
 
 // acquireStopSlot blocks until the runtime can signal another container of the pod, or until ctx is
 // done. The slot is released by the returned function, or once the signal counts as delivered. It
-// returns immediately unless the pod is dynamic. ordering can be nil.
+// returns immediately unless the pod is dynamic and the runtime is containerd. ordering can be nil.
 func (m *kubeGenericRuntimeManager) acquireStopSlot(ctx context.Context, pod *v1.Pod, id kubecontainer.ContainerID, ordering *terminationOrdering) (release func()) {
-	if !m.runtimeHelper.IsDynamicPod(pod.UID) {
+	if m.runtimeName != containerdName || !m.runtimeHelper.IsDynamicPod(pod.UID) {
 		return func() {}
 	}
 	if ordering != nil {

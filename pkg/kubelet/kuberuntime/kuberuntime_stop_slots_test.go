@@ -17,6 +17,7 @@ limitations under the License.
 package kuberuntime
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"sync/atomic"
@@ -58,9 +59,10 @@ func (h *stopSlotsHelper) IsDynamicPod(types.UID) bool { return h.isDynamic }
 func TestAcquireStopSlot(t *testing.T) {
 	const ms = time.Millisecond
 	for name, tc := range map[string]struct {
-		isPlain    bool
-		containers int
-		latency    time.Duration
+		isPlain     bool
+		runtimeName string
+		containers  int
+		latency     time.Duration
 		// stopTime is the time from a signal to the end of its stop.
 		stopTime time.Duration
 		// wantLast is the time of the last signal.
@@ -69,6 +71,7 @@ func TestAcquireStopSlot(t *testing.T) {
 	}{
 		"few containers":                  {containers: maxConcurrentStops, latency: time.Second, stopTime: time.Minute},
 		"the pod is not dynamic":          {containers: 100, latency: time.Second, stopTime: time.Minute, isPlain: true},
+		"the runtime is CRI-O":            {containers: 100, latency: time.Second, stopTime: time.Minute, runtimeName: "cri-o"},
 		"containers exit at once":         {containers: 100, stopTime: 100 * ms, wantLast: 900 * ms},
 		"containers use the grace period": {containers: 100, stopTime: time.Minute, wantLast: 4500 * ms, wantProbes: true},
 		"the runtime is slow":             {containers: 100, latency: time.Second, stopTime: 10 * time.Second, wantLast: 90 * time.Second, wantProbes: true},
@@ -80,7 +83,11 @@ func TestAcquireStopSlot(t *testing.T) {
 			featurestesting.SetDynamicContainersDuringTest(t, true)
 			synctest.Test(t, func(t *testing.T) {
 				runtime := &slowRuntime{latency: tc.latency}
-				m := &kubeGenericRuntimeManager{runtimeService: runtime, runtimeHelper: &stopSlotsHelper{isDynamic: !tc.isPlain}}
+				m := &kubeGenericRuntimeManager{
+					runtimeName:    cmp.Or(tc.runtimeName, "containerd"),
+					runtimeService: runtime,
+					runtimeHelper:  &stopSlotsHelper{isDynamic: !tc.isPlain},
+				}
 				pod := makeTestPod("pod", "ns", "uid", nil)
 				began := time.Now()
 				var last atomic.Int64
