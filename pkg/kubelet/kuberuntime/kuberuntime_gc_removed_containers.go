@@ -29,7 +29,6 @@ import (
 	resourcehelper "k8s.io/component-helpers/resource"
 	runtimeapi "k8s.io/cri-api/pkg/apis/runtime/v1"
 	"k8s.io/klog/v2"
-	kubelettypes "k8s.io/kubelet/pkg/types"
 	"k8s.io/kubernetes/pkg/features"
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
 	"k8s.io/kubernetes/pkg/volume/util/fs"
@@ -105,28 +104,12 @@ func (cgc *containerGC) fitToStorageLimit(ctx context.Context, pod *v1.Pod, reta
 	if !ok {
 		return retained, nil
 	}
-	stats, err := cgc.client.ListContainerStats(ctx, &runtimeapi.ContainerStatsFilter{LabelSelector: map[string]string{kubelettypes.KubernetesPodUIDLabel: string(pod.UID)}})
-	if err != nil {
-		klog.FromContext(ctx).Error(err, "Failed to get the disk usage of removed containers", "pod", klog.KObj(pod))
-		return retained, nil
-	}
 	available := limit.Value()
 	for _, s := range retained {
-		i := slices.IndexFunc(stats, func(stats *runtimeapi.ContainerStats) bool { return stats.GetAttributes().GetId() == s.ID.ID })
-		if i < 0 {
-			// The runtime does not measure exited containers.
-			excess = append(excess, s)
-			continue
-		}
-		used := int64(stats[i].GetWritableLayer().GetUsedBytes().GetValue())
-		// The second directory has the termination message.
-		for _, dir := range []string{
-			BuildContainerLogsDirectory(cgc.manager.podLogsDirectory, pod.Namespace, pod.Name, pod.UID, s.Name),
-			filepath.Dir(cgc.manager.stopCheckpointPath(pod, s.Name)),
-		} {
-			// After an error, such as a missing directory, the usage is a lower bound.
-			usage, _ := fs.DiskUsage(dir)
-			used += usage.Bytes
+		used, err := cgc.diskUsage(ctx, pod, s)
+		if err != nil {
+			klog.FromContext(ctx).Error(err, "Failed to get the disk usage of removed containers", "pod", klog.KObj(pod))
+			return retained, nil
 		}
 		if used > available {
 			excess = append(excess, s)
@@ -136,4 +119,28 @@ func (cgc *containerGC) fitToStorageLimit(ctx context.Context, pod *v1.Pod, reta
 		}
 	}
 	return fitting, excess
+}
+
+// diskUsage returns the bytes that an exited container uses. They exclude its writable layer if the
+// runtime, like CRI-O, lists no statistics for exited containers.
+func (cgc *containerGC) diskUsage(ctx context.Context, pod *v1.Pod, exited *kubecontainer.Status) (used int64, _ error) {
+	// In CRI-O, a request for the whole pod would wait for each container that is stopping, and block
+	// all deletions on the node in the meantime.
+	stats, err := cgc.client.ListContainerStats(ctx, &runtimeapi.ContainerStatsFilter{Id: exited.ID.ID})
+	if err != nil {
+		return 0, err
+	}
+	for _, s := range stats {
+		used += int64(s.GetWritableLayer().GetUsedBytes().GetValue())
+	}
+	// The second directory has the termination message.
+	for _, dir := range []string{
+		BuildContainerLogsDirectory(cgc.manager.podLogsDirectory, pod.Namespace, pod.Name, pod.UID, exited.Name),
+		filepath.Dir(cgc.manager.stopCheckpointPath(pod, exited.Name)),
+	} {
+		// After an error, such as a missing directory, the usage is a lower bound.
+		usage, _ := fs.DiskUsage(dir)
+		used += usage.Bytes
+	}
+	return used, nil
 }

@@ -17,6 +17,7 @@ limitations under the License.
 package kuberuntime
 
 import (
+	"context"
 	"os"
 	"path/filepath"
 	"testing"
@@ -27,6 +28,7 @@ import (
 	v1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	"k8s.io/apimachinery/pkg/types"
+	internalapi "k8s.io/cri-api/pkg/apis"
 	runtimeapi "k8s.io/cri-api/pkg/apis/runtime/v1"
 	featurestesting "k8s.io/kubernetes/pkg/features/testing"
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
@@ -96,7 +98,8 @@ func TestEvictRetainedContainersOverStorageLimit(t *testing.T) {
 		"over the limit together": {"10Mi", map[string]int{"a": 4, "b": 4, "c": 4}, nil, []string{"a", "b"}},
 		"one is over the limit":   {"10Mi", map[string]int{"a": 12, "b": 4, "c": 4}, nil, []string{"b", "c"}},
 		"logs count":              {"10Mi", map[string]int{"a": 3, "b": 3, "c": 3}, map[string]int{"a": 2}, []string{"a", "b"}},
-		"unknown usage":           {"10Mi", map[string]int{"a": 1, "c": 1}, nil, []string{"a", "c"}},
+		"no statistics":           {"10Mi", nil, nil, []string{"a", "b", "c"}},
+		"only logs are known":     {"10Mi", nil, map[string]int{"a": 4, "b": 4, "c": 4}, []string{"a", "b"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			tCtx := ktesting.Init(t)
@@ -137,4 +140,34 @@ func TestEvictRetainedContainersOverStorageLimit(t *testing.T) {
 			assert.ElementsMatch(t, tc.want, remaining)
 		})
 	}
+}
+
+// statsRecorder collects the containers whose statistics are requested.
+type statsRecorder struct {
+	internalapi.RuntimeService
+	ids []string
+}
+
+func (r *statsRecorder) ListContainerStats(ctx context.Context, filter *runtimeapi.ContainerStatsFilter) ([]*runtimeapi.ContainerStats, error) {
+	selected, err := r.ListContainers(ctx, &runtimeapi.ContainerFilter{Id: filter.Id, PodSandboxId: filter.PodSandboxId, LabelSelector: filter.LabelSelector})
+	for _, c := range selected {
+		r.ids = append(r.ids, c.Id)
+	}
+	return nil, err
+}
+
+// In CRI-O, the statistics of a stopping container block every deletion on the node.
+func TestStorageLimitMeasuresOnlyRetainedContainers(t *testing.T) {
+	tCtx := ktesting.Init(t)
+	runtime, _, m, err := createTestRuntimeManager(tCtx)
+	require.NoError(t, err)
+	pod := makeTestPod("pod", "ns", "uid", []v1.Container{{Name: "retained"}, {Name: "stopping"}})
+	pod.Spec.Containers[0].Resources.Limits = v1.ResourceList{v1.ResourceEphemeralStorage: resource.MustParse("1Gi")}
+	_, containers := makeAndSetFakePod(tCtx, m, runtime, pod)
+	recorder := &statsRecorder{RuntimeService: runtime}
+	m.containerGC.client = recorder
+
+	m.containerGC.fitToStorageLimit(tCtx, pod, []*kubecontainer.Status{{Name: "retained", ID: kubecontainer.ContainerID{ID: containers[0].Id}}})
+
+	assert.Equal(t, []string{containers[0].Id}, recorder.ids)
 }
