@@ -506,6 +506,8 @@
   - pkg/kubelet/kuberuntime/kuberuntime_dynamic_cgroup
   - pkg/kubelet/kuberuntime/kuberuntime_held_resources
   changes:
+    pkg/kubelet/kuberuntime/kuberuntime_container.go:
+    - lacksSandboxResize
     pkg/kubelet/kuberuntime/kuberuntime_manager.go:
     - '"sync"'
     - singleflight

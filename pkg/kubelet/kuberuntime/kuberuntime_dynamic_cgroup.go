@@ -62,7 +62,8 @@ func (m *kubeGenericRuntimeManager) syncPodCgroup(ctx context.Context, pod *v1.P
 
 	// If the write fails, the state of the cgroup is unknown.
 	m.podCgroups.Store(pod.UID, &cm.ResourceConfig{})
-	if changed, _, sandboxID, _ := runtimeutil.PodSandboxChanged(pod, podStatus); !changed {
+	// containerd before 2.3 lacks the call. Each attempt would log an error and count in the metrics.
+	if changed, _, sandboxID, _ := runtimeutil.PodSandboxChanged(pod, podStatus); !changed && !m.lacksSandboxResize.Load() {
 		if err := m.updatePodSandboxResources(ctx, sandboxID, pod, desired); err != nil {
 			return err
 		}
