@@ -115,8 +115,6 @@ type podHistory struct {
 	restartAllUntil time.Time
 	// restartAllCause is the last attempt whose exit matched such a rule.
 	restartAllCause *attempt
-	// restartAllGeneration is the pod's generation when the kubelet last acted on such a rule.
-	restartAllGeneration int64
 	// resetAt is when the kubelet last created a sandbox, or deleted a container for such a rule.
 	resetAt time.Time
 	// initializedAt is the creation of the newest regular container in a Running status.
@@ -678,8 +676,6 @@ func (k *checker) callReturned(c *call, err error) {
 			p.mayBeTerminal = p.mayBeTerminal && p.isComplete()
 		}
 	case a == nil:
-	case c.method == "RemoveContainer" && p.mayRestartAll():
-		p.restartAllGeneration = p.pod.Generation
 	case c.method == "StartContainer" && err != nil:
 		a.startInterrupted = true
 		a.startFailed = true

@@ -22,7 +22,6 @@ import (
 	"fmt"
 	"os"
 	"slices"
-	"time"
 
 	v1 "k8s.io/api/core/v1"
 	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
@@ -199,13 +198,7 @@ func (k *checker) expectPodState(p *podHistory, specs []*specHistory) {
 		k.expectPromptly(p, "G2/StatusLate", fmt.Sprintf("the pod condition Ready=%t", ready), 0)
 	}
 	if p.pod.Status.ObservedGeneration != p.pod.Generation {
-		// This is an exception of G2. After it has restarted all containers, Kubernetes 1.37 queues the
-		// pod of that sync again, which replaces a newer one.
-		var delay time.Duration
-		if p.pod.Generation == p.restartAllGeneration {
-			delay = recoveryBound
-		}
-		k.expectPromptly(p, "G2/StatusLate", fmt.Sprintf("observedGeneration %d", p.pod.Generation), delay)
+		k.expectPromptly(p, "G2/StatusLate", fmt.Sprintf("observedGeneration %d", p.pod.Generation), 0)
 	}
 	isUnstable := slices.ContainsFunc(specs, func(s *specHistory) bool { return !k.isStable(p, s) })
 	if isUnstable || k.usesTooMuchMemory(p) {

@@ -38,7 +38,7 @@ import (
 )
 
 // In a dynamic pod, the actuated state has an entry for exactly the containers that hold resources.
-// Each sync updates the entries. They are checkpointed, and do not depend on the API status.
+// Each sync updates the entries. They are checkpointed, and no value comes from the API status.
 //
 // A container starts or grows only if the pod's total then fits its allocation. A pod therefore
 // never holds more than the larger of its old and new allocations, as during a resize.
@@ -67,8 +67,8 @@ func (m *kubeGenericRuntimeManager) GetHeldResources(pod *v1.Pod) v1.PodSpec {
 	return held
 }
 
-// updateHeldResources updates the actuated state of a dynamic pod.
-func (m *kubeGenericRuntimeManager) updateHeldResources(logger klog.Logger, pod *v1.Pod, podStatus *kubecontainer.PodStatus) {
+// updateHeldResources updates the actuated state of a dynamic pod. reported is its last status.
+func (m *kubeGenericRuntimeManager) updateHeldResources(logger klog.Logger, pod *v1.Pod, podStatus *kubecontainer.PodStatus, reported *v1.PodStatus) {
 	m.InitializeActuatedPod(logger, pod)
 	info, _ := m.actuatedState.GetPodResourceInfo(pod.UID)
 	actuated := info.ContainerResources
@@ -77,15 +77,18 @@ func (m *kubeGenericRuntimeManager) updateHeldResources(logger klog.Logger, pod 
 	for c, kind := range podutil.ContainerIter(&pod.Spec, podutil.InitContainers|podutil.Containers) {
 		status := podStatus.FindContainerStatusByName(c.Name)
 		resources, isActuated := actuated[c.Name]
-		if status == nil || !isActuated {
-			// The container has not started yet.
-			continue
-		}
-		if podStatus.MayBeRunning(status) {
+		switch {
+		case isActuated && status != nil && podStatus.MayBeRunning(status):
 			held[c.Name] = resources
-		} else if isResizableContainer(c, kind) && !isCompleted(logger, pod, podStatus, c) {
+		case !isResizableContainer(c, kind) || !awaitsRestart(logger, pod, podStatus, reported, c):
+			// The container has not started yet, or has completed.
+		case isActuated:
 			// A restart never waits, so the container holds its resources in between.
 			held[c.Name] = withoutIncreases(effectiveResources(pod, c), &resources)
+		case status == nil && isIdle(podStatus):
+			// RestartAllContainers also reruns the completed containers, which have released their
+			// resources. Right after the reset, the whole allocation is available.
+			held[c.Name] = *effectiveResources(pod, c)
 		}
 	}
 	for _, status := range podStatus.TerminatingStatuses() {
@@ -117,6 +120,32 @@ func (m *kubeGenericRuntimeManager) updateHeldResources(logger klog.Logger, pod 
 	if err := m.actuatedState.SetPodResourceInfo(logger, pod.UID, info); err != nil {
 		logger.Error(err, "Failed to checkpoint the actuated resources", "pod", klog.KObj(pod))
 	}
+}
+
+// awaitsRestart returns true if a regular container or sidecar that is not running has had an
+// attempt, and will have another one.
+func awaitsRestart(logger klog.Logger, pod *v1.Pod, podStatus *kubecontainer.PodStatus, reported *v1.PodStatus, c *v1.Container) bool {
+	if podStatus.FindContainerStatusByName(c.Name) != nil {
+		return !isCompleted(logger, pod, podStatus, c)
+	}
+	// The reported status can be that of a removed container with the same name.
+	last := podStatus.Operations.Get(c.Name)
+	if podStatus.HasRemovedContainer(c.Name) || (last != nil && last.Value.Generation != podStatus.AddedContainers[c.Name]) {
+		return false
+	}
+	// The runtime containers can be gone before the restart: RestartAllContainers deletes all of them,
+	// a new sandbox those of sidecars, and garbage collection or an administrator any exited one.
+	s, ok := podutil.GetContainerStatus(reported.ContainerStatuses, c.Name)
+	if !ok {
+		s, _ = podutil.GetContainerStatus(reported.InitContainerStatuses, c.Name)
+	}
+	return s.ContainerID != "" || s.RestartCount > 0 || s.LastTerminationState.Terminated != nil
+}
+
+// isIdle returns true if no container of the pod may be running or has an operation in progress.
+func isIdle(podStatus *kubecontainer.PodStatus) bool {
+	statuses := slices.Concat(podStatus.ContainerStatuses, podStatus.RemovedContainerStatuses)
+	return !slices.ContainsFunc(statuses, podStatus.MayBeRunning) && len(podStatus.Operations.InProgress()) == 0
 }
 
 // isCompleted returns true if the regular container or sidecar has exited and will not restart.
@@ -300,7 +329,8 @@ func (m *kubeGenericRuntimeManager) differsFromAllocation(pod *v1.Pod, podStatus
 	for _, held := range m.GetHeldResources(pod).Containers {
 		// As in any pod, a container that waits for its restart does not need to be resized.
 		status := podStatus.FindContainerStatusByName(held.Name)
-		if status != nil && !podStatus.MayBeRunning(status) && !podStatus.HasOperation(held.Name) {
+		mayBeRunning := status != nil && podStatus.MayBeRunning(status)
+		if !mayBeRunning && !podStatus.HasOperation(held.Name) {
 			continue
 		}
 		if c := kubecontainer.GetContainerSpec(pod, held.Name); c != nil && valuesOf(&held.Resources) != valuesOf(effectiveResources(pod, c)) {

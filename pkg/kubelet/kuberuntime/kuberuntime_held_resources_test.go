@@ -118,9 +118,64 @@ func TestUpdateHeldResources(t *testing.T) {
 	}}
 	status.RemovedContainerStatuses = []*kubecontainer.Status{{Name: "terminating", State: running}, {Name: "terminated", State: exited}}
 
-	m.updateHeldResources(tCtx.Logger(), pod, status)
+	m.updateHeldResources(tCtx.Logger(), pod, status, &v1.PodStatus{})
 	want := []v1.Container{{Name: "restarting", Resources: resources}, {Name: "running", Resources: resources}, {Name: "terminating", Resources: resources}}
 	assert.Equal(t, want, m.GetHeldResources(pod).Containers)
+}
+
+func TestHeldResourcesWithoutRuntimeContainer(t *testing.T) {
+	cpu := v1.ResourceList{v1.ResourceCPU: resource.MustParse("1")}
+	resources := v1.ResourceRequirements{Requests: cpu, Limits: cpu}
+	hasRun := v1.ContainerStatus{ContainerID: "containerd://1"}
+	for name, tc := range map[string]struct {
+		reported                                  v1.ContainerStatus
+		isSidecar, isReleased, isBusy, reusesName bool
+		wantHeld                                  bool
+	}{
+		"never started":           {},
+		"just deleted":            {reported: hasRun, isBusy: true, wantHeld: true},
+		"reported as restarting":  {reported: v1.ContainerStatus{RestartCount: 1}, wantHeld: true},
+		"deleted during backoff":  {reported: v1.ContainerStatus{LastTerminationState: v1.ContainerState{Terminated: &v1.ContainerStateTerminated{}}}, wantHeld: true},
+		"sidecar":                 {reported: hasRun, isSidecar: true, wantHeld: true},
+		"reused name":             {reported: hasRun, reusesName: true},
+		"completed, then reset":   {reported: hasRun, isReleased: true, wantHeld: true},
+		"completed, and replaced": {reported: hasRun, isReleased: true, isBusy: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			tCtx := ktesting.Init(t)
+			_, _, m, err := createTestRuntimeManager(tCtx)
+			require.NoError(t, err)
+			pod := makeTestPod("pod", "ns", "uid", nil)
+			m.InitializeActuatedPod(tCtx.Logger(), pod)
+			if !tc.isReleased {
+				require.NoError(t, m.actuatedState.SetContainerResources(tCtx.Logger(), pod.UID, "a", resources))
+			}
+			tc.reported.Name = "a"
+			var reported v1.PodStatus
+			if tc.isSidecar {
+				pod.Spec.InitContainers = []v1.Container{{Name: "a", Resources: resources, RestartPolicy: new(v1.ContainerRestartPolicyAlways)}}
+				reported.InitContainerStatuses = []v1.ContainerStatus{tc.reported}
+			} else {
+				pod.Spec.Containers = []v1.Container{{Name: "a", Resources: resources}}
+				reported.ContainerStatuses = []v1.ContainerStatus{tc.reported}
+			}
+			status := &kubecontainer.PodStatus{}
+			status.Dynamic = true
+			if tc.isBusy {
+				status.RemovedContainerStatuses = []*kubecontainer.Status{{Name: "old", State: kubecontainer.ContainerStateRunning}}
+			}
+			if tc.reusesName {
+				status.RemovedContainerStatuses = []*kubecontainer.Status{{Name: "a", State: kubecontainer.ContainerStateExited}}
+			}
+
+			m.updateHeldResources(tCtx.Logger(), pod, status, &reported)
+			got, isHeld := m.actuatedState.GetContainerResources(pod.UID, "a")
+			require.Equal(t, tc.wantHeld, isHeld)
+			if isHeld {
+				assert.Equal(t, resources, got)
+			}
+		})
+	}
 }
 
 func TestDiffersFromAllocation(t *testing.T) {
@@ -135,6 +190,7 @@ func TestDiffersFromAllocation(t *testing.T) {
 		"resized":               {state: kubecontainer.ContainerStateRunning, held: "2"},
 		"not yet resized":       {state: kubecontainer.ContainerStateRunning, held: "1", want: true},
 		"waiting for a restart": {state: kubecontainer.ContainerStateExited, held: "1"},
+		"no runtime container":  {held: "1"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			tCtx := ktesting.Init(t)
@@ -142,7 +198,10 @@ func TestDiffersFromAllocation(t *testing.T) {
 			require.NoError(t, err)
 			pod := makeTestPod("pod", "ns", "uid", []v1.Container{{Name: "a", Resources: requests("2")}})
 			require.NoError(t, m.actuatedState.SetContainerResources(tCtx.Logger(), pod.UID, "a", requests(tc.held)))
-			status := &kubecontainer.PodStatus{ContainerStatuses: []*kubecontainer.Status{{Name: "a", State: tc.state}}}
+			status := &kubecontainer.PodStatus{}
+			if tc.state != "" {
+				status.ContainerStatuses = []*kubecontainer.Status{{Name: "a", State: tc.state}}
+			}
 			status.Dynamic = true
 			assert.Equal(t, tc.want, m.differsFromAllocation(pod, status))
 		})

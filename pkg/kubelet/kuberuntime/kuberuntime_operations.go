@@ -87,7 +87,7 @@ func (m *kubeGenericRuntimeManager) PreparePodSync(ctx context.Context, pod *v1.
 	cancelStaleStarts(logger, pod, podStatus)
 	m.shortenStopsOfRemovedContainers(logger, pod, podStatus)
 	podStatus.PendingRestarts = m.pendingRestarts(logger, pod, podStatus, reported)
-	m.updateHeldResources(logger, pod, podStatus)
+	m.updateHeldResources(logger, pod, podStatus, reported)
 	m.updateActuatedVolumes(logger, pod)
 	// The pod cgroup must grow before fitToAllocation lets any container grow.
 	cgroupErr := m.syncPodCgroup(ctx, pod, podStatus, reported)
