@@ -21,7 +21,6 @@ import (
 	"fmt"
 	"slices"
 	"sort"
-	"strings"
 
 	v1 "k8s.io/api/core/v1"
 	utilfeature "k8s.io/apiserver/pkg/util/feature"
@@ -78,7 +77,7 @@ func reportPendingStarts(pod *v1.Pod, podStatus *kubecontainer.PodStatus, apiSta
 		s := &apiStatus.ContainerStatuses[i]
 		reportPendingRestart(podStatus, s)
 		if waiting := s.State.Waiting; waiting != nil && len(waiting.Message) > maxWaitingMessageLength {
-			s.State.Waiting = &v1.ContainerStateWaiting{Reason: waiting.Reason, Message: strings.ToValidUTF8(waiting.Message[:maxWaitingMessageLength], "") + "..."}
+			s.State.Waiting = &v1.ContainerStateWaiting{Reason: waiting.Reason, Message: truncateMessage(waiting.Message, maxWaitingMessageLength)}
 		}
 		if s.State.Waiting == nil || s.ContainerID != "" {
 			continue
