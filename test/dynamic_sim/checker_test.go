@@ -571,7 +571,7 @@ func containerStatuses(pod *v1.Pod) []v1.ContainerStatus {
 func (p *podHistory) status(a *attempt) *v1.ContainerStatus {
 	for _, statuses := range [][]v1.ContainerStatus{p.pod.Status.ContainerStatuses, p.pod.Status.InitContainerStatuses, p.pod.Status.EphemeralContainerStatuses} {
 		for i := range statuses {
-			if strings.TrimPrefix(statuses[i].ContainerID, "containerd://") == a.id {
+			if strings.HasSuffix(statuses[i].ContainerID, "://"+a.id) {
 				return &statuses[i]
 			}
 		}
@@ -618,7 +618,10 @@ func (k *checker) callBegan(c *call) {
 	}
 	if a := k.attempts[c.container]; a != nil && c.isStop() {
 		a.hasStopCall = true
-		p.recentStops = append(p.recentStops[max(len(p.recentStops)-stopSlots+1, 0):], time.Now())
+		// With CRI-O, no stop may wait for another.
+		if !k.w.trace.CRIO {
+			p.recentStops = append(p.recentStops[max(len(p.recentStops)-stopSlots+1, 0):], time.Now())
+		}
 		if !a.isRunning() {
 			needsRestart := !a.sandbox.isReady() || p.hasReasonToRestart(a)
 			if needsRestart && !a.terminalStatusSeen {

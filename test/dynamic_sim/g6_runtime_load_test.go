@@ -42,6 +42,10 @@ const (
 // checkConcurrency checks G6.
 func (k *checker) checkConcurrency(c *call) {
 	rules := map[string]string{"CreateContainer": "G6/TooManyStarts", "StartContainer": "G6/TooManyStarts", "StopContainer": "G6/TooManyStops"}
+	// Only containerd's shim needs a limit on stops.
+	if k.w.trace.CRIO {
+		delete(rules, "StopContainer")
+	}
 	rule := rules[c.method]
 	if rule == "" || k.isRecovering() || !k.pods[c.pod].isDynamic() {
 		return

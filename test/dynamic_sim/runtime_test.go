@@ -90,6 +90,8 @@ type container struct {
 	createdAt, startedAt, sigtermAt, finishedAt time.Time
 	// killAt is the end of the last stop's timeout.
 	killAt time.Time
+	// blocksStats is true once CRI-O waits for the container's exit to get its statistics.
+	blocksStats bool
 
 	memoryUsage   int64
 	failingProbes sets.Set[string]
@@ -212,8 +214,8 @@ func notFound(id string) error {
 	return status.Errorf(codes.NotFound, "%q: not found", id)
 }
 
-// GetContainerEvents reports exits until the runtime or the kubelet crashes. With an odd seed, the
-// runtime has no event stream, so that the kubelet depends on the periodic relist.
+// GetContainerEvents reports exits until the runtime or the kubelet crashes. Without an event
+// stream, the kubelet depends on the periodic relist.
 func (r *runtimeClient) GetContainerEvents(ctx context.Context, events chan *runtimeapi.ContainerEventResponse, _ func(runtimeapi.RuntimeService_GetContainerEventsClient)) error {
 	r.w.mu.Lock()
 	if r.connection.Err() == nil {
@@ -223,7 +225,7 @@ func (r *runtimeClient) GetContainerEvents(ctx context.Context, events chan *run
 	if r.w.trace.CRIO {
 		return io.EOF
 	}
-	if r.w.trace.Seed%2 == 1 {
+	if r.w.trace.hasOldContainerd() {
 		return status.Error(codes.Unimplemented, "no event stream")
 	}
 	stream := make(chan *runtimeapi.ContainerEventResponse, 100)
@@ -248,7 +250,7 @@ func (r *runtimeClient) Close(context.Context) error {
 }
 
 func (r *runtimeClient) Version(context.Context, string) (*runtimeapi.VersionResponse, error) {
-	return &runtimeapi.VersionResponse{Version: "0.1.0", RuntimeName: "containerd", RuntimeVersion: "v2.0.0", RuntimeApiVersion: "v1"}, nil
+	return &runtimeapi.VersionResponse{Version: "0.1.0", RuntimeName: r.w.trace.runtimeName(), RuntimeVersion: "v2.0.0", RuntimeApiVersion: "v1"}, nil
 }
 
 // Status has no latency, because the kubelet holds a mutex during the call. Virtual time does not
@@ -308,7 +310,11 @@ func (r *runtimeClient) stopSandbox(id string) {
 
 func (r *runtimeClient) RemovePodSandbox(ctx context.Context, id string) error {
 	runtime := r.w.runtime
-	return r.serve(ctx, &call{method: "RemovePodSandbox", subject: id}, func() error {
+	call := &call{method: "RemovePodSandbox", subject: id}
+	return r.serve(ctx, call, func() error {
+		if err := runtime.waitForStatsMutex(call); err != nil {
+			return err
+		}
 		r.stopSandbox(id)
 		runtime.containers = slices.DeleteFunc(runtime.containers, func(c *container) bool { return c.sandbox.id == id })
 		runtime.sandboxes = slices.DeleteFunc(runtime.sandboxes, func(s *sandbox) bool { return s.id == id })
@@ -320,6 +326,9 @@ func (r *runtimeClient) UpdatePodSandboxResources(context.Context, *runtimeapi.U
 	r.w.mu.Lock()
 	defer r.w.mu.Unlock()
 	r.w.meter.count("UpdatePodSandboxResources")
+	if r.w.trace.hasOldContainerd() {
+		return nil, status.Error(codes.Unimplemented, "unknown method UpdatePodSandboxResources")
+	}
 	return &runtimeapi.UpdatePodSandboxResourcesResponse{}, nil
 }
 
@@ -498,6 +507,9 @@ func (r *runtimeClient) RemoveContainer(ctx context.Context, id string) error {
 			return errors.New("container is in starting state, can't be removed")
 		}
 		r.w.kill(c)
+		if err := r.w.runtime.waitForStatsMutex(call); err != nil {
+			return err
+		}
 		r.w.runtime.containers = slices.DeleteFunc(r.w.runtime.containers, func(other *container) bool { return other == c })
 		return nil
 	})
@@ -617,12 +629,19 @@ func (r *runtimeClient) ListContainers(ctx context.Context, filter *runtimeapi.C
 }
 
 // ListContainerStats returns nothing. The kubelet then uses the statistics of fakeCadvisor. Only a
-// request for one container, which measures the runtime's latency, takes time.
+// request for one container takes time.
 func (r *runtimeClient) ListContainerStats(ctx context.Context, filter *runtimeapi.ContainerStatsFilter) ([]*runtimeapi.ContainerStats, error) {
 	if filter.GetId() == "" {
 		return nil, nil
 	}
-	return nil, r.serve(ctx, &call{method: "ListContainerStats", subject: filter.Id}, func() error { return nil })
+	call := &call{method: "ListContainerStats", subject: filter.Id}
+	return nil, r.serve(ctx, call, func() error {
+		// CRI-O locks a container from its stop signal to its exit.
+		if c := call.container; r.w.trace.CRIO && c != nil && !c.sigtermAt.IsZero() {
+			c.blocksStats = true
+		}
+		return r.w.runtime.waitForStatsMutex(call)
+	})
 }
 
 func (r *runtimeClient) ReopenContainerLog(context.Context, string) error {
