@@ -61,6 +61,11 @@ var replaceBackoff = wait.Backoff{Steps: 20, Duration: 5 * time.Millisecond, Fac
 // If an added container has the name of one that is being discarded, the methods wait for that name
 // until the context is done.
 //
+// While etcd is near its quota, the API server rejects additions. The methods that add containers
+// then retry until the context is done, and return an error for which IsStorageNearQuota is true.
+// Update and dry runs do not retry. Unless the client comes from NewForConfig, client-go hides each
+// such rejection for 20 seconds.
+//
 // See KEP-5972, "Dynamic Subresource".
 type Client struct {
 	Pods corev1client.PodsGetter
@@ -73,6 +78,12 @@ type Client struct {
 	// container is added. If you pass the container to Apply or Replace again with ReadinessExempt
 	// unset, the exemption ends. Kubernetes 1.38 ignores exemptions.
 	ReadinessExempt bool
+	// Throttled is called once for an addition that has to wait because etcd is near its quota. By
+	// default, Run calls Trace.Waiting. Without either hook, the client logs the explanation.
+	Throttled func(container, explanation string)
+	// ThrottleTimeout limits that wait. Unlike the context, it never cancels a request, whose outcome
+	// would then be unknown. Zero means no limit.
+	ThrottleTimeout time.Duration
 
 	volumes []v1.Volume
 	// NewForConfig sets these fields, which Run needs for attaching and for expiries.
@@ -90,6 +101,7 @@ func NewForConfig(config *rest.Config) (Client, error) {
 	config.QPS = cmp.Or(config.QPS, -1)
 	config.Wrap(c.clock.Wrap)
 	config.Wrap(transport.WrapForWarnings)
+	config.Wrap(transport.WrapForStorageQuota)
 	core, err := corev1client.NewForConfig(config)
 	if err != nil {
 		return Client{}, err
@@ -144,7 +156,7 @@ func (c Client) Apply(ctx context.Context, pod *v1.Pod, containers ...v1.Contain
 		return slices.DeleteFunc(appliedContainers(current, c.FieldManager), isIn(containers))
 	}
 	apply := func() (*v1.Pod, error) { return c.apply(ctx, pod, c.annotationsFor(containers, nil), spec) }
-	return c.retryAfterDiscard(ctx, pod, containers, func() (*v1.Pod, error) { return c.retryRemoval(ctx, pod, removed, apply) })
+	return c.retryAddition(ctx, pod, containers, func() (*v1.Pod, error) { return c.retryRemoval(ctx, pod, removed, apply) })
 }
 
 func (c Client) apply(ctx context.Context, pod *v1.Pod, annotations map[string]string, spec map[string]any) (*v1.Pod, error) {
@@ -232,7 +244,7 @@ func (c Client) remove(ctx context.Context, pod *v1.Pod, r removal) (*v1.Pod, er
 func (c Client) Replace(ctx context.Context, pod *v1.Pod, names []string, containers ...v1.Container) (*v1.Pod, error) {
 	removed := func(*v1.Pod) []string { return slices.DeleteFunc(slices.Clone(names), isIn(containers)) }
 	replace := func() (*v1.Pod, error) { return c.replace(ctx, pod, names, containers, nil) }
-	return c.retryAfterDiscard(ctx, pod, containers, func() (*v1.Pod, error) { return c.retryRemoval(ctx, pod, removed, replace) })
+	return c.retryAddition(ctx, pod, containers, func() (*v1.Pod, error) { return c.retryRemoval(ctx, pod, removed, replace) })
 }
 
 func (c Client) replace(ctx context.Context, pod *v1.Pod, names []string, containers []v1.Container, expiry *time.Time) (*v1.Pod, error) {

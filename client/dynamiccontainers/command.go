@@ -47,9 +47,9 @@ type Command struct {
 	// call attach and return its result. Use it to put a local terminal into raw mode meanwhile.
 	Terminal func(attach func(remotecommand.TerminalSizeQueue) error) error
 
-	// StartTimeout limits the time until the container starts, including the image pull and the wait
-	// for a name that is being discarded. Zero means no limit. To limit the whole call, use its
-	// context.
+	// StartTimeout limits the time until the container starts, including the image pull, and the
+	// waits for a name that is being discarded and for etcd's quota. Zero means no limit. To limit the
+	// whole call, use its context.
 	StartTimeout time.Duration
 	// WaitDelay limits the time for copying the remaining output after a canceled command has
 	// terminated, in case a writer blocks. Zero means no limit.

@@ -128,6 +128,9 @@ func (c Client) prepareRun(ctx context.Context, pod *v1.Pod, cmd Command) (_ *ru
 		}
 	}
 	c.ReadinessExempt = true
+	if c.Throttled == nil {
+		c.Throttled = cmd.Trace.Waiting
+	}
 	r := &run{client: c, cmd: cmd, logger: klog.FromContext(ctx).WithValues("pod", klog.KObj(pod)), pod: pod}
 	r.container, err = cmd.container(pod)
 	if err != nil {

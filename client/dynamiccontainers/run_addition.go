@@ -54,7 +54,10 @@ func (r *run) addTemporary(ctx context.Context, container *v1.Container, holding
 	// container.
 	dryRun := *r
 	dryRun.client.DryRun = true
-	if _, dryRunErr := dryRun.addOnce(ctx, logged); dryRunErr != nil {
+	_, dryRunErr := r.client.retryThrottled(ctx, r.pod, logged.Name, func() (*v1.Pod, error) { return dryRun.addOnce(ctx, logged) })
+	if IsStorageNearQuota(dryRunErr) {
+		return nil, dryRunErr
+	} else if dryRunErr != nil {
 		return nil, err
 	}
 	if pod, err = r.addAttached(ctx, container); !mayBeDeniedByPolicy(err) {
@@ -87,7 +90,7 @@ func mayBeDeniedByPolicy(err error) bool {
 // add adds the container. Unless the error is an *unknownOutcome, the container was not added.
 func (r *run) add(ctx context.Context, container v1.Container) (*v1.Pod, error) {
 	isUnknown := false
-	pod, err := r.client.retryAfterDiscard(ctx, r.pod, []v1.Container{container}, func() (*v1.Pod, error) {
+	pod, err := r.client.retryAddition(ctx, r.pod, []v1.Container{container}, func() (*v1.Pod, error) {
 		pod, err := r.addOnce(ctx, container)
 		// A container that the pod already had is not this one.
 		if err == nil || IsRejected(err) || FindContainer(r.pod.Spec.Containers, container.Name) != nil {
@@ -122,7 +125,8 @@ func (r *run) repeatAddition(ctx context.Context, container v1.Container, err er
 		if getErr == nil && FindContainer(current.Spec.Containers, container.Name) != nil {
 			return current, nil
 		}
-		if err = cmp.Or(getErr, err); IsRejected(err) && !isTransientRejection(err) {
+		// The caller waits for etcd's quota, because that can take minutes.
+		if err = cmp.Or(getErr, err); IsStorageNearQuota(err) || (IsRejected(err) && !isTransientRejection(err)) {
 			return nil, err
 		}
 	}

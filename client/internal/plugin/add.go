@@ -131,7 +131,7 @@ func (o *AddOptions) newCommand(f cmdutil.Factory) *cobra.Command {
 		return o.setWait(value)
 	})
 	cmd.Flags().StringVar(&o.Restart, "restart", o.Restart, i18n.T("The restart policy of the container: Always, OnFailure or Never. The default is that of the pod."))
-	o.updateOptions.addFlags(cmd, "The length of time to wait for a name that is being discarded and, when --wait is set, for the container to start or to be ready.")
+	o.updateOptions.addFlags(cmd, "The length of time to wait for a name that is being discarded, for an etcd that is near its quota and, when --wait is set, for the container to start or to be ready.")
 	o.updateOptions.addOutputFlags(cmd)
 	return cmd
 }
@@ -211,6 +211,8 @@ func (o *AddOptions) Run(ctx context.Context) error {
 			return fmt.Errorf("the name %s is in use until its removed container is discarded: %w", o.Container.Name, err)
 		}
 	}
+	o.reportThrottling()
+	o.Client.ThrottleTimeout = o.Timeout
 	pod, err := o.replace(ctx, nil, *o.Container)
 	if err != nil {
 		return err

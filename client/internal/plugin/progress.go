@@ -54,7 +54,11 @@ func (p *progress) report(name, explanation string) {
 		p.set("")
 		return
 	}
-	p.set(fmt.Sprintf("waiting for container %s: %s", name, explanation))
+	p.set(waitingMessage(name, explanation))
+}
+
+func waitingMessage(name, explanation string) string {
+	return fmt.Sprintf("waiting for container %s: %s", name, explanation)
 }
 
 func (p *progress) set(message string) {

@@ -213,6 +213,7 @@ func (o *RunOptions) Run(ctx context.Context) error {
 		return err
 	}
 	o.warnIfJobIsAffected()
+	o.reportThrottling()
 	progress := newProgress(o.ErrOut)
 	defer progress.stop()
 	cmd := dynamiccontainers.Command{

@@ -55,3 +55,15 @@ func explainWait(pod *corev1.Pod, name string) string {
 	}
 	return dynamiccontainers.Explain(pod, name)
 }
+
+// reportThrottling makes the client say at once that an addition has to wait for etcd. The figures
+// in that message change, so only the first one is printed.
+func (o *updateOptions) reportThrottling() {
+	isSilent := o.Quiet
+	o.Client.Throttled = func(name, explanation string) {
+		if !isSilent {
+			fmt.Fprintln(o.ErrOut, waitingMessage(name, explanation)) //nolint:errcheck
+		}
+		isSilent = true
+	}
+}

@@ -21,6 +21,8 @@ import (
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
+
+	"dynamic-containers/client/internal/transport"
 )
 
 // Config returns the configuration and the current namespace. It loads them from KUBECONFIG, from
@@ -44,6 +46,8 @@ func New() (kubernetes.Interface, string, error) {
 	// The default limit of 5 QPS would throttle a warm pool at three claims per second.
 	config.QPS = 50
 	config.Burst = 100
+	// client-go would silently retry a claim for 20 seconds if etcd is near its quota.
+	config.Wrap(transport.WrapForStorageQuota)
 	client, err := kubernetes.NewForConfig(config)
 	return client, namespace, err
 }

@@ -84,7 +84,8 @@ func New(ctx context.Context, client kubernetes.Interface, namespace string) (*P
 // defaults to Never. Create the volumes with dynamiccontainers.Mount.
 //
 // The container name identifies the claim. A restarted caller that claims with the same name gets
-// the same pod.
+// the same pod. While etcd is near its quota, no pod can be claimed, and Claim returns an error for
+// which dynamiccontainers.IsStorageNearQuota is true.
 func (p *Pool) Claim(ctx context.Context, container v1.Container, volumes ...v1.Volume) (*v1.Pod, error) {
 	if container.RestartPolicy == nil {
 		container.RestartPolicy = ptr.To(v1.ContainerRestartPolicyNever)
