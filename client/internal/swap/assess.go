@@ -51,6 +51,9 @@ func (u *upgrade) assess() {
 	case p.assessed != u.pod.ResourceVersion:
 		u.assessIdle()
 	}
+	if p := u.progress; p.State == Waiting && p.Message == "" {
+		p.Message = p.throttling
+	}
 }
 
 // noteResult stores the result of the previous step, if that step was for this pod.
@@ -60,6 +63,9 @@ func (u *upgrade) noteResult() {
 		return
 	}
 	p.assessed = ""
+	if u.noteThrottling(result) {
+		return
+	}
 	if result.step.checks != nil {
 		u.noteChecks(result)
 		return

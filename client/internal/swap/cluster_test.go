@@ -43,6 +43,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"dynamic-containers/client/dynamiccontainers"
+	"dynamic-containers/client/internal/transport/transporttest"
 )
 
 // The name of an image says how its software behaves.
@@ -138,6 +139,8 @@ type cluster struct {
 	outages map[string]int
 	// drains counts the drain placeholders that the kubelets have allocated.
 	drains int
+	// isNearQuota, if it is set, says whether etcd is near its quota.
+	isNearQuota func() bool
 	// violations has the guarantees that were broken.
 	violations []string
 }
@@ -228,6 +231,9 @@ func isProxy(c v1.Container) bool {
 func (c *cluster) admit(pod, updated *v1.Pod) error {
 	if pod.DeletionTimestamp != nil || pod.Status.Phase == v1.PodFailed {
 		return errors.New("the pod does not accept updates")
+	}
+	if len(updated.Spec.Containers) > len(pod.Spec.Containers) && c.isNearQuota != nil && c.isNearQuota() {
+		return transporttest.StorageNearQuota(70 + c.seconds%10)
 	}
 	sameName := func(a, b v1.Container) bool { return a.Name == b.Name }
 	if pod.Status.Phase == v1.PodPending && !slices.EqualFunc(pod.Spec.Containers, updated.Spec.Containers, sameName) {

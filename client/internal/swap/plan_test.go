@@ -427,6 +427,9 @@ func (j *judge) perform(next *step, halted bool) *result {
 		r.admitted = append(r.admitted, check.pod)
 	}
 	if next.checks != nil {
+		if dynamiccontainers.IsStorageNearQuota(r.err) {
+			j.wait()
+		}
 		return r
 	}
 	if r.err = j.admit(n.pod, next.updated); r.err != nil {

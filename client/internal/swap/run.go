@@ -44,6 +44,8 @@ const (
 	tick = 250 * time.Millisecond
 	// workloadInterval is how often Run gets the workload, which can be scaled at any time.
 	workloadInterval = 5 * time.Second
+	// rejectionDelay is the pause after a rejected update.
+	rejectionDelay = time.Second
 	// outageTimeout is how long Run tolerates an API server that does not answer.
 	outageTimeout = time.Minute
 )
@@ -227,10 +229,18 @@ func (c *Cluster) perform(ctx context.Context, request *Request, next *step) (_ 
 			// Report a missing permission at once.
 			return nil
 		}
+		if dynamiccontainers.IsStorageNearQuota(r.err) {
+			// That can last for minutes, and would block the rollbacks and the leases of all pods.
+			return nil
+		}
 		return r.err
 	})
 	if r.err == nil {
 		return r, pod, nil
+	}
+	if dynamiccontainers.IsStorageNearQuota(r.err) {
+		time.Sleep(rejectionDelay)
+		return r, next.pod, nil
 	}
 	if errors.Is(r.err, dynamiccontainers.ErrNotServed) || strings.Contains(r.err.Error(), `cannot patch resource "pods/dynamic"`) {
 		return nil, nil, r.err
@@ -250,7 +260,7 @@ func (c *Cluster) perform(ctx context.Context, request *Request, next *step) (_ 
 	case pod.ResourceVersion != next.pod.ResourceVersion:
 		return nil, pod, nil
 	case next.checks == nil:
-		time.Sleep(time.Second)
+		time.Sleep(rejectionDelay)
 	}
 	return r, pod, nil
 }

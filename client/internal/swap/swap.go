@@ -193,6 +193,10 @@ type Progress struct {
 	checked *result
 	// copiesResources is true after admission has denied the smallest placeholders.
 	copiesResources bool
+	// throttling is the message of a waiting pod while etcd's quota causes rejections, which throttled
+	// measures.
+	throttling string
+	throttled  stopwatch
 	// skipReason keeps the pod Skipped for the rest of the run.
 	skipReason string
 
