@@ -46,6 +46,9 @@ const (
 	// expiry lets the containers outlast an outage of the API server. After a restart, the broker
 	// removes them without waiting for that.
 	expiry = 24 * time.Hour
+	// throttleTimeout limits the wait for etcd's quota if the client has no stderr for the reason. Ray
+	// kills a launcher whose worker has not registered after a minute.
+	throttleTimeout = 20 * time.Second
 )
 
 type broker struct {
@@ -196,7 +199,7 @@ func (b *broker) run(ctx context.Context, cmd dynamiccontainers.Command) (api.Re
 			isLeftInPod.Store(true)
 		}
 	}
-	exit, err := b.client.Run(ctx, pod, cmd)
+	exit, err := b.clientFor(cmd.Stderr).Run(ctx, pod, cmd)
 	if isLeftInPod.Load() {
 		b.finishRemoval(context.WithoutCancel(ctx), pod, cmd.Container.Name)
 	}
@@ -208,6 +211,20 @@ func (b *broker) run(ctx context.Context, cmd dynamiccontainers.Command) (api.Re
 		return api.Result{Reason: api.ReasonNotStarted}, err
 	}
 	return api.Result{}, err
+}
+
+// clientFor returns a client that never waits silently for etcd's quota. A failure would end a
+// Slurm job, so a command with stderr prints the reason and keeps waiting.
+func (b *broker) clientFor(stderr io.Writer) dynamiccontainers.Client {
+	client := b.client
+	if stderr == nil {
+		client.ThrottleTimeout = throttleTimeout
+		return client
+	}
+	client.Throttled = func(name, explanation string) {
+		_, _ = fmt.Fprintf(stderr, "waiting for container %s: %s\n", name, explanation)
+	}
+	return client
 }
 
 // finishRemoval removes a container after an outage of the API server that has outlasted the

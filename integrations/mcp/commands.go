@@ -39,6 +39,9 @@ const (
 
 	// startTimeout limits the time until a command starts, including the image pull.
 	startTimeout = 2 * time.Minute
+	// throttleTimeout limits the wait for etcd's quota, which can last for minutes. Only the result of
+	// a call can tell the agent the reason.
+	throttleTimeout = 10 * time.Second
 	// defaultTimeout begins when the container starts. It leaves time to start and to stop the
 	// command within the 60 seconds after which the TypeScript SDK cancels a call.
 	defaultTimeout = 45 * time.Second

@@ -76,6 +76,7 @@ func (s *server) run() (err error) {
 	}
 	s.client.FieldManager = "mcp"
 	s.client.ReadinessExempt = true
+	s.client.ThrottleTimeout = throttleTimeout
 
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
