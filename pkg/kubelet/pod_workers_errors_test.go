@@ -19,6 +19,7 @@ package kubelet
 import (
 	"context"
 	"errors"
+	"strings"
 	"testing"
 	"time"
 
@@ -26,6 +27,8 @@ import (
 	"github.com/stretchr/testify/require"
 	v1 "k8s.io/api/core/v1"
 	"k8s.io/component-base/metrics/testutil"
+	"k8s.io/klog/v2"
+	klogtesting "k8s.io/klog/v2/ktesting"
 	featurestesting "k8s.io/kubernetes/pkg/features/testing"
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
 	"k8s.io/kubernetes/pkg/kubelet/metrics"
@@ -126,4 +129,23 @@ func TestFailedOperationsAreCountedOnce(t *testing.T) {
 			assert.Equal(t, tc.want, got, "pod worker errors")
 		})
 	}
+}
+
+func TestRepeatedErrorsAreNotLogged(t *testing.T) {
+	featurestesting.SetDynamicContainersDuringTest(t, true)
+	logger := klogtesting.NewLogger(t, klogtesting.NewConfig(klogtesting.BufferLogs(true)))
+	podWorkers, _, _ := createPodWorkers(logger)
+	result := kubecontainer.PodSyncResult{SyncResults: []*kubecontainer.SyncResult{{Error: &kubecontainer.RepeatedError{Err: errors.New("old failure")}}}}
+	podWorkers.podSyncer.(*podSyncerFuncs).syncPod = func(context.Context, kubetypes.SyncPodType, *v1.Pod, *v1.Pod, *kubecontainer.PodStatus) (bool, func(), error) {
+		return false, nil, result.Error()
+	}
+	for _, result.SyncError = range []error{nil, errors.New("new failure")} {
+		podWorkers.UpdatePod(klog.NewContext(t.Context(), logger), UpdatePodOptions{Pod: podOfContainers("main"), UpdateType: kubetypes.SyncPodSync})
+		drainAllWorkers(podWorkers)
+	}
+
+	output := logger.GetSink().(klogtesting.Underlier).GetBuffer().String()
+	assert.Equal(t, 1, strings.Count(output, "Error syncing pod"))
+	assert.Contains(t, output, "new failure")
+	assert.NotContains(t, output, "old failure")
 }

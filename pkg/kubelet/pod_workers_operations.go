@@ -21,6 +21,7 @@ import (
 
 	v1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
+	utilerrors "k8s.io/apimachinery/pkg/util/errors"
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
 	"k8s.io/kubernetes/pkg/kubelet/metrics"
 	"k8s.io/kubernetes/pkg/kubelet/operations"
@@ -123,6 +124,12 @@ func recordFailedOperations(updateType kubetypes.SyncPodType, collected []*kubec
 			recordPodWorkerError(updateType, op.Value.Result.Error)
 		}
 	}
+}
+
+// withoutRepeatedErrors returns the part of a sync's error to log, or nil. An operation logs its own
+// failure, which every sync then repeats until the retry.
+func withoutRepeatedErrors(err error) error {
+	return utilerrors.FilterOut(err, func(err error) bool { return !kubecontainer.IsNewError(err) })
 }
 
 // recordPodWorkerError counts the error of a sync or an operation, if the error is new.

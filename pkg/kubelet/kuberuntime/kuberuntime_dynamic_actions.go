@@ -17,6 +17,7 @@ limitations under the License.
 package kuberuntime
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -41,6 +42,8 @@ const (
 	// firstStartRetryDelay is the initial delay for the first start of an added container, whose
 	// Secret or ConfigMap is often readable a moment later. It doubles up to operationRetryDelay.
 	firstStartRetryDelay = time.Second
+	// retryEndPeriod is how often failed retries end. See alignEndOfRetry.
+	retryEndPeriod = time.Second
 )
 
 // computeRemovedContainerActions stops the removed containers that may be running, and deletes
@@ -478,21 +481,56 @@ func failureOf(op *kubecontainer.Operation) (_ *kubecontainer.SyncResult, retryA
 	}
 	retryAt, hasOwnBackoff := kubecontainer.MinBackoffExpiration(failure.Error)
 	if !hasOwnBackoff {
-		retryAt = op.EndedAt().Add(retryDelayOf(op.Value))
+		retryAt = op.EndedAt().Add(retryDelayOf(op.Value, op.EndedAt()))
 	}
 	failure.Error = kubecontainer.NewBackoffError(failure.Error, retryAt)
 	return &failure, retryAt
 }
 
 // retryDelayOf returns the time from the end of a failed operation to its retry.
-func retryDelayOf(failed *kubecontainer.ContainerOperation) time.Duration {
-	// A pull is not retried early, because it has a backoff of its own.
-	err := failed.Result.Error
-	isNotCreated := errors.Is(err, ErrCreateContainerConfig) || errors.Is(err, ErrCreateContainer)
-	if isNotCreated && failed.RetryDelay > 0 {
+func retryDelayOf(failed *kubecontainer.ContainerOperation, endedAt time.Time) time.Duration {
+	if isRetriedEarly(failed) {
 		return failed.RetryDelay
 	}
+	// Each retry costs a sync of the whole pod, so added containers all retry at the next multiple of
+	// the delay.
+	if isAddedStart(failed) {
+		return untilNextMultiple(endedAt, operationRetryDelay)
+	}
 	return operationRetryDelay
+}
+
+// isRetriedEarly returns true if a failed start is retried before operationRetryDelay. A pull is
+// not retried early, because it has a backoff of its own.
+func isRetriedEarly(failed *kubecontainer.ContainerOperation) bool {
+	err := failed.Result.Error
+	isNotCreated := errors.Is(err, ErrCreateContainerConfig) || errors.Is(err, ErrCreateContainer)
+	return isNotCreated && failed.RetryDelay > 0 && failed.RetryDelay < operationRetryDelay
+}
+
+// alignEndOfRetry blocks an aligned retry that has failed as before, so that such retries also end
+// together. The end of each would otherwise trigger a sync that has nothing new to report.
+func alignEndOfRetry(ctx context.Context, operation *kubecontainer.ContainerOperation, previous error) {
+	if !isRepeatedFailure(operation, previous) || isRetriedEarly(operation) {
+		return
+	}
+	select {
+	case <-ctx.Done():
+	case <-time.After(untilNextMultiple(time.Now(), retryEndPeriod)):
+	}
+}
+
+func untilNextMultiple(t time.Time, period time.Duration) time.Duration {
+	return t.Truncate(period).Add(period).Sub(t)
+}
+
+// previousFailure returns the error of the attempt that next retries, or nil.
+func previousFailure(podStatus *kubecontainer.PodStatus, next *kubecontainer.ContainerOperation) error {
+	last := podStatus.Operations.Get(next.Name)
+	if last == nil || last.IsCanceled() || !isSameOperation(last.Value, next) {
+		return nil
+	}
+	return last.Value.Result.Error
 }
 
 // nextRetryDelay returns the RetryDelay of a start that is about to begin.

@@ -18,6 +18,7 @@ package kuberuntime
 
 import (
 	"context"
+	"fmt"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -25,6 +26,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	v1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/component-base/metrics/testutil"
 	"k8s.io/klog/v2"
 	featurestesting "k8s.io/kubernetes/pkg/features/testing"
@@ -164,4 +166,32 @@ func TestFailureIsNotCountedAgainBeforeItsRetry(t *testing.T) {
 	got, err := testutil.GetCounterMetricValue(metrics.SyncResultErrors.WithLabelValues("StartContainer"))
 	require.NoError(t, err)
 	assert.Zero(t, got)
+}
+
+func TestRetriesOfAddedContainersAreAligned(t *testing.T) {
+	featurestesting.SetDynamicContainersDuringTest(t, true)
+	synctest.Test(t, func(t *testing.T) {
+		pod := makeTestPod("pod", "ns", "uid", []v1.Container{{Name: "original"}})
+		status := newDynamicStatus()
+		status.AddedContainers = map[string]int64{}
+		retryTime := func(i int) time.Time {
+			failStart(pod, status, i, 117*time.Millisecond)
+			_, retryAt := failureOf(status.Operations.Get(pod.Spec.Containers[i].Name))
+			return retryAt
+		}
+		assert.Equal(t, operationRetryDelay, time.Until(retryTime(0)), "an original container has the delay of a plain pod")
+
+		// The failures are spread over 30 seconds.
+		retries := sets.New[time.Time]()
+		for i := 1; i <= 255; i++ {
+			name := fmt.Sprint("added-", i)
+			pod.Spec.Containers = append(pod.Spec.Containers, v1.Container{Name: name})
+			status.AddedContainers[name] = 2
+			retryAt := retryTime(i)
+			require.Positive(t, time.Until(retryAt))
+			require.LessOrEqual(t, time.Until(retryAt), operationRetryDelay)
+			retries.Insert(retryAt)
+		}
+		assert.Equal(t, 3, retries.Len())
+	})
 }

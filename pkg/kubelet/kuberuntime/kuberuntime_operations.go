@@ -29,9 +29,11 @@ import (
 	"k8s.io/client-go/util/flowcontrol"
 	"k8s.io/component-helpers/podcontainers"
 	runtimeapi "k8s.io/cri-api/pkg/apis/runtime/v1"
+	crierrors "k8s.io/cri-api/pkg/errors"
 	"k8s.io/klog/v2"
 	"k8s.io/kubernetes/pkg/features"
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
+	"k8s.io/kubernetes/pkg/kubelet/images"
 	runtimeutil "k8s.io/kubernetes/pkg/kubelet/kuberuntime/util"
 	"k8s.io/kubernetes/pkg/kubelet/metrics"
 	"k8s.io/kubernetes/pkg/kubelet/operations"
@@ -210,11 +212,13 @@ func runOperation(ctx context.Context, pod *v1.Pod, podStatus *kubecontainer.Pod
 		kubecontainer.OperationLogger(ctx).V(4).Info("Leaving container action to the next sync because the pod has become dynamic", "action", operation.Action)
 		return errInterrupted
 	}
+	previous := previousFailure(podStatus, operation)
 	var err error
 	op := ops.Run(ctx, operation.Name, operation, func(ctx context.Context, op *kubecontainer.Operation) {
 		logOperationBegin(ctx, operation)
 		err = run(ctx, op)
-		logOperationEnd(ctx, operation)
+		logOperationEnd(ctx, operation, previous)
+		alignEndOfRetry(ctx, operation, previous)
 	})
 	if podStatus.Dynamic {
 		return nil
@@ -247,17 +251,40 @@ func logOperationBegin(ctx context.Context, operation *kubecontainer.ContainerOp
 	}
 }
 
-// logOperationEnd omits the message of a failure, which can quote the container's spec.
-func logOperationEnd(ctx context.Context, operation *kubecontainer.ContainerOperation) {
+// logOperationEnd logs the result of an operation. previous is the error of the attempt that the
+// operation retries, or nil.
+func logOperationEnd(ctx context.Context, operation *kubecontainer.ContainerOperation, previous error) {
 	logger := kubecontainer.OperationLogger(ctx)
 	switch {
 	case operations.IsCanceled(ctx):
 		logger.V(4).Info("Container operation was canceled", "action", operation.Action, "reason", context.Cause(ctx))
-	case operation.Result.Error != nil:
-		logger.V(4).Info("Container operation failed", "action", operation.Action, "err", operation.Result.Error)
-	default:
+	case operation.Result.Error == nil:
 		logger.V(4).Info("Container operation succeeded", "action", operation.Action)
+	case isRepeatedFailure(operation, previous):
+		// A pod can have hundreds of added containers that cannot start.
+		logger.V(4).Info("Container operation failed again", "action", operation.Action, "err", operation.Result.Error)
+	default:
+		logger.Error(operation.Result.Error, "Container operation failed", "action", operation.Action, "containerMessage", operation.Result.Message)
 	}
+}
+
+// isRepeatedFailure returns true if the start of an added container has failed for the same reason
+// as the previous attempt. The messages can still differ, for example in a container ID.
+func isRepeatedFailure(operation *kubecontainer.ContainerOperation, previous error) bool {
+	current := operation.Result.Error
+	if current == nil || !isAddedStart(operation) {
+		return false
+	}
+	// A pull that keeps failing alternates with its backoff.
+	if isPullError(previous) && isPullError(current) {
+		return true
+	}
+	return errors.Is(current, previous)
+}
+
+func isPullError(err error) bool {
+	pullErrors := []error{images.ErrImagePull, images.ErrImagePullBackOff, crierrors.ErrRegistryUnavailable, crierrors.ErrSignatureValidationFailed}
+	return slices.ContainsFunc(pullErrors, func(target error) bool { return errors.Is(err, target) })
 }
 
 func newOperation(action kubecontainer.SyncAction, name string, id kubecontainer.ContainerID) *kubecontainer.ContainerOperation {
@@ -283,6 +310,11 @@ func newStartOperation(pod *v1.Pod, podStatus *kubecontainer.PodStatus, spec *st
 		start.Resources = effectiveResources(pod, c)
 	}
 	return start
+}
+
+// isAddedStart returns true if the operation starts an added container.
+func isAddedStart(operation *kubecontainer.ContainerOperation) bool {
+	return operation.Action == kubecontainer.StartContainer && operation.Generation != 0
 }
 
 // runStop stops a container through runOperation.

@@ -19,6 +19,7 @@ package kuberuntime
 import (
 	"context"
 	"fmt"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -31,6 +32,7 @@ import (
 	"k8s.io/klog/v2/ktesting"
 	featurestesting "k8s.io/kubernetes/pkg/features/testing"
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
+	"k8s.io/kubernetes/pkg/kubelet/images"
 	"k8s.io/kubernetes/pkg/kubelet/operations"
 )
 
@@ -126,4 +128,31 @@ func TestOperationsOfOtherPodsLogNothing(t *testing.T) {
 
 	require.NoError(t, err)
 	assert.Empty(t, output())
+}
+
+func TestFailedStartsAreLogged(t *testing.T) {
+	failures := []error{images.ErrImagePull, images.ErrImagePullBackOff, images.ErrImagePull, ErrCreateContainerConfig, ErrCreateContainerConfig, ErrCreateContainer}
+	for name, want := range map[string]int{"original": len(failures), "added": 3} {
+		t.Run(name, func(t *testing.T) {
+			logger, output := newBufferedLogger(t)
+			synctest.Test(t, func(t *testing.T) {
+				pod := makeTestPod("pod", "ns", "uid", []v1.Container{{Name: name}})
+				status := newDynamicStatus()
+				status.AddedContainers = map[string]int64{"added": 2}
+				status.Operations = operations.NewTracker[*kubecontainer.ContainerOperation](func() {})
+				status.Operations.Detach()
+				for i, err := range failures {
+					start := newStartOperation(pod, status, containerStartSpec(&pod.Spec.Containers[0]))
+					require.NoError(t, runOperation(klog.NewContext(t.Context(), logger), pod, status, start, nil, func(context.Context, *kubecontainer.Operation) error {
+						start.Result.Fail(err, fmt.Sprint("attempt ", i))
+						return err
+					}))
+					time.Sleep(retryEndPeriod)
+					synctest.Wait()
+					status.Operations.Collect(time.Now())
+				}
+			})
+			assert.Equal(t, want, strings.Count(output(), "ERROR Container operation failed"))
+		})
+	}
 }
