@@ -31,8 +31,61 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
+	"testing"
 	"time"
+
+	"dynamic-containers/client/e2e/framework"
 )
+
+// startPullingPod starts a registry, and a pod on a node whose added containers have their own pull
+// backoff and rate.
+func startPullingPod(f *fixture) (_ *registry, podName string) {
+	registry := startRegistry(f, "")
+	pod := f.Start(framework.NewPod("main"))
+	if !strings.Contains(f.kubectl("get", "node", pod.Spec.NodeName, "-o=jsonpath={.status.nodeInfo.kubeletVersion}"), "+dynamic") {
+		f.T.Skip("requires the patched kubelet")
+	}
+	return registry, pod.Name
+}
+
+func TestRunAfterFailedPull(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	registry, pod := startPullingPod(f)
+	// The default pull policy of this tag is Always.
+	image, _ := registry.push("latest", "busybox")
+	for range 3 {
+		registry.isDown.Store(true)
+		f.expectPlugin(125, "500 Internal Server Error", "run", pod, "--image="+image, "--", "true")
+		registry.isDown.Store(false)
+		f.expectPlugin(0, "^pulled\n", "run", pod, "--image="+image, "--", "echo", "pulled")
+	}
+}
+
+// The kubelet's default for registryBurst is 10.
+func TestRunBeyondRegistryBurst(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	registry, pod := startPullingPod(f)
+	// With the image on the node, the pulls are fast. Pulls of different tags are not shared.
+	var images []string
+	for i := range 20 {
+		image, _ := registry.push(fmt.Sprint("tag-", i), "busybox")
+		images = append(images, image)
+	}
+	f.expectPlugin(0, "", "run", pod, "--image="+images[0], "--", "true")
+
+	var commands sync.WaitGroup
+	for _, image := range images {
+		commands.Go(func() {
+			if _, stderr, exitCode := f.plugin("imagePullPolicy: Always", "run", pod, "--image="+image, "-f", "-", "--", "true"); exitCode != 0 {
+				t.Errorf("%s: got exit code %d, want 0:\n%s", image, exitCode, stderr)
+			}
+		})
+	}
+	commands.Wait()
+}
 
 const manifestType = "application/vnd.oci.image.manifest.v1+json"
 
@@ -44,6 +97,8 @@ type registry struct {
 	credentials string
 	// contents has the manifests by tag and digest, and the blobs by digest.
 	contents sync.Map
+	// isDown makes all requests fail.
+	isDown atomic.Bool
 }
 
 func startRegistry(f *fixture, credentials string) *registry {
@@ -58,6 +113,10 @@ func startRegistry(f *fixture, credentials string) *registry {
 }
 
 func (r *registry) ServeHTTP(w http.ResponseWriter, request *http.Request) {
+	if r.isDown.Load() {
+		w.WriteHeader(http.StatusInternalServerError)
+		return
+	}
 	if user, password, _ := request.BasicAuth(); r.credentials != "" && user+":"+password != r.credentials {
 		w.Header().Set("WWW-Authenticate", `Basic realm="test"`)
 		w.WriteHeader(http.StatusUnauthorized)

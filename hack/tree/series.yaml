@@ -403,7 +403,8 @@
     kubelet: share and limit the image pulls of a pod
 
     Added containers start concurrently. Their pod must neither pull one image many times nor fill
-    the node's pull queue. A pull that a removal cancels is not a failure.
+    the node's pull queue. A pull that a removal cancels is not a failure. Added containers have their
+    own pull backoff, and wait for registryPullQPS instead of failing.
 
     Upstream: carried
   files:

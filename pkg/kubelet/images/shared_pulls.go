@@ -31,9 +31,9 @@ import (
 // lateImageDelay is how long the runtime may still complete a pull after its cancellation.
 const lateImageDelay = 5 * time.Second
 
-// sharePull calls pull, unless the pod is already pulling the image. In that case, it returns the
-// result of that pull, so that one failure counts once for the backoff. If the first caller is
-// canceled, another caller pulls again.
+// sharePull calls pull, unless a container with the same pullKey is already pulling. In that case,
+// it returns the result of that pull, so that one failure counts once for the backoff. If the first
+// caller is canceled, another caller pulls again.
 //
 // sharePull returns as soon as the caller's operation is canceled, even if the pull is still queued
 // behind another one. Without the DynamicContainers feature gate, sharePull only calls pull.
@@ -43,9 +43,13 @@ func (m *imageManager) sharePull(ctx context.Context, podUID types.UID, image st
 	}
 	type result struct{ imageRef, message string }
 	logger := kubecontainer.OperationLogger(ctx)
+	key := pullKey(ctx, podUID, image)
 	for ctx.Err() == nil {
 		logger.V(4).Info("Waiting for an image pull, which the containers of the pod share", "image", image)
-		shared := m.sharedPulls.DoChan(string(podUID)+"_"+image, func() (any, error) {
+		shared := m.sharedPulls.DoChan(key, func() (any, error) {
+			if err := m.waitAfterFailedPull(ctx, key, image); err != nil {
+				return result{}, err
+			}
 			logger.V(4).Info("Pulling image on behalf of all containers of the pod that wait for it", "image", image)
 			previousRef, lookupErr := m.imageService.GetImageRef(context.WithoutCancel(ctx), spec)
 			imageRef, message, err := pull()
@@ -57,6 +61,10 @@ func (m *imageManager) sharePull(ctx context.Context, podUID types.UID, image st
 		})
 		select {
 		case r := <-shared:
+			if errors.Is(r.Err, ErrImagePullBackOff) && isForNewContainer(ctx) {
+				// The backoff applies only to the first caller.
+				continue
+			}
 			if !errors.Is(r.Err, operations.ErrCanceled) {
 				return r.Val.(result).imageRef, r.Val.(result).message, r.Err
 			}

@@ -18,17 +18,22 @@ package kuberuntime
 
 import (
 	"context"
+	"errors"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	v1 "k8s.io/api/core/v1"
+	"k8s.io/client-go/tools/record"
 	"k8s.io/client-go/util/flowcontrol"
 	internalapi "k8s.io/cri-api/pkg/apis"
 	runtimeapi "k8s.io/cri-api/pkg/apis/runtime/v1"
+	"k8s.io/kubernetes/pkg/credentialprovider"
 	featurestesting "k8s.io/kubernetes/pkg/features/testing"
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
+	"k8s.io/kubernetes/pkg/kubelet/images"
+	"k8s.io/kubernetes/pkg/kubelet/images/pullmanager"
 	"k8s.io/kubernetes/pkg/kubelet/operations"
 	"k8s.io/kubernetes/test/utils/ktesting"
 )
@@ -150,4 +155,36 @@ func TestRemovalDoesNotCancelRuntimeCalls(t *testing.T) {
 			assert.Equal(t, map[string]error{"CreateContainer": nil, "StartContainer": nil}, contextErrors)
 		})
 	}
+}
+
+func TestOnlyNewContainersPullDespiteBackoff(t *testing.T) {
+	featurestesting.SetDynamicContainersDuringTest(t, true)
+	tCtx := ktesting.Init(t)
+	runtime, imageService, m, err := createTestRuntimeManager(tCtx)
+	require.NoError(t, err)
+	m.runtimeHelper = &fakeStopHelper{RuntimeHelper: m.runtimeHelper, dir: t.TempDir()}
+	m.imagePuller = images.NewImageManager(&record.FakeRecorder{}, &credentialprovider.BasicDockerKeyring{}, m, &pullmanager.NoopImagePullManager{},
+		flowcontrol.NewBackOff(time.Hour, time.Hour), false, nil, 0, 0, &fakePodPullingTimeRecorder{})
+	pod := makeTestPod("pod", "ns", "uid", []v1.Container{{Name: "main", Image: "busybox"}})
+	makeAndSetFakePod(tCtx, m, runtime, pod)
+	ops := operations.NewTracker[*kubecontainer.ContainerOperation](func() {})
+	added := map[string]int64{}
+	start := func(name string) error {
+		added[name] = 2
+		spec := containerStartSpec(&v1.Container{Name: name})
+		require.NoError(t, m.runStart(tCtx, pod, listDynamicPod(tCtx, m, pod, added, ops), spec, flowcontrol.NewBackOff(time.Second, time.Minute), nil,
+			func(ctx context.Context, result *kubecontainer.SyncResult) error {
+				sandbox := &runtimeapi.PodSandboxConfig{Metadata: &runtimeapi.PodSandboxMetadata{}}
+				_, result.Message, result.Error = m.imagePuller.EnsureImageExists(ctx, &v1.ObjectReference{}, pod, "busybox", nil, sandbox, "", v1.PullAlways)
+				return result.Error
+			}))
+		waitForOperations(tCtx, ops)
+		return ops.Get(name).Value.Result.Error
+	}
+
+	imageService.InjectError("PullImage", errors.New("internal server error"))
+	require.ErrorIs(t, start("first"), images.ErrImagePull)
+	require.ErrorIs(t, start("first"), images.ErrImagePullBackOff)
+	require.NoError(t, start("second"))
+	require.NoError(t, start("first"))
 }

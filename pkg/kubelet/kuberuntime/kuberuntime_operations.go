@@ -361,6 +361,9 @@ func (m *kubeGenericRuntimeManager) runStart(ctx context.Context, pod *v1.Pod, p
 	operation := newStartOperation(pod, podStatus, spec)
 	operation.RetryDelay = nextRetryDelay(podStatus, operation)
 	isNew := isNewContainer(pod, podStatus, spec)
+	if isAddedStart(operation) {
+		ctx = images.ForAddedContainer(ctx, isNew && !isPullError(previousFailure(podStatus, operation)))
+	}
 	resetBackoff := func() { backOff.DeleteEntry(GetBackoffKey(pod, spec.container)) }
 	if isNew || failedInPreviousSandbox(podStatus, operation) {
 		resetBackoff()
