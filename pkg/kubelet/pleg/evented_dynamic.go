@@ -81,25 +81,22 @@ func (r reconnectingRuntime) GetContainerEvents(ctx context.Context, events chan
 	case <-r.subscribed:
 	}
 	initial := wait.Backoff{Duration: 250 * time.Millisecond, Factor: 2, Steps: math.MaxInt, Cap: maxReconnectDelay}
-	for backoff := initial; ; {
+	backoff := initial
+	return wait.DelayFunc(backoff.Step).Until(ctx, true, true, func(ctx context.Context) (bool, error) {
 		began := time.Now()
 		err := r.RuntimeService.GetContainerEvents(ctx, events, connected)
 		if status.Code(err) == codes.Unimplemented {
-			return err
+			return false, err
 		}
 		// Unless its events are enabled, CRI-O ends the stream at once.
 		if errors.Is(err, io.EOF) && time.Since(began) < time.Second {
-			return err
+			return false, err
 		}
+		// Backoff.DelayWithReset would also reset the delay while the runtime stays down.
 		if time.Since(began) > maxReconnectDelay {
 			backoff = initial
 		}
-		delay := backoff.Step()
-		klog.FromContext(ctx).V(4).Info("Container event stream ended, will reconnect", "retryAfter", delay, "err", err)
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(delay):
-		}
-	}
+		klog.FromContext(ctx).V(4).Info("Container event stream ended, will reconnect", "retryAfter", backoff.Duration, "err", err)
+		return false, nil
+	})
 }
