@@ -188,3 +188,25 @@ func TestOnlyNewContainersPullDespiteBackoff(t *testing.T) {
 	require.NoError(t, start("second"))
 	require.NoError(t, start("first"))
 }
+
+// The pod can become dynamic before the sync has restarted its containers.
+func TestSandboxStopCheckpointsRestarts(t *testing.T) {
+	featurestesting.SetDynamicContainersDuringTest(t, true)
+	tCtx := ktesting.Init(t)
+	m := &kubeGenericRuntimeManager{runtimeHelper: &fakeStopHelper{dir: t.TempDir()}}
+	pod := makeTestPod("pod", "ns", "uid", []v1.Container{{Name: "a"}, {Name: "never", RestartPolicy: new(v1.ContainerRestartPolicyNever)}})
+	pod.Spec.RestartPolicy = v1.RestartPolicyOnFailure
+	status := &kubecontainer.PodStatus{}
+	for _, c := range pod.Spec.Containers {
+		status.ContainerStatuses = append(status.ContainerStatuses, &kubecontainer.Status{
+			Name: c.Name, ID: kubecontainer.ContainerID{ID: c.Name}, State: kubecontainer.ContainerStateRunning,
+		})
+	}
+
+	m.prepareSandboxStop(tCtx, pod, status)
+
+	for _, s := range status.ContainerStatuses {
+		s.State = kubecontainer.ContainerStateExited
+	}
+	assert.Equal(t, []string{"a"}, m.pendingRestarts(tCtx.Logger(), pod, status, &pod.Status).UnsortedList())
+}

@@ -20,10 +20,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	apiequality "k8s.io/apimachinery/pkg/api/equality"
+	crierrors "k8s.io/cri-api/pkg/errors"
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
+	"k8s.io/kubernetes/pkg/kubelet/images"
 )
 
 const (
@@ -144,4 +147,23 @@ func isSameOperation(a, b *kubecontainer.ContainerOperation) bool {
 	// The image and the resources are all that can change within a generation.
 	isSameSpec := a.Generation == b.Generation && a.Container.Image == b.Container.Image && apiequality.Semantic.DeepEqual(a.Resources, b.Resources)
 	return isSameSpec && a.SandboxID == b.SandboxID
+}
+
+// isRepeatedFailure returns true if the start of an added container has failed for the same reason
+// as the previous attempt. The messages can still differ, for example in a container ID.
+func isRepeatedFailure(operation *kubecontainer.ContainerOperation, previous error) bool {
+	current := operation.Result.Error
+	if current == nil || !isAddedStart(operation) {
+		return false
+	}
+	// A pull that keeps failing alternates with its backoff.
+	if isPullError(previous) && isPullError(current) {
+		return true
+	}
+	return errors.Is(current, previous)
+}
+
+func isPullError(err error) bool {
+	pullErrors := []error{images.ErrImagePull, images.ErrImagePullBackOff, crierrors.ErrRegistryUnavailable, crierrors.ErrSignatureValidationFailed}
+	return slices.ContainsFunc(pullErrors, func(target error) bool { return errors.Is(err, target) })
 }

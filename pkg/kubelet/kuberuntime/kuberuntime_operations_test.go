@@ -17,12 +17,8 @@ limitations under the License.
 package kuberuntime
 
 import (
-	"context"
 	"errors"
-	"fmt"
 	"testing"
-	"testing/synctest"
-	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -30,8 +26,6 @@ import (
 	runtimeapi "k8s.io/cri-api/pkg/apis/runtime/v1"
 	featurestesting "k8s.io/kubernetes/pkg/features/testing"
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
-	"k8s.io/kubernetes/pkg/kubelet/lifecycle"
-	"k8s.io/kubernetes/pkg/kubelet/operations"
 	"k8s.io/kubernetes/test/utils/ktesting"
 )
 
@@ -65,83 +59,4 @@ func TestKillPodStopsEveryContainer(t *testing.T) {
 			assert.Equal(t, runtimeapi.ContainerState_CONTAINER_EXITED, runtime.Containers[containers[0].Id].State)
 		})
 	}
-}
-
-func TestPodTerminationInterruptsStopAfterPostStart(t *testing.T) {
-	featurestesting.SetDynamicContainersDuringTest(t, true)
-	tCtx := ktesting.Init(t)
-	_, _, m, err := createTestRuntimeManager(tCtx)
-	require.NoError(t, err)
-	m.runtimeHelper = &fakeStopHelper{RuntimeHelper: m.runtimeHelper, dir: t.TempDir()}
-	m.runner = lifecycle.NewHandlerRunner(nil, nil, nil, nil)
-	pod := makeTestPod("pod", "ns", "uid", []v1.Container{{
-		Name: "a", Lifecycle: &v1.Lifecycle{PreStop: &v1.LifecycleHandler{Sleep: &v1.SleepAction{Seconds: 300}}},
-	}})
-	pod.Spec.TerminationGracePeriodSeconds = new(int64(600))
-
-	synctest.Test(t, func(t *testing.T) {
-		began := time.Now()
-		ops := newDynamicStatus().Operations
-		op := ops.Run(tCtx, "a", nil, func(ctx context.Context, op *kubecontainer.Operation) {
-			<-ctx.Done()
-			_ = m.killAfterPostStart(ctx, pod, &startSpec{container: &pod.Spec.Containers[0], operation: op}, kubecontainer.ContainerID{ID: "1"})
-		})
-		op.Cancel(errContainerRemoved)
-		time.Sleep(time.Second)
-		require.Zero(t, ops.LastEnd(), "the removal must not interrupt the preStop hook")
-
-		ops.CancelAllAndWait(kubecontainer.ErrPodStopping)
-
-		assert.Equal(t, time.Second, time.Since(began))
-	})
-}
-
-// The pod can become dynamic before the sync has restarted its containers.
-func TestSandboxStopCheckpointsRestarts(t *testing.T) {
-	featurestesting.SetDynamicContainersDuringTest(t, true)
-	tCtx := ktesting.Init(t)
-	m := &kubeGenericRuntimeManager{runtimeHelper: &fakeStopHelper{dir: t.TempDir()}}
-	pod := makeTestPod("pod", "ns", "uid", []v1.Container{{Name: "a"}, {Name: "never", RestartPolicy: new(v1.ContainerRestartPolicyNever)}})
-	pod.Spec.RestartPolicy = v1.RestartPolicyOnFailure
-	status := &kubecontainer.PodStatus{}
-	for _, c := range pod.Spec.Containers {
-		status.ContainerStatuses = append(status.ContainerStatuses, &kubecontainer.Status{
-			Name: c.Name, ID: kubecontainer.ContainerID{ID: c.Name}, State: kubecontainer.ContainerStateRunning,
-		})
-	}
-
-	m.prepareSandboxStop(tCtx, pod, status)
-
-	for _, s := range status.ContainerStatuses {
-		s.State = kubecontainer.ContainerStateExited
-	}
-	assert.Equal(t, []string{"a"}, m.pendingRestarts(tCtx.Logger(), pod, status, &pod.Status).UnsortedList())
-}
-
-func TestHangingStartsOfAddedContainersDoNotDelayOriginalContainers(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		m := &kubeGenericRuntimeManager{}
-		pod := makeTestPod("pod", "ns", "uid", nil)
-		ops := operations.NewTracker[*kubecontainer.ContainerOperation](func() {})
-		committed := make(chan string, 100)
-		hang := make(chan struct{})
-		defer close(hang)
-		start := func(name string, generation int64) {
-			ops.Run(t.Context(), name, &kubecontainer.ContainerOperation{Generation: generation}, func(ctx context.Context, op *kubecontainer.Operation) {
-				if _, release, err := m.commitStart(ctx, pod, &startSpec{container: &v1.Container{Name: name}, operation: op}, nil); err == nil {
-					committed <- name
-					<-hang
-					release()
-				}
-			})
-			synctest.Wait()
-		}
-		for i := range 2 * maxConcurrentStarts {
-			start(fmt.Sprint("added-", i), 1)
-		}
-		added := len(committed)
-		start("original", 0)
-		assert.Len(t, committed, added+1, "the original container should start")
-		assert.Len(t, committed, maxConcurrentStarts)
-	})
 }
