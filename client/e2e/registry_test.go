@@ -35,18 +35,21 @@ import (
 	"testing"
 	"time"
 
+	v1 "k8s.io/api/core/v1"
+
+	"dynamic-containers/client/dynamiccontainers"
 	"dynamic-containers/client/e2e/framework"
 )
 
 // startPullingPod starts a registry, and a pod on a node whose added containers have their own pull
 // backoff and rate.
-func startPullingPod(f *fixture) (_ *registry, podName string) {
+func startPullingPod(f *fixture) (*registry, *v1.Pod) {
 	registry := startRegistry(f, "")
 	pod := f.Start(framework.NewPod("main"))
 	if !strings.Contains(f.kubectl("get", "node", pod.Spec.NodeName, "-o=jsonpath={.status.nodeInfo.kubeletVersion}"), "+dynamic") {
 		f.T.Skip("requires the patched kubelet")
 	}
-	return registry, pod.Name
+	return registry, pod
 }
 
 func TestRunAfterFailedPull(t *testing.T) {
@@ -57,34 +60,33 @@ func TestRunAfterFailedPull(t *testing.T) {
 	image, _ := registry.push("latest", "busybox")
 	for range 3 {
 		registry.isDown.Store(true)
-		f.expectPlugin(125, "500 Internal Server Error", "run", pod, "--image="+image, "--", "true")
+		f.expectPlugin(125, "500 Internal Server Error", "run", pod.Name, "--image="+image, "--", "true")
 		registry.isDown.Store(false)
-		f.expectPlugin(0, "^pulled\n", "run", pod, "--image="+image, "--", "echo", "pulled")
+		f.expectPlugin(0, "^pulled\n", "run", pod.Name, "--image="+image, "--", "echo", "pulled")
 	}
 }
 
 // The kubelet's default for registryBurst is 10.
-func TestRunBeyondRegistryBurst(t *testing.T) {
+func TestPullsBeyondRegistryBurst(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
 	registry, pod := startPullingPod(f)
-	// With the image on the node, the pulls are fast. Pulls of different tags are not shared.
-	var images []string
-	for i := range 20 {
-		image, _ := registry.push(fmt.Sprint("tag-", i), "busybox")
-		images = append(images, image)
+	// Pulls of different tags are not shared. Those of missing tags exceed the rate on any node.
+	var containers []v1.Container
+	for i := range 30 {
+		containers = append(containers, v1.Container{Name: fmt.Sprint("missing-", i), Image: fmt.Sprint(registry.repository, ":missing-", i)})
 	}
-	f.expectPlugin(0, "", "run", pod, "--image="+images[0], "--", "true")
+	image, _ := registry.push("latest", "busybox")
+	client := dynamiccontainers.Client{Pods: f.Client.CoreV1()}
+	pod, err := client.Add(t.Context(), pod, containers...)
+	f.Must(err)
 
-	var commands sync.WaitGroup
-	for _, image := range images {
-		commands.Go(func() {
-			if _, stderr, exitCode := f.plugin("imagePullPolicy: Always", "run", pod, "--image="+image, "-f", "-", "--", "true"); exitCode != 0 {
-				t.Errorf("%s: got exit code %d, want 0:\n%s", image, exitCode, stderr)
-			}
-		})
+	f.expectPlugin(0, "^pulled\n", "run", pod.Name, "--image="+image, "--", "echo", "pulled")
+	for _, c := range containers {
+		if pod, err = client.Wait(t.Context(), pod, c.Name, dynamiccontainers.Started); !strings.Contains(fmt.Sprint(err), "not found") {
+			t.Errorf("got %v, want the response of the registry", err)
+		}
 	}
-	commands.Wait()
 }
 
 const manifestType = "application/vnd.oci.image.manifest.v1+json"
