@@ -126,8 +126,8 @@ func recordFailedOperations(updateType kubetypes.SyncPodType, collected []*kubec
 	}
 }
 
-// withoutRepeatedErrors returns the part of a sync's error to log, or nil. An operation logs its own
-// failure, which every sync then repeats until the retry.
+// withoutRepeatedErrors returns the part of a sync's error to log, or nil. An operation logs its
+// own failure, which every sync then repeats until the retry.
 func withoutRepeatedErrors(err error) error {
 	return utilerrors.FilterOut(err, func(err error) bool { return !kubecontainer.IsNewError(err) })
 }
