@@ -15,7 +15,7 @@ limitations under the License.
 */
 
 // The steps command runs the steps of a job in a running pod, each in its own container. See
-// docs/tasks/run-job-steps.md.
+// docs/tasks/tutorial.md.
 //
 // Note: the example only works with the code within the same release/branch.
 package main
