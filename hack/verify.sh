@@ -141,7 +141,7 @@ verify::fork() {
 }
 
 # verify::headings checks the headings by which the life cycle suite finds its commands. The other
-# suites that run pages do not depend on the text of a heading.
+# suites that run pages depend on no exact heading.
 verify::headings() {
   local OUT=${REPO_ROOT}/_output/headings
   source "${REPO_ROOT}/hack/testing/lifecycle/pages.sh"

@@ -66,7 +66,7 @@ func TestLateSecret(t *testing.T) {
 	}
 }
 
-// This is the recipe in docs/tasks/create-warm-pool.md.
+// This is the recipe in docs/tasks/recipes.md.
 func TestPullSecretThatIsCreatedLater(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)

@@ -15,7 +15,7 @@ limitations under the License.
 */
 
 // The warmpool command runs a workload in an idle pod and prints the startup latency. See
-// docs/tasks/create-warm-pool.md.
+// docs/tasks/recipes.md.
 //
 // Note: the example only works with the code within the same release/branch.
 package main

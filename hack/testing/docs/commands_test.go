@@ -20,10 +20,12 @@ package docs
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -91,21 +93,50 @@ func requireCluster(t *testing.T) string {
 	return root
 }
 
-// TestCommands runs each page as one script. The test fails if any command fails, or if the output
-// of a code block differs from the text block that follows it.
-func TestCommands(t *testing.T) {
-	root := requireCluster(t)
+// demoPod creates the pod that 'make demo' leaves running, which the README's examples use.
+const demoPod = "```bash\n" + `kubectl run demo --image=registry.k8s.io/e2e-test-images/busybox:1.37.0-2 -- sleep 3600
+kubectl wait --for=condition=Ready pod/demo --timeout=5m` + "\n```\n"
+
+// walkthroughs returns the texts whose commands a reader runs in one shell, by name. Each page is
+// one such text, except that the recipes are independent of each other.
+func walkthroughs(t *testing.T, root string) map[string]string {
+	t.Helper()
+	read := func(path string) string {
+		text, err := os.ReadFile(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return string(text)
+	}
 	pages, err := filepath.Glob(filepath.Join(root, "docs", "*", "*.md"))
 	if err != nil || len(pages) == 0 {
 		t.Fatalf("found no pages in the subdirectories of docs (error: %v)", err)
 	}
-	for _, page := range append(pages, filepath.Join(root, "README.md")) {
-		text, err := os.ReadFile(page)
-		if err != nil {
-			t.Fatal(err)
+	texts := map[string]string{
+		"readme": demoPod + read(filepath.Join(root, "README.md")),
+		"mcp":    read(filepath.Join(root, "integrations", "mcp", "README.md")),
+	}
+	for _, page := range pages {
+		name := strings.TrimSuffix(filepath.Base(page), ".md")
+		if name != "recipes" {
+			texts[name] = read(page)
+			continue
 		}
-		script, expected := parsePage(string(text))
-		name := strings.ToLower(strings.TrimSuffix(filepath.Base(page), ".md"))
+		for recipe := range strings.SplitSeq(read(page), "\n## ") {
+			heading, _, _ := strings.Cut(recipe, "\n")
+			texts[strings.ReplaceAll(strings.ToLower(heading), " ", "-")] = recipe
+		}
+	}
+	return texts
+}
+
+// TestCommands runs each walkthrough as one script. The test fails if any command fails, or if the
+// output of a code block differs from the text block that follows it.
+func TestCommands(t *testing.T) {
+	root := requireCluster(t)
+	texts := walkthroughs(t, root)
+	for _, name := range slices.Sorted(maps.Keys(texts)) {
+		script, expected := parsePage(texts[name])
 		scripts := map[string]string{name: script}
 		if strings.Contains(script, "python3 ") {
 			// The releases of the Kubernetes client differ, so test Debian's and the one from PyPI.

@@ -19,7 +19,7 @@
 #
 # Usage: hack/testing/gvisor/run.sh [page] [e2e]
 #
-#   page    runs the commands in docs/tasks/use-gvisor.md and compares their output with the page
+#   page    runs the recipe for gVisor in docs/tasks/recipes.md and compares its output
 #   e2e     runs the Dynamic Containers specs, except [Disruptive], [Serial] and [Slow] specs
 #
 # The default is both. FOCUS=<regexp> selects specs. Results go to _output/test/gvisor.
@@ -31,7 +31,7 @@ source "${REPO_ROOT}/hack/lib/test.sh"
 
 OUT=${TEST_OUT}/gvisor
 CLUSTER=${REPO_ROOT}/hack/local-up-cluster.sh
-PAGE=${REPO_ROOT}/docs/tasks/use-gvisor.md
+PAGE=${REPO_ROOT}/docs/tasks/recipes.md
 POLICY=${REPO_ROOT}/hack/testing/gvisor/e2e-policy.yaml
 NAMESPACE=test-gvisor
 export PATH="${GO_OUT}:${PATH}"
@@ -40,12 +40,11 @@ has_handler() {
   kubectl get nodes -o jsonpath='{.items[*].status.runtimeHandlers[*].name}' | grep --word-regexp runsc
 }
 
-# page::blocks prints the page's code blocks in language $1, except those of the first section,
-# which sets up the cluster.
+# page::blocks prints the code blocks in language $1 from the page's section about gVisor.
 page::blocks() {
   awk -v fence="\`\`\`$1" '
-    /^## / { setup = ++section == 1 }
-    /^```/ { show = !setup && $0 == fence; next }
+    /^## / { recipe = /gVisor/ }
+    /^```/ { show = recipe && $0 == fence; next }
     show' "${PAGE}"
 }
 
