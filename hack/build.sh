@@ -31,7 +31,7 @@
 #   images      pause, busybox and agnhost as docker-archives
 #   integrations
 #               mcp and, for Linux, broker and slurm-dynamic
-#   haproxy     localhost/haproxy:2.6 and 3.0, for docs/tasks/upgrade-sidecar.md and its tests
+#   haproxy     localhost/haproxy:2.6 and 3.0, for docs/tasks/swap.md and its tests
 #
 # Each make target builds the remaining test binaries and tools by name, if it needs them.
 # hack/tools/<name>/go.mod pins the version of each tool.

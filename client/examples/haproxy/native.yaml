@@ -1,5 +1,5 @@
 # An application behind HAProxy, which is a native sidecar and cannot hand over its port. See
-# docs/tasks/upgrade-sidecar.md.
+# docs/tasks/swap.md.
 apiVersion: v1
 kind: ConfigMap
 metadata: {name: web}

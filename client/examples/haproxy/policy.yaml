@@ -1,5 +1,5 @@
 # Adds the container from the PodTemplate "proxy" in the Pod's namespace to each new Pod with the
-# label example.com/sidecar=proxy. See docs/tasks/upgrade-sidecar.md.
+# label example.com/sidecar=proxy. See docs/tasks/swap.md.
 apiVersion: admissionregistration.k8s.io/v1
 kind: MutatingAdmissionPolicy
 metadata: {name: proxy-sidecar}

@@ -1,5 +1,5 @@
 # The HAProxy sidecar. policy.yaml adds this container to new Pods. See
-# docs/tasks/upgrade-sidecar.md.
+# docs/tasks/swap.md.
 apiVersion: v1
 kind: PodTemplate
 metadata: {name: proxy}

@@ -1,5 +1,5 @@
 # An application behind HAProxy. The Deployment has the volumes of the sidecar, and policy.yaml adds
-# its container. See docs/tasks/upgrade-sidecar.md.
+# its container. See docs/tasks/swap.md.
 apiVersion: v1
 kind: ConfigMap
 metadata: {name: haproxy}

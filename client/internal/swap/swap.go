@@ -15,7 +15,7 @@ limitations under the License.
 */
 
 // Package swap upgrades a container in running pods, as safely as a rolling update. The guarantees
-// U1 to U7 are in docs/reference/kubectl-dynamic.md.
+// U1 to U7 are in docs/tasks/swap.md.
 //
 // The package works like a controller. The pure function plan chooses the next step from what it
 // observes, and Run performs that step. Each pod records the state of its own upgrade, so resuming
