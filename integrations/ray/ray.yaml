@@ -1,5 +1,5 @@
 # A one-node Ray cluster whose workers can run as added containers. The Pod meets the restricted Pod
-# Security level. Apply ../broker/rbac.yaml first. See docs/tasks/run-ray.md.
+# Security level. Apply ../broker/rbac.yaml first. See integrations/ray/README.md.
 apiVersion: v1
 kind: Pod
 metadata:

@@ -1,5 +1,5 @@
 # A KubeRay cluster whose workers can run as added containers. The Pods meet the restricted Pod
-# Security level. Apply ../broker/rbac.yaml first. See docs/tasks/run-ray.md.
+# Security level. Apply ../broker/rbac.yaml first. See integrations/ray/README.md.
 apiVersion: ray.io/v1
 kind: RayCluster
 metadata: {name: ray}

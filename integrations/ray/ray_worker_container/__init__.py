@@ -12,7 +12,7 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-"""Runs Ray workers as containers in the Pod of their Ray node. See docs/tasks/run-ray.md."""
+"""Runs Ray workers as containers in the Pod of their Ray node. See integrations/ray/README.md."""
 
 import re
 from typing import Any

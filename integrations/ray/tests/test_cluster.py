@@ -81,7 +81,7 @@ print("got", ray.get(read.remote()))
 
 
 def test_whole_job_in_containers(node):
-    page = (INTEGRATION / "../../docs/tasks/run-ray.md").read_text()
+    page = (INTEGRATION / "README.md").read_text()
     runtime_env = re.search("```json\n(.*?)```", page, re.DOTALL)[1]
     limit = "cat /sys/fs/cgroup/memory.max /sys/fs/cgroup/memory/memory.limit_in_bytes; true"
     output = node.shell(f"ray job submit --runtime-env-json='{runtime_env}' -- sh -c '{limit}'")
@@ -526,7 +526,7 @@ def test_speed(node):
 
 
 def test_page(namespace):
-    page = (INTEGRATION / "../../docs/tasks/run-ray.md").read_text()
+    page = (INTEGRATION / "README.md").read_text()
     # The first block starts the cluster.
     script = "".join(re.findall("```shell\n(.*?)```", page, re.DOTALL)[1:])
     output = subprocess.check_output(
