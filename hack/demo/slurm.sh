@@ -32,4 +32,4 @@ set -o xtrace
 kubectl exec --namespace=slurm slurm -- run-as alice \
   srun --container="${IMAGE}" --mem=64M -c1 id
 { set +o xtrace; } 2>/dev/null
-log::step "Slurm is running; see docs/tasks/run-slurm.md; to remove it, run: kubectl delete namespace slurm"
+log::step "Slurm is running; see integrations/slurm/README.md; to remove it, run: kubectl delete namespace slurm"

@@ -14,7 +14,7 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# Runs the Slurm tests in integrations/e2e, which include docs/tasks/run-slurm.md. If the local
+# Runs the Slurm tests in integrations/e2e, which include integrations/slurm/README.md. If the local
 # cluster is not running, the script starts it and stops it afterward.
 #
 # Usage: hack/testing/slurm.sh [go test flag...]

@@ -183,7 +183,7 @@ func (s *slurm) expectNothingLeft() {
 // testPage runs each shell block of the task page that has expected output, and compares the
 // output.
 func (s *slurm) testPage() {
-	page, err := os.ReadFile("../../docs/tasks/run-slurm.md")
+	page, err := os.ReadFile("../slurm/README.md")
 	s.Must(err)
 	blocks := regexp.MustCompile("```shell\n([^`]*)```\n\n```text\n([^`]*)```").FindAllStringSubmatch(string(page), -1)
 	// The blocks in "Before you begin" and "Clean up" have no output.

@@ -17,7 +17,7 @@ limitations under the License.
 */
 
 // Command slurm is a hook that runs the tasks of "srun --container" as containers in the pod that
-// runs slurmd. See docs/tasks/run-slurm.md.
+// runs slurmd. See integrations/slurm/README.md.
 //
 // Slurm starts the hook as the job's user, so the hook cannot have API credentials. The hook sends
 // the task to the broker in integrations/broker.

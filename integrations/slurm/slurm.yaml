@@ -1,5 +1,5 @@
 # A single-node Slurm cluster whose job steps can run as added containers. Apply ../broker/rbac.yaml
-# first. See docs/tasks/run-slurm.md.
+# first. See integrations/slurm/README.md.
 apiVersion: v1
 kind: ConfigMap
 metadata: {name: slurm}
