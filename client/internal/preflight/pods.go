@@ -30,7 +30,7 @@ import (
 )
 
 // hazards are the pod states that are unsafe under Kubernetes 1.38 or an unpatched component. See
-// docs/operations/upgrades.md.
+// docs/operations/install.md.
 var hazards = []struct {
 	// find returns the names of the affected containers or volumes.
 	find         func(*corev1.Pod) []string

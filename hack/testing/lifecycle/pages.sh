@@ -14,7 +14,7 @@
 
 # Runs the shell code blocks of the operations pages, for hack/testing/lifecycle/run.sh.
 
-PAGES=("${REPO_ROOT}"/docs/operations/{install,upgrades,uninstall}.md)
+PAGE=${REPO_ROOT}/docs/operations/install.md
 
 # page::extract writes each shell block to the file '<heading> <number>' in ${OUT}/blocks. The
 # number counts the blocks under that heading.
@@ -24,7 +24,7 @@ page::extract() {
     /^ *```$/ { file = "" }
     file { print substr($0, column) >file; next }
     sub(/^#+ /, "") { heading = $0 }
-    /^ *```shell$/ { file = directory "/" heading " " ++count[heading]; column = index($0, "`") }' "${PAGES[@]}"
+    /^ *```shell$/ { file = directory "/" heading " " ++count[heading]; column = index($0, "`") }' "${PAGE}"
 }
 
 # page::try runs block $3 (default: 1) under the heading $2. $1 is a node, or 'workstation'.

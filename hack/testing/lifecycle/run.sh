@@ -15,8 +15,8 @@
 # limitations under the License.
 
 # Takes an unpatched kubeadm cluster through the life cycle of a release: install, use, add a node,
-# upgrade, uninstall, disable, and enable again. The steps run the code blocks of install.md,
-# upgrades.md and uninstall.md in docs/operations, on the archives of 'make release'. Throughout, no
+# upgrade, uninstall, disable, and enable again. The steps run the code blocks of
+# docs/operations/install.md, on the archives of 'make release'. Throughout, no
 # workload container may restart, and no request through a Service may fail.
 #
 # The steps also cover every version skew between the control plane and the kubelet. Each has three
