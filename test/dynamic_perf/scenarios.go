@@ -32,7 +32,7 @@ type scenario struct {
 	run  func(b *benchmark, ctx context.Context) error
 }
 
-// race measures the scheduling race that docs/operations/scheduling.md describes.
+// race measures the scheduling race that docs/operations/resources.md describes.
 const race = "race"
 
 // controlPlane measures the control plane of a large cluster. It requires kwok.
