@@ -63,7 +63,7 @@ func (r *DeletionRisk) Error() string { return fmt.Sprintf("%s; %s", r.Reason, r
 
 // FindDeletionRisk returns nil unless a known controller would answer an update with these effects
 // by deleting the pod. It recognizes the controllers by the pod's labels and its owner. Of the
-// methods of Client, only Run calls it. See docs/operations/third-party-software.md.
+// methods of Client, only Run calls it. See docs/operations/compatibility.md.
 func FindDeletionRisk(pod *v1.Pod, effects Effects) *DeletionRisk {
 	// Kueue compares the containers of a single pod with its Workload, but not those of a group. Newer
 	// releases name the group in an annotation.

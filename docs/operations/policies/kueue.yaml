@@ -1,4 +1,4 @@
-# Policies for clusters with Kueue. See ../third-party-software.md#kueue.
+# Policies for clusters with Kueue. See ../compatibility.md#kueue.
 #
 # The first policy denies the updates after which Kueue deletes the Pod.
 apiVersion: admissionregistration.k8s.io/v1

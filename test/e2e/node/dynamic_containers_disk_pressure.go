@@ -67,7 +67,7 @@ var _ = SIGDescribe("Dynamic Containers under disk pressure", framework.WithFeat
 
 			pod := dynamicPod("main", "large", "small")
 			// The kubelet evicts a non-critical pod if containerd has not freed the space by the time the
-			// kubelet checks again. See docs/operations/runtimes.md.
+			// kubelet checks again. See docs/operations/compatibility.md.
 			pod.Spec.PriorityClassName = "system-node-critical"
 			large := &pod.Spec.Containers[1]
 			large.Command[2] = fmt.Sprintf("%s && touch /written; %s", tc.fill, large.Command[2])
