@@ -1,4 +1,4 @@
-# Prometheus alerting rules for Dynamic Containers. See ../monitoring.md for how to load them.
+# Prometheus alerting rules for Dynamic Containers. To load them, see ../troubleshooting.md.
 #
 # An error counter has no series until the first error, so 'increase' misses that error. Several
 # rules therefore use 'x unless x == last_over_time(x[1h] offset 1h)', which selects the series that
