@@ -44,7 +44,7 @@ const (
 )
 
 // maxCycleCost is the cost of adding a container to an idle pod and removing it again. Lower a
-// number when the kubelet needs less. docs/reference/benchmarks.md says what each call is for.
+// number when the kubelet needs less. docs/development/design.md says what each call is for.
 var maxCycleCost = cost{
 	"CreateContainer":           1,
 	"StartContainer":            1,
