@@ -35,7 +35,7 @@ require (
 )
 
 // The upstream modules from which hack/tree composes _output/tree, verified by go.sum. Nothing in
-// this module imports them, so 'go mod tidy' would drop them. See docs/development/bump.md before
+// this module imports them, so 'go mod tidy' would drop them. See docs/development/contributing.md before
 // you change them.
 require (
 	k8s.io/api v0.37.3

@@ -310,7 +310,7 @@ verify::vulnerabilities() {
   fixable=$(grep --count ', fixed in v' <<<"${found}" || true)
   log::step "$(grep --count . <<<"${found}" || true) reachable vulnerabilities, ${fixable} with a fixed version"
   if (( fixable > 0 )); then
-    log::die "upgrade the modules above; see \"Override a dependency\" in docs/development/bump.md"
+    log::die "upgrade the modules above; see \"Override a dependency\" in docs/development/contributing.md"
   fi
 }
 

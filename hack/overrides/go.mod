@@ -1,6 +1,6 @@
 // Minimum dependency versions that fix vulnerabilities in upstream's dependencies. hack/tree adds
 // this module to the workspace of the composed tree, so Go selects the higher of each version and
-// upstream's. See "Override a dependency" in docs/development/bump.md.
+// upstream's. See "Override a dependency" in docs/development/contributing.md.
 module dynamic-containers/hack/overrides
 
 go 1.26.0

@@ -137,7 +137,7 @@ func (t *tree) build(o *overlay) (string, error) {
 	)
 	for _, path := range slices.Sorted(maps.Keys(o.files)) {
 		if _, ok := before[path]; ok {
-			errs = append(errs, fmt.Errorf("%s: would overwrite an upstream file: change it with a patch (edit it in %s, then 'make save'), or see docs/development/bump.md if a new release added it", path, t.name))
+			errs = append(errs, fmt.Errorf("%s: would overwrite an upstream file: change it with a patch (edit it in %s, then 'make save'), or see docs/development/contributing.md if a new release added it", path, t.name))
 			continue
 		}
 		add.WriteString(o.files[path].indexLine(path))
@@ -148,7 +148,7 @@ func (t *tree) build(o *overlay) (string, error) {
 		case !ok:
 			errs = append(errs, fmt.Errorf("%s%s: there is no upstream file %s", path, patchSuffix, path))
 		case old.hash != p.pre:
-			errs = append(errs, fmt.Errorf("%s%s: upstream file %s changed: the patch expected %s, found %s (see docs/development/bump.md)", path, patchSuffix, path, p.pre, old.hash))
+			errs = append(errs, fmt.Errorf("%s%s: upstream file %s changed: the patch expected %s, found %s (see docs/development/contributing.md)", path, patchSuffix, path, p.pre, old.hash))
 		default:
 			apply = append(apply, p)
 			patches.WriteString(p.diff)

@@ -260,9 +260,9 @@ func TestComposeListsEveryFailure(t *testing.T) {
 	got := h.fails(h.compose)
 	slices.Sort(got)
 	h.wantLines(got,
-		"pkg/dos.txt: would overwrite an upstream file: change it with a patch (edit it in _output/tree, then 'make save'), or see docs/development/bump.md if a new release added it",
+		"pkg/dos.txt: would overwrite an upstream file: change it with a patch (edit it in _output/tree, then 'make save'), or see docs/development/contributing.md if a new release added it",
 		"pkg/gone.go.patch: there is no upstream file pkg/gone.go",
-		"pkg/numbers.go.patch: upstream file pkg/numbers.go changed: the patch expected "+zeros+", found "+index[1]+" (see docs/development/bump.md)",
+		"pkg/numbers.go.patch: upstream file pkg/numbers.go changed: the patch expected "+zeros+", found "+index[1]+" (see docs/development/contributing.md)",
 		"pkg/other.go.patch: corrupt patch: git apply: error: patch failed: pkg/other.go:1; error: pkg/other.go: patch does not apply (edit the tree and 'make save' instead of editing patches)",
 		"pkg/text.txt.patch: must contain the diff of exactly one file, found 0",
 		"pkg/zz_generated.deepcopy.go.patch: corrupt patch: its index line expects "+indexLine.FindStringSubmatch(wrong)[2]+", but the result is "+strings.TrimSpace(hash)+" (edit the tree and 'make save' instead of editing patches)",
@@ -336,7 +336,7 @@ func TestComposeChecksThePins(t *testing.T) {
 			func(h *harness) {
 				h.write("go.mod", strings.Replace(h.read(h.repo("go.mod")), "require k8s.io/api v0.37.2\n", "", 1))
 			},
-			"go.mod must pin these modules at v0.37.2 to match k8s.io/kubernetes v1.37.2: k8s.io/api (see docs/development/bump.md)",
+			"go.mod must pin these modules at v0.37.2 to match k8s.io/kubernetes v1.37.2: k8s.io/api (see docs/development/contributing.md)",
 		},
 		"kubernetes dropped by tidy": {
 			func(h *harness) { h.write("go.mod", "module dynamic-containers\n") },

@@ -90,7 +90,7 @@ func readPins(root string) (*pins, error) {
 		}
 	}
 	if p.versions[kubernetesModule] == "" {
-		return nil, fmt.Errorf("go.mod does not pin %s (did 'go mod tidy' drop it? see docs/development/bump.md)", kubernetesModule)
+		return nil, fmt.Errorf("go.mod does not pin %s (did 'go mod tidy' drop it? see docs/development/contributing.md)", kubernetesModule)
 	}
 	sums, err := os.ReadFile(filepath.Join(root, "go.sum"))
 	if err != nil {
@@ -103,7 +103,7 @@ func readPins(root string) (*pins, error) {
 	}
 	for _, m := range p.modules() {
 		if p.sums[m] == "" {
-			return nil, fmt.Errorf("go.sum has no checksum for %s: run 'go mod download %s' (see docs/development/bump.md)", m, m)
+			return nil, fmt.Errorf("go.sum has no checksum for %s: run 'go mod download %s' (see docs/development/contributing.md)", m, m)
 		}
 	}
 	return p, nil
@@ -157,7 +157,7 @@ func (p *pins) staging(kubernetes *modfile.File) (map[module.Version]string, err
 		stagingDirs[m] = stagingDir
 	}
 	if len(wrong) > 0 {
-		return nil, fmt.Errorf("go.mod must pin these modules at %s to match %s %s: %s (see docs/development/bump.md)",
+		return nil, fmt.Errorf("go.mod must pin these modules at %s to match %s %s: %s (see docs/development/contributing.md)",
 			want, kubernetesModule, p.release(), strings.Join(wrong, ", "))
 	}
 	return stagingDirs, nil
