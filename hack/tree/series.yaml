@@ -19,6 +19,36 @@
     If the manifest of a static pod sets a UID, changing the manifest updates the pod instead of
     replacing it. If the update drops a container or an init container, the sync loop panics.
 
+    recordContainerResizeOperations looks up each old container in the new spec without a nil check.
+    That panic hides a second one: InferForUpdate indexes the new init containers with the indexes
+    of the old ones. Kubernetes v1.38.0-rc.0 does not have the bug. No upstream report was found.
+
+    To reproduce it, run these commands as root in the overlay repository, and export KUBECONFIG as
+    the first one instructs:
+
+        GO_OUT=/path/to/unpatched/binaries FEATURE_GATES=AllAlpha=false \
+          hack/local-up-cluster.sh up
+
+        dir=_output/cluster/static-pods
+        manifest() {
+          jq -n '{apiVersion: "v1", kind: "Pod", metadata: {name: "drop", uid: "drop"},
+            spec: {terminationGracePeriodSeconds: 1, containers: [$ARGS.positional[] | {name: .,
+              image: "registry.k8s.io/e2e-test-images/busybox:1.37.0-2", command: ["sleep", "600"]}]}}' \
+            --args "$@" >$dir/.tmp && mv $dir/.tmp $dir/drop.json
+        }
+        manifest a b
+        kubectl wait pod/drop-127.0.0.1 --for=create --timeout=25s
+        kubectl wait pod/drop-127.0.0.1 --for=condition=Ready --timeout=20s
+        manifest a
+        sleep 5
+        grep -E '^panic|recordContainerResizeOperations' _output/cluster/logs/kubelet.log
+
+        # Clean up.
+        rm $dir/drop.json
+        hack/local-up-cluster.sh restart kubelet
+
+    If the bug is present, grep prints the panic and its stack frame.
+
     Upstream: carried
   files:
   - pkg/kubelet/kubelet_resize_operations_test.go
@@ -33,6 +63,39 @@
 
     With --cgroups-per-qos=false, pods have no cgroup configuration and an in-place resize panics.
 
+    podContainerManagerNoop.GetPodCgroupConfig returns nil without an error, and doPodResizeAction
+    dereferences it. Kubernetes v1.38.0-rc.0 has the bug too. See
+    https://github.com/kubernetes/kubernetes/issues/137993 and the proposed fix,
+    https://github.com/kubernetes/kubernetes/pull/137999.
+
+    To reproduce it, start an unpatched cluster as the first commit describes, and run:
+
+        KUBELET_FLAGS='--cgroups-per-qos=false --enforce-node-allocatable=' \
+          hack/local-up-cluster.sh restart kubelet
+        kubectl apply -f - <<END
+        apiVersion: v1
+        kind: Pod
+        metadata: {name: resize}
+        spec:
+          terminationGracePeriodSeconds: 1
+          containers:
+          - name: a
+            image: registry.k8s.io/e2e-test-images/busybox:1.37.0-2
+            command: [sleep, "600"]
+            resources: {requests: {cpu: 100m}}
+        END
+        kubectl wait pod/resize --for=condition=Ready --timeout=30s
+        kubectl patch pod resize --subresource=resize \
+          -p '{"spec": {"containers": [{"name": "a", "resources": {"requests": {"cpu": "200m"}}}]}}'
+        sleep 5
+        grep -E 'Observed a panic|\.doPodResizeAction\(' _output/cluster/logs/kubelet.log
+
+        # Clean up.
+        kubectl delete pod resize --force
+        hack/local-up-cluster.sh restart kubelet
+
+    If the bug is present, grep prints the panic and its stack frame.
+
     Upstream: candidate
   files:
   - pkg/kubelet/kuberuntime/kuberuntime_pod_cgroup
@@ -46,6 +109,11 @@
 
     The status manager updates the condition DisruptionTarget in its cache without holding its lock.
 
+    mergePodStatus now updates a copy. The API server gets the same status, but the kubelet's
+    endpoint /pods retains the earlier transition time. To reproduce it, run
+    TestMergePodStatusDoesNotModifyCachedStatus without the fix. See
+    https://github.com/kubernetes/kubernetes/issues/137933.
+
     Upstream: candidate
   files:
   - pkg/kubelet/status/merge_pod_status
@@ -58,6 +126,10 @@
 
     The reconciler counts reconstructed volumes while the registration still writes that counter.
 
+    The race detector reports a read in reconstructVolume after the kubelet restarts on a node that
+    has volumes. To reproduce it, run 'make test-race WHAT=e2e' without the fix. No upstream report
+    was found.
+
     Upstream: candidate
   changes:
     pkg/kubelet/volumemanager/volume_manager.go:
@@ -68,6 +140,10 @@
 
     The retry evaluates the whole batch against only the quotas whose writes have failed, and so
     admits the requests that another quota has denied. Retry only the undecided requests.
+
+    The bug is in checkQuotas, and affects every kind of object in a namespace with several quotas.
+    To reproduce it, run TestConflictDoesNotReverseDenial without the fix. See
+    https://github.com/kubernetes/kubernetes/issues/141904.
 
     Upstream: candidate
   files:
@@ -82,6 +158,10 @@
     The test reports each volume as in use from its own goroutine, but each report replaces the
     previous one.
 
+    Report all volumes together. The flake was not reproduced. See
+    https://github.com/kubernetes/kubernetes/issues/136255 and the proposed fix,
+    https://github.com/kubernetes/kubernetes/pull/139902.
+
     Upstream: candidate
   files:
   - pkg/kubelet/volumemanager/volume_manager_test.go.patch
@@ -91,6 +171,15 @@
 
     The specs race with the Priority admission plugin, remove an extended resource that parallel
     specs use, and count the terminating pods of earlier specs.
+
+    pod-resize-retry-deferred-test-2 creates a pod immediately after its PriorityClass, which the
+    plugin's cache might not have yet. In such a loop on a busy host, an unpatched API server
+    rejected 85 of 1,000 pods. Wait until a dry run succeeds.
+
+    Each spec of doGuaranteedPodResizeTests adds the same extended resource to every node, and
+    removes it afterward, so 'ginkgo -p' can fail them. Leave the resource in place. That flake was
+    not reproduced, but a review comment on https://github.com/kubernetes/kubernetes/pull/128719
+    anticipates it. Neither flake has an upstream report that we found.
 
     Upstream: candidate
   files:
@@ -427,6 +516,34 @@
     pod. Keep a removed volume mounted while a terminating container uses it, also across a kubelet
     restart.
 
+    After a pod's first addition or removal, this also fixes an upstream bug
+    (TestVolumesAreRefreshedBeforeStart). If a ConfigMap changes shortly before a container with a
+    subPath mount starts, the container can fail with StartError. SyncPod does not wait for the
+    remount that it requests, and AtomicWriter.Write deletes the file that the subPath was just
+    bound to. Kubernetes v1.38.0-rc.0 has the bug too. See
+    https://github.com/kubernetes/kubernetes/issues/127602.
+
+    To reproduce it, start an unpatched cluster as the first commit describes, and run:
+
+        kubectl create configmap subpath --from-literal=key=old
+        jq -n '"registry.k8s.io/e2e-test-images/busybox:1.37.0-2" as $image | range(10) |
+          {apiVersion: "v1", kind: "Pod", metadata: {name: "subpath-\(.)", labels: {bug: "subpath"}},
+            spec: {restartPolicy: "Never", volumes: [{name: "v", configMap: {name: "subpath"}}],
+              initContainers: [{name: "init", image: $image, command: ["sleep", "20"]}],
+              containers: [{name: "a", image: $image, command: ["true"],
+                volumeMounts: [{name: "v", mountPath: "/key", subPath: "key"}]}]}}' | kubectl create -f -
+        sleep 15
+        kubectl patch configmap subpath -p '{"data": {"key": "new"}}'
+        sleep 20
+        kubectl get pods -l bug=subpath
+
+        # Clean up.
+        kubectl delete pods -l bug=subpath --wait=false
+        kubectl delete configmap subpath
+
+    If the bug occurs, some Pods have the status StartError. The bug is a race, so you might have to
+    repeat the steps.
+
     Upstream: carried
   files:
   - pkg/kubelet/podcertificate/
@@ -520,6 +637,61 @@
     Containers must not wait for each other's image pulls, hooks or grace periods. After a pod's
     first addition or removal, its sync no longer waits for its operations. Stops are checkpointed,
     so that a kubelet restart does not extend a grace period.
+
+    For every pod, this also fixes an upstream bug (TestKillPodStopsEveryContainer). If a static pod
+    with a UID loses a container while the kubelet is down, that container is later killed without a
+    hook, a signal or a grace period. killContainer restores a spec from the labels only if the
+    whole pod is unknown. Kubernetes v1.38.0-rc.0 does not have the bug. No upstream report was
+    found.
+
+    To reproduce it, start an unpatched cluster as the first commit describes, and run:
+
+        dir=_output/cluster/static-pods out=$(mktemp -d)
+        manifest() {
+          jq -n --arg out "$out" '{apiVersion: "v1", kind: "Pod", metadata: {name: "kill", uid: "kill"},
+            spec: {volumes: [{name: "out", hostPath: {path: $out}}],
+              containers: [$ARGS.positional[] | {name: .,
+                image: "registry.k8s.io/e2e-test-images/busybox:1.37.0-2",
+                command: ["sh", "-c", "trap \"touch /out/\(.); exit\" TERM; sleep 600 & wait"],
+                volumeMounts: [{name: "out", mountPath: "/out"}]}]}}' \
+            --args "$@" >$dir/.tmp && mv $dir/.tmp $dir/kill.json
+        }
+        manifest a b
+        kubectl wait pod/kill-127.0.0.1 --for=create --timeout=25s
+        kubectl wait pod/kill-127.0.0.1 --for=condition=Ready --timeout=20s
+        hack/local-up-cluster.sh stop kubelet
+        manifest a
+        hack/local-up-cluster.sh start kubelet
+        sleep 10
+        rm $dir/kill.json
+        sleep 10
+        grep 'failed to get containerSpec' _output/cluster/logs/kubelet.log
+        ls "$out" # Lists the containers that received SIGTERM.
+
+        # Clean up.
+        rm -r "$out"
+
+    If the bug is present, grep prints the error, and ls lists a but not b.
+
+    Three more bugs are fixed only after a pod's first addition or removal. Lowering the memory
+    limit of a restarted container can fail with 'missing container "NAME" memory usage'. A new
+    image for a sidecar waits for the result of its startup probe. And deleting a pod with 50
+    containers can take minutes, because killContainersWithSyncResult stops all of them at once, and
+    containerd's shim blocks after 32 buffered exits (TestAcquireStopSlot). See
+    https://github.com/containerd/containerd/issues/13814 and
+    https://github.com/containerd/containerd/pull/13544. That bug was not tried on Kubernetes 1.38.
+
+    To reproduce it, start an unpatched cluster as the first commit describes, and run:
+
+        jq -n '{apiVersion: "v1", kind: "Pod", metadata: {name: "many"},
+          spec: {containers: [range(50) | {name: "c\(.)",
+            image: "registry.k8s.io/e2e-test-images/busybox:1.37.0-2",
+            command: ["sh", "-c", "trap exit TERM; sleep 600 & wait"]}]}}' | kubectl create -f -
+        kubectl wait pod/many --for=condition=Ready --timeout=35s
+        kubectl delete pod many --timeout=20s
+
+    If the bug is present, kubectl delete times out. The result depends on timing and on the
+    runtime.
 
     Upstream: carried
   files:
