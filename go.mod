@@ -35,8 +35,8 @@ require (
 )
 
 // The upstream modules from which hack/tree composes _output/tree, verified by go.sum. Nothing in
-// this module imports them, so 'go mod tidy' would drop them. See docs/development/contributing.md before
-// you change them.
+// this module imports them, so 'go mod tidy' would drop them. Before you change them, see
+// docs/development/contributing.md.
 require (
 	k8s.io/api v0.37.3
 	k8s.io/apiextensions-apiserver v0.37.3

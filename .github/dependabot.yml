@@ -1,7 +1,8 @@
 version: 2
 updates:
 # The root module and hack/overrides are omitted, because 'go mod tidy' would drop their pins. See
-# docs/development/contributing.md. For hack/tools, Go marks every pin as indirect, so name the tools.
+# docs/development/contributing.md. For hack/tools, Go marks every pin as indirect, so name the
+# tools.
 - package-ecosystem: gomod
   directories: [/client, /integrations]
   schedule:

@@ -38,7 +38,8 @@ them there.
 // forkNotice precedes upstream's README in the fork.
 const forkNotice = `> This fork adds Dynamic Containers (KEP-5972) to Kubernetes. Read
 > [how it works](docs/development/design.md), its [guarantees](docs/reference/guarantees.md),
-> the [map from the KEP to the code](docs/reference/kep-5972.md), or the [overview](docs/concepts/overview.md).
+> the [map from the KEP to the code](docs/reference/kep-5972.md), or the
+> [overview](docs/concepts/overview.md).
 > The commands on those pages, and in test/dynamic_*, belong to the overlay repository from which
 > this fork was exported. To build the fork and start a cluster, use
 > [upstream's commands](docs/development/fork.md#upstreams-commands).

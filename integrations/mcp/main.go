@@ -16,7 +16,7 @@ limitations under the License.
 
 // The mcp command is a Model Context Protocol server on stdio. It gives AI agents workspaces from a
 // warm pool, and runs each of their commands in a container of its own. See
-// integrations/mcp/README.md.
+// README.md.
 package main
 
 import (

@@ -16,8 +16,8 @@
 
 # Takes an unpatched kubeadm cluster through the life cycle of a release: install, use, add a node,
 # upgrade, uninstall, disable, and enable again. The steps run the code blocks of
-# docs/operations/install.md, on the archives of 'make release'. Throughout, no
-# workload container may restart, and no request through a Service may fail.
+# docs/operations/install.md, on the archives of 'make release'. Throughout, no workload container
+# may restart, and no request through a Service may fail.
 #
 # The steps also cover every version skew between the control plane and the kubelet. Each has three
 # variants: unpatched ("upstream"), and patched with the gates disabled ("off") or enabled ("on").
