@@ -22,22 +22,13 @@ import (
 	"strings"
 
 	v1 "k8s.io/api/core/v1"
-	"k8s.io/component-helpers/podcontainers"
 	"k8s.io/klog/v2"
-	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
 	"k8s.io/kubernetes/pkg/kubelet/events"
 )
 
 // An update that adds or removes containers emits one event when it is allocated, deferred or found
 // infeasible. The usual container events report the progress after that. A resize without container
 // changes emits the upstream events, one when it starts and one when it completes.
-
-// addsOrRemoves returns true if the update from allocatedPod to pod adds or removes containers or
-// volumes.
-func addsOrRemoves(allocatedPod, pod *v1.Pod) bool {
-	diff := kubecontainer.DiffContainers(allocatedPod, pod)
-	return len(diff.Added) > 0 || len(diff.Removed) > 0 || podcontainers.DiffVolumes(pod.Spec.Volumes, allocatedPod.Spec.Volumes).Any()
-}
 
 // reportAllocated emits an event for the update from allocatedPod to pod. As for any resize, it
 // also sets the PodResizeInProgress condition if resources change.
@@ -101,4 +92,14 @@ func logPending(logger klog.Logger, allocatedPod, pod *v1.Pod, reason, message s
 		logger.Info("Pod update is deferred, will retry", "pod", klog.KObj(pod), "podUID", pod.UID, "generation", pod.Generation, "reason", reason, "message", message)
 	}
 	logBlockedImages(logger, allocatedPod, pod, reason, message)
+}
+
+// logBlockedImages logs the image updates that must wait until the rest of the update is allocated.
+func logBlockedImages(logger klog.Logger, allocatedPod, pod *v1.Pod, reason, message string) {
+	forEachExistingContainer(allocatedPod, pod, func(allocated, desired *v1.Container) {
+		if allocated.Image != desired.Image {
+			logger.Info("Image update is blocked until the pod can be allocated", "pod", klog.KObj(pod), "containerName", desired.Name,
+				"allocatedImage", allocated.Image, "image", desired.Image, "reason", reason, "message", message)
+		}
+	})
 }
