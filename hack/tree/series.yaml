@@ -623,6 +623,8 @@
   - pkg/kubelet/cm/
   - pkg/kubelet/kuberuntime/kuberuntime_dynamic_cgroup
   - pkg/kubelet/kuberuntime/kuberuntime_held_resources
+  - pkg/kubelet/kuberuntime/kuberuntime_resource_values
+  - pkg/kubelet/kuberuntime/kuberuntime_resource_waits
   changes:
     pkg/kubelet/kuberuntime/kuberuntime_container.go:
     - lacksSandboxResize
