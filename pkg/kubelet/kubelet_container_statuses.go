@@ -18,25 +18,15 @@ package kubelet
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"sort"
 
 	v1 "k8s.io/api/core/v1"
-	utilfeature "k8s.io/apiserver/pkg/util/feature"
 	"k8s.io/component-helpers/podcontainers"
-	"k8s.io/klog/v2"
 	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
-	"k8s.io/kubernetes/pkg/features"
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
-	runtimeutil "k8s.io/kubernetes/pkg/kubelet/kuberuntime/util"
-	"k8s.io/kubernetes/pkg/kubelet/status"
 	kubetypes "k8s.io/kubernetes/pkg/kubelet/types"
 )
-
-// maxWaitingMessageLength limits the waiting messages in a dynamic pod, which can quote any part of
-// a container's spec. The size limits of pods/dynamic depend on it.
-const maxWaitingMessageLength = 1024
 
 // carryOverStatus returns the previous status of a dynamic pod as input for generating the next
 // one. It drops the statuses of removed containers, so that a new container with the same name does
@@ -51,143 +41,6 @@ func carryOverStatus(podStatus *kubecontainer.PodStatus, previous v1.PodStatus) 
 		return slices.ContainsFunc(podStatus.RemovedContainerStatuses, func(s *kubecontainer.Status) bool { return s.ID.String() == reported.ContainerID })
 	})
 	return previous
-}
-
-// isInitializing returns true if a container that is not created yet waits for init containers.
-func isInitializing(pod *v1.Pod, podStatus *kubecontainer.PodStatus) bool {
-	if len(pod.Spec.InitContainers) == 0 {
-		return false
-	}
-	// Only a dynamic pod can get new regular containers after it has been initialized.
-	if !podStatus.Dynamic {
-		return true
-	}
-	return !kubecontainer.HasAnyActiveRegularContainerStarted(&pod.Spec, podStatus)
-}
-
-// reportPendingStarts updates the statuses of a dynamic pod's containers that are about to start.
-func reportPendingStarts(pod *v1.Pod, podStatus *kubecontainer.PodStatus, apiStatus *v1.PodStatus) {
-	if !podStatus.Dynamic {
-		return
-	}
-	for i := range apiStatus.InitContainerStatuses {
-		reportPendingRestart(podStatus, &apiStatus.InitContainerStatuses[i])
-	}
-	for i := range apiStatus.ContainerStatuses {
-		s := &apiStatus.ContainerStatuses[i]
-		reportPendingRestart(podStatus, s)
-		if waiting := s.State.Waiting; waiting != nil && len(waiting.Message) > maxWaitingMessageLength {
-			s.State.Waiting = &v1.ContainerStateWaiting{Reason: waiting.Reason, Message: truncateMessage(waiting.Message, maxWaitingMessageLength)}
-		}
-		if s.State.Waiting == nil || s.ContainerID != "" {
-			continue
-		}
-		// The container can start with these resources, even if a later update lowers them.
-		s.Resources = withoutClaims(&podcontainers.Find(pod.Spec.Containers, s.Name).Resources)
-		s.AllocatedResources = s.Resources.Requests
-		if message := podStatus.ResourceWaits[s.Name]; message != "" {
-			s.State.Waiting = &v1.ContainerStateWaiting{Reason: podcontainers.ReasonWaitingForResources, Message: message}
-		}
-	}
-}
-
-// reportPendingRestart reports a container that is about to restart as waiting. A terminated state
-// could be final, or could match a restart rule.
-func reportPendingRestart(podStatus *kubecontainer.PodStatus, s *v1.ContainerStatus) {
-	if s.State.Terminated != nil && isAboutToRestart(podStatus, s.Name) {
-		s.LastTerminationState = s.State
-		s.State = v1.ContainerState{Waiting: &v1.ContainerStateWaiting{Reason: ContainerCreating}}
-	}
-}
-
-// isAboutToRestart returns true if the kubelet has stopped the named container in order to restart
-// it, or is already starting its next attempt.
-func isAboutToRestart(podStatus *kubecontainer.PodStatus, name string) bool {
-	if podStatus.PendingRestarts.Has(name) {
-		return true
-	}
-	newest := podStatus.FindContainerStatusByName(name)
-	return newest != nil && podStatus.IsStarting(newest)
-}
-
-// updateDynamicPodPhase adjusts the phase that getPhase computed from the allocated containers.
-func (kl *Kubelet) updateDynamicPodPhase(logger klog.Logger, pod *v1.Pod, podStatus *kubecontainer.PodStatus, oldPodStatus, s *v1.PodStatus, podIsTerminal bool) {
-	if podStatus.Dynamic {
-		s.Phase = dynamicPodPhase(logger, pod, podStatus, oldPodStatus, s, podIsTerminal || kl.hasCompleted(pod))
-	}
-	desired, ok := kl.podManager.GetPodByUID(pod.UID)
-	if !ok || !kubecontainer.AllocatesPodSpec(pod) {
-		return
-	}
-	// If a dynamic pod fails on its own, name the containers that it will never run. A pod that the
-	// kubelet has terminated, for example to evict it, keeps that reason.
-	hasJustFailed := s.Phase == v1.PodFailed && oldPodStatus.Phase != v1.PodFailed
-	if podStatus.Dynamic && hasJustFailed && !podIsTerminal {
-		status.ReportContainersNeverRan(desired, s)
-		return
-	}
-	status.FailIfContainersNeverRan(desired, s)
-}
-
-// dynamicPodPhase returns the phase of a dynamic pod. The pod stays Running while any regular
-// container is about to start or is terminating, unless init containers other than sidecars must
-// run again. The pod fails if a container can never start. Temporary containers do not count.
-func dynamicPodPhase(logger klog.Logger, pod *v1.Pod, podStatus *kubecontainer.PodStatus, oldPodStatus, s *v1.PodStatus, podIsTerminal bool) v1.PodPhase {
-	// A terminal phase is final.
-	if podutil.IsPodPhaseTerminal(oldPodStatus.Phase) {
-		return oldPodStatus.Phase
-	}
-
-	workload := workloadOf(pod)
-	isBusy := isWorkloadBusy(workload, podStatus)
-	// The restart of a sidecar does not keep a pod from completing.
-	hasPendingRestarts := slices.ContainsFunc(workload.Spec.Containers, func(c v1.Container) bool { return podStatus.PendingRestarts.Has(c.Name) })
-	hasPendingStarts := s.Phase == v1.PodPending || hasPendingRestarts
-	isIdle := !isBusy && !isWorkloadRunning(workload, podStatus)
-	isStopped := podIsTerminal || (isIdle && !canStartContainers(pod, podStatus, oldPodStatus))
-	if isStopped {
-		// A container that still has to start or restart never will.
-		if hasPendingStarts || s.Phase == v1.PodRunning {
-			logger.V(4).Info("Pod has stopped and cannot start its remaining containers", "pod", klog.KObj(pod), "podIsTerminal", podIsTerminal)
-			return v1.PodFailed
-		}
-		return s.Phase
-	}
-	// If no container is about to change, the usual rules apply.
-	if !isBusy && !hasPendingStarts {
-		return s.Phase
-	}
-	if !isInitializing(pod, podStatus) {
-		return v1.PodRunning
-	}
-
-	// Only the init containers can make the phase differ from Running.
-	statuses := slices.Clone(s.InitContainerStatuses)
-	for i := range pod.Spec.Containers {
-		statuses = append(statuses, v1.ContainerStatus{Name: pod.Spec.Containers[i].Name, State: v1.ContainerState{Running: &v1.ContainerStateRunning{}}})
-	}
-	// The runtime may have no regular container left to show that the pod has been initialized.
-	return getPhase(logger, pod, statuses, false, oldPodStatus.Phase == v1.PodRunning)
-}
-
-// canStartContainers returns false if the pod's sandbox has died and computePodActions does not
-// recreate it.
-func canStartContainers(pod *v1.Pod, podStatus *kubecontainer.PodStatus, oldPodStatus *v1.PodStatus) bool {
-	// Only the restart policy Never prevents a new sandbox.
-	if pod.Spec.RestartPolicy != v1.RestartPolicyNever {
-		return true
-	}
-	// A pod without runtime containers has nothing that a new sandbox would run twice.
-	if len(podStatus.ContainerStatuses) == 0 {
-		return true
-	}
-	// A RestartAllContainers rule overrides the restart policy.
-	if utilfeature.DefaultFeatureGate.Enabled(features.RestartAllContainersOnContainerExits) &&
-		kubecontainer.ShouldAllContainersRestart(pod, podStatus, oldPodStatus) {
-		return true
-	}
-	hasDied, attempt, _, _ := runtimeutil.PodSandboxChanged(pod, podStatus)
-	return !hasDied || attempt == 0
 }
 
 // addDynamicContainerStatuses adds the statuses of the containers that are not in the allocated
@@ -219,55 +72,6 @@ func (kl *Kubelet) addDynamicContainerStatuses(ctx context.Context, pod *v1.Pod,
 		}
 	}
 	sort.Sort(kubetypes.SortedContainerStatuses(s.ContainerStatuses))
-}
-
-// logWaitingContainers logs why each unallocated container, and each waiting container of a dynamic
-// pod, has not started.
-func (kl *Kubelet) logWaitingContainers(logger klog.Logger, pod *v1.Pod, podStatus *kubecontainer.PodStatus, statuses []v1.ContainerStatus) {
-	loggerV := logger.V(4)
-	if !loggerV.Enabled() {
-		return
-	}
-	for i := range statuses {
-		s := &statuses[i]
-		if s.State.Waiting == nil {
-			continue
-		}
-		// A pod is not dynamic until its first addition or removal has been allocated.
-		if !podStatus.Dynamic && !podcontainers.IsUnallocated(s) {
-			continue
-		}
-		loggerV.Info("Container is waiting to start", "pod", klog.KObj(pod), "containerName", s.Name,
-			"reason", s.State.Waiting.Reason, "message", kl.describeWait(pod, s.State.Waiting))
-	}
-}
-
-// describeWait explains a waiting state for the log. The result can be empty.
-func (kl *Kubelet) describeWait(pod *v1.Pod, waiting *v1.ContainerStateWaiting) string {
-	switch waiting.Reason {
-	case v1.ContainerReasonUnallocated:
-		return kl.describeUnallocated(pod)
-	case PodInitializing:
-		return "the pod's init containers have not completed"
-	case podcontainers.ReasonWaitingForResources, ContainerCreating:
-		return waiting.Message
-	default:
-		// The message of a failed start can quote any part of the spec, including environment values.
-		return ""
-	}
-}
-
-// describeUnallocated explains why the kubelet has not allocated the pod's update.
-func (kl *Kubelet) describeUnallocated(pod *v1.Pod) string {
-	if _, ok := kl.getAllocatablePodByUID(pod.UID); !ok {
-		return "the pod is terminating or has terminated"
-	}
-	for _, c := range kl.statusManager.GetPodResizeConditions(pod.UID) {
-		if c.Type == v1.PodResizePending {
-			return fmt.Sprintf("the pod update is %s: %s", c.Reason, c.Message)
-		}
-	}
-	return "the pod update is queued for allocation"
 }
 
 // removedContainerStatuses returns the API statuses of the terminating, retained and discarded
