@@ -22,26 +22,14 @@ import (
 	"sort"
 
 	v1 "k8s.io/api/core/v1"
+	utilfeature "k8s.io/apiserver/pkg/util/feature"
 	"k8s.io/component-helpers/podcontainers"
+	"k8s.io/klog/v2"
 	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
+	"k8s.io/kubernetes/pkg/features"
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
 	kubetypes "k8s.io/kubernetes/pkg/kubelet/types"
 )
-
-// carryOverStatus returns the previous status of a dynamic pod as input for generating the next
-// one. It drops the statuses of removed containers, so that a new container with the same name does
-// not inherit their state. It also drops the pod's resources, because an addition
-// can remove a limit, and a limit that the pod cgroup lacks is copied from the previous status.
-func carryOverStatus(podStatus *kubecontainer.PodStatus, previous v1.PodStatus) v1.PodStatus {
-	if !podStatus.Dynamic {
-		return previous
-	}
-	previous.Resources = nil
-	previous.ContainerStatuses = slices.DeleteFunc(slices.Clone(previous.ContainerStatuses), func(reported v1.ContainerStatus) bool {
-		return slices.ContainsFunc(podStatus.RemovedContainerStatuses, func(s *kubecontainer.Status) bool { return s.ID.String() == reported.ContainerID })
-	})
-	return previous
-}
 
 // addDynamicContainerStatuses adds the statuses of the containers that are not in the allocated
 // spec: removed containers and unallocated containers. These containers are never ready. See
@@ -51,6 +39,9 @@ func (kl *Kubelet) addDynamicContainerStatuses(ctx context.Context, pod *v1.Pod,
 		return
 	}
 	removed := withCanceledStarts(pod, podStatus, kl.removedContainerStatuses(ctx, pod, podStatus, oldPodStatus))
+	if len(removed) > 0 && utilfeature.DefaultFeatureGate.Enabled(features.ResourceHealthStatus) {
+		kl.containerManager.UpdateAllocatedResourcesStatus(klog.FromContext(ctx), pod, &v1.PodStatus{ContainerStatuses: removed})
+	}
 	// A container that reuses the name of a terminating container starts only after that container
 	// exits. Until then, report the terminating container under that name.
 	s.ContainerStatuses = append(slices.DeleteFunc(s.ContainerStatuses, func(allocated v1.ContainerStatus) bool {

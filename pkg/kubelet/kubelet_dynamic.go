@@ -155,11 +155,10 @@ func (kl *Kubelet) backfillPodResizeConditions(pods []*v1.Pod, pending []types.U
 	}
 }
 
-// withRemovalInProgress adds PodResizeInProgress to the pod's resize conditions while removed
-// containers terminate. Unlike the condition of a resize, this one is not cached, so its end emits
-// no event.
-func withRemovalInProgress(conditions []*v1.PodCondition, pod *v1.Pod, podStatus *kubecontainer.PodStatus, previous *v1.PodStatus, podIsTerminal bool) []*v1.PodCondition {
-	isResizing := slices.ContainsFunc(conditions, func(c *v1.PodCondition) bool { return c.Type == v1.PodResizeInProgress })
+// withRemovalInProgress adds PodResizeInProgress to the pod's conditions while removed containers
+// terminate. Unlike the condition of a resize, this one is not cached, so its end emits no event.
+func withRemovalInProgress(conditions []v1.PodCondition, pod *v1.Pod, podStatus *kubecontainer.PodStatus, previous *v1.PodStatus, podIsTerminal bool) []v1.PodCondition {
+	isResizing := slices.ContainsFunc(conditions, func(c v1.PodCondition) bool { return c.Type == v1.PodResizeInProgress })
 	if isResizing || podIsTerminal || len(podStatus.TerminatingStatuses()) == 0 {
 		return conditions
 	}
@@ -167,11 +166,11 @@ func withRemovalInProgress(conditions []*v1.PodCondition, pod *v1.Pod, podStatus
 	if _, old := podutil.GetPodCondition(previous, v1.PodResizeInProgress); old != nil {
 		since = old.LastTransitionTime
 	}
-	return append(conditions, &v1.PodCondition{
+	return append(conditions, v1.PodCondition{
 		Type:               v1.PodResizeInProgress,
 		Status:             v1.ConditionTrue,
 		Reason:             events.ContainersChanged,
-		ObservedGeneration: pod.Generation,
+		ObservedGeneration: podutil.CalculatePodConditionObservedGeneration(previous, pod.Generation, v1.PodResizeInProgress),
 		LastTransitionTime: since,
 	})
 }

@@ -146,7 +146,7 @@ func TestRemovalInProgressIsNotCached(t *testing.T) {
 
 	conditions := withRemovalInProgress(nil, pod, podStatus, &pod.Status, false)
 	require.Len(t, conditions, 1)
-	pod.Status.Conditions = []v1.PodCondition{*conditions[0]}
+	pod.Status.Conditions = conditions
 	kl.backfillPodResizeConditions([]*v1.Pod{pod}, nil)
 	assert.Empty(t, kl.statusManager.GetPodResizeConditions(pod.UID), "clearing a cached condition emits ResizeCompleted")
 }
