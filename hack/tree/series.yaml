@@ -759,6 +759,7 @@
 
     Upstream: carried
   files:
+  - pkg/kubelet/kubelet_dynamic_stats.go
   - pkg/kubelet/server/
   - pkg/kubelet/stats/
 

@@ -89,6 +89,8 @@ func (kl *Kubelet) removeUnusedMountpoints(logger klog.Logger, pod *v1.Pod, inUs
 	}
 }
 
+var _ volumeutil.DynamicPodHost = &kubeletVolumeHost{}
+
 // IsDynamicPod implements volumeutil.DynamicPodHost.
 func (kvh *kubeletVolumeHost) IsDynamicPod(podUID types.UID) bool {
 	return kvh.kubelet.IsDynamicPod(podUID)

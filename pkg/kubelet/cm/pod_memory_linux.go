@@ -39,6 +39,8 @@ const (
 	reclaimTimeout = time.Second
 )
 
+var _ PodMemoryReclaimer = &podContainerManagerImpl{}
+
 // ReclaimPodMemory implements PodMemoryReclaimer. The page cache, dentries and inodes of a removed
 // container stay charged to its pod until the kernel needs the memory.
 func (m *podContainerManagerImpl) ReclaimPodMemory(pod *v1.Pod, limit uint64) (uint64, error) {

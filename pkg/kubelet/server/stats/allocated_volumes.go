@@ -25,8 +25,8 @@ import (
 	"k8s.io/kubernetes/pkg/volume"
 )
 
-// dynamicPodProvider is a Provider whose pods can have volumes added and removed.
-type dynamicPodProvider interface {
+// DynamicPodProvider is a Provider whose pods can have volumes added and removed.
+type DynamicPodProvider interface {
 	IsDynamicPod(podUID types.UID) bool
 	GetAllocatedPod(pod *v1.Pod) *v1.Pod
 }
@@ -34,7 +34,7 @@ type dynamicPodProvider interface {
 // allocatedVolumes returns the current volumes of the pod. s.pod lacks added volumes, which must
 // count toward the pod's ephemeral storage.
 func (s *volumeStatCalculator) allocatedVolumes() []v1.Volume {
-	if provider, ok := s.statsProvider.(dynamicPodProvider); ok && provider.IsDynamicPod(s.pod.UID) {
+	if provider, ok := s.statsProvider.(DynamicPodProvider); ok && provider.IsDynamicPod(s.pod.UID) {
 		return provider.GetAllocatedPod(s.pod).Spec.Volumes
 	}
 	return s.pod.Spec.Volumes
@@ -58,7 +58,7 @@ func (s *volumeStatCalculator) withoutRemovedVolumes(cached PodVolumeStats) PodV
 	if len(cached.emptyDirs) == 0 {
 		return cached
 	}
-	if provider, ok := s.statsProvider.(dynamicPodProvider); !ok || !provider.IsDynamicPod(s.pod.UID) {
+	if provider, ok := s.statsProvider.(DynamicPodProvider); !ok || !provider.IsDynamicPod(s.pod.UID) {
 		return cached
 	}
 	mounted, _ := s.statsProvider.ListVolumesForPod(s.pod.UID)

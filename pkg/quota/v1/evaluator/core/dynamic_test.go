@@ -32,6 +32,10 @@ import (
 	"k8s.io/utils/ptr"
 )
 
+// Admission falls back to the rules of Kubernetes 1.37 for an evaluator without this interface. The
+// assertion is in a test, so that the quota controller does not depend on the admission plugin.
+var _ resourcequota.UpdateEvaluator = &podEvaluator{}
+
 func unallocated(name string) api.ContainerStatus {
 	return api.ContainerStatus{Name: name, State: api.ContainerState{Waiting: &api.ContainerStateWaiting{Reason: corev1.ContainerReasonUnallocated}}}
 }
