@@ -22,7 +22,6 @@ import (
 	"strings"
 
 	v1 "k8s.io/api/core/v1"
-	apiequality "k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/component-helpers/podcontainers"
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
 )
@@ -37,12 +36,11 @@ func describeUpdate(allocatedPod, pod *v1.Pod) string {
 	for _, c := range diff.Added {
 		parts = append(parts, describeContainer("added", c, ": "))
 	}
-	forEachExistingContainer(allocatedPod, pod, func(allocated, desired *v1.Container) {
-		if !apiequality.Semantic.DeepEqual(allocated.Resources, desired.Resources) {
-			parts = append(parts, fmt.Sprintf("container %q: %s, allocated %s", desired.Name,
-				describeRequests(desired.Resources.Requests), describeRequests(allocated.Resources.Requests)))
-		}
-	})
+	resized := diffResources(allocatedPod, pod)
+	for _, c := range resized.containers {
+		parts = append(parts, fmt.Sprintf("container %q: %s, allocated %s", c.desired.Name,
+			describeRequests(c.desired.Resources.Requests), describeRequests(c.allocated.Resources.Requests)))
+	}
 	for _, c := range diff.Removed {
 		parts = append(parts, describeContainer("removed", c, ": frees "))
 	}
@@ -53,7 +51,7 @@ func describeUpdate(allocatedPod, pod *v1.Pod) string {
 	for _, volume := range volumes.Removed {
 		parts = append(parts, fmt.Sprintf("removed volume %q", volume.Name))
 	}
-	if !apiequality.Semantic.DeepEqual(allocatedPod.Spec.Resources, pod.Spec.Resources) && pod.Spec.Resources != nil {
+	if resized.podLevel && pod.Spec.Resources != nil {
 		parts = append(parts, "pod: "+describeRequests(pod.Spec.Resources.Requests))
 	}
 	if len(parts) == 0 {

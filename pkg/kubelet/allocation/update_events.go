@@ -36,7 +36,7 @@ func (m *manager) reportAllocated(logger klog.Logger, allocatedPod, pod *v1.Pod)
 	// Clear any errors that may have been surfaced from a previous resize and update the
 	// generation of the resize in-progress condition.
 	_, wasResizing := m.statusManager.ClearPodResizeInProgressCondition(pod.UID)
-	if wasResizing || resourcesDiffer(allocatedPod, pod) {
+	if wasResizing || diffResources(allocatedPod, pod).any() {
 		m.statusManager.SetPodResizeInProgressCondition(pod.UID, "", "", pod.Generation)
 	}
 	if !addsOrRemoves(allocatedPod, pod) {

@@ -47,21 +47,42 @@ func forEachExistingContainer(allocatedPod, pod *v1.Pod, f func(allocated, desir
 	}
 }
 
-// resourcesDiffer returns true if the pods differ in their pod-level resources, the size of a
-// memory-backed volume, or the resources of an existing container.
-func resourcesDiffer(allocatedPod, pod *v1.Pod) bool {
-	differ := !apiequality.Semantic.DeepEqual(allocatedPod.Spec.Resources, pod.Spec.Resources) ||
-		IsMemoryBackedVolumeResizeRequested(allocatedPod, pod)
+// resourceChanges lists which resources an update changes, apart from additions and removals.
+type resourceChanges struct {
+	// containers has the allocated and the desired version of each container whose resources change.
+	containers []resizedContainer
+	podLevel   bool
+	// volumes is true if the size of a memory-backed volume changes.
+	volumes bool
+}
+
+type resizedContainer struct {
+	allocated, desired *v1.Container
+}
+
+// diffResources returns the resources that the update from allocatedPod to pod changes.
+func diffResources(allocatedPod, pod *v1.Pod) resourceChanges {
+	changes := resourceChanges{
+		podLevel: !apiequality.Semantic.DeepEqual(allocatedPod.Spec.Resources, pod.Spec.Resources),
+		volumes:  IsMemoryBackedVolumeResizeRequested(allocatedPod, pod),
+	}
 	forEachExistingContainer(allocatedPod, pod, func(allocated, desired *v1.Container) {
-		differ = differ || !apiequality.Semantic.DeepEqual(allocated.Resources, desired.Resources)
+		if !apiequality.Semantic.DeepEqual(allocated.Resources, desired.Resources) {
+			changes.containers = append(changes.containers, resizedContainer{allocated, desired})
+		}
 	})
-	return differ
+	return changes
+}
+
+func (c resourceChanges) any() bool {
+	return len(c.containers) > 0 || c.podLevel || c.volumes
 }
 
 // isPlainResize returns true if the update from allocatedPod to pod only changes the resources of a
 // pod that is not dynamic. The kubelet handles such an update as it does without the feature.
 func (m *manager) isPlainResize(allocatedPod, pod *v1.Pod) bool {
-	if !resourcesDiffer(allocatedPod, pod) {
+	resized := diffResources(allocatedPod, pod)
+	if !resized.any() {
 		return false
 	}
 	if addsOrRemoves(allocatedPod, pod) || m.IsDynamicPod(pod.UID) {
@@ -69,7 +90,7 @@ func (m *manager) isPlainResize(allocatedPod, pod *v1.Pod) bool {
 	}
 	// If volumes cannot be resized, a volume can have another size only because its name was reused.
 	canResizeVolumes := utilfeature.DefaultFeatureGate.Enabled(features.InPlacePodVerticalScalingMemoryBackedVolumes)
-	if !canResizeVolumes && IsMemoryBackedVolumeResizeRequested(allocatedPod, pod) {
+	if !canResizeVolumes && resized.volumes {
 		return false
 	}
 	changesImage := false
@@ -87,12 +108,10 @@ func needsCapacityAdmission(allocatedPod, pod *v1.Pod) bool {
 		return true
 	}
 
-	containerIncreases := false
-	forEachExistingContainer(allocatedPod, pod, func(allocated, desired *v1.Container) {
-		containerIncreases = containerIncreases || resourcesIncrease(&allocated.Resources, &desired.Resources)
-	})
-	if containerIncreases {
-		return true
+	for _, c := range diffResources(allocatedPod, pod).containers {
+		if resourcesIncrease(&c.allocated.Resources, &c.desired.Resources) {
+			return true
+		}
 	}
 
 	allocatedPodLevel := ptr.Deref(allocatedPod.Spec.Resources, v1.ResourceRequirements{})

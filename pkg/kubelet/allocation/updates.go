@@ -59,7 +59,7 @@ func (m *manager) allocateUpdate(ctx context.Context, allocatedPod, pod *v1.Pod)
 	defer m.beingAllocated.Store(nil)
 
 	// Any update other than that of an image is reported through the resize conditions and events.
-	resize := addsOrRemoves(allocatedPod, pod) || resourcesDiffer(allocatedPod, pod)
+	resize := addsOrRemoves(allocatedPod, pod) || diffResources(allocatedPod, pod).any()
 	if resize {
 		if fit, reason, message := m.canAllocateUpdate(m.admissionContext(ctx, pod), allocatedPod, pod); !fit {
 			m.reportPending(logger, allocatedPod, pod, reason, message)
