@@ -129,7 +129,8 @@ func allocatedContainers(pod *v1.Pod, allocated state.PodResourceInfo) []v1.Cont
 	}
 	var containers []v1.Container
 	for _, c := range pod.Spec.Containers {
-		wasCreated := podutil.GetExistingContainerStatus(pod.Status.ContainerStatuses, c.Name).ContainerID != ""
+		status := podcontainers.FindStatus(pod, c.Name)
+		wasCreated := status != nil && status.ContainerID != ""
 		if _, ok := allocated.ContainerResources[c.Name]; ok || wasCreated {
 			containers = append(containers, c)
 		}

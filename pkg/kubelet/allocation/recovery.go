@@ -20,7 +20,6 @@ import (
 	v1 "k8s.io/api/core/v1"
 	"k8s.io/component-helpers/podcontainers"
 	"k8s.io/klog/v2"
-	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
 )
 
@@ -35,17 +34,17 @@ func (m *manager) recoverAllocation(logger klog.Logger, pod *v1.Pod) *v1.Pod {
 	pod = pod.DeepCopy()
 	var containers []v1.Container
 	for _, c := range pod.Spec.Containers {
-		status, ok := podutil.GetContainerStatus(pod.Status.ContainerStatuses, c.Name)
-		if ok && podcontainers.IsUnallocated(&status) {
+		status := podcontainers.FindStatus(pod, c.Name)
+		if status != nil && podcontainers.IsUnallocated(status) {
 			logger.V(4).Info("Omitting container from the recovered allocation", "pod", klog.KObj(pod), "containerName", c.Name, "reason", "its status is Unallocated")
 			continue
 		}
 		// If other containers have a status, this container was added after the last status update.
-		if !ok && len(pod.Status.ContainerStatuses) > 0 {
+		if status == nil && len(pod.Status.ContainerStatuses) > 0 {
 			logger.V(4).Info("Omitting container from the recovered allocation", "pod", klog.KObj(pod), "containerName", c.Name, "reason", "it has no status")
 			continue
 		}
-		if ok && status.Resources != nil && status.AllocatedResources != nil {
+		if status != nil && status.Resources != nil && status.AllocatedResources != nil {
 			c.Resources.Requests = status.AllocatedResources
 			c.Resources.Limits = status.Resources.Limits
 		}

@@ -19,7 +19,7 @@ package server
 import (
 	v1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/validation"
-	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
+	"k8s.io/component-helpers/podcontainers"
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
 )
 
@@ -33,6 +33,5 @@ func hasContainer(pod *v1.Pod, name string) bool {
 	if len(validation.IsDNS1123Label(name)) > 0 {
 		return false
 	}
-	_, found := podutil.GetContainerStatus(pod.Status.ContainerStatuses, name)
-	return found && kubecontainer.AllocatesPodSpec(pod)
+	return podcontainers.FindStatus(pod, name) != nil && kubecontainer.AllocatesPodSpec(pod)
 }
