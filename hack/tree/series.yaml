@@ -608,7 +608,7 @@
     - dynamicRuntime kubecontainer.DynamicRuntime
     - pkg/kubelet/attachments
     pkg/kubelet/kubelet_pods.go:
-    - kl.removedContainerTTY(
+    - kl.getAttachOfRemovedContainer(
 
 - message: |
     kuberuntime: account for the resources that containers hold

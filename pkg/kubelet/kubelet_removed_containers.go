@@ -20,6 +20,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
@@ -27,6 +28,7 @@ import (
 	v1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/sets"
+	remotecommandserver "k8s.io/cri-streaming/pkg/streaming/remotecommand"
 	"k8s.io/klog/v2"
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
 	"k8s.io/kubernetes/pkg/kubelet/kuberuntime"
@@ -110,14 +112,14 @@ func (kl *Kubelet) removeContainerDirs(pod *v1.Pod, name string, keepLogs bool) 
 	return errors.Join(errs...)
 }
 
-// removedContainerTTY returns true if the removed container has a TTY.
-func (kl *Kubelet) removedContainerTTY(ctx context.Context, pod *v1.Pod, container *kubecontainer.Container) (bool, error) {
+// getAttachOfRemovedContainer is GetAttach for a running container that is not in the pod's spec.
+func (kl *Kubelet) getAttachOfRemovedContainer(ctx context.Context, pod *v1.Pod, container *kubecontainer.Container, opts remotecommandserver.Options) (*url.URL, error) {
 	if !kubecontainer.AllocatesPodSpec(pod) {
-		return false, fmt.Errorf("container %s not found in pod %s", container.Name, kubecontainer.GetPodFullName(pod))
+		return nil, fmt.Errorf("container %s not found in pod %s", container.Name, kubecontainer.GetPodFullName(pod))
 	}
 	status, err := kl.containerRuntime.GetContainerStatus(ctx, pod.UID, container.ID)
 	if err != nil {
-		return false, err
+		return nil, err
 	}
-	return status.TTY, nil
+	return kl.streamingRuntime.GetAttach(ctx, container.ID, opts.Stdin, opts.Stdout, opts.Stderr && !status.TTY, status.TTY)
 }

@@ -45,7 +45,7 @@ func TestNextReadinessExemptions(t *testing.T) {
 		"name reused with annotation":  {allocated: []v1.Container{main, other}, annotated: []string{"w"}, want: []string{"w"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			current := state.PodResourceInfo{ReadinessExempt: tc.exempt}
+			current := state.PodResourceInfo{SpecAllocation: state.SpecAllocation{ReadinessExempt: tc.exempt}}
 			pod := runningPod(main, w)
 			if tc.allocated != nil {
 				current.AllocatedSpec = &v1.PodSpec{Containers: tc.allocated}

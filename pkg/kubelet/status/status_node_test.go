@@ -89,8 +89,8 @@ func startTestNode(t *testing.T) *testNode {
 	n.stored = sync.NewCond(&n.lock)
 	n.mainClient = &testClient{node: n, limiter: flowcontrol.NewTokenBucketRateLimiter(float32(*config.KubeAPIQPS), int(config.KubeAPIBurst))}
 	n.writerClient = &testClient{node: n, limiter: flowcontrol.NewFakeAlwaysRateLimiter()}
-	n.manager = NewManager(n.mainClient, stoppablePodManager{n.podManager, t.Context()}, &statustest.FakePodDeletionSafetyProvider{}, util.NewPodStartupLatencyTracker(),
-		WithStatusWriters(n.writerClient, *config.KubeAPIQPS, config.KubeAPIBurst)).(*manager)
+	statusManager := NewManager(n.mainClient, stoppablePodManager{n.podManager, t.Context()}, &statustest.FakePodDeletionSafetyProvider{}, util.NewPodStartupLatencyTracker())
+	n.manager = WithStatusWriters(statusManager, n.writerClient, *config.KubeAPIQPS, config.KubeAPIBurst).(*manager)
 	n.manager.Start(klog.NewContext(t.Context(), klog.Logger{}))
 	// The sync thread exits at its next sync.
 	t.Cleanup(func() { time.Sleep(time.Minute) })

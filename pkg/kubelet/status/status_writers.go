@@ -61,26 +61,23 @@ type statusWriters struct {
 	pods sets.Set[types.UID]
 }
 
-// Option configures a Manager.
-type Option func(*manager)
-
-// WithStatusWriters gives the pods with the condition DynamicallyUpdated their own status writers.
-// client must not have a rate limit. If client is nil, the sync thread sends all statuses.
-func WithStatusWriters(client clientset.Interface, kubeAPIQPS, kubeAPIBurst int32) Option {
-	return func(m *manager) {
-		if client == nil {
-			return
-		}
-		// Zero selects the default of client-go, as it does for the kubelet's main client.
-		qps := cmp.Or(float32(kubeAPIQPS), rest.DefaultQPS)
-		burst := cmp.Or(int(kubeAPIBurst), rest.DefaultBurst)
-		m.writers = &statusWriters{
-			client:  client,
-			limiter: flowcontrol.NewTokenBucketRateLimiter(updatesPerCycle*qps, updatesPerCycle*burst),
-			slots:   make(chan struct{}, maxStatusWriters),
-			pods:    sets.New[types.UID](),
-		}
+// WithStatusWriters gives the pods with the condition DynamicallyUpdated their own status writers,
+// and returns m. m must come from NewManager, and must not have been started. client must not have
+// a rate limit. If client is nil, the sync thread sends all statuses.
+func WithStatusWriters(m Manager, client clientset.Interface, kubeAPIQPS, kubeAPIBurst int32) Manager {
+	if client == nil {
+		return m
 	}
+	// Zero selects the default of client-go, as it does for the kubelet's main client.
+	qps := cmp.Or(float32(kubeAPIQPS), rest.DefaultQPS)
+	burst := cmp.Or(int(kubeAPIBurst), rest.DefaultBurst)
+	m.(*manager).writers = &statusWriters{
+		client:  client,
+		limiter: flowcontrol.NewTokenBucketRateLimiter(updatesPerCycle*qps, updatesPerCycle*burst),
+		slots:   make(chan struct{}, maxStatusWriters),
+		pods:    sets.New[types.UID](),
+	}
+	return m
 }
 
 // isMarked returns true if the feature gate is enabled and the pod has been updated dynamically.

@@ -50,18 +50,20 @@ func releasedAllocation() PodResourceInfo {
 		ContainerResources:   map[string]v1.ResourceRequirements{"main": original, "task": added},
 		PodLevelResources:    &podLevel,
 		EmptyDirVolumeLimits: map[string]*resource.Quantity{"scratch": &sizeLimit},
-		AllocatedSpec: &v1.PodSpec{
-			Resources:      &podLevel,
-			InitContainers: []v1.Container{{Name: "init", Image: "init:1"}},
-			Containers: []v1.Container{
-				{Name: "main", Image: "main:1", Resources: original},
-				{Name: "task", Image: "task:1", Resources: added, Command: []string{"sh", "-c", "a && b"}, VolumeMounts: []v1.VolumeMount{{Name: "scratch", MountPath: "/scratch"}}},
+		SpecAllocation: SpecAllocation{
+			AllocatedSpec: &v1.PodSpec{
+				Resources:      &podLevel,
+				InitContainers: []v1.Container{{Name: "init", Image: "init:1"}},
+				Containers: []v1.Container{
+					{Name: "main", Image: "main:1", Resources: original},
+					{Name: "task", Image: "task:1", Resources: added, Command: []string{"sh", "-c", "a && b"}, VolumeMounts: []v1.VolumeMount{{Name: "scratch", MountPath: "/scratch"}}},
+				},
+				Volumes: []v1.Volume{{Name: "scratch", VolumeSource: v1.VolumeSource{EmptyDir: &v1.EmptyDirVolumeSource{Medium: v1.StorageMediumMemory, SizeLimit: &sizeLimit}}}},
 			},
-			Volumes: []v1.Volume{{Name: "scratch", VolumeSource: v1.VolumeSource{EmptyDir: &v1.EmptyDirVolumeSource{Medium: v1.StorageMediumMemory, SizeLimit: &sizeLimit}}}},
+			ContainerGenerations: map[string]int64{"task": 7},
+			ReadinessExempt:      []string{"task"},
+			Dynamic:              true,
 		},
-		ContainerGenerations: map[string]int64{"task": 7},
-		ReadinessExempt:      []string{"task"},
-		Dynamic:              true,
 	}
 }
 

@@ -52,13 +52,13 @@ func quantities(cpu string) v1.ResourceRequirements {
 func podInfo(image, cpu string) PodResourceInfo {
 	return PodResourceInfo{
 		ContainerResources: map[string]v1.ResourceRequirements{"main": quantities(cpu)},
-		AllocatedSpec: &v1.PodSpec{
+		SpecAllocation: SpecAllocation{AllocatedSpec: &v1.PodSpec{
 			Volumes: []v1.Volume{{Name: "<&>\u2028"}},
 			Containers: []v1.Container{{
 				Name: "main", Image: image, Resources: quantities(cpu),
 				Env: []v1.EnvVar{{Name: "A", Value: "<a href=\"x\">&\u2028\x00"}},
 			}},
-		},
+		}},
 	}
 }
 
@@ -515,12 +515,12 @@ func BenchmarkPodCheckpointWrite(b *testing.B) {
 		b.Run(fmt.Sprintf("pods=%d", pods), func(b *testing.B) {
 			s := openPodState(b, b.TempDir())
 			for i := range pods {
-				require.NoError(b, s.SetPodResourceInfo(discardLogger(), types.UID(fmt.Sprintf("pod-%d", i)), PodResourceInfo{AllocatedSpec: spec.DeepCopy()}))
+				require.NoError(b, s.SetPodResourceInfo(discardLogger(), types.UID(fmt.Sprintf("pod-%d", i)), PodResourceInfo{SpecAllocation: SpecAllocation{AllocatedSpec: spec.DeepCopy()}}))
 			}
 			for i := 0; b.Loop(); i++ {
 				changed := spec.DeepCopy()
 				changed.Containers[0].Image = fmt.Sprintf("registry.example.com/some/image:v%d", i+2)
-				if err := s.SetPodResourceInfo(discardLogger(), "pod-0", PodResourceInfo{AllocatedSpec: changed}); err != nil {
+				if err := s.SetPodResourceInfo(discardLogger(), "pod-0", PodResourceInfo{SpecAllocation: SpecAllocation{AllocatedSpec: changed}}); err != nil {
 					b.Fatal(err)
 				}
 			}
