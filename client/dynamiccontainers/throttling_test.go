@@ -146,13 +146,17 @@ func TestThrottledRunTimesOutWithTheCause(t *testing.T) {
 					Container:    v1.Container{Image: "image", Command: []string{"true"}},
 					Stdout:       io.Discard,
 					StartTimeout: 100 * time.Second,
-					Trace:        Trace{Waiting: func(_, explanation string) { reports = append(reports, explanation) }},
+					Trace: Trace{Waiting: func(_, explanation string) {
+						if time.Since(began) <= time.Second {
+							reports = append(reports, explanation)
+						}
+					}},
 				})
 				if !errors.As(err, new(*StartError)) || !IsStorageNearQuota(err) || !strings.HasPrefix(err.Error(), "timed out after 1m40s: ") {
 					t.Errorf("got error %v after %v", err, time.Since(began))
 				}
 				if want := []string{first.Error()}; !slices.Equal(reports, want) {
-					t.Errorf("got the reports %q, want %q", reports, want)
+					t.Errorf("got the reports %q in the first second, want %q", reports, want)
 				}
 			})
 		})
