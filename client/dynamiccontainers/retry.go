@@ -20,12 +20,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"regexp"
 	"strings"
 	"time"
 
 	v1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/util/wait"
 
 	"dynamic-containers/client/internal/transport"
 )
@@ -33,29 +35,29 @@ import (
 // requestTimeout ends a request that a proxy never answers. The API server's own limit is a minute.
 const requestTimeout = 65 * time.Second
 
+// afterASecond is the pause between the attempts of a request.
+var afterASecond = wait.DelayFunc(func() time.Duration { return time.Second })
+
 // Retry calls request once per second until it succeeds, the API server rejects it permanently, or
 // the context is done. Retry returns the error of the last attempt. That error can be a rejection
 // even though an earlier attempt succeeded and its response was lost.
-func Retry(ctx context.Context, request func(context.Context) error) error {
+func Retry(ctx context.Context, request func(context.Context) error) (err error) {
 	var firstRejection time.Time
-	for {
-		err := request(ctx)
+	_ = afterASecond.Until(ctx, true, true, func(ctx context.Context) (bool, error) {
+		err = request(ctx)
 		switch {
 		case err == nil:
-			return nil
+			return true, nil
 		case !IsRejected(err):
 			firstRejection = time.Time{}
 		case firstRejection.IsZero() && isTransientRejection(err):
 			firstRejection = time.Now()
 		case !isTransientRejection(err) || time.Since(firstRejection) > transport.RetryTimeout:
-			return err
+			return true, nil
 		}
-		select {
-		case <-ctx.Done():
-			return err
-		case <-time.After(time.Second):
-		}
-	}
+		return false, nil
+	})
+	return err
 }
 
 // quotaReleaseTimeout covers the time from a container's termination until the quota controller has
@@ -64,20 +66,16 @@ const quotaReleaseTimeout = 3 * time.Second
 
 // retryQuota calls request until it returns anything but a quota denial, the context is done, or
 // quotaReleaseTimeout has passed. It returns the last result. A dry run is not retried.
-func (c Client) retryQuota(ctx context.Context, request func() error) error {
+func (c Client) retryQuota(ctx context.Context, request func() error) (err error) {
 	deadline := time.Now().Add(quotaReleaseTimeout)
-	for delay := 20 * time.Millisecond; ; delay *= 2 {
-		err := request()
-		remaining := time.Until(deadline)
-		if !exceedsQuota(err) || c.DryRun || remaining <= 0 {
-			return err
-		}
-		select {
-		case <-ctx.Done():
-			return err
-		case <-time.After(min(delay, remaining)):
-		}
-	}
+	backoff := wait.Backoff{Duration: 20 * time.Millisecond, Factor: 2, Steps: math.MaxInt32}
+	// The last attempt is at the deadline.
+	delay := wait.DelayFunc(func() time.Duration { return min(backoff.Step(), time.Until(deadline)) })
+	_ = delay.Until(ctx, true, true, func(context.Context) (bool, error) {
+		err = request()
+		return !exceedsQuota(err) || c.DryRun || !time.Now().Before(deadline), nil
+	})
+	return err
 }
 
 // exceedsQuota recognizes the denial by its text, because it has no reason or cause of its own.

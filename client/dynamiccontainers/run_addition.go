@@ -21,7 +21,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	v1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -110,26 +109,22 @@ func (r *run) add(ctx context.Context, container v1.Container) (*v1.Pod, error) 
 func (r *run) repeatAddition(ctx context.Context, container v1.Container, err error) (*v1.Pod, error) {
 	ctx, cancel := context.WithTimeout(ctx, transport.RetryTimeout)
 	defer cancel()
-	for {
-		select {
-		case <-ctx.Done():
-			return nil, err
-		case <-time.After(time.Second):
-		}
-		var pod *v1.Pod
+	var pod *v1.Pod
+	_ = afterASecond.Until(ctx, false, true, func(ctx context.Context) (bool, error) {
 		if pod, err = r.addOnce(ctx, container); err == nil {
-			return pod, nil
+			return true, nil
 		}
 		// The repetition fails if an earlier request has succeeded.
 		current, getErr := r.client.get(context.WithoutCancel(ctx), r.pod)
 		if getErr == nil && FindContainer(current.Spec.Containers, container.Name) != nil {
-			return current, nil
+			pod, err = current, nil
+			return true, nil
 		}
+		err = cmp.Or(getErr, err)
 		// The caller waits for etcd's quota, because that can take minutes.
-		if err = cmp.Or(getErr, err); IsStorageNearQuota(err) || (IsRejected(err) && !isTransientRejection(err)) {
-			return nil, err
-		}
-	}
+		return IsStorageNearQuota(err) || (IsRejected(err) && !isTransientRejection(err)), nil
+	})
+	return pod, err
 }
 
 func (r *run) addOnce(ctx context.Context, container v1.Container) (*v1.Pod, error) {

@@ -22,6 +22,7 @@ import (
 	"time"
 
 	v1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/wait"
 )
 
 const (
@@ -51,12 +52,8 @@ func (r *run) renewExpiry(ctx context.Context, pod *v1.Pod, name string) (stop f
 	start := time.Now()
 	var renewing sync.WaitGroup
 	renewing.Go(func() {
-		for delay := r.cmd.lease(0) / 3; ; {
-			select {
-			case <-ctx.Done():
-				return
-			case <-time.After(delay):
-			}
+		delay := r.cmd.lease(0) / 3
+		_ = wait.DelayFunc(func() time.Duration { return delay }).Until(ctx, false, true, func(ctx context.Context) (bool, error) {
 			lease := r.cmd.lease(time.Since(start))
 			// Do not cancel the request, because it could overtake the removal, which deletes the expiry.
 			// Its timeout leaves time for another attempt.
@@ -67,7 +64,8 @@ func (r *run) renewExpiry(ctx context.Context, pod *v1.Pod, name string) (stop f
 			if err != nil {
 				delay = time.Second
 			}
-		}
+			return false, nil
+		})
 	})
 	return func() {
 		cancel()
