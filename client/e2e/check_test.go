@@ -39,6 +39,7 @@ import (
 	"dynamic-containers/client/dynamiccontainers"
 	"dynamic-containers/client/e2e/framework"
 	"dynamic-containers/client/internal/preflight"
+	"dynamic-containers/client/internal/server"
 )
 
 // These tests do not run in parallel, because "kubectl dynamic check" covers the whole cluster.
@@ -57,9 +58,9 @@ func runCheck(f *fixture, args ...string) ([]preflight.Result, int) {
 // isPatchedServer returns true if the API server is from this project.
 func isPatchedServer(f *fixture) bool {
 	f.T.Helper()
-	info, err := f.Client.Discovery().ServerVersion()
+	identity, err := server.Identify(f.Client.Discovery())
 	f.Must(err)
-	return strings.Contains(info.GitVersion, "+dynamic")
+	return identity.IsPatched()
 }
 
 func TestCheckExitCodes(t *testing.T) {

@@ -28,6 +28,7 @@ import (
 
 	"dynamic-containers/client/dynamiccontainers"
 	"dynamic-containers/client/e2e/framework"
+	"dynamic-containers/client/internal/server"
 )
 
 // agnhost has the same shell as busybox.
@@ -44,12 +45,12 @@ func newFixture(t testing.TB) *fixture {
 // exemptionWarning returns the line that the plugin prints if it exempts a container on Kubernetes
 // 1.38. With this project's API server, it returns "".
 func (f *fixture) exemptionWarning() string {
-	info, err := f.Client.Discovery().ServerVersion()
+	identity, err := server.Identify(f.Client.Discovery())
 	f.Must(err)
-	if strings.Contains(info.GitVersion, "+dynamic") {
+	if identity.IsPatched() {
 		return ""
 	}
-	return "warning: Kubernetes " + info.GitVersion + " cannot exempt containers from pod readiness; on a node with that version, a pod leaves its Services while an added container is not ready\n"
+	return "warning: Kubernetes " + identity.GitVersion + " cannot exempt containers from pod readiness; on a node with that version, a pod leaves its Services while an added container is not ready\n"
 }
 
 // waitFor waits for a container to reach the milestone, ignoring failures.

@@ -162,15 +162,15 @@ func TestAddWaitsUntilReady(t *testing.T) {
 }
 
 func TestDefaultExemptionDoesNotHideADeletionRisk(t *testing.T) {
-	for gitVersion, wantErr := range map[string]string{"v1.37.3+dynamic": "", "v1.38.0": "agent-sandbox deletes"} {
+	for minor, wantErr := range map[string]string{"37": "", "38": "agent-sandbox deletes"} {
 		pod := newPod("main")
 		pod.Labels = map[string]string{"agents.x-k8s.io/warm-pool-sandbox": "a"}
 		node := newFakeNode(t, pod)
-		node.Discovery().(*fakediscovery.FakeDiscovery).FakedServerVersion = &version.Info{GitVersion: gitVersion}
+		node.Discovery().(*fakediscovery.FakeDiscovery).FakedServerVersion = &version.Info{Major: "1", Minor: minor, GitVersion: "v1." + minor + ".0"}
 		o := &AddOptions{updateOptions: node.options(genericiooptions.NewTestIOStreamsDiscard()), isExemptByDefault: true, Container: &corev1.Container{Name: "new", Image: "new:1"}}
 		o.Client.ReadinessExempt = true
 		if err := o.Run(t.Context()); !matchesError(err, wantErr) {
-			t.Errorf("%s: got error %v, want %q", gitVersion, err, wantErr)
+			t.Errorf("1.%s: got error %v, want %q", minor, err, wantErr)
 		}
 	}
 }

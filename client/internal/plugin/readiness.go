@@ -17,10 +17,9 @@ limitations under the License.
 package plugin
 
 import (
-	"strings"
-
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/util/version"
+
+	"dynamic-containers/client/internal/server"
 )
 
 // servesTraffic returns true if the container shows that the pod's clients depend on it. By
@@ -44,12 +43,8 @@ func (o *updateOptions) warnIfExemptionsAreIgnored() {
 // versionWithoutExemptions returns the cluster's version if it is Kubernetes 1.38 or later, which
 // accepts the annotation without any effect. Otherwise, it returns "".
 func (o *updateOptions) versionWithoutExemptions() string {
-	info, err := o.Clientset.Discovery().ServerVersion()
-	if err != nil || strings.Contains(info.GitVersion, "+dynamic") {
-		return ""
-	}
-	if v, err := version.ParseGeneric(info.GitVersion); err == nil && v.AtLeast(version.MajorMinor(1, 38)) {
-		return info.GitVersion
+	if identity, err := server.Identify(o.Clientset.Discovery()); err == nil && !identity.IsPatched() {
+		return identity.GitVersion
 	}
 	return ""
 }

@@ -24,9 +24,10 @@ import (
 	"slices"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/util/version"
 	"k8s.io/client-go/discovery"
 	"k8s.io/client-go/rest"
+
+	"dynamic-containers/client/internal/server"
 )
 
 // enforcement is how the API server treats a webhook or policy that intercepts pods but not
@@ -43,24 +44,18 @@ const (
 
 // checkAPI reports which subresources the API server serves, and returns its enforcement.
 func checkAPI(ctx context.Context, client discovery.DiscoveryInterface) ([]Result, enforcement) {
-	info, err := client.ServerVersion()
+	identity, err := server.Identify(client)
 	if err != nil {
 		return failures(err), unknownEnforcement
 	}
-	serverVersion, err := version.ParseMajorMinor(info.Major + "." + info.Minor)
-	if err != nil {
-		return failures(fmt.Errorf("parsing the version of the API server: %w", err)), unknownEnforcement
-	}
-	// Infer the enforcement from the version, because discovery does not report it. The absence of
-	// pods/allocated does not identify Kubernetes 1.38, because the patched API server can disable
-	// that subresource.
+	// Infer the enforcement from the version, because discovery does not report it.
 	var results []Result
 	mode := failClosed
-	if serverVersion.AtLeast(version.MajorMinor(1, 38)) {
+	if !identity.IsPatched() {
 		mode = failOpen
 		results = append(results, Result{
 			Status:  Warning,
-			Message: fmt.Sprintf("Kubernetes %s is assumed to have no fail-closed admission, like v1.38.0-rc.0", serverVersion),
+			Message: fmt.Sprintf("Kubernetes %s is assumed to have no fail-closed admission, like v1.38.0-rc.0", identity.Release),
 			Fix:     "Before you grant access to pods/dynamic, verify that every webhook and policy for pods also checks added containers.",
 		})
 	} else if enabled, err := hasCreateEquivalentAdmission(ctx, client.RESTClient()); err != nil {

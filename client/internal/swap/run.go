@@ -37,6 +37,7 @@ import (
 	"k8s.io/client-go/tools/cache"
 
 	"dynamic-containers/client/dynamiccontainers"
+	"dynamic-containers/client/internal/server"
 )
 
 const (
@@ -83,11 +84,11 @@ type Cluster struct {
 func (c *Cluster) Run(interrupt context.Context, request *Request, report func(Status)) error {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(interrupt))
 	defer cancel()
-	version, err := c.Clientset.Discovery().ServerVersion()
+	identity, err := server.Identify(c.Clientset.Discovery())
 	if err != nil {
 		return err
 	}
-	c.isPatched = strings.Contains(version.GitVersion, "+dynamic")
+	c.isPatched = identity.IsPatched()
 	if !c.isPatched {
 		// Kubernetes 1.38 cannot discard a status, and would keep the annotations forever.
 		request.Retain = true
