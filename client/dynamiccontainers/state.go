@@ -18,6 +18,8 @@ package dynamiccontainers
 
 import (
 	v1 "k8s.io/api/core/v1"
+
+	"dynamic-containers/client/internal/containerstatus"
 )
 
 // ReasonUnallocated is the waiting reason of an added container that the kubelet has not allocated.
@@ -79,10 +81,5 @@ func FindContainer(containers []v1.Container, name string) *v1.Container {
 // FindStatus returns a pointer to the status of the named regular container in the pod, or nil if
 // there is none.
 func FindStatus(pod *v1.Pod, name string) *v1.ContainerStatus {
-	for i := range pod.Status.ContainerStatuses {
-		if status := &pod.Status.ContainerStatuses[i]; status.Name == name {
-			return status
-		}
-	}
-	return nil
+	return containerstatus.Find(name, pod.Status.ContainerStatuses)
 }

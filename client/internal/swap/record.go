@@ -28,6 +28,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 
 	"dynamic-containers/client/dynamiccontainers"
+	"dynamic-containers/client/internal/containerstatus"
 	"dynamic-containers/client/internal/swaprecord"
 )
 
@@ -231,10 +232,8 @@ func findFunc(pod *v1.Pod, matches func(v1.Container) bool) *v1.Container {
 
 // statusOf returns the status of a regular or init container. It is empty if there is none.
 func statusOf(pod *v1.Pod, name string) v1.ContainerStatus {
-	for _, status := range slices.Concat(pod.Status.ContainerStatuses, pod.Status.InitContainerStatuses) {
-		if status.Name == name {
-			return status
-		}
+	if status := containerstatus.Find(name, pod.Status.ContainerStatuses, pod.Status.InitContainerStatuses); status != nil {
+		return *status
 	}
 	return v1.ContainerStatus{Name: name}
 }
