@@ -38,8 +38,8 @@ import (
 
 	"dynamic-containers/client/dynamiccontainers"
 	"dynamic-containers/client/e2e/framework"
+	"dynamic-containers/client/internal/apiserver"
 	"dynamic-containers/client/internal/preflight"
-	"dynamic-containers/client/internal/server"
 )
 
 // These tests do not run in parallel, because "kubectl dynamic check" covers the whole cluster.
@@ -58,7 +58,7 @@ func runCheck(f *fixture, args ...string) ([]preflight.Result, int) {
 // isPatchedServer returns true if the API server is from this project.
 func isPatchedServer(f *fixture) bool {
 	f.T.Helper()
-	identity, err := server.Identify(f.Client.Discovery())
+	identity, err := apiserver.Identify(f.Client.Discovery())
 	f.Must(err)
 	return identity.IsPatched()
 }

@@ -28,7 +28,7 @@ import (
 
 	"dynamic-containers/client/dynamiccontainers"
 	"dynamic-containers/client/e2e/framework"
-	"dynamic-containers/client/internal/server"
+	"dynamic-containers/client/internal/apiserver"
 )
 
 // agnhost has the same shell as busybox.
@@ -45,7 +45,7 @@ func newFixture(t testing.TB) *fixture {
 // exemptionWarning returns the line that the plugin prints if it exempts a container on Kubernetes
 // 1.38. With this project's API server, it returns "".
 func (f *fixture) exemptionWarning() string {
-	identity, err := server.Identify(f.Client.Discovery())
+	identity, err := apiserver.Identify(f.Client.Discovery())
 	f.Must(err)
 	if identity.IsPatched() {
 		return ""

@@ -19,7 +19,7 @@ package plugin
 import (
 	corev1 "k8s.io/api/core/v1"
 
-	"dynamic-containers/client/internal/server"
+	"dynamic-containers/client/internal/apiserver"
 )
 
 // servesTraffic returns true if the container shows that the pod's clients depend on it. By
@@ -43,7 +43,7 @@ func (o *updateOptions) warnIfExemptionsAreIgnored() {
 // versionWithoutExemptions returns the cluster's version if it is Kubernetes 1.38 or later, which
 // accepts the annotation without any effect. Otherwise, it returns "".
 func (o *updateOptions) versionWithoutExemptions() string {
-	if identity, err := server.Identify(o.Clientset.Discovery()); err == nil && !identity.IsPatched() {
+	if identity, err := apiserver.Identify(o.Clientset.Discovery()); err == nil && !identity.IsPatched() {
 		return identity.GitVersion
 	}
 	return ""

@@ -27,7 +27,7 @@ import (
 	"k8s.io/client-go/discovery"
 	"k8s.io/client-go/rest"
 
-	"dynamic-containers/client/internal/server"
+	"dynamic-containers/client/internal/apiserver"
 )
 
 // enforcement is how the API server treats a webhook or policy that intercepts pods but not
@@ -44,7 +44,7 @@ const (
 
 // checkAPI reports which subresources the API server serves, and returns its enforcement.
 func checkAPI(ctx context.Context, client discovery.DiscoveryInterface) ([]Result, enforcement) {
-	identity, err := server.Identify(client)
+	identity, err := apiserver.Identify(client)
 	if err != nil {
 		return failures(err), unknownEnforcement
 	}

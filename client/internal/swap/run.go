@@ -37,7 +37,7 @@ import (
 	"k8s.io/client-go/tools/cache"
 
 	"dynamic-containers/client/dynamiccontainers"
-	"dynamic-containers/client/internal/server"
+	"dynamic-containers/client/internal/apiserver"
 )
 
 const (
@@ -84,7 +84,7 @@ type Cluster struct {
 func (c *Cluster) Run(interrupt context.Context, request *Request, report func(Status)) error {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(interrupt))
 	defer cancel()
-	identity, err := server.Identify(c.Clientset.Discovery())
+	identity, err := apiserver.Identify(c.Clientset.Discovery())
 	if err != nil {
 		return err
 	}

@@ -14,8 +14,8 @@ See the License for the specific language governing permissions and
 limitations under the License.
 */
 
-// Package server tells this project's API server from that of Kubernetes 1.38.
-package server
+// Package apiserver tells this project's API server from that of Kubernetes 1.38.
+package apiserver
 
 import (
 	"fmt"
