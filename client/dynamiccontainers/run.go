@@ -26,6 +26,7 @@ import (
 	v1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/klog/v2"
+	"k8s.io/utils/ptr"
 
 	"dynamic-containers/client/internal/stdio"
 )
@@ -263,5 +264,5 @@ func (r *run) attempt(ctx context.Context, container *v1.Container, holding hold
 }
 
 func canRestart(c *v1.Container) bool {
-	return *c.RestartPolicy != v1.ContainerRestartPolicyNever || len(c.RestartPolicyRules) > 0
+	return ptr.Deref(c.RestartPolicy, "") != v1.ContainerRestartPolicyNever || len(c.RestartPolicyRules) > 0
 }

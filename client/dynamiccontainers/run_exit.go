@@ -46,9 +46,8 @@ func (r *run) awaitExit(ctx context.Context, pod *v1.Pod, added *v1.Container, s
 	if s.err != nil {
 		return nil, cmp.Or(context.Cause(ctx), s.err)
 	}
-	// A preStop hook can end the command without a signal. Only the pod shows that.
-	if s.succeeded && added.Lifecycle == nil && ctx.Err() == nil {
-		return &ExitStatus{Reason: "Completed"}, nil
+	if exit := exitStatusFromStream(added, s.exitCode); exit != nil && ctx.Err() == nil {
+		return exit, nil
 	}
 	select {
 	case exit := <-exited:
@@ -56,6 +55,24 @@ func (r *run) awaitExit(ctx context.Context, pod *v1.Pod, added *v1.Container, s
 	case <-ctx.Done():
 		return nil, context.Cause(ctx)
 	}
+}
+
+// exitStatusFromStream returns the exit status that the pod is about to report, or nil if the exit
+// code from the streams does not tell.
+func exitStatusFromStream(c *v1.Container, code *int) *ExitStatus {
+	// A preStop hook can end the command without a signal.
+	if code == nil || c.Lifecycle != nil {
+		return nil
+	}
+	if *code == 0 {
+		return &ExitStatus{Reason: "Completed"}
+	}
+	hasOtherMessage := c.TerminationMessagePath != v1.TerminationMessagePathDefault || c.TerminationMessagePolicy != v1.TerminationMessageReadFile
+	// The kubelet must see a failure that a restart rule can match.
+	if hasOtherMessage || canRestart(c) {
+		return nil
+	}
+	return &ExitStatus{Code: *code, Reason: "Error"}
 }
 
 // exitedUnchanged returns the milestone Exited, but fails if an update makes the kubelet stop the

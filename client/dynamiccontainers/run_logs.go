@@ -38,7 +38,7 @@ const exitNoticeDelay = 5 * time.Second
 
 // streamLogs is the streamer for a container that is not held. It copies the output from the logs,
 // because attaching would miss its beginning. Only a terminal receives its output through attach.
-func (r *run) streamLogs(ctx context.Context, pod *v1.Pod, name string, exited <-chan struct{}) (bool, error) {
+func (r *run) streamLogs(ctx context.Context, pod *v1.Pod, name string, exited <-chan struct{}) (*int, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	// A stream can fail or close only because the container has exited.
@@ -51,7 +51,7 @@ func (r *run) streamLogs(ctx context.Context, pod *v1.Pod, name string, exited <
 		r.warn(errors.New("if you don't see a command prompt, try pressing enter"))
 		err := r.attach(ctx, pod, name, remotecommand.StreamOptions{Stdin: r.cmd.Stdin, Stdout: r.cmd.Stdout}, stdio.Attach)
 		if err == nil {
-			return false, nil
+			return nil, nil
 		}
 		failUnlessExited(fmt.Errorf("failed to attach to the container: %w", err))
 	} else if r.cmd.Stdin != nil {
@@ -70,12 +70,12 @@ func (r *run) streamLogs(ctx context.Context, pod *v1.Pod, name string, exited <
 		case <-exited:
 		case <-ctx.Done():
 		}
-		return false, context.Cause(ctx)
+		return nil, context.Cause(ctx)
 	case err != nil:
-		return false, cmp.Or(context.Cause(ctx), fmt.Errorf("failed to copy the logs of container %s: %w", name, err))
+		return nil, cmp.Or(context.Cause(ctx), fmt.Errorf("failed to copy the logs of container %s: %w", name, err))
 	}
 	failUnlessExited(fmt.Errorf("the connection to the logs of container %s was lost", name))
-	return false, context.Cause(ctx)
+	return nil, context.Cause(ctx)
 }
 
 // copyLogs follows the container's logs. It retries only before their first byte, because another

@@ -33,20 +33,20 @@ import (
 )
 
 // streamer connects a running container to the command's streams, and returns after the end of its
-// output. exited is closed when the pod status reports the exit. succeeded is true only if the
-// streams themselves show that the command has succeeded.
-type streamer func(ctx context.Context, pod *v1.Pod, name string, exited <-chan struct{}) (succeeded bool, err error)
+// output. exited is closed when the pod status reports the exit. exitCode is nil unless the
+// streams themselves report it.
+type streamer func(ctx context.Context, pod *v1.Pod, name string, exited <-chan struct{}) (exitCode *int, err error)
 
-func noStreams(context.Context, *v1.Pod, string, <-chan struct{}) (bool, error) {
-	return false, nil
+func noStreams(context.Context, *v1.Pod, string, <-chan struct{}) (*int, error) {
+	return nil, nil
 }
 
 // stream is a running streamer.
 type stream struct {
-	// done is closed after succeeded and err are set. err is nil or a *StreamError.
-	done      chan struct{}
-	succeeded bool
-	err       error
+	// done is closed after exitCode and err are set. err is nil or a *StreamError.
+	done     chan struct{}
+	exitCode *int
+	err      error
 
 	noteExit, cancel func()
 }
@@ -59,8 +59,8 @@ func startStream(ctx context.Context, streamer streamer, pod *v1.Pod, name strin
 	s := &stream{done: make(chan struct{}), noteExit: sync.OnceFunc(func() { close(exited) }), cancel: cancel}
 	go func() {
 		defer close(s.done)
-		succeeded, err := streamer(ctx, pod, name, exited)
-		s.succeeded = succeeded
+		exitCode, err := streamer(ctx, pod, name, exited)
+		s.exitCode = exitCode
 		if err != nil {
 			s.err = &StreamError{Err: err}
 		}
@@ -108,19 +108,19 @@ func (s *stream) explainFailure(failure *Failure) error {
 // exactStreamer returns the streamer for a held container, and can change that container.
 func (r *run) exactStreamer(container *v1.Container) streamer {
 	options := remotecommand.StreamOptions{Stdin: r.cmd.Stdin, Stdout: r.cmd.Stdout, Stderr: r.cmd.Stderr}
-	var detector *stdio.SuccessDetector
+	var detector *stdio.ExitDetector
 	// If the container stays, the caller may expect its status to show the exit, and its logs to have
 	// only the command's output.
 	if r.cmd.Terminal == nil && !r.cmd.Keep && !r.cmd.Retain {
-		detector = stdio.DetectSuccess(container, r.cmd.Stderr)
+		detector = stdio.DetectExit(container, r.cmd.Stderr)
 		options.Stderr = detector
 	}
-	return func(ctx context.Context, pod *v1.Pod, name string, exited <-chan struct{}) (bool, error) {
+	return func(ctx context.Context, pod *v1.Pod, name string, exited <-chan struct{}) (*int, error) {
 		connect := func(ctx context.Context, config *rest.Config, url *url.URL, options remotecommand.StreamOptions) error {
 			return stdio.Stream(ctx, config, url, options, exited)
 		}
 		if err := r.attach(ctx, pod, name, options, connect); err != nil || detector == nil {
-			return false, err
+			return nil, err
 		}
 		return detector.Finish()
 	}

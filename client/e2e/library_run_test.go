@@ -72,6 +72,30 @@ func TestLibraryRunDefaults(t *testing.T) {
 	}
 }
 
+// Run usually takes the exit code from the streams, without waiting for the status.
+func TestLibraryRunExplainsFailures(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	pod := f.Start(framework.NewPod("main"))
+	client := dynamiccontainers.NewForConfigOrDie(f.Config)
+	for _, tc := range []struct {
+		script, messagePath string
+		want                dynamiccontainers.ExitStatus
+	}{
+		{script: "exit 9", want: dynamiccontainers.ExitStatus{Code: 9, Reason: "Error"}},
+		{script: "printf why >/dev/termination-log; exit 1", want: dynamiccontainers.ExitStatus{Code: 1, Reason: "Error", Message: "why"}},
+		{script: "printf why >/why; exit 1", messagePath: "/why", want: dynamiccontainers.ExitStatus{Code: 1, Reason: "Error", Message: "why"}},
+	} {
+		cmd := shellCommand(tc.script)
+		cmd.Container.TerminationMessagePath = tc.messagePath
+		var stderr bytes.Buffer
+		cmd.Stderr = &stderr
+		if exit, err := client.Run(t.Context(), pod, cmd); exit == nil || *exit != tc.want || stderr.Len() > 0 {
+			t.Errorf("%s: got %+v, the error %v and stderr %q, want %+v", tc.script, exit, err, &stderr, tc.want)
+		}
+	}
+}
+
 // cancelingWriter cancels a context after its first write.
 type cancelingWriter struct {
 	io.Writer

@@ -81,7 +81,7 @@ func Hold(container *v1.Container, gracePeriod time.Duration) (*v1.Container, er
 	}
 	// /dev/shm is writable even if the root file system is not.
 	settings := fmt.Sprintf("%s _fifo=/dev/shm/hold-%s _timeout=%.0f _grace=%.0f _stdin=",
-		successSetting, rand.String(10), releaseTimeout.Seconds(), 10*gracePeriod.Seconds())
+		exitSetting, rand.String(10), releaseTimeout.Seconds(), 10*gracePeriod.Seconds())
 	if container.Stdin {
 		settings += "true"
 	}

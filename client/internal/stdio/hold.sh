@@ -17,7 +17,7 @@
 #
 #   _fifo      an unused path
 #   _stdin     nonempty if the command has input
-#   _success   see DetectSuccess
+#   _exit      see DetectExit
 #   _timeout   the seconds to wait for the release
 #   _grace     the pod's grace period, in tenths of a second
 #
@@ -110,7 +110,7 @@ read -r _pid <&4
 read -r _ _ _ _ _leader _ </proc/$$/stat
 _group='' _end=''
 _forward() {
-  _signaled=1 _success='' _stdin=''
+  _signaled=1 _exit='' _stdin=''
   trap '' "$1"
   if kill -"$1" -"$_pid"; then
     _group=$_pid
@@ -159,7 +159,17 @@ while [ "$_end" ] && [ "$_group" ] && [ $((_grace -= 1)) -ge 0 ] && _is_group_ru
   _pause
 done
 
-[ "$_code" != 0 ] || [ -z "$_success" ] || printf '\003%s' "$_success" >&5
+# Only the pod's status explains a failure that has another cause, or a termination message.
+_is_plain_failure() {
+  [ "$_code" -lt 128 ] && [ ! -s /dev/termination-log ] || return
+  for _file in /sys/fs/cgroup/memory.events /sys/fs/cgroup/memory/memory.oom_control; do
+    while read -r _line; do [ "$_line" != 'oom_kill 0' ] || return 0; done <"$_file"
+  done
+  return 1
+}
+if [ "$_exit" ] && { [ "$_code" = 0 ] || _is_plain_failure; }; then
+  printf '\003%s%03d' "$_exit" "$_code" >&5
+fi
 case $_end in +*) _stdin='' && printf '\003%s' "$_end" && _stdin=true ;; esac
 # Make the client close stdin, and discard the input that the command has not read. If the command
 # has made stdin nonblocking, tr fails before the end.

@@ -32,6 +32,7 @@ import (
 
 	v1 "k8s.io/api/core/v1"
 	"k8s.io/client-go/tools/remotecommand"
+	"k8s.io/utils/ptr"
 )
 
 func forEachShell(t *testing.T, test func(t *testing.T, shell []string)) {
@@ -198,10 +199,10 @@ func TestHoldIgnoresVariablesThatConfigureAShell(t *testing.T) {
 			t.Fatal(err)
 		}
 		var out bytes.Buffer
-		detector := DetectSuccess(held, io.Discard)
+		detector := DetectExit(held, io.Discard)
 		err = stream(t.Context(), localExecutor{container: held, shell: shell, env: variables}, remotecommand.StreamOptions{Stdout: &out, Stderr: detector})
-		if succeeded, _ := detector.Finish(); err != nil || !succeeded {
-			t.Errorf("got error %v and the success %t", err, succeeded)
+		if code, _ := detector.Finish(); err != nil || ptr.Deref(code, -1) != 0 {
+			t.Errorf("got error %v and the exit code %d", err, ptr.Deref(code, -1))
 		}
 		for _, variable := range variables {
 			if !strings.Contains("\n"+out.String(), "\n"+variable+"\n") {

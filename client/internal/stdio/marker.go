@@ -29,6 +29,9 @@ type markerFilter struct {
 	out     io.Writer
 	marker  []byte
 	onFound func()
+	// value is the valueLength bytes that follow the marker, which the filter also removes.
+	value       string
+	valueLength int
 	// pending is output that could be the beginning of the marker.
 	pending []byte
 }
@@ -39,18 +42,25 @@ func newMarkerFilter(out io.Writer, text string, onFound func()) *markerFilter {
 
 func (f *markerFilter) Write(data []byte) (int, error) {
 	output := append(f.pending, data...)
-	if before, after, ok := bytes.Cut(output, f.marker); ok {
-		output = append(before, after...)
+	if before, after, ok := bytes.Cut(output, f.marker); ok && len(after) >= f.valueLength {
+		f.value = string(after[:f.valueLength])
+		output = append(before, after[f.valueLength:]...)
 		f.onFound()
 	}
 	f.pending = nil
-	if i := bytes.LastIndexByte(output, f.marker[0]); i >= 0 && bytes.HasPrefix(f.marker, output[i:]) {
+	if i := bytes.LastIndexByte(output, f.marker[0]); i >= 0 && f.isIncomplete(output[i:]) {
 		output, f.pending = output[:i], output[i:]
 	}
 	if err := f.write(output); err != nil {
 		return 0, err
 	}
 	return len(data), nil
+}
+
+// isIncomplete returns true if more output could make the tail a marker with its value.
+func (f *markerFilter) isIncomplete(tail []byte) bool {
+	isShort := len(tail) < len(f.marker)+f.valueLength
+	return isShort && bytes.HasPrefix(f.marker, tail[:min(len(tail), len(f.marker))])
 }
 
 // flush writes the pending output at the end of the stream.

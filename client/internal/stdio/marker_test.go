@@ -45,3 +45,20 @@ func TestMarkerInSeveralWrites(t *testing.T) {
 		}
 	}
 }
+
+func TestMarkerWithValueInSeveralWrites(t *testing.T) {
+	const output = "a\x03mark042b\x03mark0"
+	for size := 1; size <= len(output); size++ {
+		var got bytes.Buffer
+		filter := newMarkerFilter(&got, "mark", func() {})
+		filter.valueLength = 3
+		for chunk := range slices.Chunk([]byte(output), size) {
+			if _, err := filter.Write(chunk); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if err := filter.flush(); err != nil || filter.value != "042" || got.String() != "ab\x03mark0" {
+			t.Errorf("writes of %d bytes: got the value %q, %q and error %v", size, filter.value, &got, err)
+		}
+	}
+}
