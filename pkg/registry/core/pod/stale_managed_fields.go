@@ -32,9 +32,19 @@ import (
 // stay forever, and a pod would grow with each container that it ever had. Examples are the
 // readiness exemption of a removed container, and a container's field of a disabled feature.
 
+// collections are the paths that a field manager still owns after it has applied an empty list or
+// map, such as "spec: {}", to remove its containers.
+var collections = fieldpath.NewSet(
+	fieldpath.MakePathOrDie("metadata", "annotations"),
+	fieldpath.MakePathOrDie("metadata", "labels"),
+	fieldpath.MakePathOrDie("spec"),
+	fieldpath.MakePathOrDie("spec", "containers"),
+	fieldpath.MakePathOrDie("spec", "volumes"),
+)
+
 // dropStaleManagedFields drops the paths of all annotations, containers and volumes that the pod
-// does not have, and the entries that become empty. It replaces the pod's list of entries, which
-// the stored pod may share.
+// does not have, and the entries that then own no value. It replaces the pod's list of entries,
+// which the stored pod may share.
 func dropStaleManagedFields(pod *api.Pod) {
 	containers := containerNames(pod)
 	volumes := sets.New[string]()
@@ -55,11 +65,11 @@ func dropStaleManagedFields(pod *api.Pod) {
 			stalePaths(owned, fieldpath.MakePathOrDie("metadata", "annotations"), annotations),
 			stalePaths(owned, fieldpath.MakePathOrDie("spec", "containers"), containers),
 			stalePaths(owned, fieldpath.MakePathOrDie("spec", "volumes"), volumes))...)
+		owned = owned.RecursiveDifference(stale)
+		if owned.Difference(collections).Empty() {
+			continue
+		}
 		if !stale.Empty() {
-			owned = owned.RecursiveDifference(stale)
-			if owned.Empty() {
-				continue
-			}
 			if encoded, err := owned.ToJSON(); err == nil {
 				entry.FieldsV1 = metav1.NewFieldsV1(string(encoded))
 			}

@@ -58,6 +58,8 @@ func TestStaleManagedFields(t *testing.T) {
 			`{"f:spec":{"f:volumes":{".":{},"k:{\"name\":\"old\"}":{".":{},"f:emptyDir":{"f:mode":{}}},"k:{\"name\":\"v\"}":{}}}}`,
 			`{"f:spec":{"f:volumes":{".":{},"k:{\"name\":\"v\"}":{}}}}`},
 		"other fields":  {nil, `{"f:metadata":{"f:labels":{"f:b":{}}},"f:status":{"f:phase":{}}}`, `{"f:metadata":{"f:labels":{"f:b":{}}},"f:status":{"f:phase":{}}}`},
+		"empty spec":    {nil, `{"f:spec":{}}`, ""},
+		"empty maps":    {[]string{exemptA}, `{"f:metadata":{"f:annotations":{},"f:labels":{}}}`, ""},
 		"invalid entry": {nil, `[`, `[`},
 	} {
 		t.Run(name, func(t *testing.T) {
