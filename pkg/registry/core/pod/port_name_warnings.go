@@ -47,7 +47,7 @@ func warningsForPortNames(newPod, oldPod *api.Pod) (warnings []string) {
 			}
 			portPath := path.Child("ports").Index(i)
 			first, isDuplicate := used[key{port.Name, port.Protocol}]
-			const format = "%s: duplicate port name %q with %s, services that select ports by name will use %s"
+			const format = "%s: duplicate port name %q with %s, services that select ports by name will use %s while its container is ready"
 			switch {
 			case !isDuplicate:
 				used[key{port.Name, port.Protocol}] = location{portPath, isAdded}

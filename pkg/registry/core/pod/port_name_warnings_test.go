@@ -45,11 +45,11 @@ func TestWarningsForPortNames(t *testing.T) {
 		want               []string
 	}{
 		"a sidecar has the name": {list{sidecar}, list{plain}, list{plain, added}, []string{
-			`spec.containers[1].ports[0]: duplicate port name "http" with spec.initContainers[0].ports[0], services that select ports by name will use spec.containers[1].ports[0]`}},
+			`spec.containers[1].ports[0]: duplicate port name "http" with spec.initContainers[0].ports[0], services that select ports by name will use spec.containers[1].ports[0] while its container is ready`}},
 		"an earlier container and a sidecar have the name": {list{sidecar}, list{web}, list{web, added}, []string{
-			`spec.containers[1].ports[0]: duplicate port name "http" with spec.containers[0].ports[0], services that select ports by name will use spec.containers[0].ports[0]`}},
+			`spec.containers[1].ports[0]: duplicate port name "http" with spec.containers[0].ports[0], services that select ports by name will use spec.containers[0].ports[0] while its container is ready`}},
 		"a later container has the name": {nil, list{web}, list{added, web}, []string{
-			`spec.containers[0].ports[0]: duplicate port name "http" with spec.containers[1].ports[0], services that select ports by name will use spec.containers[0].ports[0]`}},
+			`spec.containers[0].ports[0]: duplicate port name "http" with spec.containers[1].ports[0], services that select ports by name will use spec.containers[0].ports[0] while its container is ready`}},
 		"a completed init container has the name": {list{setup}, list{plain}, list{plain, added}, nil},
 		"the protocols differ":                    {nil, list{web}, list{web, serving("added", 81, api.ProtocolUDP)}, nil},
 		"only existing containers share the name": {list{sidecar}, list{web}, list{web, plain}, nil},
