@@ -61,7 +61,7 @@ func (u *upgrade) applicability(old *v1.Container) error {
 	case isInit && u.request.Method != Restart:
 		return fmt.Errorf("container %s is a native sidecar, which cannot be removed%s", old.Name, u.restartAdvice())
 	case u.request.Method == Restart && policy != v1.ContainerRestartPolicyAlways:
-		return fmt.Errorf("container %s has the restart policy %s, so it could not be restarted for a rollback; pass a new name and --in-place%s", old.Name, policy, u.policyAdvice(c))
+		return fmt.Errorf("container %s has the restart policy %s, so it could not be restarted for a rollback; to fix an image that cannot be pulled, use kubectl set image; otherwise, pass a new name and --in-place%s", old.Name, policy, u.policyAdvice(c))
 	case slices.ContainsFunc(c.RestartPolicyRules, restartsAll):
 		return errors.New("a failure of the new container would restart the whole pod; use -f to define it without the rule RestartAllContainers, or create a new pod")
 	case u.request.Method != Overlap:
