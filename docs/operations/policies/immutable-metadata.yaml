@@ -25,7 +25,7 @@ spec:
     # "kubectl dynamic" writes these annotations.
     - name: exemptPrefixes
       expression: "['expiry.dynamic-containers/', 'readiness-exempt.dynamic-containers/']"
-    # The field managers that have claimed other metadata with server-side apply.
+    # The managedFields entries of server-side apply through pods/dynamic that claim metadata.
     - name: claims
       expression: >-
         dyn(object.metadata).?managedFields.orValue([]).filter(entry,
@@ -58,7 +58,12 @@ spec:
     - expression: object.metadata.?ownerReferences.orValue([]) == oldObject.metadata.?ownerReferences.orValue([])
       message: "metadata.ownerReferences cannot be changed through pods/dynamic"
     # If a user applies the current value of a field, its owner can no longer remove it with apply.
-    - expression: variables.claims.all(entry, entry in dyn(oldObject.metadata).?managedFields.orValue([]))
+    # Claims from before this policy can stay or shrink, as when the API server removes a container.
+    - expression: >-
+        variables.claims.all(entry, dyn(oldObject.metadata).?managedFields.orValue([]).exists(old,
+          old.?manager == entry.?manager && old.operation == 'Apply' && old.?subresource.orValue('') == 'dynamic' &&
+          entry.fieldsV1['f:metadata'].all(field, old.?fieldsV1[?'f:metadata'][?field].optMap(claimed,
+            entry.fieldsV1['f:metadata'][field].all(key, key in claimed)).orValue(false))))
       message: "metadata cannot be applied through pods/dynamic; omit labels, annotations, finalizers and owner references"
 ---
 apiVersion: admissionregistration.k8s.io/v1

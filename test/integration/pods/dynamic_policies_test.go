@@ -31,6 +31,7 @@ import (
 	v1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/yaml"
 	"k8s.io/client-go/kubernetes/scheme"
 	featurestesting "k8s.io/kubernetes/pkg/features/testing"
@@ -125,9 +126,11 @@ func TestDynamicPolicies(t *testing.T) {
 		pod func(*v1.Pod)
 		// earlier is sent before the policy exists.
 		earlier *request
-		denied  []request
-		allowed []request
-		message string
+		// earlierApply is applied to pods/dynamic before the policy exists. %s is the pod's name.
+		earlierApply string
+		denied       []request
+		allowed      []request
+		message      string
 		// exempt modifies a pod so that the policy allows all of the denied requests.
 		exempt func(*v1.Pod)
 	}{
@@ -160,6 +163,8 @@ func TestDynamicPolicies(t *testing.T) {
 				pod.Labels = map[string]string{"tier": "restricted"}
 				pod.Annotations = map[string]string{"owner": "a", v1.DeprecatedAppArmorBetaContainerAnnotationKeyPrefix + "b": "runtime/default"}
 			},
+			// The removal of x changes the entry that claims the label.
+			earlierApply: `metadata: {name: %s, labels: {tier: restricted}, annotations: {readiness-exempt.dynamic-containers/x: "true"}}, spec: {containers: [{name: x, image: image}]}`,
 			denied: []request{
 				setMetadata("dynamic", `"labels":{"tier":null}`), setMetadata("dynamic", `"labels":{"exempt":"true"}`),
 				setMetadata("dynamic", `"annotations":{"owner":null}`), setMetadata("dynamic", `"annotations":{"exempt":"true"}`),
@@ -167,7 +172,7 @@ func TestDynamicPolicies(t *testing.T) {
 				setMetadata("dynamic", `"finalizers":["example.com/block"]`),
 				setMetadata("dynamic", `"ownerReferences":[{"apiVersion":"v1","kind":"Pod","name":"other","uid":"1"}]`),
 			},
-			allowed: []request{addW("image"), remove("b"), setMetadata("dynamic", `"annotations":{"expiry.dynamic-containers/w":"x","readiness-exempt.dynamic-containers/w":"true"}`),
+			allowed: []request{addW("image"), remove("b"), remove("x"), setMetadata("dynamic", `"annotations":{"expiry.dynamic-containers/w":"x","readiness-exempt.dynamic-containers/w":"true"}`),
 				discard, attached, logged, setMetadata("", `"labels":{"tier":null}`)},
 			message: "cannot be changed through pods/dynamic",
 		},
@@ -212,6 +217,12 @@ func TestDynamicPolicies(t *testing.T) {
 			if r := tc.earlier; r != nil {
 				if _, err := patchPod(t, client, pod, r.patch, metav1.PatchOptions{}, r.subresource); err != nil {
 					t.Fatalf("%s: %v", r.name, err)
+				}
+			}
+			if tc.earlierApply != "" {
+				body := fmt.Appendf(nil, "{apiVersion: v1, kind: Pod, "+tc.earlierApply+"}", pod.Name)
+				if _, err := client.CoreV1().Pods(ns.Name).Patch(t.Context(), pod.Name, types.ApplyYAMLPatchType, body, metav1.PatchOptions{FieldManager: "earlier"}, "dynamic"); err != nil {
+					t.Fatal(err)
 				}
 			}
 			for _, r := range append(append([]request{}, tc.denied...), tc.allowed...) {
