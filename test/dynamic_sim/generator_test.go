@@ -194,7 +194,19 @@ func generate(seed uint64) trace {
 	if !g.trace.Differential && g.uses("temporaryContainers") {
 		g.addTemporaryContainers()
 	}
+	if !g.trace.Differential && g.uses("storageLimits") {
+		g.addStorageLimits()
+	}
 	return g.trace
+}
+
+// addStorageLimits gives each pod an ephemeral storage limit that all its retained containers fit.
+func (g *generator) addStorageLimits() {
+	for i, s := range g.trace.Steps {
+		if s.Op == "create" {
+			g.trace.Steps[i].Storage = 1024
+		}
+	}
 }
 
 // omitPodResource removes either CPU or memory from the pods that are created with pod-level

@@ -628,8 +628,8 @@ func (r *runtimeClient) ListContainers(ctx context.Context, filter *runtimeapi.C
 	return ifSucceeded(list, err)
 }
 
-// ListContainerStats returns nothing. The kubelet then uses the statistics of fakeCadvisor. Only a
-// request for one container takes time.
+// ListContainerStats returns nothing, as CRI-O does for exited containers. For running containers,
+// the kubelet uses the statistics of fakeCadvisor. Only a request for one container takes time.
 func (r *runtimeClient) ListContainerStats(ctx context.Context, filter *runtimeapi.ContainerStatsFilter) ([]*runtimeapi.ContainerStats, error) {
 	if filter.GetId() == "" {
 		return nil, nil

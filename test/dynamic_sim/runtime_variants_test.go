@@ -21,6 +21,9 @@ package dynamicsim
 import (
 	"testing"
 	"time"
+
+	"k8s.io/apimachinery/pkg/util/sets"
+	runtimeapi "k8s.io/cri-api/pkg/apis/runtime/v1"
 )
 
 // runtimeName returns the name that the trace's runtime reports, which prefixes container IDs.
@@ -48,6 +51,55 @@ func (r *fakeRuntime) waitForStatsMutex(call *call) error {
 		if err := call.sleep(forever, blocker.exited); err != nil {
 			return err
 		}
+	}
+}
+
+// containersWithProcesses returns the sorted names of the pod's containers that have a process.
+// Every container has children, which normally exit with it. In a shared process namespace, CRI-O
+// kills them only when it deletes the container, unless the sandbox stops first.
+func (w *world) containersWithProcesses(pod string) []string {
+	names := sets.New[string]()
+	for _, c := range w.runtime.containers {
+		isShared := c.config.GetLinux().GetSecurityContext().GetNamespaceOptions().GetPid() == runtimeapi.NamespaceMode_POD
+		childrenSurvive := w.trace.CRIO && isShared && c.sandbox.isReady()
+		hasStarted := !c.startedAt.IsZero()
+		if c.pod() == pod && (c.isRunning() || (hasStarted && childrenSurvive)) {
+			names.Insert(c.name())
+		}
+	}
+	return sets.List(names)
+}
+
+// TestChildrenOfRemovedContainers checks that with CRI-O and a shared process namespace, children
+// keep running while their container is retained, and exit promptly once it is discarded.
+func TestChildrenOfRemovedContainers(t *testing.T) {
+	s := newSimulator()
+	defer s.stop()
+	for name, test := range map[string]struct {
+		crio, shared bool
+		afterRemoval []string
+	}{
+		"CRI-O, shared":      {crio: true, shared: true, afterRemoval: []string{"main", "retained"}},
+		"CRI-O, not shared":  {crio: true, afterRemoval: []string{"main"}},
+		"containerd, shared": {shared: true, afterRemoval: []string{"main"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			// The second discard follows several runs of the garbage collector, and is not close to one.
+			const removal, discard = 10 * time.Second, 200 * time.Second
+			r := s.run(trace{Seed: 2, CRIO: test.crio, Steps: []step{
+				{Op: "create", Pod: "p", ShareProcessNamespace: test.shared, Containers: []containerSpec{{Name: "main"}}},
+				{At: 5 * time.Second, Op: "add", Pod: "p", Containers: []containerSpec{{Name: "discarded"}, {Name: "retained"}}},
+				{At: removal, Op: "expectProcesses", Pod: "p", Names: []string{"discarded", "main", "retained"}},
+				{At: removal, Op: "remove", Pod: "p", Names: []string{"discarded", "retained"}, Discard: []string{"discarded"}},
+				{At: removal + promptBound, Op: "expectProcesses", Pod: "p", Names: test.afterRemoval},
+				{At: discard, Op: "expectProcesses", Pod: "p", Names: test.afterRemoval},
+				{At: discard, Op: "discard", Pod: "p", Discard: []string{"retained"}},
+				{At: discard + promptBound, Op: "expectProcesses", Pod: "p", Names: []string{"main"}},
+			}}, options{})
+			if len(r.Violations) > 0 {
+				t.Errorf("got the violations %v", r.Violations)
+			}
+		})
 	}
 }
 

@@ -39,7 +39,7 @@ import (
 
 // userOperations are requests to the API server.
 var userOperations = map[string]func(*world, step) error{
-	// create creates Pod from Restart, Grace, CPU, Memory, Init and Containers.
+	// create creates Pod from Restart, Grace, CPU, Memory, Storage, Init and Containers.
 	"create": (*world).createPod,
 	// add, remove and swap remove Names, add Containers and apply Updates, through pods/dynamic.
 	// They also add and remove the containers' dynamic volumes, subject to KeepVolumes, and apply
@@ -181,6 +181,13 @@ var nodeEvents = map[string]func(*world, step){
 	"expect": func(w *world, s step) {
 		if status := describeStatus(w.checker.pods[s.Pod].pod); !strings.Contains(status, s.Status) {
 			w.checker.report(s.Pod, "Trace/UnexpectedStatus", "the status is %q, want %q", status, s.Status)
+		}
+	},
+	// expectProcesses checks that Names, in sorted order, are the pod's containers that have
+	// processes. Only handwritten traces use it.
+	"expectProcesses": func(w *world, s step) {
+		if got := w.containersWithProcesses(s.Pod); !slices.Equal(got, s.Names) {
+			w.checker.report(s.Pod, "Trace/UnexpectedProcesses", "at %v, %v have processes, want %v", s.At, got, s.Names)
 		}
 	},
 	// For the duration For, each Call fails without effect, fails after its effect, or blocks.

@@ -52,7 +52,9 @@ type trace struct {
 	Neighbors bool `yaml:"neighbors,omitempty"`
 	// CRIO makes the runtime differ from containerd as CRI-O does. The runtime ends the event stream
 	// at once, reports a missing command from CreateContainer, and deletes a container whose start
-	// failed.
+	// failed. Statistics wait for a stopping container, and block deletions in the meantime. Exited
+	// containers have no statistics. In a shared process namespace, the children of a container keep
+	// running until the container is deleted.
 	CRIO bool `yaml:"crio,omitempty"`
 	// GateDisabled disables both feature gates, so that the API server rejects additions and
 	// removals.
@@ -81,9 +83,12 @@ type step struct {
 	// CPU and Memory are pod-level resources, in the units of containerSpec.
 	CPU    int64 `yaml:"cpu,omitempty"`
 	Memory int64 `yaml:"memory,omitempty"`
+	// Storage is the ephemeral storage limit of the pod's first container, in MiB. The request is 0.
+	Storage int64 `yaml:"storage,omitempty"`
 	// Guaranteed creates the pod with requests that equal its limits. Resizes keep them equal.
-	Guaranteed  bool `yaml:"guaranteed,omitempty"`
-	HostNetwork bool `yaml:"hostNetwork,omitempty"`
+	Guaranteed            bool `yaml:"guaranteed,omitempty"`
+	HostNetwork           bool `yaml:"hostNetwork,omitempty"`
+	ShareProcessNamespace bool `yaml:"shareProcessNamespace,omitempty"`
 
 	// Names are existing containers.
 	Names      []string        `yaml:"names,omitempty"`

@@ -238,6 +238,16 @@ func setResources(r *v1.ResourceRequirements, cpu, memory int64) {
 	}
 }
 
+// setStorageLimit sets a limit in MiB. The request is 0, because the node reports no storage.
+func setStorageLimit(r *v1.ResourceRequirements, storage int64) {
+	if r.Requests == nil {
+		r.Requests = v1.ResourceList{}
+		r.Limits = v1.ResourceList{}
+	}
+	r.Requests[v1.ResourceEphemeralStorage] = resource.MustParse("0")
+	r.Limits[v1.ResourceEphemeralStorage] = *resource.NewQuantity(storage*mebibyte, resource.BinarySI)
+}
+
 // buildPod returns the pod of a create step. The pod declares the given volumes.
 func buildPod(s step, volumes []string) *v1.Pod {
 	pod := &v1.Pod{
@@ -264,6 +274,12 @@ func buildPod(s step, volumes []string) *v1.Pod {
 		if r := pod.Spec.Resources; r != nil {
 			r.Requests = r.Limits.DeepCopy()
 		}
+	}
+	if s.Storage > 0 && len(pod.Spec.Containers) > 0 {
+		setStorageLimit(&pod.Spec.Containers[0].Resources, s.Storage)
+	}
+	if s.ShareProcessNamespace {
+		pod.Spec.ShareProcessNamespace = new(true)
 	}
 	for _, name := range volumes {
 		pod.Spec.Volumes = append(pod.Spec.Volumes, buildVolume(name))
