@@ -33,7 +33,8 @@ const (
 )
 
 // ExitDetector is a writer for the stderr of a held container, in which it detects the command's
-// exit code. The pod status shows an exit only later, because the container runtime cleans up first.
+// exit code. The pod status shows an exit only later, because the container runtime cleans up
+// first.
 //
 // The container reports no exit code if the status can say more about the exit: after a stop
 // signal, or if a failed command was killed, has run out of memory, or has written a termination

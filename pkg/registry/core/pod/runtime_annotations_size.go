@@ -63,7 +63,8 @@ type runtimeAnnotation struct {
 }
 
 // runtimeAnnotations returns the annotations whose size a user controls, as newContainerAnnotations
-// and commitStart in pkg/kubelet/kuberuntime encode them. In JSON, one character can take six bytes.
+// and commitStart in pkg/kubelet/kuberuntime encode them. In JSON, one character can take six
+// bytes.
 func runtimeAnnotations(container *api.Container, path *field.Path) ([]runtimeAnnotation, error) {
 	var external v1.Container
 	if err := apiv1.Convert_core_Container_To_v1_Container(container, &external, nil); err != nil {
