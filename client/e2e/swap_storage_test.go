@@ -50,7 +50,7 @@ spec: {accessModes: [ReadWriteOncePod], resources: {requests: {storage: 1Mi}}, s
 	pod.Spec.Volumes = []v1.Volume{{Name: "data", VolumeSource: v1.VolumeSource{PersistentVolumeClaim: &v1.PersistentVolumeClaimVolumeSource{ClaimName: "data"}}}}
 	writer := &pod.Spec.Containers[1]
 	writer.VolumeMounts = []v1.VolumeMount{{Name: "data", MountPath: "/data"}}
-	writer.Command = script("mkdir /data/lock && echo alone || echo second; trap 'sleep 2; rmdir /data/lock; exit 0' TERM; sleep 3600 & wait")
+	writer.Command = script("mkdir /data/lock 2>/dev/null && echo alone || echo second; trap 'sleep 2; rmdir /data/lock; exit 0' TERM; sleep 3600 & wait")
 	pod = f.Start(pod)
 	expectLog := func(container, want string) {
 		t.Helper()
