@@ -251,6 +251,8 @@ func TestWriterReconcilesAndDeletes(t *testing.T) {
 		main, writers := n.takeRequests()
 		assert.Zero(t, main)
 		assert.Equal(t, 1, writers.deletes)
+		n.manager.podStatusesLock.Lock()
+		defer n.manager.podStatusesLock.Unlock()
 		assert.Empty(t, n.manager.writers.pods)
 	})
 }
