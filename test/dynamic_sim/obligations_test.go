@@ -78,7 +78,7 @@ func (k *checker) checkProgress(p *podHistory) {
 		}
 	}
 	k.expectRetentionLimit(p)
-	if p.mayBeTerminal && slices.ContainsFunc(specs, k.outlivesCompletion) {
+	if p.mayBeTerminal && slices.ContainsFunc(specs, func(s *specHistory) bool { return k.outlivesCompletion(p, s) }) {
 		p.mayBeTerminal = false
 	}
 	switch {
@@ -174,9 +174,13 @@ func (k *checker) isBusy(p *podHistory, s *specHistory) bool {
 
 // outlivesCompletion returns true if the container shows that the kubelet has not seen the pod
 // complete. Otherwise, the kubelet would have stopped a container that it has started since then.
-func (k *checker) outlivesCompletion(s *specHistory) bool {
+func (k *checker) outlivesCompletion(p *podHistory, s *specHistory) bool {
 	a := s.running()
 	if a == nil || s.kind != podutil.Containers {
+		return false
+	}
+	// A temporary container can have started long before the pod completed.
+	if !decidesPhase(p.allocated(), s.Container) {
 		return false
 	}
 	// The kubelet has another reason to stop the container.
