@@ -31,7 +31,7 @@ import (
 
 // canDiscard returns false unless both the API server and the kubelet are those of this project.
 func (f *fixture) canDiscard() bool {
-	return f.exemptionWarning() == "" && strings.Contains(f.kubectl("get", "nodes", "-o=jsonpath={..kubeletVersion}"), "+dynamic")
+	return f.exemptionWarning() == "" && f.hasPatchedKubelet()
 }
 
 // expectAllReady checks that every container status is in the spec and ready within 10 seconds.

@@ -53,6 +53,11 @@ func (f *fixture) exemptionWarning() string {
 	return "warning: Kubernetes " + identity.GitVersion + " cannot exempt containers from pod readiness; on a node with that version, a pod leaves its Services while an added container is not ready\n"
 }
 
+// hasPatchedKubelet returns true if the nodes run this project's kubelet.
+func (f *fixture) hasPatchedKubelet() bool {
+	return strings.Contains(f.kubectl("get", "nodes", "-o=jsonpath={..kubeletVersion}"), "+dynamic")
+}
+
 // waitFor waits for a container to reach the milestone, ignoring failures.
 func (f *fixture) waitFor(pod *v1.Pod, name string, milestone dynamiccontainers.Milestone) *v1.Pod {
 	f.T.Helper()

@@ -107,7 +107,7 @@ func TestHAProxy(t *testing.T) {
 		replicas = 2
 	}
 	cluster := newFixture(t)
-	if !strings.Contains(cluster.kubectl("get", "nodes", "-o=jsonpath={..kubeletVersion}"), "+dynamic") {
+	if !cluster.hasPatchedKubelet() {
 		t.Skip("requires the patched kubelet; with that of Kubernetes 1.38, an addition takes the pod out of its Service")
 	}
 	cluster.kubectl("apply", "-f", haproxyExample+"policy.yaml")

@@ -46,7 +46,7 @@ import (
 func startPullingPod(f *fixture) (*registry, *v1.Pod) {
 	registry := startRegistry(f, "")
 	pod := f.Start(framework.NewPod("main"))
-	if !strings.Contains(f.kubectl("get", "node", pod.Spec.NodeName, "-o=jsonpath={.status.nodeInfo.kubeletVersion}"), "+dynamic") {
+	if !f.hasPatchedKubelet() {
 		f.T.Skip("requires the patched kubelet")
 	}
 	return registry, pod

@@ -33,7 +33,7 @@ func TestLateSecret(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
 	pod := f.Start(framework.NewPod("main", "old-1", "old-2"))
-	if !strings.Contains(f.kubectl("get", "node", pod.Spec.NodeName, "-o=jsonpath={.status.nodeInfo.kubeletVersion}"), "+dynamic") {
+	if !f.hasPatchedKubelet() {
 		t.Skip("requires the patched kubelet, which retries a first start early")
 	}
 	const readSecret = "envFrom: [{secretRef: {name: %s}}]"
