@@ -208,7 +208,8 @@ func (k *checker) lostRestart(p *podHistory, s *specHistory) bool {
 		return false
 	}
 	// In these cases, the kubelet stops the container regardless of the update.
-	if !last.sandbox.isReady() || last.postStartFailed || last.failedLiveness || last.mayBeAbandoned() {
+	hasFailed := last.postStartFailed || last.failedLiveness
+	if hasFailed || !last.sandbox.isReady() || last.mayBeAbandoned() {
 		return false
 	}
 	interruptedAt := p.sandboxLostAt

@@ -157,7 +157,8 @@ func (k *checker) observeOutlivedStop(p *podHistory, s *specHistory) {
 		return
 	}
 	// The stop is still needed.
-	if a.postStartFailed || p.needsRestart(a) || a.isAbandoned() || k.mayBeTerminating(p) {
+	mustRestart := a.postStartFailed || p.needsRestart(a)
+	if mustRestart || a.isAbandoned() || k.mayBeTerminating(p) {
 		return
 	}
 	// The stop may still be in progress.

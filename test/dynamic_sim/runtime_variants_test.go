@@ -62,8 +62,8 @@ func (w *world) containersWithProcesses(pod string) []string {
 	for _, c := range w.runtime.containers {
 		isShared := c.config.GetLinux().GetSecurityContext().GetNamespaceOptions().GetPid() == runtimeapi.NamespaceMode_POD
 		childrenSurvive := w.trace.CRIO && isShared && c.sandbox.isReady()
-		hasStarted := !c.startedAt.IsZero()
-		if c.pod() == pod && (c.isRunning() || (hasStarted && childrenSurvive)) {
+		hasChildren := childrenSurvive && !c.startedAt.IsZero()
+		if c.pod() == pod && (c.isRunning() || hasChildren) {
 			names.Insert(c.name())
 		}
 	}

@@ -102,7 +102,8 @@ func TestThrottledUpdateDoesNotBlockOtherPods(t *testing.T) {
 		}
 		began := time.Now()
 		r, _, err := c.perform(t.Context(), &Request{}, &step{pod: pod, updated: pod})
-		if err != nil || r == nil || !dynamiccontainers.IsStorageNearQuota(r.err) || time.Since(began) != time.Second {
+		isRejected := r != nil && dynamiccontainers.IsStorageNearQuota(r.err)
+		if err != nil || !isRejected || time.Since(began) != time.Second {
 			t.Errorf("got the result %v and the error %v after %v, want the rejection after a second", r, err, time.Since(began))
 		}
 	})
