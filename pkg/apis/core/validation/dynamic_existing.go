@@ -21,9 +21,9 @@ import (
 	"slices"
 
 	v1 "k8s.io/api/core/v1"
-	apiequality "k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 	"k8s.io/kubernetes/pkg/apis/core"
+	podshelper "k8s.io/kubernetes/pkg/apis/core/pods"
 )
 
 // validateExistingContainer validates the changes to an existing regular container against the
@@ -46,7 +46,7 @@ func validateDynamicInitContainers(newCtrs, oldCtrs []core.Container, path *fiel
 		oldCtr := &oldCtrs[i]
 		ctrPath := path.Index(i)
 		allErrs = append(allErrs, validateContainerUnchanged(newCtr, oldCtr, ctrPath)...)
-		if apiequality.Semantic.DeepEqual(newCtr.Resources, oldCtr.Resources) {
+		if !podshelper.IsContainerResize(newCtr, oldCtr) {
 			continue
 		}
 		allErrs = append(allErrs, validateExistingResources(newCtr, oldCtr, ctrPath.Child("resources"))...)
@@ -77,7 +77,7 @@ func validateContainerUnchanged(newCtr, oldCtr *core.Container, path *field.Path
 
 // validateExistingResources validates the resize of a container against the rules of pods/resize.
 func validateExistingResources(newCtr, oldCtr *core.Container, path *field.Path) field.ErrorList {
-	if apiequality.Semantic.DeepEqual(newCtr.Resources, oldCtr.Resources) {
+	if !podshelper.IsContainerResize(newCtr, oldCtr) {
 		return nil
 	}
 	allErrs := validateContainerResize(&newCtr.Resources, &oldCtr.Resources, newCtr.ResizePolicy, path)

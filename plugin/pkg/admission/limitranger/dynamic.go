@@ -21,7 +21,6 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
-	apiequality "k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/apimachinery/pkg/api/resource"
 	"k8s.io/apimachinery/pkg/runtime"
 	utilerrors "k8s.io/apimachinery/pkg/util/errors"
@@ -118,7 +117,7 @@ func validateChanged(a admission.Attributes, validate limitFunc) limitFunc {
 				if changes.Old[i] != nil {
 					old = singleContainerPod(changes.Old[i])
 				}
-				if changes.Old[i] == nil || !apiequality.Semantic.DeepEqual(changes.Old[i].Resources, changes.New[i].Resources) {
+				if changes.Old[i] == nil || pods.IsContainerResize(&changes.New[i], changes.Old[i]) {
 					removesOnly = false
 				}
 				grows := func(name api.ResourceName) bool { return resourceIncreases(name, container, old) }
