@@ -21,7 +21,6 @@ import (
 	"slices"
 
 	v1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	utilfeature "k8s.io/apiserver/pkg/util/feature"
 	"k8s.io/klog/v2"
@@ -153,26 +152,6 @@ func (kl *Kubelet) backfillPodResizeConditions(pods []*v1.Pod, pending []types.U
 			kl.statusManager.ClearPodResizeInProgressCondition(pod.UID)
 		}
 	}
-}
-
-// withRemovalInProgress adds PodResizeInProgress to the pod's conditions while removed containers
-// terminate. Unlike the condition of a resize, this one is not cached, so its end emits no event.
-func withRemovalInProgress(conditions []v1.PodCondition, pod *v1.Pod, podStatus *kubecontainer.PodStatus, previous *v1.PodStatus, podIsTerminal bool) []v1.PodCondition {
-	isResizing := slices.ContainsFunc(conditions, func(c v1.PodCondition) bool { return c.Type == v1.PodResizeInProgress })
-	if isResizing || podIsTerminal || len(podStatus.TerminatingStatuses()) == 0 {
-		return conditions
-	}
-	since := metav1.Now()
-	if _, old := podutil.GetPodCondition(previous, v1.PodResizeInProgress); old != nil {
-		since = old.LastTransitionTime
-	}
-	return append(conditions, v1.PodCondition{
-		Type:               v1.PodResizeInProgress,
-		Status:             v1.ConditionTrue,
-		Reason:             events.ContainersChanged,
-		ObservedGeneration: podutil.CalculatePodConditionObservedGeneration(previous, pod.Generation, v1.PodResizeInProgress),
-		LastTransitionTime: since,
-	})
 }
 
 // awaitsFinalStatus returns true until a dynamic pod has terminated. The kubelet learns of an exit

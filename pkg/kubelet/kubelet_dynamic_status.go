@@ -21,8 +21,11 @@ import (
 	"slices"
 
 	v1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/klog/v2"
+	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
+	"k8s.io/kubernetes/pkg/kubelet/events"
 )
 
 // generateAPIPodStatus calls the three steps of this file, in this order. Without the feature
@@ -70,4 +73,24 @@ func carryOverStatus(podStatus *kubecontainer.PodStatus, previous v1.PodStatus) 
 		return slices.ContainsFunc(podStatus.RemovedContainerStatuses, func(s *kubecontainer.Status) bool { return s.ID.String() == reported.ContainerID })
 	})
 	return previous
+}
+
+// withRemovalInProgress adds PodResizeInProgress to the pod's conditions while removed containers
+// terminate. Unlike the condition of a resize, this one is not cached, so its end emits no event.
+func withRemovalInProgress(conditions []v1.PodCondition, pod *v1.Pod, podStatus *kubecontainer.PodStatus, previous *v1.PodStatus, podIsTerminal bool) []v1.PodCondition {
+	isResizing := slices.ContainsFunc(conditions, func(c v1.PodCondition) bool { return c.Type == v1.PodResizeInProgress })
+	if isResizing || podIsTerminal || len(podStatus.TerminatingStatuses()) == 0 {
+		return conditions
+	}
+	since := metav1.Now()
+	if _, old := podutil.GetPodCondition(previous, v1.PodResizeInProgress); old != nil {
+		since = old.LastTransitionTime
+	}
+	return append(conditions, v1.PodCondition{
+		Type:               v1.PodResizeInProgress,
+		Status:             v1.ConditionTrue,
+		Reason:             events.ContainersChanged,
+		ObservedGeneration: podutil.CalculatePodConditionObservedGeneration(previous, pod.Generation, v1.PodResizeInProgress),
+		LastTransitionTime: since,
+	})
 }
