@@ -28,8 +28,9 @@ import (
 	"k8s.io/kubernetes/pkg/kubelet/events"
 )
 
-// generateAPIPodStatus calls the three steps of this file, in this order. Without the feature
-// gates, the result is that of Kubernetes 1.37.
+// generateAPIPodStatus calls the three steps of this file, in this order. Besides them,
+// podSyncHandlersFor and status.AllContainersCouldRestart each replace one of its expressions.
+// Without the feature gates, the result is that of Kubernetes 1.37.
 
 // convertAllocatedStatus is step 1. It reports the allocated containers, and the resources that the
 // pod holds.
