@@ -17,8 +17,8 @@
 # Uses 'kubectl dynamic' to add containers to a running pod and remove them, then verifies that the
 # rest of the pod did not change. docs/demo.svg is the last frame of this recording:
 #
-#   termtosvg frames -s -g 130x23 -t window_frame \
-#     -c "sh -c 'hack/demo/run.sh 2>/dev/null | head -n 22'"
+#   termtosvg frames -s -g 130x22 -t window_frame \
+#     -c "sh -c 'hack/demo/run.sh 2>/dev/null | head -n 21'"
 #
 # Environment:
 #   LOCAL_UP_CLUSTER   the script that manages the cluster, such as hack/kind.sh
