@@ -43,9 +43,9 @@ var (
 	pruneLong = templates.LongDesc(i18n.T(`
 		Remove expired containers from running pods.
 
-		The container of "kubectl dynamic run" and the placeholders of "kubectl dynamic swap" expire 30 seconds after that
-		command was killed or lost its connection. If the node logs the output of run, that takes 2 to 60 minutes. Until it is
-		removed, a placeholder can keep its pod from being ready.
+		The container of "kubectl dynamic run" expires about a minute after that command was killed or lost its connection. If
+		the node logs its output, that takes 2 to 60 minutes. The placeholders of "kubectl dynamic swap" expire after 30 seconds.
+		Until it is removed, a placeholder can keep its pod from being ready.
 
 		With --discard, the command also deletes the retained statuses and logs of all removed containers. Some software treats
 		a pod with such a status as not ready.`))
