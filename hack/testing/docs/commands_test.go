@@ -30,22 +30,6 @@ import (
 	"testing"
 )
 
-// web is the pod for pages that do not create their own.
-const web = `
-apiVersion: v1
-kind: Pod
-metadata: {name: web, labels: {app: web}}
-spec:
-  terminationGracePeriodSeconds: 1
-  volumes: [{name: data, emptyDir: {}}]
-  containers:
-  - name: main
-    image: registry.k8s.io/e2e-test-images/busybox:1.37.0-2
-    command: [sh, -c, "echo hello >/tmp/index.html; httpd -f -p 8080 -h /tmp"]
-    resources: {requests: {cpu: 10m}}
-  - {name: proxy, image: "registry.k8s.io/e2e-test-images/agnhost:2.66.1"}
-`
-
 // placeholders replaces the example values in the pages with values that work in the test.
 var placeholders = strings.NewReplacer(
 	"/usr/local/bin/", ".",
@@ -178,9 +162,6 @@ func apply(manifest string) string {
 func run(t *testing.T, root, commands string) string {
 	dir := t.TempDir()
 	namespace := "docs-" + strings.ToLower(filepath.Base(t.Name()))
-	if err := os.WriteFile(filepath.Join(dir, "web.yaml"), []byte(web), 0o600); err != nil {
-		t.Fatal(err)
-	}
 	for _, name := range []string{"_output", "client", "docs", "hack", "integrations", "test"} {
 		if err := os.Symlink(filepath.Join(root, name), filepath.Join(dir, name)); err != nil {
 			t.Fatal(err)
@@ -209,7 +190,7 @@ func run(t *testing.T, root, commands string) string {
 		kubectl create namespace "$NAMESPACE"
 		kubectl config set-context --current --namespace="$NAMESPACE"
 		until kubectl get serviceaccount default; do sleep 0.1; done
-		kubectl apply -f web.yaml
+		kubectl apply -f docs/web.yaml
 		kubectl wait --for=condition=Ready pod/web --timeout=5m`, os.Getenv("DOCS_KUBECONFIG")))
 	return shell(commands)
 }
