@@ -17,8 +17,11 @@ limitations under the License.
 package swap
 
 import (
+	"os"
 	"testing"
+	"time"
 
+	"github.com/google/go-cmp/cmp"
 	v1 "k8s.io/api/core/v1"
 )
 
@@ -43,5 +46,44 @@ func TestRecordOfAnEarlierRelease(t *testing.T) {
 
 	if !u.ownsRecord() {
 		t.Errorf("got the record %+v, want one that the same command resumes", u.record)
+	}
+}
+
+// The release 22da0807 encoded the file from a record with every field. Never regenerate it: an
+// interrupted upgrade can outlast an upgrade of the plugin.
+func TestEveryFieldOfAReleasedRecord(t *testing.T) {
+	data, err := os.ReadFile("testdata/22da0807/record.json")
+	if err != nil {
+		t.Fatal(err)
+	}
+	pod := &v1.Pod{}
+	pod.Annotations = map[string]string{"swap.dynamic-containers/record": string(data)}
+	want := &record{
+		State:           RollbackStopping,
+		Request:         "request",
+		Expiry:          time.Date(2000, time.January, 1, 0, 0, 30, 0, time.UTC),
+		Method:          Restart,
+		Old:             v1.Container{Name: "proxy", Image: "proxy:1"},
+		Exempt:          true,
+		OldDigest:       "sha256:old",
+		NewImage:        "proxy:2",
+		Volumes:         []string{"config"},
+		CopiesResources: true,
+		PodReady:        true,
+		OldReady:        true,
+		Attempts:        map[string]string{"main": "containerd://main"},
+		Disruptive:      true,
+		Probed:          true,
+		Stopped:         "proxy",
+		ContainerID:     "containerd://proxy",
+		ImageID:         "sha256:stopped",
+		NextImageID:     "sha256:next",
+		WasWaiting:      true,
+		Failure:         "failure",
+		SkipReason:      "reason",
+	}
+
+	if diff := cmp.Diff(want, readRecord(pod)); diff != "" {
+		t.Errorf("unexpected record (-want +got):\n%s", diff)
 	}
 }
