@@ -179,7 +179,8 @@ type attempt struct {
 	startFailed bool
 	// stopBeganAt is the time of the first preStop or StopContainer call.
 	stopBeganAt time.Time
-	// hasStopCall is true after any such call, even one that came after the exit.
+	// hasStopCall is true after any such call, even one that came after the exit, or while the runtime
+	// was down. The kubelet cannot tell the latter from a call whose response was lost.
 	hasStopCall bool
 	// clients counts the attach requests in flight. idleSince is the end of the last request or
 	// postStart hook, or the start of the kubelet.
@@ -617,7 +618,6 @@ func (k *checker) callBegan(c *call) {
 		}
 	}
 	if a := k.attempts[c.container]; a != nil && c.isStop() {
-		a.hasStopCall = true
 		// With CRI-O, no stop may wait for another.
 		if !k.w.trace.CRIO {
 			p.recentStops = append(p.recentStops[max(len(p.recentStops)-stopSlots+1, 0):], time.Now())

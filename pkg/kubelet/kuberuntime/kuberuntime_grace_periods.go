@@ -77,19 +77,17 @@ func (m *kubeGenericRuntimeManager) remainingGracePeriod(logger klog.Logger, pod
 // checkpointed, and then makes a call that tells the container to stop.
 func (m *kubeGenericRuntimeManager) withinGracePeriod(logger klog.Logger, pod *v1.Pod, name string, id kubecontainer.ContainerID, gracePeriod int64, call func() error) error {
 	began := time.Now()
-	var previous stopCheckpoint
+	var previous time.Time
 	m.updateStopCheckpoint(logger, pod, name, id, func(c *stopCheckpoint) {
-		previous = *c
+		previous = c.Deadline
 		c.limitDeadline(gracePeriod)
 		c.Interrupted = c.Interrupted || podcontainers.IsTemporary(pod, name)
 	})
 	err := call()
 	if grpcstatus.Code(err) == codes.Unavailable && time.Since(began) < signalDelay {
-		// The runtime is down, so the call has not reached the container.
-		m.updateStopCheckpoint(logger, pod, name, id, func(c *stopCheckpoint) {
-			c.Deadline = previous.Deadline
-			c.Interrupted = previous.Interrupted
-		})
+		// The runtime is down, so the grace period has probably not begun. Interrupted stays, because
+		// the runtime may have sent the signal, and a cut command must never look completed.
+		m.updateStopCheckpoint(logger, pod, name, id, func(c *stopCheckpoint) { c.Deadline = previous })
 	}
 	return err
 }
