@@ -34,7 +34,7 @@ var ErrPodStopping = errors.New("all containers of the pod are being stopped")
 type DynamicRuntime interface {
 	// PreparePodSync applies a dynamic pod's allocation to everything that the pod's status depends
 	// on, so a sync calls it before it generates that status. It cancels stale starts, updates the
-	// held resources and the pod cgroup, and sets PendingRestarts and ResourceWaits in podStatus.
+	// held resources and the pod cgroup, and sets the fields of podStatus that depend on them.
 	// reported is the pod's last API status.
 	PreparePodSync(ctx context.Context, pod *v1.Pod, podStatus *PodStatus, reported *v1.PodStatus) SyncPlan
 	// CancelStarts cancels the pod's starts, and blocks until none of them can start a container

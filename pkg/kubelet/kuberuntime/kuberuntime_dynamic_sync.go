@@ -21,6 +21,7 @@ import (
 	"slices"
 
 	v1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
 	utilfeature "k8s.io/apiserver/pkg/util/feature"
 	"k8s.io/component-helpers/podcontainers"
 	runtimeapi "k8s.io/cri-api/pkg/apis/runtime/v1"
@@ -37,6 +38,12 @@ func (m *kubeGenericRuntimeManager) PreparePodSync(ctx context.Context, pod *v1.
 	cancelStaleStarts(logger, pod, podStatus)
 	m.shortenStopsOfRemovedContainers(logger, pod, podStatus)
 	podStatus.PendingRestarts = m.pendingRestarts(logger, pod, podStatus, reported)
+	podStatus.LostAttempts = sets.New[string]()
+	for name := range podStatus.AddedContainers {
+		if hasLostAttempts(podStatus, reported, name) {
+			podStatus.LostAttempts.Insert(name)
+		}
+	}
 	m.updateHeldResources(logger, pod, podStatus, reported)
 	m.updateActuatedVolumes(logger, pod)
 	// The pod cgroup must grow before fitToAllocation lets any container grow.

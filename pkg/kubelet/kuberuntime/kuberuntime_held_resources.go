@@ -114,16 +114,24 @@ func awaitsRestart(logger klog.Logger, pod *v1.Pod, podStatus *kubecontainer.Pod
 	if podStatus.FindContainerStatusByName(c.Name) != nil {
 		return !isCompleted(logger, pod, podStatus, c)
 	}
-	// The reported status can be that of a removed container with the same name.
-	last := podStatus.Operations.Get(c.Name)
-	if podStatus.HasRemovedContainer(c.Name) || (last != nil && last.Value.Generation != podStatus.AddedContainers[c.Name]) {
+	return hasLostAttempts(podStatus, reported, c.Name)
+}
+
+// hasLostAttempts returns true if a regular container or sidecar has had an attempt, but has no
+// runtime container. RestartAllContainers deletes all of them, a new sandbox those of sidecars, and
+// garbage collection or an administrator any exited one.
+func hasLostAttempts(podStatus *kubecontainer.PodStatus, reported *v1.PodStatus, name string) bool {
+	if podStatus.FindContainerStatusByName(name) != nil {
 		return false
 	}
-	// The runtime containers can be gone before the restart: RestartAllContainers deletes all of them,
-	// a new sandbox those of sidecars, and garbage collection or an administrator any exited one.
-	s, ok := podutil.GetContainerStatus(reported.ContainerStatuses, c.Name)
+	// The reported status can be that of a removed container with the same name.
+	last := podStatus.Operations.Get(name)
+	if podStatus.HasRemovedContainer(name) || (last != nil && last.Value.Generation != podStatus.AddedContainers[name]) {
+		return false
+	}
+	s, ok := podutil.GetContainerStatus(reported.ContainerStatuses, name)
 	if !ok {
-		s, _ = podutil.GetContainerStatus(reported.InitContainerStatuses, c.Name)
+		s, _ = podutil.GetContainerStatus(reported.InitContainerStatuses, name)
 	}
 	return s.ContainerID != "" || s.RestartCount > 0 || s.LastTerminationState.Terminated != nil
 }

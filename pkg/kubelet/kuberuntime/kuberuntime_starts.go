@@ -53,7 +53,7 @@ const maxConcurrentStarts = 10
 func (m *kubeGenericRuntimeManager) runStart(ctx context.Context, pod *v1.Pod, podStatus *kubecontainer.PodStatus, spec *startSpec, backOff *flowcontrol.Backoff, syncResult *kubecontainer.PodSyncResult, start func(context.Context, *kubecontainer.SyncResult) error) error {
 	operation := newStartOperation(pod, podStatus, spec)
 	operation.RetryDelay = nextRetryDelay(podStatus, operation)
-	isNew := isNewContainer(pod, podStatus, spec)
+	isNew := isNewContainer(podStatus, spec)
 	if isAddedStart(operation) {
 		ctx = images.ForAddedContainer(ctx, isNew && !isPullError(previousFailure(podStatus, operation)))
 	}
@@ -86,26 +86,13 @@ func (m *kubeGenericRuntimeManager) runStart(ctx context.Context, pod *v1.Pod, p
 // isNewContainer returns true if an added or ephemeral container of a dynamic pod has never been
 // created. It must not inherit the backoff or the restart count of a removed container with its
 // name.
-func isNewContainer(pod *v1.Pod, podStatus *kubecontainer.PodStatus, spec *startSpec) bool {
+func isNewContainer(podStatus *kubecontainer.PodStatus, spec *startSpec) bool {
 	name := spec.container.Name
-	generation := podStatus.AddedContainers[name]
-	isOriginal := generation == 0 && spec.ephemeralContainer == nil
+	isOriginal := podStatus.AddedContainers[name] == 0 && spec.ephemeralContainer == nil
 	if !podStatus.Dynamic || isOriginal {
 		return false
 	}
-	if podStatus.FindContainerStatusByName(name) != nil {
-		return false
-	}
-	// If the name is reused, the API status may still show the removed container.
-	if last := podStatus.Operations.Get(name); last != nil && last.Value.Generation != generation {
-		return true
-	}
-	// The runtime may no longer have an earlier attempt, for example after a node reboot.
-	reported := podcontainers.FindStatus(pod, name)
-	if reported == nil {
-		return true
-	}
-	return reported.ContainerID == "" && reported.RestartCount == 0
+	return podStatus.FindContainerStatusByName(name) == nil && !podStatus.LostAttempts.Has(name)
 }
 
 // failedInPreviousSandbox returns true if the runtime rejected the container's last start in
