@@ -56,7 +56,7 @@ type DynamicStatus struct {
 	// dynamic, and a nil tracker has no operations.
 	Operations *Operations
 
-	// DynamicRuntime.PreparePodSync sets the next three fields, in a dynamic pod only.
+	// DynamicRuntime.PreparePodSync sets the next four fields, in a dynamic pod only.
 
 	// PendingRestarts holds the containers that the kubelet has stopped in order to restart them. They
 	// restart regardless of their restart policy.
@@ -64,6 +64,8 @@ type DynamicStatus struct {
 	// LostAttempts holds the added containers that have had an attempt, but have no runtime container.
 	// The status in the sync's pod cannot tell, because it can be that of an earlier namesake.
 	LostAttempts sets.Set[string]
+	// PostponedResizes holds the containers whose increase must wait for resources.
+	PostponedResizes sets.Set[string]
 	// ResourceWaits maps each container whose first start must wait for resources to an explanation.
 	ResourceWaits map[string]string
 

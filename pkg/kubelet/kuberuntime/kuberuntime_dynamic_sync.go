@@ -48,9 +48,7 @@ func (m *kubeGenericRuntimeManager) PreparePodSync(ctx context.Context, pod *v1.
 	m.updateActuatedVolumes(logger, pod)
 	// The pod cgroup must grow before fitToAllocation lets any container grow.
 	cgroupErr := m.syncPodCgroup(ctx, pod, podStatus, reported)
-	fitted, waits := m.fitToAllocation(logger, pod, podStatus)
-	podStatus.ResourceWaits = waits
-	return kubecontainer.SyncPlan{PodToActuate: fitted, PodCgroupError: cgroupErr}
+	return kubecontainer.SyncPlan{PodToActuate: m.fitToAllocation(logger, pod, podStatus), PodCgroupError: cgroupErr}
 }
 
 // prepareSandboxStop returns the containers and sandboxes to kill when a sync stops the sandbox. If

@@ -23,6 +23,7 @@ import (
 	"strings"
 
 	v1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/component-helpers/podcontainers"
 	"k8s.io/klog/v2"
 	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
@@ -37,9 +38,8 @@ import (
 const maxNamedContainers = 3
 
 // fitToAllocation decides which containers can get their allocated resources now. It returns the
-// pod without the upward resizes that must wait, and the reason for each first start that must
-// wait.
-func (m *kubeGenericRuntimeManager) fitToAllocation(logger klog.Logger, pod *v1.Pod, podStatus *kubecontainer.PodStatus) (fitted *v1.Pod, waits map[string]string) {
+// pod without the upward resizes that must wait, and sets PostponedResizes and ResourceWaits.
+func (m *kubeGenericRuntimeManager) fitToAllocation(logger klog.Logger, pod *v1.Pod, podStatus *kubecontainer.PodStatus) (fitted *v1.Pod) {
 	actuated := m.GetHeldResources(pod)
 	held := actuated.Containers
 	var total, allocation resourceValues
@@ -57,7 +57,8 @@ func (m *kubeGenericRuntimeManager) fitToAllocation(logger klog.Logger, pod *v1.
 	podLevel := valuesOf(pod.Spec.Resources).atMost(valuesOf(actuated.Resources))
 
 	fitted = pod
-	waits = map[string]string{}
+	podStatus.ResourceWaits = map[string]string{}
+	podStatus.PostponedResizes = sets.New[string]()
 	cgroupFailed := m.podCgroupWriteFailed(pod)
 	for _, c := range containersToFit(logger, pod, podStatus, held) {
 		current := podcontainers.Find(held, c.Name)
@@ -85,19 +86,20 @@ func (m *kubeGenericRuntimeManager) fitToAllocation(logger klog.Logger, pod *v1.
 			return "Waiting for the pod cgroup to be updated"
 		}
 		if isFirstStart {
-			waits[c.Name] = describe()
+			podStatus.ResourceWaits[c.Name] = describe()
 			continue
 		}
 		if loggerV := logger.V(4); loggerV.Enabled() {
 			loggerV.Info("Postponing the increase of container resources", "pod", klog.KObj(pod), "containerName", c.Name, "reason", describe())
 		}
+		podStatus.PostponedResizes.Insert(c.Name)
 		// The container keeps running, and any decreases apply now.
 		if fitted == pod {
 			fitted = pod.DeepCopy()
 		}
 		kubecontainer.GetContainerSpec(fitted, c.Name).Resources = withoutIncreases(&c.Resources, &current.Resources)
 	}
-	return fitted, waits
+	return fitted
 }
 
 // containersToFit returns the sidecars and regular containers that need their allocated resources,

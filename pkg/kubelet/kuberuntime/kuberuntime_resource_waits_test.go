@@ -84,7 +84,8 @@ func TestFitToAllocation(t *testing.T) {
 			if tc.cgroupFailed {
 				m.podCgroups.Store(pod.UID, &cm.ResourceConfig{})
 			}
-			fitted, waits := m.fitToAllocation(tCtx.Logger(), pod, status)
+			fitted := m.fitToAllocation(tCtx.Logger(), pod, status)
+			waits := status.ResourceWaits
 			assert.Equal(t, original, pod)
 			assert.Len(t, waits, len(tc.wantWaits))
 			for _, c := range fitted.Spec.Containers {

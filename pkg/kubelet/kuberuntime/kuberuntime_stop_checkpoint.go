@@ -124,7 +124,9 @@ func (m *kubeGenericRuntimeManager) clearStaleStopCheckpoints(logger klog.Logger
 		return
 	}
 	for _, s := range podStatus.GetRunningContainerStatuses() {
-		if !podStatus.HasOperation(s.Name) && !isKilled(changes, s.Name) {
+		// If a resize is only postponed, its signal can still arrive, and the container must then restart.
+		isStopNeeded := isKilled(changes, s.Name) || podStatus.PostponedResizes.Has(s.Name)
+		if !isStopNeeded && !podStatus.HasOperation(s.Name) {
 			m.updateStopCheckpoint(logger, pod, s.Name, s.ID, func(c *stopCheckpoint) {
 				*c = stopCheckpoint{ContainerID: s.ID.ID, Interrupted: c.Interrupted}
 			})
