@@ -239,6 +239,11 @@ func (s containerSpec) restartsAllOnSIGTERM() bool {
 
 // differsInNewSandbox returns true if the pods can differ after op has ended their sandbox.
 func differsInNewSandbox(create step, op string) bool {
+	mayRunAgain := func(c containerSpec) bool { return c.Restart != v1.ContainerRestartPolicyNever }
+	if create.Restart != v1.RestartPolicyNever && !slices.ContainsFunc(create.Containers, mayRunAgain) {
+		// See no-regular-container-remains.yaml.
+		return true
+	}
 	return slices.ContainsFunc(create.Containers, func(c containerSpec) bool {
 		policy := cmp.Or(v1.RestartPolicy(c.Restart), create.Restart)
 		runsOnce := policy == v1.RestartPolicyNever
