@@ -124,7 +124,7 @@ func (m *kubeGenericRuntimeManager) clearStaleStopCheckpoints(logger klog.Logger
 		return
 	}
 	for _, s := range podStatus.GetRunningContainerStatuses() {
-		// If a resize is only postponed, its signal can still arrive, and the container must then restart.
+		// If its resize is only postponed, a container that exits on the earlier signal must restart.
 		isStopNeeded := isKilled(changes, s.Name) || podStatus.PostponedResizes.Has(s.Name)
 		if !isStopNeeded && !podStatus.HasOperation(s.Name) {
 			m.updateStopCheckpoint(logger, pod, s.Name, s.ID, func(c *stopCheckpoint) {
