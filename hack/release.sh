@@ -156,7 +156,7 @@ release::integrations() {
 }
 
 release::wheel() {
-  /usr/bin/python3 -m venv "${WORK}/python"
+  python::venv "${WORK}/python"
   "${WORK}/python/bin/pip" wheel --quiet --no-deps --wheel-dir="${RELEASE_OUT}" "${REPO_ROOT}/integrations/ray"
   # The build backend leaves the wheel readable only by its owner.
   chmod 644 "${RELEASE_OUT}"/*.whl

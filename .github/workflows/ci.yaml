@@ -45,10 +45,13 @@ jobs:
     - id: go
       uses: actions/setup-go@v6
       with:
-        go-version: '1.26'
+        go-version: '1.27'
         check-latest: true
         # That cache has one key for all jobs, but each job builds other packages.
         cache: false
+    - uses: actions/setup-python@v6
+      with:
+        python-version-file: .python-version
     - uses: actions/cache@v4
       with:
         path: ${{ env.GOCACHE }}

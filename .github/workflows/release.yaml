@@ -18,9 +18,12 @@ jobs:
         fetch-depth: 0
     - uses: actions/setup-go@v6
       with:
-        go-version: '1.26'
+        go-version: '1.27'
         check-latest: true
         cache: false
+    - uses: actions/setup-python@v6
+      with:
+        python-version-file: .python-version
     - run: sudo --preserve-env env "PATH=$PATH" make publish
       env:
         GH_TOKEN: ${{ github.token }}

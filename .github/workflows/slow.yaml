@@ -31,9 +31,12 @@ jobs:
     - uses: actions/checkout@v6
     - uses: actions/setup-go@v6
       with:
-        go-version: '1.26'
+        go-version: '1.27'
         check-latest: true
         cache: false
+    - uses: actions/setup-python@v6
+      with:
+        python-version-file: .python-version
     - run: sudo --preserve-env env "PATH=$PATH" make test-slow SUITES=${{ matrix.suite }}
       # Leave time to upload the logs.
       timeout-minutes: 350

@@ -140,6 +140,17 @@ go::apply_race() {
   esac
 }
 
+# python::command prints the interpreter for the scripts' virtual environments. The version is the
+# latest for which Ray has a wheel.
+python::command() {
+  echo "python$(<"${REPO_ROOT}/.python-version")"
+}
+
+# python::venv replaces the directory $1 with an empty virtual environment.
+python::venv() {
+  "$(python::command)" -m venv --clear "$1"
+}
+
 # eventually retries a command for two minutes, and prints its output only if it never succeeds.
 eventually() {
   local output deadline=$((SECONDS + 120))

@@ -33,7 +33,6 @@ packages::has() {
     procps) command -v pgrep ;;
     protobuf-compiler) command -v protoc ;;
     python3-kubernetes) /usr/bin/python3 -c 'import kubernetes' ;;
-    python3-venv) /usr/bin/python3 -c 'import ensurepip' ;;
     qemu-system-x86) command -v qemu-system-x86_64 ;;
     qemu-utils) command -v qemu-img ;;
     systemd) command -v systemctl ;;

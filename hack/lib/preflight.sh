@@ -30,6 +30,13 @@ check::go() {
   fi
 }
 
+check::python() {
+  if ! "$(python::command)" -c 'import ensurepip' &>/dev/null; then
+    echo "$(python::command) is required, with its module venv."
+    echo "Install it from https://www.python.org/downloads/, and add it to PATH. Note that sudo resets PATH."
+  fi
+}
+
 # check::ownership finds repositories that git rejects, usually because another user owns them.
 check::ownership() {
   local repository error

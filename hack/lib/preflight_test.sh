@@ -37,19 +37,20 @@ fake() {
   chmod +x "${WORK}/bin/$1"
 }
 
-# machine::new creates a Debian machine with only Go, git and make, and a plain user who has
-# unpacked a source archive.
+# machine::new creates a Debian machine with only Go, Python, git and make, and a plain user who
+# has unpacked a source archive.
 machine::new() {
   local name
   rm -rf "${WORK:?}"/*
   mkdir -p "${WORK}"/{bin,source/hack,kind/pkg/build/nodeimage}
-  cp "${REPO_ROOT}"/{Makefile,go.mod} "${WORK}/source"
+  cp "${REPO_ROOT}"/{Makefile,go.mod,.python-version} "${WORK}/source"
   cp --recursive "${REPO_ROOT}"/hack/{*.sh,lib,testing} "${WORK}/source/hack"
   for name in bash cut dirname du echo git make mkdir realpath sed sort stat tail timeout uname xargs; do
     ln --symbolic "$(type -P "${name}")" "${WORK}/bin"
   done
   echo 'const DefaultBaseImage = "kindest/base:test"' >"${WORK}/kind/pkg/build/nodeimage/defaults.go"
   fake go "case \$1 in run) echo ${BUILD_STARTED}; exit 1 ;; list) echo '${WORK}/kind' ;; esac"
+  fake "$(python::command)" true
   fake id 'echo 1000'
   fake df 'echo 999999'
   fake apt-get "echo \"\$*\" >>'${WORK}/apt.log'"
@@ -209,6 +210,14 @@ test::plain_user_needs_only_the_packages_of_runnable_groups() {
   done
   fake gcc 'echo /usr/lib/libc.a'
   run test
+  expect "${BUILD_STARTED}"
+}
+
+test::only_some_targets_need_python() {
+  rm "${WORK}/bin/$(python::command)"
+  run verify WHAT=lint-python
+  expect_error "$(python::command) is required"
+  run all
   expect "${BUILD_STARTED}"
 }
 

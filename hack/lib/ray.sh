@@ -35,7 +35,7 @@ ray::venv() {
     return
   fi
   log::step "installing Ray ${RAY_VERSION}, pytest and the linters from PyPI"
-  /usr/bin/python3 -m venv --clear "${venv}" &&
+  python::venv "${venv}" &&
     "${venv}/bin/pip" install --quiet --no-compile "ray==${RAY_VERSION}" --editable="${INTEGRATION}[test]" &&
     cp "${INTEGRATION}/pyproject.toml" "${venv}"
 }

@@ -40,9 +40,7 @@ needs verify/alerts           deb:jq
 needs verify/all              verify-all
 needs verify/boilerplate      deb:python3
 needs verify/codegen          deb:{jq,curl,openssl,protobuf-compiler}
-needs verify/lint-python      deb:python3-venv
-# The test cannot fake this package, because packages::has runs Python by its absolute path.
-needs verify/preflight        deb:python3-venv
+needs verify/lint-python      check:python
 needs verify/prose            build/vale
 needs verify/shellcheck       deb:shellcheck
 needs verify/upstream         deb:jq
@@ -68,7 +66,7 @@ needs down
 needs demo                    up
 needs demo-sim                build
 needs demo-slurm              up check:root debian-image
-needs demo-ray                up check:root debian-image deb:python3-venv disk:14
+needs demo-ray                up check:root debian-image check:python disk:14
 needs kind-image              build build/cluster check:{docker,kind_base,static} deb:{jq,pigz} disk:12
 needs kind-up                 kind-image
 needs kind-down
@@ -101,7 +99,7 @@ if [[ -n ${KUBE_RACE:-} ]]; then
   needs build cgo
 fi
 if [[ ${RELEASE_INTEGRATIONS:-} != false ]]; then
-  needs release deb:python3-venv
+  needs release check:python
 fi
 if [[ ${KUBE_PROXY_MODE:-} == nftables ]]; then
   needs cluster-host deb:nftables

@@ -43,7 +43,7 @@ load_image() (
 )
 
 mkdir -p "${OUT}"
-/usr/bin/python3 -m venv "${OUT}/python"
+python::venv "${OUT}/python"
 "${OUT}/python/bin/pip" install --quiet --no-compile mcp==2.4.1
 cluster::use
 load_image developer git,python3-venv

@@ -33,14 +33,14 @@ suite control-plane 'Compare the control plane with unpatched Kubernetes (FLAGS=
   --builds='gotestsum dynamic_controlplane dynamic_controlplane_upstream'
 
 suite docs 'Run the commands in the documentation on the local cluster' \
-  --needs='up build/haproxy deb:python3-kubernetes deb:python3-venv' \
+  --needs='up build/haproxy deb:python3-kubernetes check:python' \
   --builds='cluster haproxy dra-test-driver gotestsum'
 
 suite e2e-kind 'Run e2e specs on a kind cluster (FOCUS=<regexp>)' \
   --needs=kind-up --builds=e2e
 
 suite mcp 'Test the MCP server with the official Python SDK on the local cluster' \
-  --needs='up check:root debian-image deb:python3-venv' --builds=cluster --slow
+  --needs='up check:root debian-image check:python' --builds=cluster --slow
 
 suite slurm 'Test the Slurm integration and its task page on the local cluster' \
   --needs=demo-slurm --builds=cluster --slow

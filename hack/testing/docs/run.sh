@@ -28,7 +28,7 @@ source "$(dirname "${BASH_SOURCE[0]}")/../../lib/common.sh"
 source "${REPO_ROOT}/hack/lib/test.sh"
 
 deps::built gotestsum
-/usr/bin/python3 -m venv "${REPO_ROOT}/_output/python"
+python::venv "${REPO_ROOT}/_output/python"
 "${REPO_ROOT}/_output/python/bin/pip" install --quiet --no-compile kubernetes==37.0.3
 "${REPO_ROOT}/hack/verify.sh" alerts
 cluster::use
