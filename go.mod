@@ -20,8 +20,8 @@ require (
 	github.com/google/go-cmp v0.7.0
 	github.com/google/go-containerregistry v0.22.1
 	github.com/spf13/cobra v1.10.2
-	github.com/yuin/goldmark v1.8.7
-	golang.org/x/mod v0.41.0
+	github.com/yuin/goldmark v1.8.8
+	golang.org/x/mod v0.44.0
 	sigs.k8s.io/yaml v1.6.0
 )
 
