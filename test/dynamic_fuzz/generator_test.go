@@ -256,7 +256,7 @@ func (g *generator) fill(v reflect.Value) {
 			g.used.Insert(name)
 		}
 	}
-	if mount, ok := v.Interface().(v1.VolumeMount); ok {
+	if mount, ok := reflect.TypeAssert[v1.VolumeMount](v); ok {
 		g.parent = mount.MountPath
 	}
 }

@@ -39,9 +39,8 @@ func IsNewError(err error) bool {
 	if err == nil || errors.As(err, &repeated) {
 		return false
 	}
-	// errors.As does not search the members of an aggregate.
-	var aggregate utilerrors.Aggregate
-	if errors.As(err, &aggregate) {
+	// errors.AsType does not search the members of an aggregate.
+	if aggregate, ok := errors.AsType[utilerrors.Aggregate](err); ok {
 		return slices.ContainsFunc(aggregate.Errors(), IsNewError)
 	}
 	return true
