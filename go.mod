@@ -1,7 +1,7 @@
 // The module path is the repository's address. See hack/set-repository.sh.
 module dynamic-containers
 
-go 1.26.0
+go 1.27.0
 
 // The overlay directories contain partial packages that build only in the composed tree. Ignore
 // them so that ./... matches only the tools in hack/ and build/.

@@ -45,6 +45,7 @@
 #   GOTAGS       additional comma-separated build tags
 #   GOGCFLAGS    compiler flags, as in upstream; '<packages>=-N -l' disables optimizations
 #   KUBE_RACE    -race builds Kubernetes, the plugin and the test binaries with the race detector
+#   TREE_GOTOOLCHAIN   GOTOOLCHAIN for the Kubernetes binaries only (default: the installed Go)
 #   KUBE_GIT_VERSION, KUBE_GIT_COMMIT, SOURCE_DATE_EPOCH   version stamp
 
 set -o errexit -o nounset -o pipefail
@@ -221,10 +222,10 @@ build::crictl() {
 }
 
 build::istio() {
-  # Istio requires a newer Go version than Kubernetes. Its releases also use this build tag.
+  # Istio's releases also use this build tag.
   local options=(strip fast tags=disable_pgv)
-  GOTOOLCHAIN=go1.27.3 build::plain_tool istio istio istio.io/istio/pilot/cmd/pilot-discovery "${options[@]}"
-  GOTOOLCHAIN=go1.27.3 build::plain_tool istio-manifest istio . "${options[@]}"
+  build::plain_tool istio istio istio.io/istio/pilot/cmd/pilot-discovery "${options[@]}"
+  build::plain_tool istio-manifest istio . "${options[@]}"
   build::from_table crane
 }
 
@@ -260,9 +261,7 @@ build::tools() {
     case "${name}" in
       containerd|containerd-shim-runc-v2|ctr) build::containerd "${name}" ;;
       crun|crun-systemd) build::crun "${name}" ;;
-      # gVisor requires a newer Go version than Kubernetes.
-      gvisor) GOTOOLCHAIN=go1.27.3 build::gvisor ;;
-      addons|cni|crictl|istio|kyverno-1.18|runc|syft|vale) "build::${name}" ;;
+      addons|cni|crictl|gvisor|istio|kyverno-1.18|runc|syft|vale) "build::${name}" ;;
       *) build::from_table "${name}" ;;
     esac
   done
@@ -332,7 +331,8 @@ build::tree() (
   if (( ${#packages[@]} > 0 )); then
     local names=("${packages[@]##*/}")
     deps::tree
-    build::go "${names[*]}" build "${TREE}" ${GOGCFLAGS:+"-gcflags=${GOGCFLAGS}"} \
+    GOTOOLCHAIN=${TREE_GOTOOLCHAIN:-${GOTOOLCHAIN:-}} \
+      build::go "${names[*]}" build "${TREE}" ${GOGCFLAGS:+"-gcflags=${GOGCFLAGS}"} \
       -ldflags "all=$(build::ldflags)" -o "${GO_OUT}/" "${packages[@]}"
   fi
   for name in "$@"; do

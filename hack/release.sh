@@ -36,7 +36,8 @@
 #
 # Environment:
 #   KUBE_BUILD_PLATFORMS   for example, "linux/amd64 darwin/arm64" (default: the host platform)
-#   GOTOOLCHAIN            for example, go1.26.10 (default: the Go version of the upstream release)
+#   TREE_GOTOOLCHAIN       the Go version of the Kubernetes binaries, such as go1.26.12 (default:
+#                          upstream's); the plugin and the integrations use the installed Go
 #   KUBE_GIT_VERSION       the version (default: v1.37.3+dynamic.N)
 #   RELEASE_INTEGRATIONS   false omits the archives of the integrations and the wheel
 
@@ -51,8 +52,8 @@ RELEASE_OUT=${REPO_ROOT}/_output/release
 RELEASE_INTEGRATIONS=${RELEASE_INTEGRATIONS:-true}
 REPOSITORY=$(sed -n 's/^module //p' "${REPO_ROOT}/go.mod")
 WORK=${REPO_ROOT}/_output/release-work
-GOTOOLCHAIN=$(version::toolchain)
-export GOTOOLCHAIN
+TREE_GOTOOLCHAIN=$(version::tree_toolchain)
+export TREE_GOTOOLCHAIN
 HOST=$(go env GOHOSTOS)/$(go env GOHOSTARCH)
 export KUBE_GIT_VERSION=${KUBE_GIT_VERSION:-$(version::default)}
 SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git -C "${REPO_ROOT}" log -1 --format=%ct)}
@@ -201,14 +202,14 @@ if [[ $* == publish ]]; then
     "${REPO_ROOT}/docs/CHANGELOG.md")
   [[ -n ${notes} ]] || log::die "docs/CHANGELOG.md has no entry '## ${KUBE_GIT_VERSION}'; add the release notes"
   "${REPO_ROOT}/hack/tag-release.sh" --check
-  # Build here to use the same GOTOOLCHAIN as the archives. Never publish the local replacements for
+  # Build here to use the same Go version as the archives. Never publish the local replacements for
   # kind's images, which have the names of the originals.
   make -C "${REPO_ROOT}" kind-image KIND_BASE=registry
 fi
 if [[ -n $(git -C "${REPO_ROOT}" status --porcelain) ]]; then
   log::warn "the working tree has uncommitted changes, so this release is not reproducible"
 fi
-log::step "building ${KUBE_GIT_VERSION} with $(go env GOVERSION)"
+log::step "building ${KUBE_GIT_VERSION} with ${TREE_GOTOOLCHAIN} for Kubernetes, and otherwise $(go env GOVERSION)"
 "${REPO_ROOT}/hack/build.sh" syft
 rm -rf "${RELEASE_OUT}" "${WORK}"
 mkdir -p "${RELEASE_OUT}" "${WORK}"

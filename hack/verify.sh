@@ -292,14 +292,14 @@ verify::vulnerabilities() {
   hack/build.sh govulncheck
   database=$(GOFLAGS='' go -C / mod download -json golang.org/x/vulndb@latest | jq --raw-output .Dir)
   log::step "vulnerability database version: ${database##*@}"
-  # Use the release toolchain, because the standard library is scanned too.
   scan() {
-    GOTOOLCHAIN=$(version::toolchain) "${GO_OUT}/govulncheck" -C "$1" \
-      -db="file://${database}/data/osv" -format=json "${@:2}"
+    "${GO_OUT}/govulncheck" -C "$1" -db="file://${database}/data/osv" -format=json "${@:2}"
   }
   found=$(
     {
-      scan "${TREE}" ./cmd/kube{-apiserver,-controller-manager,-scheduler,-proxy,let,adm,ctl,ctl-convert} &&
+      # Use the release's toolchain, because the standard library is scanned too.
+      GOTOOLCHAIN=$(version::tree_toolchain) \
+        scan "${TREE}" ./cmd/kube{-apiserver,-controller-manager,-scheduler,-proxy,let,adm,ctl,ctl-convert} &&
         scan "${REPO_ROOT}/client" ./... &&
         scan "${REPO_ROOT}/integrations" ./...
     } | jq --raw-output --slurp --from-file "${REPO_ROOT}/hack/verify/vulnerabilities.jq"

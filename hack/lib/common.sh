@@ -109,15 +109,11 @@ version::default() {
   echo "$(version::upstream)$(<"${REPO_ROOT}/build/version-suffix")"
 }
 
-# version::toolchain prints the GOTOOLCHAIN value for release builds: GOTOOLCHAIN itself if it names
-# a version, or else the Go version of the upstream release.
-version::toolchain() {
-  # Ignore 'local', which many hosts set by default.
-  if [[ ${GOTOOLCHAIN:-} == go* ]]; then
-    echo "${GOTOOLCHAIN}"
-  else
-    echo "go$(<"${TREE}/.go-version")"
-  fi
+# version::tree_toolchain prints the GOTOOLCHAIN value for the released Kubernetes binaries. The
+# default is the Go version of the upstream release, which is too old for the modules outside the
+# tree.
+version::tree_toolchain() {
+  echo "${TREE_GOTOOLCHAIN:-go$(<"${TREE}/.go-version")}"
 }
 
 # go::workspace prints a value for GOWORK, with which one command can test the modules client and

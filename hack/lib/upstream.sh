@@ -31,7 +31,7 @@ upstream::copy() {
 # the release's Go modules, without this project's patches.
 upstream::build() {
   local tree=${UPSTREAM}/tree module binary missing=()
-  local -x GOTOOLCHAIN=go1.27.3 KUBE_RACE=''
+  local -x TREE_GOTOOLCHAIN='' KUBE_RACE=''
   for binary in "$@"; do
     [[ -x ${UPSTREAM}/bin/${binary} ]] || missing+=("${binary}")
   done
