@@ -1,6 +1,6 @@
 module dynamic-containers/hack/tools/bench
 
-go 1.26.0
+go 1.27.0
 
 tool golang.org/x/perf/cmd/benchstat
 

@@ -1,6 +1,6 @@
 module dynamic-containers/hack/tools/cri-tools
 
-go 1.26.6
+go 1.27.0
 
 tool sigs.k8s.io/cri-tools/cmd/crictl
 

@@ -1,6 +1,6 @@
 module dynamic-containers/hack/tools/golangci-lint
 
-go 1.26.0
+go 1.27.0
 
 require (
 	github.com/golangci/golangci-lint/v2 v2.16.0

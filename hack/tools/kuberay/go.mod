@@ -1,6 +1,6 @@
 module dynamic-containers/hack/tools/kuberay
 
-go 1.26.0
+go 1.27.0
 
 tool (
 	github.com/ray-project/kuberay/ray-operator
