@@ -1,3 +1,4 @@
+// crictl stays on the minor version of Kubernetes, whose CRI it is built with.
 module dynamic-containers/hack/tools/cri-tools
 
 go 1.27.0

@@ -1,5 +1,5 @@
 // hack/tree also copies this module to hack/tools in the composed tree, from where upstream's
-// scripts install these two tools.
+// scripts install these two tools. It therefore keeps upstream's Go version.
 module dynamic-containers/hack/tools/gotestsum
 
 go 1.26.0

@@ -1,6 +1,8 @@
+// Kyverno 1.18 is the subject of a test: it verifies images in its mutating webhook. cosign and
+// crane keep the versions that it links, because newer ones would change that code.
 module dynamic-containers/hack/tools/kyverno-1.18
 
-go 1.26.0
+go 1.27.0
 
 tool (
 	github.com/google/go-containerregistry/cmd/crane
