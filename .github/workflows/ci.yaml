@@ -38,21 +38,21 @@ jobs:
       GOCACHE: /tmp/go-build
       TEST_REQUIRE_ALL: 'true'
     steps:
-    - uses: actions/checkout@v6
+    - uses: actions/checkout@v7
       with:
         # Without the history, the group verify would repeat the full lint of the job lint.
         fetch-depth: 0
     - id: go
-      uses: actions/setup-go@v6
+      uses: actions/setup-go@v7
       with:
         go-version: '1.27'
         check-latest: true
         # That cache has one key for all jobs, but each job builds other packages.
         cache: false
-    - uses: actions/setup-python@v6
+    - uses: actions/setup-python@v7
       with:
         python-version-file: .python-version
-    - uses: actions/cache@v4
+    - uses: actions/cache@v6
       with:
         path: ${{ env.GOCACHE }}
         key: ${{ matrix.name }}-${{ steps.go.outputs.go-version }}-${{ hashFiles('**/go.sum', 'staging/**', 'pkg/**') }}
@@ -63,7 +63,7 @@ jobs:
       if: always()
       run: sudo chown --recursive "$USER" _output "$GOCACHE"
     - if: failure() || cancelled()
-      uses: actions/upload-artifact@v4
+      uses: actions/upload-artifact@v7
       with:
         name: ${{ matrix.name }}
         path: |

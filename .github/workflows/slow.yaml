@@ -15,7 +15,7 @@ jobs:
     outputs:
       suites: ${{ steps.list.outputs.suites }}
     steps:
-    - uses: actions/checkout@v6
+    - uses: actions/checkout@v7
     - id: list
       run: echo "suites=$(hack/testing/slow.sh --list | jq -Rnc '[inputs]')" >>"$GITHUB_OUTPUT"
 
@@ -28,13 +28,13 @@ jobs:
       matrix:
         suite: ${{ fromJSON(needs.list.outputs.suites) }}
     steps:
-    - uses: actions/checkout@v6
-    - uses: actions/setup-go@v6
+    - uses: actions/checkout@v7
+    - uses: actions/setup-go@v7
       with:
         go-version: '1.27'
         check-latest: true
         cache: false
-    - uses: actions/setup-python@v6
+    - uses: actions/setup-python@v7
       with:
         python-version-file: .python-version
     - run: sudo --preserve-env env "PATH=$PATH" make test-slow SUITES=${{ matrix.suite }}
@@ -50,7 +50,7 @@ jobs:
         sudo find _output/test/slow _output/cluster/logs -type f '(' -name '*.log' -o -name '*.xml' \
           -o -name '*.yaml' -o -name 'report.*' ')' | sudo tar --create --file=logs.tar --files-from=-
     - if: failure()
-      uses: actions/upload-artifact@v4
+      uses: actions/upload-artifact@v7
       with:
         name: ${{ matrix.suite }}
         path: logs.tar

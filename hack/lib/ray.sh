@@ -20,6 +20,7 @@
 source "${REPO_ROOT}/hack/lib/image.sh"
 
 RAY_VERSION=${RAY_VERSION:-2.61.0}
+# The tests need an image whose Ray differs from that of the node.
 OTHER_RAY_VERSION=2.59.0
 INTEGRATION=${REPO_ROOT}/integrations/ray
 OUT=${REPO_ROOT}/_output/ray/${RAY_VERSION}
@@ -73,7 +74,7 @@ ray::build() (
   fi
   if [[ ! -f serve.tar ]]; then
     log::step "downloading Ray ${RAY_VERSION} from PyPI"
-    ray::layer humanize humanize==4.12.3
+    ray::layer humanize humanize==4.17.0
     ray::layer other-ray --no-deps "ray==${OTHER_RAY_VERSION}"
     rm -f image-*.tar
     ray::layer serve "ray[serve]==${RAY_VERSION}"

@@ -42,6 +42,7 @@ build::gvisor() {
 # too old for containerd 2. crun is static. crun-systemd supports the systemd cgroup driver, and
 # runs only on nodes whose libraries are compatible with the host's.
 build::crun() (
+  # Use the version in Debian 13. The pool drops the newer ones as soon as they are superseded.
   version=1.21 sha256=4bfb700e764a4804a4de3ecf07753f4c391005356d60356df65d80ae0914c486 flags=(--enable-embedded-yajl)
   if [[ $("${GO_OUT}/$1" --version 2>/dev/null) == "crun version ${version}"$'\n'* ]]; then
     exit 0
