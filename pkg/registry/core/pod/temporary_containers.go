@@ -19,6 +19,7 @@ package pod
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"k8s.io/apimachinery/pkg/util/validation/field"
 	"k8s.io/component-helpers/podcontainers"
@@ -40,7 +41,10 @@ func validateTemporaryContainers(newPod, oldPod *api.Pod) (errs field.ErrorList)
 	// one. Afterward, the spec does not tell, but the env of an existing container is immutable.
 	if !pods.IsDynamicallyUpdated(oldPod) && pods.IsDynamicallyUpdated(newPod) {
 		for _, i := range changes.Existing {
-			errs = append(errs, forbidTemporaryVariable(changes.Old[i], path.Index(i).Child("env"))...)
+			// One error is enough, because its fix covers all containers.
+			if forbidden := forbidTemporaryVariable(oldPod, changes.Old[i], path.Index(i).Child("env")); forbidden != nil {
+				return append(errs, forbidden...)
+			}
 		}
 	}
 	return errs
@@ -70,14 +74,26 @@ func validateTemporaryVariable(env []api.EnvVar, path *field.Path) (errs field.E
 
 // forbidTemporaryVariable rejects the variable in a container that the pod was created with. A
 // restored or copied pod has such a container if the original pod had a temporary one.
-func forbidTemporaryVariable(original *api.Container, path *field.Path) field.ErrorList {
+func forbidTemporaryVariable(pod *api.Pod, original *api.Container, path *field.Path) field.ErrorList {
 	i := slices.IndexFunc(original.Env, isTemporaryVariable)
 	if i < 0 {
 		return nil
 	}
 	return field.ErrorList{field.Forbidden(path.Index(i).Child("name"), fmt.Sprintf(
-		"the pod was created with container %q, but only an added container can have %s; remove the container in this update, or create the pod without the variable",
-		original.Name, podcontainers.TemporaryEnvName))}
+		"the pod was created with container %q, but only an added container can have %s; run %q first, or create the pod without the variable",
+		original.Name, podcontainers.TemporaryEnvName, removalCommand(pod)))}
+}
+
+// removalCommand returns the command that removes all containers with the variable. A removal sets
+// the condition too, so removing only some of them would be rejected.
+func removalCommand(pod *api.Pod) string {
+	words := []string{"kubectl", "dynamic", "remove", "-n", pod.Namespace, pod.Name}
+	for i := range pod.Spec.Containers {
+		if container := &pod.Spec.Containers[i]; slices.ContainsFunc(container.Env, isTemporaryVariable) {
+			words = append(words, container.Name)
+		}
+	}
+	return strings.Join(words, " ")
 }
 
 func isTemporaryVariable(variable api.EnvVar) bool {

@@ -99,7 +99,7 @@ func TestTemporaryVariableInExistingContainer(t *testing.T) {
 	featurestesting.SetDynamicContainersDuringTest(t, true)
 	featurestesting.SetDynamicVolumesDuringTest(t, true)
 	const want = `spec.containers[0].env[0].name: Forbidden: the pod was created with container "a", but only an added container can have ` +
-		`DYNAMIC_CONTAINER_TEMPORARY; remove the container in this update, or create the pod without the variable`
+		`DYNAMIC_CONTAINER_TEMPORARY; run "kubectl dynamic remove -n default pod a" first, or create the pod without the variable`
 	emptyDir := api.Volume{Name: "v", VolumeSource: api.VolumeSource{EmptyDir: &api.EmptyDirVolumeSource{}}}
 	cpu := func(amount string) api.ResourceList {
 		return api.ResourceList{api.ResourceCPU: resource.MustParse(amount)}
@@ -136,6 +136,20 @@ func TestTemporaryVariableInExistingContainer(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestRemovalOfCopiedTemporaryContainers(t *testing.T) {
+	featurestesting.SetDynamicContainersDuringTest(t, true)
+	old := dynamicTestPod(addContainerWithEnv(temporaryEnv("attached")))
+	old.Spec.Containers[1].Env = temporaryEnv("logged")
+	keep := func(count int) podtest.Tweak {
+		return func(pod *api.Pod) { pod.Spec.Containers = pod.Spec.Containers[:count] }
+	}
+
+	errs := validateChange(t, old, keep(2))
+	require.Len(t, errs, 1)
+	assert.Contains(t, errs[0].Detail, `run "kubectl dynamic remove -n default pod b c" first`)
+	assert.Empty(t, validateChange(t, old, keep(1)))
 }
 
 func TestTemporaryVariableWithoutEffect(t *testing.T) {
