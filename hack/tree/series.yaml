@@ -611,6 +611,26 @@
     - kl.getAttachOfRemovedContainer(
 
 - message: |
+    kubelet-hold: hold a command until its client has attached
+
+    The runtime attaches only to a running container, and replays no output. Add a static binary
+    that waits for the client in any image, starts the command, and exits after its output has left.
+
+    Upstream: carried
+  files:
+  - cmd/kubelet-hold/
+
+- message: |
+    kubelet: copy kubelet-hold into the directory of a pod
+
+    The runtime relabels the source of a mount, so pods cannot share the installed file. A later
+    commit mounts the copy in added containers whose command begins with /dev/kubelet-hold.
+
+    Upstream: carried
+  files:
+  - pkg/kubelet/hold/
+
+- message: |
     kuberuntime: account for the resources that containers hold
 
     A removed container holds its resources until it stops, and a pod must never run more than it
