@@ -19,7 +19,8 @@
 # Usage: hack/build.sh [target...]
 #
 # A target is a group or the name of a binary. The default is kubernetes, which needs only Go.
-# Upstream's spellings, such as cmd/kubelet and test/e2e/e2e.test, also work.
+# Upstream's spellings, such as cmd/kubelet and test/e2e/e2e.test, also work. The target kubelet
+# includes kubelet-hold.
 #
 # Groups:
 #   cluster     the binaries that hack/local-up-cluster.sh runs, and the images
@@ -56,6 +57,8 @@ source "${REPO_ROOT}/hack/lib/third-party.sh"
 
 COMPONENTS=(kube-apiserver kubelet kube-controller-manager kube-scheduler kube-proxy kubectl kubectl-dynamic)
 KUBERNETES=("${COMPONENTS[@]}" kubeadm)
+# The Kubernetes binaries that no group lists.
+OTHER_KUBERNETES=(kubectl-convert kubelet-hold)
 TEST_BINARIES=(ginkgo e2e.test dra-test-driver dynamic_perf dynamic_fuzz dynamic_{sim,controlplane}{,_upstream})
 CONTAINERD=(containerd containerd-shim-runc-v2 ctr)
 RUNTIME_TOOLS=("${CONTAINERD[@]}" runc crictl cni)
@@ -314,16 +317,28 @@ build::integrations() {
   fi
 }
 
+# build::hold builds kubelet-hold, which runs in any image and counts toward a container's memory.
+# It must therefore be static, and cannot have the race detector.
+build::hold() {
+  deps::tree
+  GOTOOLCHAIN=${TREE_GOTOOLCHAIN:-${GOTOOLCHAIN:-}} \
+    build::go kubelet-hold build "${TREE}" -ldflags '-s -w' -o "${GO_OUT}/" ./cmd/kubelet-hold
+}
+
 # build::tree builds the named Kubernetes binaries.
 build::tree() (
   local name packages=()
+  # TREE can be unpatched Kubernetes, which has no kubelet-hold.
+  if [[ " $* " == *" kubelet-hold "* || ( " $* " == *" kubelet "* && -f ${TREE}/cmd/kubelet-hold/main.go ) ]]; then
+    build::hold
+  fi
   go::apply_race
   for name in "$@"; do
     case "${name}" in
       ginkgo) packages+=(github.com/onsi/ginkgo/v2/ginkgo) ;;
       dra-test-driver) packages+=(./test/e2e/dra/test-driver) ;;
       dynamic_perf) packages+=(./test/dynamic_perf) ;;
-      kubectl-dynamic) ;;
+      kubectl-dynamic|kubelet-hold) ;;
       kube*) packages+=("./cmd/${name}") ;;
     esac
   done
@@ -356,7 +371,7 @@ build::target_name() {
   local path=${1#./} name
   path=${path%/}
   path=${path#k8s.io/kubernetes/}
-  for name in "${KUBERNETES[@]}" kubectl-convert; do
+  for name in "${KUBERNETES[@]}" "${OTHER_KUBERNETES[@]}"; do
     if [[ ${path} == "cmd/${name}" ]]; then
       echo "${name}"
       return
@@ -385,7 +400,7 @@ build::main() {
       haproxy) haproxy=yes ;;
       integrations) integrations=yes ;;
       *)
-        if [[ " ${KUBERNETES[*]} kubectl-convert " == *" ${target} "* ]]; then
+        if [[ " ${KUBERNETES[*]} ${OTHER_KUBERNETES[*]} " == *" ${target} "* ]]; then
           kubernetes+=("${target}")
         elif [[ " ${TEST_BINARIES[*]} " == *" ${target} "* ]]; then
           e2e+=("${target}")
@@ -394,7 +409,7 @@ build::main() {
         else
           log::die "unknown target '${target}';" \
             "groups: cluster kubernetes e2e runtime images haproxy integrations;" \
-            "binaries: ${KUBERNETES[*]} ${TEST_BINARIES[*]} ${ALL_TOOLS[*]}"
+            "binaries: ${KUBERNETES[*]} ${OTHER_KUBERNETES[*]} ${TEST_BINARIES[*]} ${ALL_TOOLS[*]}"
         fi ;;
     esac
   done

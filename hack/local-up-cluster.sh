@@ -130,7 +130,10 @@ cluster::dead() {
 cluster::stale() {
   local name pid
   for name in $(components); do
-    if pid=$(daemon::pid "${name}") && ! cmp --silent "/proc/${pid}/exe" "${GO_OUT}/${name}"; then
+    pid=$(daemon::pid "${name}") || continue
+    if ! cmp --silent "/proc/${pid}/exe" "${GO_OUT}/${name}"; then
+      echo "${name}"
+    elif [[ ${name} == kubelet ]] && ! cmp --silent <(kubelet::hold_checksum) "${RUN_DIR}/kubelet-hold.sum"; then
       echo "${name}"
     fi
   done

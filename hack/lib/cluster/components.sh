@@ -239,6 +239,16 @@ images::import() {
   done
 }
 
+# kubelet::hold_checksum prints the checksum of the kubelet-hold that a new kubelet would read, or
+# nothing if there is none. The kubelet resolves symbolic links to find its own directory.
+kubelet::hold_checksum() {
+  local binary
+  binary=$(dirname "$(realpath "${GO_OUT}/kubelet")")/kubelet-hold
+  if [[ -f ${binary} ]]; then
+    sha256sum <"${binary}"
+  fi
+}
+
 start::kubelet() {
   local dns
   # Without cluster DNS, pods use the host's name server.
@@ -271,6 +281,7 @@ cpuManagerPolicy: "${CPUMANAGER_POLICY}"
 $(if [[ ${LIMITED_SWAP} == true ]]; then echo "memorySwap: {swapBehavior: LimitedSwap}"; fi)
 $(host::has_cap_sys_resource || echo "oomScoreAdj: 0")
 END
+  kubelet::hold_checksum >"${RUN_DIR}/kubelet-hold.sum"
   daemon::start kubelet "${GO_OUT}/kubelet" --v="${LOG_LEVEL}" --config="${RUN_DIR}/kubelet.yaml" \
     --kubeconfig="${CERT_DIR}/kubelet.kubeconfig" --hostname-override="${NODE_NAME}" \
     --root-dir="${KUBELET_DIR}" --cert-dir="${KUBELET_DIR}/pki" ${KUBELET_FLAGS}
