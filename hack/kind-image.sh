@@ -93,7 +93,7 @@ image::inputs() {
     cd "${REPO_ROOT}"
     docker image inspect --format='{{.RootFS.Layers}}' "$1"
     cat hack/kind-image.sh hack/tools/kind/go.mod build/kind/* build/images/*.go \
-      "${KUBERNETES_OUT}"/{kubeadm,kubelet,kubectl,kube-*}
+      "${KUBERNETES_OUT}"/{kubeadm,kubelet*,kubectl,kube-*}
     if [[ ${KIND_BASE} == local ]]; then
       cat "${GO_OUT}"/{etcd,addons/*} "${IMAGES_OUT}/pause.tar"
     fi
@@ -120,6 +120,16 @@ image::upstream() {
 # image::id prints the ID of the image $1, if Docker has that image.
 image::id() {
   docker image inspect --format='{{.Id}}' "$1" 2>/dev/null || true
+}
+
+# image::add_hold adds kubelet-hold to KIND_IMAGE. kind takes only kubeadm, the kubelet and kubectl
+# from the server archive.
+image::add_hold() {
+  local container
+  container=$(docker create "${KIND_IMAGE}")
+  docker cp "${KUBERNETES_OUT}/kubelet-hold" "${container}:/usr/bin/" >/dev/null
+  docker commit "${container}" "${KIND_IMAGE}" >/dev/null
+  docker rm --volumes "${container}" >/dev/null
 }
 
 # image::build_node builds KIND_IMAGE on the base image $1. The remaining arguments are flags of
@@ -149,6 +159,9 @@ image::build_node() {
   TMPDIR=${server} logged "${KIND_DIR}/image.log" kind::run build node-image --type=file \
     --base-image="${base}" --image="${KIND_IMAGE}" "${server}/server.tar.gz"
   rm -rf "${server}"
+  if [[ ${KIND_IMAGE} != "${KIND_UPSTREAM_IMAGE}" ]]; then
+    image::add_hold
+  fi
   echo "${inputs} $(image::id "${KIND_IMAGE}")" >"${KIND_DIR}/image"
   kind::remove_images "${old}"
   log::step "built ${KIND_IMAGE}"

@@ -17,8 +17,8 @@
 # Builds the release archives in _output/release. The first two have upstream's names and layout,
 # but contain only the components that this project patches.
 #
-#   kubernetes-server-<platform>.tar.gz   the kubelet, the control plane and its images, kubectl,
-#                                         and the files for kubeadm from build/kubeadm
+#   kubernetes-server-<platform>.tar.gz   the kubelet and kubelet-hold, the control plane and its
+#                                         images, kubectl, and the files from build/kubeadm
 #   kubernetes-client-<platform>.tar.gz   kubectl, kubectl-convert and kubectl-dynamic
 #   kubernetes-<platform>.spdx.json       software bill of materials
 #   integrations-<platform>.tar.gz        mcp and, for Linux, broker and slurm-dynamic
@@ -169,7 +169,7 @@ release::platform() {
   local bin=${WORK}/bin/${tag} client=${WORK}/client/${tag} server=${WORK}/server/${tag}
   local targets=(kubectl kubectl-convert kubectl-dynamic)
   if [[ ${platform} == linux/* ]]; then
-    targets+=(kube-apiserver kube-controller-manager kube-scheduler kubelet)
+    targets+=(kube-apiserver kube-controller-manager kube-scheduler kubelet kubelet-hold)
   fi
   log::step "${platform}"
   GOTAGS=notest GOOS=${platform%/*} GOARCH=${platform#*/} GO_OUT=${bin} "${REPO_ROOT}/hack/build.sh" "${targets[@]}"

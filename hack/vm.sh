@@ -214,6 +214,11 @@ cd "${from}/$2"
 # A running binary cannot be overwritten, only replaced.
 cp --archive ${update} --remove-destination \
   kubelet kubectl containerd containerd-shim-runc-v2 ctr crictl runc cni "${root}/_output/bin"
+# Older releases have no kubelet-hold.
+rm -f "${root}/_output/bin/kubelet-hold"
+if [[ -f kubelet-hold ]]; then
+  cp --archive kubelet-hold "${root}/_output/bin"
+fi
 cp --archive ${update} "${from}/$3"/*.tar "${root}/_output/images"
 sync
 rm "${root}/copying"

@@ -1,5 +1,6 @@
-# Prints true if the input Node reports the kubelet version $version, and declares the feature
-# exactly when $variant is "on".
+# Prints true if the input Node reports the kubelet version $version, and declares the features
+# exactly when $variant is "on". HeldCommands shows that kubelet-hold is installed too.
 .status
 | .nodeInfo.kubeletVersion == $version
-  and (.declaredFeatures // [] | contains(["DynamicContainers"])) == ($variant == "on")
+  and (.declaredFeatures // [] | map(select(IN("DynamicContainers", "HeldCommands"))) | length)
+    == (if $variant == "on" then 2 else 0 end)
