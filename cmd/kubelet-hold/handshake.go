@@ -1,0 +1,70 @@
+//go:build linux
+
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package main
+
+const (
+	acknowledgment = "\x06"
+	// The newline makes the command's first line stand alone in the logs.
+	startOfOutput = "\x02\n"
+)
+
+// shakeHands performs the protocol up to the start of the command.
+func shakeHands(outputs []int) (settings, error) {
+	for {
+		line, err := readLine()
+		if err != nil {
+			return settings{}, err
+		}
+		if line == "" {
+			if err := writeToEach(outputs, acknowledgment); err != nil {
+				return settings{}, err
+			}
+		}
+		s, releases := parseReleaseLine(line)
+		if !releases {
+			continue
+		}
+		if err := writeToEach(outputs, startOfOutput); err != nil {
+			return settings{}, err
+		}
+		if !s.stdin && !s.confirm {
+			// The client's last frame must arrive before the container can exit.
+			_, _ = readLine()
+		}
+		return s, nil
+	}
+}
+
+// readLine returns the next line of stdin without its newline. It truncates a line that is too long
+// to one byte more than the limit. It reads single bytes, because the rest is the command's input.
+func readLine() (string, error) {
+	var line []byte
+	var next [1]byte
+	for {
+		if err := readInput(next[:]); err != nil {
+			return "", err
+		}
+		if next[0] == '\n' {
+			return string(line), nil
+		}
+		if len(line) <= maxLineLength {
+			line = append(line, next[0])
+		}
+	}
+}
