@@ -1,6 +1,6 @@
 module dynamic-containers/hack/tools/kyverno
 
-go 1.26.6
+go 1.27.0
 
 tool github.com/kyverno/kyverno/cmd/kyverno
 
