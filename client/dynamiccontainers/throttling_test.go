@@ -166,7 +166,7 @@ func TestThrottledRunTimesOutWithTheCause(t *testing.T) {
 func TestOnlyEtcdRejectionsBypassTheRetriesOfClientGo(t *testing.T) {
 	for _, mediaType := range []string{runtime.ContentTypeJSON, runtime.ContentTypeProtobuf} {
 		var requests atomic.Int32
-		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		server := httptest.NewTestServer(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			if requests.Add(1) == 1 {
 				// This is the response of API Priority and Fairness.
 				w.Header().Set("Retry-After", "0")
@@ -175,12 +175,11 @@ func TestOnlyEtcdRejectionsBypassTheRetriesOfClientGo(t *testing.T) {
 				t.Error(err)
 			}
 		}))
-		client := NewForConfigOrDie(&rest.Config{Host: server.URL})
+		client := NewForConfigOrDie(&rest.Config{Host: "http://apiserver.test", Transport: server.Client().Transport})
 		client.DryRun = true
 		_, err := client.Add(t.Context(), newPod("main"), newContainer("c", "image"))
 		if !IsStorageNearQuota(err) || requests.Load() != 2 {
 			t.Errorf("%s: got error %v after %d requests, want the rejection after 2", mediaType, err, requests.Load())
 		}
-		server.Close()
 	}
 }

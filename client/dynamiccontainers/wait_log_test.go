@@ -21,6 +21,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	v1 "k8s.io/api/core/v1"
@@ -35,30 +36,31 @@ import (
 func TestWaitLogsNoError(t *testing.T) {
 	for name, forbidden := range map[string]bool{"canceled": false, "watch is forbidden": true} {
 		t.Run(name, func(t *testing.T) {
-			logger := ktesting.NewLogger(ktesting.NopTL{}, ktesting.NewConfig(ktesting.BufferLogs(true)))
-			ctx, cancel := context.WithCancel(klog.NewContext(t.Context(), logger))
-			defer cancel()
-			server := httptest.NewServer(http.HandlerFunc(func(response http.ResponseWriter, request *http.Request) {
-				if forbidden {
-					http.Error(response, "", http.StatusForbidden)
-					return
+			synctest.Test(t, func(t *testing.T) {
+				logger := ktesting.NewLogger(ktesting.NopTL{}, ktesting.NewConfig(ktesting.BufferLogs(true)))
+				ctx, cancel := context.WithCancel(klog.NewContext(t.Context(), logger))
+				defer cancel()
+				server := httptest.NewTestServer(t, http.HandlerFunc(func(response http.ResponseWriter, request *http.Request) {
+					if forbidden {
+						http.Error(response, "", http.StatusForbidden)
+						return
+					}
+					cancel()
+					<-request.Context().Done()
+				}))
+				client := Client{Pods: corev1client.NewForConfigOrDie(&rest.Config{Host: "http://apiserver.test", Transport: server.Client().Transport})}
+				pod := &v1.Pod{ObjectMeta: metav1.ObjectMeta{Name: "pod", ResourceVersion: "1"}}
+				if _, err := client.Wait(ctx, pod, "a", func(*v1.Pod, string) (bool, error) { return false, nil }); err == nil {
+					t.Error("got no error")
 				}
-				cancel()
-				<-request.Context().Done()
-			}))
-			defer server.Close()
-			client := Client{Pods: corev1client.NewForConfigOrDie(&rest.Config{Host: server.URL})}
-			pod := &v1.Pod{ObjectMeta: metav1.ObjectMeta{Name: "pod", ResourceVersion: "1"}}
-			if _, err := client.Wait(ctx, pod, "a", func(*v1.Pod, string) (bool, error) { return false, nil }); err == nil {
-				t.Error("got no error")
-			}
-			// The watcher's goroutine outlasts Wait.
-			time.Sleep(200 * time.Millisecond)
-			for _, entry := range logger.GetSink().(ktesting.Underlier).GetBuffer().Data() {
-				if entry.Type == ktesting.LogError {
-					t.Errorf("logged %q: %v", entry.Message, entry.Err)
+				// The watcher's goroutine outlasts Wait.
+				synctest.Sleep(time.Minute)
+				for _, entry := range logger.GetSink().(ktesting.Underlier).GetBuffer().Data() {
+					if entry.Type == ktesting.LogError {
+						t.Errorf("logged %q: %v", entry.Message, entry.Err)
+					}
 				}
-			}
+			})
 		})
 	}
 }
