@@ -49,10 +49,10 @@ func TestRecordOfAnEarlierRelease(t *testing.T) {
 	}
 }
 
-// The release 22da0807 encoded the file from a record with every field. Never regenerate it: an
-// interrupted upgrade can outlast an upgrade of the plugin.
+// The release dynamic.1 encoded the file from a record with every field, and dynamic.2 writes the
+// same bytes. Never regenerate it: an interrupted upgrade can outlast an upgrade of the plugin.
 func TestEveryFieldOfAReleasedRecord(t *testing.T) {
-	data, err := os.ReadFile("testdata/22da0807/record.json")
+	data, err := os.ReadFile("testdata/dynamic.1/record.json")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -34,13 +34,24 @@ import (
 	"k8s.io/kubernetes/test/utils/ktesting"
 )
 
-// releasedData has what the kubelet of a release wrote. Containers outlive an upgrade of the
-// kubelet, so every later release must read these files. Never edit or regenerate them.
-const releasedData = "testdata/stored/22da0807"
+// releasedData has a directory for each release, with the files that its kubelet wrote. Containers
+// outlive an upgrade of the kubelet, so every later release must read these files. Never edit or
+// regenerate them.
+const releasedData = "testdata/stored"
+
+// releasedContainer returns a runtime container with the labels and annotations in the file.
+func releasedContainer(t *testing.T, release, file string) *apitest.FakeContainer {
+	t.Helper()
+	data, err := os.ReadFile(filepath.Join(releasedData, release, file))
+	require.NoError(t, err)
+	stored := &apitest.FakeContainer{ContainerStatus: runtimeapi.ContainerStatus{Id: "id", Image: &runtimeapi.ImageSpec{}}}
+	require.NoError(t, json.Unmarshal(data, &stored.ContainerStatus))
+	return stored
+}
 
 func TestReadsReleasedStopCheckpoint(t *testing.T) {
 	logger := ktesting.Init(t).Logger()
-	m := &kubeGenericRuntimeManager{runtimeHelper: &fakeStopHelper{dir: filepath.Join(releasedData, "pod")}}
+	m := &kubeGenericRuntimeManager{runtimeHelper: &fakeStopHelper{dir: filepath.Join(releasedData, "dynamic.1", "pod")}}
 
 	got := m.readStopCheckpoint(logger, &v1.Pod{}, "task", kubecontainer.ContainerID{ID: "second-attempt"})
 
@@ -57,10 +68,7 @@ func TestReadsReleasedRuntimeContainer(t *testing.T) {
 	tCtx := ktesting.Init(t)
 	runtime, _, m, err := createTestRuntimeManager(tCtx)
 	require.NoError(t, err)
-	data, err := os.ReadFile(filepath.Join(releasedData, "container.json"))
-	require.NoError(t, err)
-	stored := &apitest.FakeContainer{ContainerStatus: runtimeapi.ContainerStatus{Id: "id", Image: &runtimeapi.ImageSpec{}}}
-	require.NoError(t, json.Unmarshal(data, &stored.ContainerStatus))
+	stored := releasedContainer(t, "dynamic.1", "container.json")
 	runtime.SetFakeContainers([]*apitest.FakeContainer{stored})
 
 	status := m.toKubeContainerStatus(tCtx, "uid", &stored.ContainerStatus, m.runtimeName)
@@ -86,4 +94,37 @@ func TestReadsReleasedRuntimeContainer(t *testing.T) {
 		TerminationMessagePath: "/dev/termination-log",
 		Lifecycle:              &v1.Lifecycle{PreStop: &v1.LifecycleHandler{Exec: &v1.ExecAction{Command: []string{"sleep", "1"}}}},
 	}, container)
+}
+
+func TestReadsReleasedInterruption(t *testing.T) {
+	logger := ktesting.Init(t).Logger()
+	m := &kubeGenericRuntimeManager{runtimeHelper: &fakeStopHelper{dir: filepath.Join(releasedData, "dynamic.2", "pod")}}
+	const id = "pod_ns_uid_0_command_0"
+
+	got := m.readStopCheckpoint(logger, &v1.Pod{}, "command", kubecontainer.ContainerID{ID: id})
+
+	assert.Equal(t, stopCheckpoint{
+		ContainerID: id,
+		Deadline:    time.Date(2027, time.January, 8, 13, 51, 12, 921877275, time.UTC),
+		Interrupted: true,
+	}, got)
+}
+
+func TestReadsReleasedTemporaryContainers(t *testing.T) {
+	for file, wantNoLog := range map[string]bool{"attached.json": true, "logged.json": false} {
+		t.Run(file, func(t *testing.T) {
+			tCtx := ktesting.Init(t)
+			_, _, m, err := createTestRuntimeManager(tCtx)
+			require.NoError(t, err)
+			stored := releasedContainer(t, "dynamic.2", file)
+
+			status := m.toKubeContainerStatus(tCtx, "uid", &stored.ContainerStatus, m.runtimeName)
+
+			assert.Equal(t, "command", status.Name)
+			assert.Equal(t, kubecontainer.HashContainer(&v1.Container{Name: "command", Image: "busybox"}), status.Hash, "another hash would restart the container")
+			assert.Equal(t, new(int64(2)), status.Generation)
+			assert.True(t, status.Temporary)
+			assert.Equal(t, wantNoLog, hasNoLog(stored.Annotations))
+		})
+	}
 }
