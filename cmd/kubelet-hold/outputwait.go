@@ -52,7 +52,7 @@ func takeSample(session int) sample {
 			outputFiles = append(outputFiles, file)
 		}
 	}
-	processes := listDescendants()
+	processes := listDescendants(os.Getpid())
 	s := sample{isOutputFull: isOutputFull(), usage: map[int]usage{}}
 	for _, p := range processes {
 		s.isRunning = s.isRunning || p.state == 'R' || p.state == 'D'

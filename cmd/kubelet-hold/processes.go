@@ -44,8 +44,8 @@ func becomeSubreaper() {
 	_, _, _ = syscall.RawSyscall(syscall.SYS_PRCTL, prSetChildSubreaper, 1, 0)
 }
 
-// listDescendants returns the program's descendants, without zombies.
-func listDescendants() []process {
+// listDescendants returns the descendants of a process, without zombies.
+func listDescendants(root int) []process {
 	var all []process
 	names, _ := readDirectory("/proc")
 	for _, name := range names {
@@ -56,7 +56,7 @@ func listDescendants() []process {
 			all = append(all, p)
 		}
 	}
-	return slices.DeleteFunc(descendantsOf(os.Getpid(), all), func(p process) bool { return p.state == 'Z' })
+	return slices.DeleteFunc(descendantsOf(root, all), func(p process) bool { return p.state == 'Z' })
 }
 
 func descendantsOf(root int, all []process) []process {
@@ -140,7 +140,7 @@ func groupTargets(processes []process, ownGroup int) []int {
 // signalDescendants signals the groups of all descendants, and returns whether it has reached any.
 func signalDescendants(sig syscall.Signal) bool {
 	hasReachedAny := false
-	for _, target := range groupTargets(listDescendants(), syscall.Getpgrp()) {
+	for _, target := range groupTargets(listDescendants(os.Getpid()), syscall.Getpgrp()) {
 		if syscall.Kill(target, sig) == nil {
 			hasReachedAny = true
 		}
