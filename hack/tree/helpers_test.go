@@ -94,6 +94,7 @@ use (
 			"pkg/numbers_test.go":          "package numbers\n",
 			"build/root/Makefile":          "all:\n",
 			"hack/lib/version.sh":          `[[ "${DASHES_IN_VERSION}" == "--" ]]`,
+			"hack/lib/golang.sh":           "targets=(kubelet)\n",
 			"hack/run.sh":                  "#!/bin/sh\n",
 			"vendor/OWNERS":                "approvers: []\n",
 			"staging/src/README.md":        "staging\n",

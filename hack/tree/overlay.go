@@ -27,12 +27,20 @@ import (
 // overlayDirs are the directories of this repository that map to the same paths in the tree.
 var overlayDirs = []string{"api", "cmd", "pkg", "plugin", "staging", "test"}
 
+// overlayScript is the only upstream file outside of overlayDirs that the overlay can patch. It
+// lists the binaries that upstream's make builds.
+const overlayScript = "hack/lib/golang.sh"
+
 // patchSuffix marks a change to an upstream file. In the overlay, '<path>.patch' is always a patch
 // for '<path>', so a new file cannot have this suffix.
 const patchSuffix = ".patch"
 
-// inOverlay returns true if the path is under one of the overlay directories.
+// inOverlay returns true if the path is under one of the overlay directories, or is overlayScript
+// or its patch.
 func inOverlay(path string) bool {
+	if strings.TrimSuffix(path, patchSuffix) == overlayScript {
+		return true
+	}
 	first, _, nested := strings.Cut(path, "/")
 	return nested && slices.Contains(overlayDirs, first)
 }
@@ -50,7 +58,7 @@ type overlay struct {
 // If some files are invalid, readOverlay returns the rest of the overlay together with an error
 // that lists the invalid files.
 func readOverlay(root string, g git) (*overlay, error) {
-	names, err := g.forSources(root).run(append([]string{"ls-files", "-z", "--cached", "--others", "--exclude-standard", "--"}, overlayDirs...)...)
+	names, err := g.forSources(root).run(append([]string{"ls-files", "-z", "--cached", "--others", "--exclude-standard", "--", overlayScript + patchSuffix}, overlayDirs...)...)
 	if err != nil {
 		return nil, err
 	}

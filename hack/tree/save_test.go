@@ -210,6 +210,20 @@ func TestSaveRejectsUnsupportedEdits(t *testing.T) {
 	}
 }
 
+func TestSaveListOfBinaries(t *testing.T) {
+	h := withOverlay(t)
+	const want = "targets=(kubelet kubelet-hold)\n"
+	h.replace(overlayScript, "kubelet", "kubelet kubelet-hold")
+	h.must(h.save)
+	if err := os.RemoveAll(h.tree("")); err != nil {
+		t.Fatal(err)
+	}
+	h.must(h.compose)
+	if got := h.read(h.tree(overlayScript)); got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
 func TestSaveRejectsConflicts(t *testing.T) {
 	h := withOverlay(t)
 	// Simulate a pull that changes overlay files that were also edited in the tree.

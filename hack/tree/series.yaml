@@ -619,6 +619,7 @@
     Upstream: carried
   files:
   - cmd/kubelet-hold/
+  - hack/lib/golang.sh.patch
 
 - message: |
     kubelet: copy kubelet-hold into the directory of a pod
@@ -848,6 +849,7 @@
   - test/integration/pods/dynamic_admission
   - test/integration/pods/dynamic_create_equivalent
   - test/integration/pods/dynamic_fail_closed
+  - test/integration/pods/dynamic_held_commands
   - test/integration/pods/dynamic_helpers
   - test/integration/pods/dynamic_injectors
   - test/integration/pods/dynamic_quota
