@@ -65,9 +65,10 @@ func isPatchedServer(f *fixture) bool {
 
 func TestCheckExitCodes(t *testing.T) {
 	f := newFixture(t)
-	healthy := 1 // Kubernetes 1.38 always has a warning.
+	// Kubernetes 1.38 always has a warning.
+	healthy, declared := 1, "declares DynamicContainers"
 	if isPatchedServer(f) {
-		healthy = 0
+		healthy, declared = 0, "declares DynamicContainers and HeldCommands"
 	}
 	// Earlier tests can leave removals in progress.
 	f.Eventually("a cluster without unsafe pods", func() bool {
@@ -79,7 +80,7 @@ func TestCheckExitCodes(t *testing.T) {
 		wantCode   int
 		wantOutput string
 	}{
-		"healthy cluster": {nil, healthy, "declares DynamicContainers"},
+		"healthy cluster": {nil, healthy, declared},
 		"forbidden":       {[]string{"--as=nobody"}, 2, "could not run: pods is forbidden"},
 		"unreachable":     {[]string{"--server=https://127.0.0.1:1"}, 2, "connection refused"},
 		"unknown context": {[]string{"--context=missing"}, 2, `"missing" does not exist`},

@@ -24,15 +24,15 @@ import (
 	"k8s.io/client-go/kubernetes"
 )
 
-// checkNodes reports for each node whether it declares the feature. It warns only if no node does,
-// because a cluster can limit the feature to one node pool.
+// checkNodes reports for each node whether it declares the feature. A node without the feature is
+// a warning only if no node has it, because a cluster can limit the feature to one node pool.
 func checkNodes(ctx context.Context, client kubernetes.Interface) []Result {
 	var results []Result
 	anyDeclares := false
 	err := each(ctx, client.CoreV1().Nodes().List, func(node *corev1.Node) {
 		if slices.Contains(node.Status.DeclaredFeatures, "DynamicContainers") {
 			anyDeclares = true
-			results = append(results, Result{Status: OK, Object: node.Name, Message: "declares DynamicContainers"})
+			results = append(results, checkHeldCommands(node))
 		} else {
 			results = append(results, Result{Status: Info, Object: node.Name, Message: "does not declare DynamicContainers"})
 		}
@@ -44,4 +44,18 @@ func checkNodes(ctx context.Context, client kubernetes.Interface) []Result {
 		}
 	}
 	return append(results, failures(err)...)
+}
+
+// checkHeldCommands reports whether a node that declares DynamicContainers has kubelet-hold.
+func checkHeldCommands(node *corev1.Node) Result {
+	if slices.Contains(node.Status.DeclaredFeatures, "HeldCommands") {
+		return Result{Status: OK, Object: node.Name, Message: "declares DynamicContainers and HeldCommands"}
+	}
+	result := Result{Status: Info, Object: node.Name, Message: "declares DynamicContainers, but not HeldCommands"}
+	// Only this project's kubelets declare the exemption. Those of Kubernetes 1.38 have no fix.
+	if slices.Contains(node.Status.DeclaredFeatures, "DynamicContainersReadinessExemption") {
+		result.Status = Warning
+		result.Fix = "Upgrade the kubelet, install kubelet-hold in the same directory, and restart the kubelet. Until then, exact streams need a shell in the image."
+	}
+	return result
 }

@@ -145,8 +145,16 @@ func TestCheckNodes(t *testing.T) {
 		want     []string
 	}{
 		"one node pool has the feature": {
-			features: []string{"Other", "DynamicContainers"},
-			want:     []string{"Info|a|does not declare DynamicContainers", "OK|b|declares DynamicContainers"},
+			features: []string{"Other", "DynamicContainers", "HeldCommands"},
+			want:     []string{"Info|a|does not declare DynamicContainers", "OK|b|declares DynamicContainers and HeldCommands"},
+		},
+		"a patched node lacks kubelet-hold": {
+			features: []string{"DynamicContainers", "DynamicContainersReadinessExemption"},
+			want:     []string{"Info|a|does not declare DynamicContainers", "Warning|b|declares DynamicContainers, but not HeldCommands"},
+		},
+		"a node has Kubernetes 1.38": {
+			features: []string{"DynamicContainers"},
+			want:     []string{"Info|a|does not declare DynamicContainers", "Info|b|declares DynamicContainers, but not HeldCommands"},
 		},
 		"no node has the feature": {
 			want: []string{"Warning|a|does not declare DynamicContainers", "Warning|b|does not declare DynamicContainers"},
