@@ -135,7 +135,8 @@ spec:
     - expression: >-
         variables.changed.all(c,
           ([c.?workingDir.orValue(''), c.?terminationMessagePath.orValue(''),
-            dyn((c.?command.orValue([]) + c.?args.orValue([]) + [''])[0])] +
+            dyn((c.?command.orValue([]).filter(word, word != '/dev/kubelet-hold') +
+              c.?args.orValue([]) + [''])[0])] +
             c.?volumeMounts.orValue([]).map(m, m.mountPath) + c.?env.orValue([]).map(e, e.name))
             .all(value, size(value) <= 1024) &&
           c.?env.orValue([]).all(e, !e.?value.orValue('').contains('\x00')))

@@ -165,6 +165,7 @@ func TestRecommendedSetup(t *testing.T) {
 		"a hook":                     add(`lifecycle: {preStop: {httpGet: {port: 8080}}}`),
 		"a long working directory":   add(`workingDir: /` + strings.Repeat("a", 1024)),
 		"a long command":             add(`command: [` + strings.Repeat("a", 1025) + `]`),
+		"a long held command":        add(`command: [/dev/kubelet-hold, ` + strings.Repeat("a", 1025) + `]`),
 		"a NUL in env":               add(`env: [{name: A, value: "\0"}]`),
 		"a subPath":                  add(`volumeMounts: [{name: scratch, mountPath: /w, subPath: a}]`),
 		"a subPathExpr":              add(`volumeMounts: [{name: scratch, mountPath: /w, subPathExpr: "$(A)"}]`),
