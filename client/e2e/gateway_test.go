@@ -19,50 +19,20 @@ package e2e
 import (
 	"errors"
 	"io"
-	"log"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
-	"net/url"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
-	"k8s.io/client-go/rest"
-
 	"dynamic-containers/client/e2e/framework"
 )
 
-// gatewayRule handles a request, and can pass it on to the API server.
-type gatewayRule func(w http.ResponseWriter, request *http.Request, server *httputil.ReverseProxy)
-
-// startGateway serves an HTTP proxy for the API server until the end of the test, and returns its
-// URL.
-func (f *fixture) startGateway(rule gatewayRule) string {
-	config := rest.CopyConfig(f.Config)
-	// HTTP/2 cannot upgrade a connection.
-	config.NextProtos = []string{"http/1.1"}
-	transport, err := rest.TransportFor(config)
-	f.Must(err)
-	target, err := url.Parse(config.Host)
-	f.Must(err)
-	gateway := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
-		rule(w, request, &httputil.ReverseProxy{
-			Rewrite:   func(r *httputil.ProxyRequest) { r.SetURL(target) },
-			Transport: transport, FlushInterval: -1, ErrorLog: log.New(io.Discard, "", 0),
-		})
-	}))
-	f.T.Cleanup(gateway.Close)
-	return gateway.URL
-}
-
-func rejectSPDY(w http.ResponseWriter, request *http.Request, server *httputil.ReverseProxy) {
-	if strings.HasPrefix(request.Header.Get("Upgrade"), "SPDY") {
-		http.Error(w, "upgrade not allowed", http.StatusForbidden)
-		return
-	}
-	server.ServeHTTP(w, request)
+// startGateway starts a gateway with the credentials of the administrator, and returns its URL.
+func (f *fixture) startGateway(rule framework.GatewayRule) string {
+	return f.StartGateway(f.Config, rule)
 }
 
 func unavailable(w http.ResponseWriter, _ *http.Request, _ *httputil.ReverseProxy) {
@@ -80,7 +50,7 @@ func TestRunToleratesSingleFaults(t *testing.T) {
 	for name, tc := range map[string]struct {
 		matches func(*http.Request) bool
 		count   int32
-		fault   gatewayRule
+		fault   framework.GatewayRule
 		streams string
 	}{
 		"attach is unavailable":            {isSubresource("attach"), 1, unavailable, "auto"},
@@ -184,7 +154,7 @@ func TestRunDetectsAWebSocketThatEndsEarly(t *testing.T) {
 			}
 			return nil
 		}
-		rejectSPDY(w, r, server)
+		framework.RejectSPDY(w, r, server)
 	})
 	stdout, stderr, exitCode := f.plugin("", "run", pod.Name, "--server="+gateway, imageFlag, "--", "seq", "100000")
 	if exitCode != 125 || !strings.HasPrefix(stdout, "1\n2\n") || !strings.Contains(stderr, "the output may be incomplete") {

@@ -304,7 +304,7 @@ func (c runCase) throughRun(f *fixture, pod *v1.Pod) outcome {
 		}
 	}
 	if c.webSockets {
-		args = append(args, "--server="+f.startGateway(rejectSPDY))
+		args = append(args, "--server="+f.startGateway(framework.RejectSPDY))
 	}
 	if c.proxy != nil {
 		args = append(args, "--server=https://"+c.proxy.start(f), "--tls-server-name=kubernetes")
@@ -343,7 +343,7 @@ func (c runCase) throughLibrary(f *fixture, pod *v1.Pod) outcome {
 	}
 	config := rest.CopyConfig(f.Config)
 	if c.webSockets {
-		config = &rest.Config{Host: f.startGateway(rejectSPDY)}
+		config = &rest.Config{Host: f.startGateway(framework.RejectSPDY)}
 	}
 	if c.proxy != nil {
 		config.Host, config.ServerName = "https://"+c.proxy.start(f), "kubernetes"

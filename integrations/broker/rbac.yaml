@@ -46,7 +46,7 @@ metadata: {name: container-broker}
 rules:
 - {apiGroups: [""], resources: [pods], verbs: [get, watch]}
 - {apiGroups: [""], resources: [pods/dynamic], verbs: [patch]}
-- {apiGroups: [""], resources: [pods/attach], verbs: [create]}
+- {apiGroups: [""], resources: [pods/attach], verbs: [get, create]} # A WebSocket needs get.
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

@@ -17,6 +17,7 @@ limitations under the License.
 package e2e
 
 import (
+	"net/http"
 	"os"
 	"strings"
 	"testing"
@@ -33,24 +34,18 @@ import (
 	"dynamic-containers/client/e2e/framework"
 )
 
+const brokerAccount = "container-broker"
+
 func TestBrokerCanUseOnlyItsOwnPod(t *testing.T) {
 	t.Parallel()
-	const account = "container-broker"
 	f := framework.New(t)
 	// The policy stays after the test, because brokers in other namespaces can depend on it.
 	f.Must(f.Command("kubectl", "apply", "--filename=../broker/rbac.yaml").Run())
 	template := framework.NewPod("main")
-	template.Spec.ServiceAccountName = account
+	template.Spec.ServiceAccountName = brokerAccount
 	own, other := f.Start(template), f.Start(template)
 	login := func(boundTo *authenticationv1.BoundObjectReference) kubernetes.Interface {
-		request := &authenticationv1.TokenRequest{Spec: authenticationv1.TokenRequestSpec{BoundObjectRef: boundTo}}
-		token, err := f.Client.CoreV1().ServiceAccounts(f.Namespace).CreateToken(t.Context(), account, request, metav1.CreateOptions{})
-		f.Must(err)
-		config, err := clientcmd.BuildConfigFromFlags("", os.Getenv("CLIENT_KUBECONFIG"))
-		f.Must(err)
-		config = rest.AnonymousClientConfig(config)
-		config.BearerToken = token.Status.Token
-		return kubernetes.NewForConfigOrDie(config)
+		return kubernetes.NewForConfigOrDie(serviceAccountConfig(f, brokerAccount, boundTo))
 	}
 	broker, unbound := login(&authenticationv1.BoundObjectReference{Kind: "Pod", Name: own.Name}), login(nil)
 	isDenied := func(err error) bool {
@@ -61,8 +56,8 @@ func TestBrokerCanUseOnlyItsOwnPod(t *testing.T) {
 		return err
 	}
 	// The kubelet rejects this request, because it is no upgrade. Admission comes first.
-	attach := func(pod *v1.Pod) error {
-		return broker.CoreV1().RESTClient().Post().Namespace(f.Namespace).Resource("pods").Name(pod.Name).SubResource("attach").Param("stdout", "true").Do(t.Context()).Error()
+	attach := func(method string, pod *v1.Pod) error {
+		return broker.CoreV1().RESTClient().Verb(method).Namespace(f.Namespace).Resource("pods").Name(pod.Name).SubResource("attach").Param("stdout", "true").Do(t.Context()).Error()
 	}
 
 	f.Eventually("the policy to deny an update of another pod", func() bool { return isDenied(add(broker, other)) })
@@ -77,13 +72,15 @@ func TestBrokerCanUseOnlyItsOwnPod(t *testing.T) {
 	predecessor, err := clientcmd.BuildConfigFromFlags("", os.Getenv("CLIENT_KUBECONFIG"))
 	f.Must(err)
 	predecessor.Impersonate = rest.ImpersonationConfig{
-		UserName: "system:serviceaccount:" + f.Namespace + ":" + account,
+		UserName: "system:serviceaccount:" + f.Namespace + ":" + brokerAccount,
 		Extra:    map[string][]string{"authentication.kubernetes.io/pod-name": {own.Name}, "authentication.kubernetes.io/pod-uid": {"deleted"}},
 	}
 	if err := add(kubernetes.NewForConfigOrDie(predecessor), own); !isDenied(err) {
 		t.Errorf("the token of an earlier pod with the same name got error %v, want a denial", err)
 	}
-	if ownErr, otherErr := attach(own), attach(other); isDenied(ownErr) || !isDenied(otherErr) {
-		t.Errorf("got error %v for the broker's pod and %v for the other, want only the second to be a denial", ownErr, otherErr)
+	for _, method := range []string{http.MethodPost, http.MethodGet} {
+		if ownErr, otherErr := attach(method, own), attach(method, other); isDenied(ownErr) || !isDenied(otherErr) {
+			t.Errorf("%s: got error %v for the broker's pod and %v for the other, want only the second to be a denial", method, ownErr, otherErr)
+		}
 	}
 }

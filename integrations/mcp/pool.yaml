@@ -51,7 +51,7 @@ metadata: {name: mcp}
 rules:
 - {apiGroups: [""], resources: [pods], verbs: [get, list, watch, delete]}
 - {apiGroups: [""], resources: [pods/dynamic], verbs: [patch]}
-- {apiGroups: [""], resources: [pods/attach], verbs: [create]}
+- {apiGroups: [""], resources: [pods/attach], verbs: [get, create]} # A WebSocket needs get.
 - {apiGroups: [""], resources: [pods/log], verbs: [get]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
