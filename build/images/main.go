@@ -258,7 +258,7 @@ func busyboxRootfs(bin string) (*rootfs, error) {
 	if err := fs.copyIn("bin/busybox", bin, 0o755); err != nil {
 		return nil, err
 	}
-	for _, applet := range strings.Fields(string(list)) {
+	for applet := range strings.FieldsSeq(string(list)) {
 		if applet != "busybox" {
 			fs.symlink("bin/"+applet, "busybox")
 		}

@@ -22,6 +22,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -108,9 +109,7 @@ func (in serverInputs) addAddons(images archive, refs map[string]string, iptable
 		if err != nil {
 			return err
 		}
-		for name, ref := range refsByName(source) {
-			refs[name] = ref
-		}
+		maps.Copy(refs, refsByName(source))
 	}
 	addons := filepath.Join(in.addons, "addons")
 	for _, binary := range []struct {

@@ -33,7 +33,7 @@ import (
 )
 
 func newPod(containers ...string) *v1.Pod {
-	pod := &v1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "p", UID: "uid", ResourceVersion: "1"}}
+	pod := &v1.Pod{Namespace: "ns", Name: "p", UID: "uid", ResourceVersion: "1"}
 	for _, name := range containers {
 		pod.Spec.Containers = append(pod.Spec.Containers, newContainer(name, "image"))
 	}

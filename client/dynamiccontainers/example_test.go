@@ -22,7 +22,6 @@ import (
 	"log"
 
 	v1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes/fake"
 
 	"dynamic-containers/client/dynamiccontainers"
@@ -32,8 +31,8 @@ import (
 func ExampleClient_Add() {
 	ctx := context.Background()
 	pod := &v1.Pod{
-		ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "web", UID: "uid"},
-		Spec:       v1.PodSpec{Containers: []v1.Container{{Name: "main", Image: "web:1"}}},
+		Namespace: "default", Name: "web", UID: "uid",
+		Spec: v1.PodSpec{Containers: []v1.Container{{Name: "main", Image: "web:1"}}},
 	}
 	client := dynamiccontainers.Client{Pods: fake.NewClientset(pod).CoreV1()}
 
@@ -60,8 +59,8 @@ func ExampleClient_Add() {
 func ExampleClient_Apply() {
 	ctx := context.Background()
 	pod := &v1.Pod{
-		ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "warm"},
-		Spec:       v1.PodSpec{Containers: []v1.Container{{Name: "main", Image: "pause"}}},
+		Namespace: "default", Name: "warm",
+		Spec: v1.PodSpec{Containers: []v1.Container{{Name: "main", Image: "pause"}}},
 	}
 	pods := fake.NewClientset(pod).CoreV1()
 	claims := dynamiccontainers.Client{Pods: pods, FieldManager: "claims/42"}

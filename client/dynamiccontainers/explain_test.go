@@ -20,7 +20,6 @@ import (
 	"testing"
 
 	v1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
 func TestExplain(t *testing.T) {
@@ -49,7 +48,7 @@ func TestExplain(t *testing.T) {
 		"unknown":                              {want: "container not found in the pod"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			pod := &v1.Pod{ObjectMeta: metav1.ObjectMeta{Generation: 2}, Spec: v1.PodSpec{Containers: []v1.Container{{Name: "main"}}}}
+			pod := &v1.Pod{Generation: 2, Spec: v1.PodSpec{Containers: []v1.Container{{Name: "main"}}}}
 			if tc.inSpec {
 				pod.Spec.Containers = append(pod.Spec.Containers, v1.Container{Name: "w"})
 			}

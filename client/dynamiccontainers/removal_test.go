@@ -26,7 +26,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 	v1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 	"k8s.io/apimachinery/pkg/watch"
@@ -100,7 +99,7 @@ func TestRejectedRemoval(t *testing.T) {
 						return reject, nil, apierrors.NewInvalid(v1.SchemeGroupVersion.WithKind("Pod").GroupKind(), "p", field.ErrorList{field.Forbidden(field.NewPath("spec"), "rejected")})
 					})
 
-					updated, err := remove(t.Context(), client, &v1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "p", UID: "uid"}})
+					updated, err := remove(t.Context(), client, &v1.Pod{Namespace: "ns", Name: "p", UID: "uid"})
 					if took := time.Since(start); took != tc.wantDuration {
 						t.Errorf("took %v, want %v", took, tc.wantDuration)
 					}

@@ -24,7 +24,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/client-go/kubernetes/fake"
 	clienttesting "k8s.io/client-go/testing"
@@ -59,7 +58,7 @@ func TestQuotaDenialIsRetried(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				began := time.Now()
-				pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "p"}}
+				pod := &corev1.Pod{Namespace: "ns", Name: "p"}
 				clientset := fake.NewClientset()
 				clientset.PrependReactor("patch", "pods", func(clienttesting.Action) (bool, runtime.Object, error) {
 					if time.Since(began) < tc.deniedFor {

@@ -25,7 +25,6 @@ import (
 	"time"
 
 	v1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	corev1client "k8s.io/client-go/kubernetes/typed/core/v1"
 	"k8s.io/client-go/rest"
 	"k8s.io/klog/v2"
@@ -49,7 +48,7 @@ func TestWaitLogsNoError(t *testing.T) {
 					<-request.Context().Done()
 				}))
 				client := Client{Pods: corev1client.NewForConfigOrDie(&rest.Config{Host: "http://apiserver.test", Transport: server.Client().Transport})}
-				pod := &v1.Pod{ObjectMeta: metav1.ObjectMeta{Name: "pod", ResourceVersion: "1"}}
+				pod := &v1.Pod{Name: "pod", ResourceVersion: "1"}
 				if _, err := client.Wait(ctx, pod, "a", func(*v1.Pod, string) (bool, error) { return false, nil }); err == nil {
 					t.Error("got no error")
 				}

@@ -51,7 +51,7 @@ func removed(pod *v1.Pod, _ *v1.ContainerStatus) { pod.Spec.Containers = pod.Spe
 
 func allocated(_ *v1.Pod, w *v1.ContainerStatus) { w.Resources = &v1.ResourceRequirements{} }
 
-func deleted(pod *v1.Pod, _ *v1.ContainerStatus) { pod.DeletionTimestamp = ptr.To(metav1.Now()) }
+func deleted(pod *v1.Pod, _ *v1.ContainerStatus) { pod.DeletionTimestamp = new(metav1.Now()) }
 
 func pending(reason string, generation int64) func(*v1.Pod, *v1.ContainerStatus) {
 	return func(pod *v1.Pod, _ *v1.ContainerStatus) {

@@ -19,6 +19,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -35,9 +36,7 @@ func TestComposeUpstreamLayout(t *testing.T) {
 	h.must(h.compose)
 
 	want := map[string]string{}
-	for file, content := range fakeModules()["k8s.io/kubernetes@v1.37.2"] {
-		want[file] = content
-	}
+	maps.Copy(want, fakeModules()["k8s.io/kubernetes@v1.37.2"])
 	for file, content := range fakeModules()["k8s.io/api@v0.37.2"] {
 		want["staging/src/k8s.io/api/"+file] = content
 	}

@@ -25,7 +25,6 @@ import (
 	"os"
 
 	v1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"dynamic-containers/client/dynamiccontainers"
 	exampleclient "dynamic-containers/client/examples/internal/client"
@@ -42,7 +41,7 @@ func main() {
 	}
 
 	client := dynamiccontainers.NewForConfigOrDie(config)
-	pod := &v1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name}}
+	pod := &v1.Pod{Namespace: namespace, Name: name}
 	container := v1.Container{Image: image, Command: command}
 	cmd := dynamiccontainers.Command{Container: container, Stdout: os.Stdout, Stderr: os.Stderr}
 	exit, err := client.Run(context.Background(), pod, cmd)

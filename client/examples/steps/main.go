@@ -30,7 +30,6 @@ import (
 	"syscall"
 
 	v1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/yaml"
 
 	"dynamic-containers/client/dynamiccontainers"
@@ -78,7 +77,7 @@ func run(file, podName string) error {
 	if err != nil {
 		return err
 	}
-	job.Pod = &v1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: podName}}
+	job.Pod = &v1.Pod{Namespace: namespace, Name: podName}
 
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()

@@ -25,7 +25,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	resourcev1 "k8s.io/api/resource/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 	clienttesting "k8s.io/client-go/testing"
@@ -57,7 +56,7 @@ func TestAddValidatesClaims(t *testing.T) {
 					return true, nil, apierrors.NewForbidden(resourcev1.Resource("resourceclaims"), "", errors.New("denied"))
 				}
 				devices := resourcev1.DeviceClaim{Requests: []resourcev1.DeviceRequest{{Name: "first"}}}
-				return true, &resourcev1.ResourceClaim{ObjectMeta: metav1.ObjectMeta{Name: "gpus"}, Spec: resourcev1.ResourceClaimSpec{Devices: devices}}, nil
+				return true, &resourcev1.ResourceClaim{Name: "gpus", Spec: resourcev1.ResourceClaimSpec{Devices: devices}}, nil
 			})
 			streams, _, _, errOut := genericiooptions.NewTestIOStreams()
 			o := &AddOptions{updateOptions: node.options(streams), Container: &corev1.Container{Name: "new", Image: "new:1"}}

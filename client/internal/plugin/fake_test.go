@@ -56,7 +56,7 @@ func matchesError(err error, want string) bool {
 }
 
 func newPod(containers ...string) *corev1.Pod {
-	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "p", UID: "uid", ResourceVersion: "1"}}
+	pod := &corev1.Pod{Namespace: "ns", Name: "p", UID: "uid", ResourceVersion: "1"}
 	for _, name := range containers {
 		pod.Spec.Containers = append(pod.Spec.Containers, corev1.Container{Name: name, Image: name + ":1"})
 	}

@@ -63,7 +63,7 @@ func TestDeploymentMembership(t *testing.T) {
 				return tc.isForbidden, nil, apierrors.NewForbidden(appsv1.Resource("replicasets"), "", errors.New("denied"))
 			})
 
-			belongs, err := membership(t.Context(), client, &appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Name: "web", UID: "web"}}, labels.Everything())
+			belongs, err := membership(t.Context(), client, &appsv1.Deployment{Name: "web", UID: "web"}, labels.Everything())
 
 			if !matchesError(err, tc.wantError) {
 				t.Fatalf("got error %v, want %q", err, tc.wantError)

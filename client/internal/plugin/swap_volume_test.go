@@ -28,7 +28,7 @@ import (
 )
 
 func TestSwapVolumeSuppliesTheMountOfTheFile(t *testing.T) {
-	o := &SwapOptions{containerFlags: containerFlags{Filename: "-", Volumes: []string{"secret:creds:/etc/token"}}, Request: swap.Request{MaxConcurrency: 1}}
+	o := &SwapOptions{Filename: "-", Volumes: []string{"secret:creds:/etc/token"}, Request: swap.Request{MaxConcurrency: 1}}
 	o.In = strings.NewReader("{image: new, volumeMounts: [{name: credentials, mountPath: /etc/token, subPath: token}]}")
 	if err := o.completeRequest([]string{"a", "b"}, nil); err != nil {
 		t.Fatal(err)
@@ -42,7 +42,7 @@ func TestSwapVolumeSuppliesTheMountOfTheFile(t *testing.T) {
 }
 
 func TestSwapVolumeReplacesTheMountAtTheSamePath(t *testing.T) {
-	o := &SwapOptions{containerFlags: containerFlags{Volumes: []string{"emptydir:/h/"}}, Request: swap.Request{MaxConcurrency: 1}}
+	o := &SwapOptions{Volumes: []string{"emptydir:/h/"}, Request: swap.Request{MaxConcurrency: 1}}
 	if err := o.completeRequest([]string{"a", "b"}, nil); err != nil {
 		t.Fatal(err)
 	}

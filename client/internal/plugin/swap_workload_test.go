@@ -31,7 +31,7 @@ func TestTemplateWarningNamesOnlyAChangedImage(t *testing.T) {
 	workload := &appsv1.Deployment{Spec: appsv1.DeploymentSpec{Selector: &metav1.LabelSelector{}, Template: corev1.PodTemplateSpec{Spec: newPod("a").Spec}}}
 	for image, want := range map[string]string{"": "container a instead of b\n", "a:1": "container a instead of b\n", "a:2": "container a with image a:1\n"} {
 		var errOut strings.Builder
-		o := &SwapOptions{containerFlags: containerFlags{Image: image}, Request: swap.Request{Method: swap.Overlap, Old: "a", New: "b"}}
+		o := &SwapOptions{Image: image, Request: swap.Request{Method: swap.Overlap, Old: "a", New: "b"}}
 		o.ErrOut = &errOut
 		if err := o.selectPodsOf(workload, "deployment/web"); err != nil || !strings.HasSuffix(errOut.String(), want) {
 			t.Errorf("--image=%s: got %q and error %v, want %q", image, errOut.String(), err, want)

@@ -138,7 +138,7 @@ func volumeSource(kind, name string) (source corev1.VolumeSource, err error) {
 	case kind == "secret":
 		source.Secret = &corev1.SecretVolumeSource{SecretName: name}
 	case kind == "configmap":
-		source.ConfigMap = &corev1.ConfigMapVolumeSource{LocalObjectReference: corev1.LocalObjectReference{Name: name}}
+		source.ConfigMap = &corev1.ConfigMapVolumeSource{Name: name}
 	case kind == "image" && !reference.ReferenceRegexp.MatchString(name):
 		err = reference.ErrReferenceInvalidFormat
 	case kind == "image":

@@ -63,14 +63,14 @@ func TestMountVolumes(t *testing.T) {
 func podWithVolumes() *corev1.Pod {
 	pod := newPod("main", "w")
 	pod.Spec.Volumes = []corev1.Volume{
-		{Name: "login", VolumeSource: corev1.VolumeSource{Secret: &corev1.SecretVolumeSource{SecretName: "creds"}}},
-		{Name: "unused", VolumeSource: corev1.VolumeSource{ConfigMap: &corev1.ConfigMapVolumeSource{LocalObjectReference: corev1.LocalObjectReference{Name: "settings"}}}},
-		{Name: "left", VolumeSource: corev1.VolumeSource{EmptyDir: &corev1.EmptyDirVolumeSource{}}},
-		{Name: "host", VolumeSource: corev1.VolumeSource{HostPath: &corev1.HostPathVolumeSource{}}},
+		{Name: "login", Secret: &corev1.SecretVolumeSource{SecretName: "creds"}},
+		{Name: "unused", ConfigMap: &corev1.ConfigMapVolumeSource{Name: "settings"}},
+		{Name: "left", EmptyDir: &corev1.EmptyDirVolumeSource{}},
+		{Name: "host", HostPath: &corev1.HostPathVolumeSource{}},
 	}
 	mounts := []corev1.VolumeMount{{Name: "login", MountPath: "/login"}}
 	pod.Spec.Containers[1].VolumeMounts = mounts
-	pod.Spec.EphemeralContainers = []corev1.EphemeralContainer{{EphemeralContainerCommon: corev1.EphemeralContainerCommon{Name: "debug", VolumeMounts: mounts}}}
+	pod.Spec.EphemeralContainers = []corev1.EphemeralContainer{{Name: "debug", VolumeMounts: mounts}}
 	return pod
 }
 

@@ -328,7 +328,7 @@ func TestVerificationTimes(t *testing.T) {
 
 func TestDependentLiveness(t *testing.T) {
 	probe := func(port int32) *v1.Probe {
-		return &v1.Probe{PeriodSeconds: 10, FailureThreshold: 3, ProbeHandler: v1.ProbeHandler{HTTPGet: &v1.HTTPGetAction{Port: intstr.FromInt32(port)}}}
+		return &v1.Probe{PeriodSeconds: 10, FailureThreshold: 3, HTTPGet: &v1.HTTPGetAction{Port: intstr.FromInt32(port)}}
 	}
 	for name, tc := range map[string]struct {
 		sidecar v1.Container

@@ -162,13 +162,12 @@ func (c *cluster) store(n *node, pod *v1.Pod) {
 // createPod creates a pod from the workload's template.
 func (c *cluster) createPod(startsAt int) *node {
 	name := fmt.Sprint("web-", c.created)
-	pod := &v1.Pod{ObjectMeta: metav1.ObjectMeta{
+	pod := &v1.Pod{
 		Name: name, UID: types.UID(name), Generation: 1,
 		Labels:      map[string]string{"apps.kubernetes.io/pod-index": fmt.Sprint(c.created)},
-		Annotations: map[string]string{defaultContainer: "proxy"},
-	}}
+		Annotations: map[string]string{defaultContainer: "proxy"}}
 	c.created++
-	probe := &v1.Probe{PeriodSeconds: 1, TimeoutSeconds: 1, FailureThreshold: probeSeconds, ProbeHandler: v1.ProbeHandler{Exec: &v1.ExecAction{}}}
+	probe := &v1.Probe{PeriodSeconds: 1, TimeoutSeconds: 1, FailureThreshold: probeSeconds, Exec: &v1.ExecAction{}}
 	app, proxy := v1.Container{Name: "app", Image: "app", ReadinessProbe: probe}, v1.Container{Name: "proxy", Image: oldImage}
 	if c.hasProbe {
 		proxy.ReadinessProbe = probe
@@ -350,16 +349,16 @@ func (c *cluster) runControllers() {
 	}
 	if c.minAvailable > 0 {
 		c.budgets = []*policyv1.PodDisruptionBudget{{
-			ObjectMeta: metav1.ObjectMeta{Name: "budget"},
-			Spec:       policyv1.PodDisruptionBudgetSpec{Selector: &metav1.LabelSelector{}},
-			Status:     policyv1.PodDisruptionBudgetStatus{ExpectedPods: int32(len(c.nodes)), DesiredHealthy: int32(c.minAvailable), DisruptionsAllowed: int32(max(healthy-c.minAvailable, 0))},
+			Name:   "budget",
+			Spec:   policyv1.PodDisruptionBudgetSpec{Selector: &metav1.LabelSelector{}},
+			Status: policyv1.PodDisruptionBudgetStatus{ExpectedPods: int32(len(c.nodes)), DesiredHealthy: int32(c.minAvailable), DisruptionsAllowed: int32(max(healthy-c.minAvailable, 0))},
 		}}
 	}
 }
 
 // publishService publishes a Service that selects the nodes, and its EndpointSlice.
 func (c *cluster) publishService(name string, publishNotReady bool, nodes []*node) {
-	slice := &discoveryv1.EndpointSlice{ObjectMeta: metav1.ObjectMeta{Labels: map[string]string{discoveryv1.LabelServiceName: name}}}
+	slice := &discoveryv1.EndpointSlice{Labels: map[string]string{discoveryv1.LabelServiceName: name}}
 	isServed := publishNotReady
 	for _, n := range nodes {
 		serving := n.served[len(n.served)-1]
@@ -372,7 +371,7 @@ func (c *cluster) publishService(name string, publishNotReady bool, nodes []*nod
 		c.outages[name]++
 	}
 	c.slices = append(c.slices, slice)
-	c.services = append(c.services, &v1.Service{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: v1.ServiceSpec{PublishNotReadyAddresses: publishNotReady}})
+	c.services = append(c.services, &v1.Service{Name: name, Spec: v1.ServiceSpec{PublishNotReadyAddresses: publishNotReady}})
 }
 
 // publishHeadlessService publishes a Service in which each pod has its own DNS name.

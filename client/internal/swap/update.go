@@ -205,7 +205,7 @@ func (e *update) addPlaceholder(role string, container *v1.Container) {
 		c.Resources = v1.ResourceRequirements{Requests: cpuAndMemory(container.Resources.Requests), Limits: cpuAndMemory(container.Resources.Limits)}
 	}
 	// Istio rewrites every other type of probe.
-	neverReady := &v1.Probe{InitialDelaySeconds: 1 << 30, ProbeHandler: v1.ProbeHandler{Exec: &v1.ExecAction{Command: []string{"/never-ready"}}}}
+	neverReady := &v1.Probe{InitialDelaySeconds: 1 << 30, Exec: &v1.ExecAction{Command: []string{"/never-ready"}}}
 	switch role {
 	case pull:
 		replacement := e.request.define(e.request.New, container)

@@ -40,9 +40,9 @@ import (
 // idlePod returns a pod that is labeled Idle and has the given Ready condition.
 func idlePod(name string, ready v1.ConditionStatus) *v1.Pod {
 	return &v1.Pod{
-		ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: name, Labels: map[string]string{Label: Idle}},
-		Spec:       v1.PodSpec{Containers: []v1.Container{{Name: "idle"}}},
-		Status:     v1.PodStatus{Phase: v1.PodRunning, Conditions: []v1.PodCondition{{Type: v1.PodReady, Status: ready}}},
+		Namespace: "ns", Name: name, Labels: map[string]string{Label: Idle},
+		Spec:   v1.PodSpec{Containers: []v1.Container{{Name: "idle"}}},
+		Status: v1.PodStatus{Phase: v1.PodRunning, Conditions: []v1.PodCondition{{Type: v1.PodReady, Status: ready}}},
 	}
 }
 
