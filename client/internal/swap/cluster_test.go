@@ -165,7 +165,8 @@ func (c *cluster) createPod(startsAt int) *node {
 	pod := &v1.Pod{
 		Name: name, UID: types.UID(name), Generation: 1,
 		Labels:      map[string]string{"apps.kubernetes.io/pod-index": fmt.Sprint(c.created)},
-		Annotations: map[string]string{defaultContainer: "proxy"}}
+		Annotations: map[string]string{defaultContainer: "proxy"},
+	}
 	c.created++
 	probe := &v1.Probe{PeriodSeconds: 1, TimeoutSeconds: 1, FailureThreshold: probeSeconds, Exec: &v1.ExecAction{}}
 	app, proxy := v1.Container{Name: "app", Image: "app", ReadinessProbe: probe}, v1.Container{Name: "proxy", Image: oldImage}

@@ -1,3 +1,5 @@
+// The tests check what docs/operations/compatibility.md says about this version of Kueue. Before you
+// update it, run the suites controllers and kuberay, and revise that page.
 module dynamic-containers/hack/tools/kueue
 
 go 1.27.0
