@@ -100,7 +100,6 @@ func NewForConfig(config *rest.Config) (Client, error) {
 	// Each command needs several requests, so the default of 5 per second would delay it.
 	config.QPS = cmp.Or(config.QPS, -1)
 	config.Wrap(c.clock.Wrap)
-	config.Wrap(transport.WrapForWarnings)
 	config.Wrap(transport.WrapForStorageQuota)
 	core, err := corev1client.NewForConfig(config)
 	if err != nil {

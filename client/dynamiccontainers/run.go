@@ -82,7 +82,7 @@ func (c Client) Run(ctx context.Context, pod *v1.Pod, cmd Command) (*ExitStatus,
 		return nil, &StartError{Err: err}
 	}
 	r.warn(fmt.Errorf("%w; using %s", err, stdio.LogsCaveat))
-	r.expectsNoLogs = false
+	r.isAttached = false
 	if err := r.releaseNames(ctx); err != nil {
 		return nil, &StartError{Err: err}
 	}
@@ -99,9 +99,8 @@ type run struct {
 	container *v1.Container
 	// hasAdded is true if an attempt has used the names of the container and of its volumes.
 	hasAdded bool
-	// expectsNoLogs is true if the API server gives no reason to doubt that the node discards the
-	// output.
-	expectsNoLogs bool
+	// isAttached is true if the container asks the node to discard the output.
+	isAttached bool
 }
 
 // holding says whether a container waits for Run before it starts its command.

@@ -70,9 +70,8 @@ func (r *run) addTemporary(ctx context.Context, container *v1.Container, holding
 }
 
 func (r *run) addAttached(ctx context.Context, container *v1.Container) (*v1.Pod, error) {
-	ctx, hasWarned := transport.DetectWarning(ctx, temporaryFeature)
 	pod, err := r.add(ctx, withTemporaryMode(*container, temporaryAttached))
-	r.expectsNoLogs = err == nil && isDynamicallyUpdated(pod) && !hasWarned()
+	r.isAttached = err == nil
 	return pod, err
 }
 

@@ -51,10 +51,10 @@ func (r *run) warnAboutLargeOutput(ctx context.Context) {
 	r.cmd.Stderr = io.MultiWriter(r.cmd.Stderr, meter)
 }
 
-// isLogged returns true unless the node discards the output of the running command. Older API
-// servers do not warn about a node that lacks temporary containers, so isLogged asks the node.
+// isLogged returns true unless the node discards the output of the running command. A node without
+// temporary containers ignores that request, so isLogged asks the node.
 func (r *run) isLogged(ctx context.Context, pod *v1.Pod) bool {
-	if !r.expectsNoLogs {
+	if !r.isAttached {
 		return true
 	}
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)

@@ -29,9 +29,6 @@ const (
 	temporaryAttached = "attached"
 	temporaryLogged   = "logged"
 
-	// temporaryFeature is in the API server's warning about a node that ignores the variable.
-	temporaryFeature = "TemporaryContainers"
-
 	// reasonInterrupted is the reason of a temporary container that the kubelet has stopped.
 	reasonInterrupted = "Interrupted"
 )
