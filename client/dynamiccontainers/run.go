@@ -26,7 +26,6 @@ import (
 	v1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/klog/v2"
-	"k8s.io/utils/ptr"
 
 	"dynamic-containers/client/internal/stdio"
 )
@@ -66,7 +65,7 @@ func (c Client) Run(ctx context.Context, pod *v1.Pod, cmd Command) (*ExitStatus,
 		return nil, &StartError{Err: err}
 	}
 	if !cmd.hasStreams() {
-		return r.attempt(ctx, r.container, notHeld, noStreams)
+		return r.attempt(ctx, r.container, notHeld, withoutStreams)
 	}
 	defer guardWriters(&r.cmd)()
 	r.warnAboutLargeOutput(ctx)
@@ -174,7 +173,7 @@ func (r *run) attemptExactly(ctx context.Context) (_ *ExitStatus, obstacle strin
 	switch err := err.(type) { //nolint:errorlint
 	case *StartError:
 		if err.ShellCode() != 0 {
-			return nil, "the image has no usable " + stdio.Shell, nil
+			return nil, "the image has no usable " + string(stdio.Shell), nil
 		}
 	case *StreamError:
 		if errors.Is(err, stdio.ErrNotStarted) {
@@ -260,8 +259,4 @@ func (r *run) attempt(ctx context.Context, container *v1.Container, holding hold
 		err = &ExitError{Container: name, ExitStatus: *exit}
 	}
 	return exit, err
-}
-
-func canRestart(c *v1.Container) bool {
-	return ptr.Deref(c.RestartPolicy, "") != v1.ContainerRestartPolicyNever || len(c.RestartPolicyRules) > 0
 }

@@ -37,7 +37,7 @@ import (
 // streams themselves report it.
 type streamer func(ctx context.Context, pod *v1.Pod, name string, exited <-chan struct{}) (exitCode *int, err error)
 
-func noStreams(context.Context, *v1.Pod, string, <-chan struct{}) (*int, error) {
+func withoutStreams(context.Context, *v1.Pod, string, <-chan struct{}) (*int, error) {
 	return nil, nil
 }
 

@@ -48,9 +48,12 @@ import (
 	"k8s.io/apimachinery/pkg/util/rand"
 )
 
+// Holder is the path of the program that holds a command.
+type Holder string
+
 // Shell is the shell that the image of a held container must have, along with env, mkfifo, rm, sed,
 // sleep and tr.
-const Shell = "/bin/sh"
+const Shell Holder = "/bin/sh"
 
 // releaseTimeout is how long the shell waits for Stream, before it exits with 125. Otherwise, the
 // container of a killed client would run forever on a node without temporary containers.
@@ -88,7 +91,7 @@ func Hold(container *v1.Container, gracePeriod time.Duration) (*v1.Container, er
 	text := strings.Replace(comments.ReplaceAllString(script, ""), "SETTINGS", settings, 1)
 	held := container.DeepCopy()
 	// The kubelet replaces $$ with $.
-	held.Command = []string{Shell, "-c", strings.ReplaceAll(text, "$", "$$"), "sh"}
+	held.Command = []string{string(Shell), "-c", strings.ReplaceAll(text, "$", "$$"), "sh"}
 	held.Args = slices.Concat(container.Command, container.Args)
 	held.Stdin = true
 	held.StdinOnce = true

@@ -33,7 +33,7 @@ import (
 
 var (
 	errStreamClosed = errors.New("the connection to the container was lost")
-	errShellExited  = errors.New(Shell + " exited")
+	errShellExited  = errors.New(string(Shell) + " exited")
 	errNoEndMarker  = errors.New("the output may be incomplete: the connection was lost, or the container was killed")
 )
 
