@@ -170,9 +170,6 @@ func (cmd *Command) hasStreams() bool {
 
 // container validates the command, and returns the container to add to the pod.
 func (cmd *Command) container(pod *v1.Pod) (*v1.Container, error) {
-	if !slices.Contains([]StreamMode{"", StreamsExact, StreamsLogs, StreamsAuto}, cmd.Streams) {
-		return nil, fmt.Errorf("invalid Streams %q: use StreamsExact, StreamsLogs or StreamsAuto", cmd.Streams)
-	}
 	if cmd.Terminal != nil && cmd.Stdin == nil {
 		return nil, errors.New("a Terminal needs Stdin")
 	}

@@ -20,7 +20,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 
 	v1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -35,44 +34,29 @@ type unknownOutcome struct {
 
 func (e *unknownOutcome) Unwrap() error { return e.error }
 
-// addTemporary adds the container with the temporary mode that fits the command.
-func (r *run) addTemporary(ctx context.Context, container *v1.Container, holding holding) (*v1.Pod, error) {
-	if r.cmd.Keep {
-		return r.add(ctx, *container)
-	}
-	logged := withTemporaryMode(*container, temporaryLogged)
-	if holding == notHeld || canRestart(container) || r.cmd.Retain {
-		return r.add(ctx, logged)
-	}
-	pod, err := r.addAttached(ctx, container)
-	if !mayBeDeniedByPolicy(err) {
-		return pod, err
+// add adds the container. If it returns an obstacle, the error is the rejection.
+func (a *attempt) add(ctx context.Context, container *v1.Container) (*v1.Pod, obstacle, error) {
+	pod, err := a.addPersistently(ctx, *container)
+	next := a.plan.next[logsRequired]
+	if next == nil || !mayBeDeniedByPolicy(err) {
+		return pod, "", err
 	}
 	// A policy can require that each container has logs. But a rejection can also pass, as when the
 	// pod starts, so it must occur both before and after admission has accepted the logged
 	// container.
-	dryRun := *r
+	logged, _ := a.define(next)
+	dryRun := *a
 	dryRun.client.DryRun = true
-	_, dryRunErr := r.client.retryThrottled(ctx, r.pod, logged.Name, func() (*v1.Pod, error) { return dryRun.addOnce(ctx, logged) })
+	_, dryRunErr := a.client.retryThrottled(ctx, a.pod, logged.Name, func() (*v1.Pod, error) { return dryRun.addOnce(ctx, *logged) })
 	if IsStorageNearQuota(dryRunErr) {
-		return nil, dryRunErr
+		return nil, "", dryRunErr
 	} else if dryRunErr != nil {
-		return nil, err
+		return nil, "", err
 	}
-	if pod, err = r.addAttached(ctx, container); !mayBeDeniedByPolicy(err) {
-		return pod, err
+	if pod, err = a.addPersistently(ctx, *container); mayBeDeniedByPolicy(err) {
+		return nil, logsRequired, err
 	}
-	pod, loggedErr := r.add(ctx, logged)
-	if loggedErr == nil {
-		r.warn(fmt.Errorf("the node logs the command's output, because a container without logs was denied: %w", err))
-	}
-	return pod, loggedErr
-}
-
-func (r *run) addAttached(ctx context.Context, container *v1.Container) (*v1.Pod, error) {
-	pod, err := r.add(ctx, withTemporaryMode(*container, temporaryAttached))
-	r.isAttached = err == nil
-	return pod, err
+	return pod, "", err
 }
 
 // mayBeDeniedByPolicy returns true for a rejection that has no other known cause.
@@ -85,17 +69,18 @@ func mayBeDeniedByPolicy(err error) bool {
 	return isDenied && !hasOtherCause
 }
 
-// add adds the container. Unless the error is an *unknownOutcome, the container was not added.
-func (r *run) add(ctx context.Context, container v1.Container) (*v1.Pod, error) {
+// addPersistently retries the addition after transient errors. Unless the error is an
+// *unknownOutcome, the container was not added.
+func (a *attempt) addPersistently(ctx context.Context, container v1.Container) (*v1.Pod, error) {
 	isUnknown := false
-	pod, err := r.client.retryAddition(ctx, r.pod, []v1.Container{container}, func() (*v1.Pod, error) {
-		pod, err := r.addOnce(ctx, container)
+	pod, err := a.client.retryAddition(ctx, a.pod, []v1.Container{container}, func() (*v1.Pod, error) {
+		pod, err := a.addOnce(ctx, container)
 		// A container that the pod already had is not this one.
-		if err == nil || IsRejected(err) || FindContainer(r.pod.Spec.Containers, container.Name) != nil {
+		if err == nil || IsRejected(err) || FindContainer(a.pod.Spec.Containers, container.Name) != nil {
 			return pod, err
 		}
 		isUnknown = true
-		return r.repeatAddition(ctx, container, err)
+		return a.repeatAddition(ctx, container, err)
 	})
 	if err != nil && isUnknown {
 		return nil, &unknownOutcome{err}
@@ -105,16 +90,16 @@ func (r *run) add(ctx context.Context, container v1.Container) (*v1.Pod, error) 
 
 // repeatAddition repeats an addition that has failed with err, until it knows the result. The
 // command may already be running, so the name stays the same.
-func (r *run) repeatAddition(ctx context.Context, container v1.Container, err error) (*v1.Pod, error) {
+func (a *attempt) repeatAddition(ctx context.Context, container v1.Container, err error) (*v1.Pod, error) {
 	ctx, cancel := context.WithTimeout(ctx, transport.RetryTimeout)
 	defer cancel()
 	var pod *v1.Pod
 	_ = afterASecond.Until(ctx, false, true, func(ctx context.Context) (bool, error) {
-		if pod, err = r.addOnce(ctx, container); err == nil {
+		if pod, err = a.addOnce(ctx, container); err == nil {
 			return true, nil
 		}
 		// The repetition fails if an earlier request has succeeded.
-		current, getErr := r.client.get(context.WithoutCancel(ctx), r.pod)
+		current, getErr := a.client.get(context.WithoutCancel(ctx), a.pod)
 		if getErr == nil && FindContainer(current.Spec.Containers, container.Name) != nil {
 			pod, err = current, nil
 			return true, nil
@@ -126,12 +111,12 @@ func (r *run) repeatAddition(ctx context.Context, container v1.Container, err er
 	return pod, err
 }
 
-func (r *run) addOnce(ctx context.Context, container v1.Container) (*v1.Pod, error) {
+func (a *attempt) addOnce(ctx context.Context, container v1.Container) (*v1.Pod, error) {
 	// Do not cancel the request, because the removal could overtake it.
 	ctx = context.WithoutCancel(ctx)
-	if r.cmd.Keep {
-		return r.client.replace(ctx, r.pod, nil, []v1.Container{container}, nil)
+	if a.plan.ending == keepContainer {
+		return a.client.replace(ctx, a.pod, nil, []v1.Container{container}, nil)
 	}
-	expiry := r.client.Now().Add(r.cmd.lease(0))
-	return r.client.replace(ctx, r.pod, nil, []v1.Container{withExpiryMarker(container)}, &expiry)
+	expiry := a.client.Now().Add(a.cmd.lease(0))
+	return a.client.replace(ctx, a.pod, nil, []v1.Container{withExpiryMarker(container)}, &expiry)
 }

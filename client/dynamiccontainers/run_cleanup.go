@@ -18,7 +18,6 @@ package dynamiccontainers
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	v1 "k8s.io/api/core/v1"
@@ -27,49 +26,58 @@ import (
 	"dynamic-containers/client/internal/transport"
 )
 
-// terminate stops a canceled command. It discards the status only after it has read the exit code.
-func (r *run) terminate(ctx context.Context, s *stream) (*ExitStatus, error) {
-	name := r.container.Name
-	err := fmt.Errorf("container %s was stopped: %w", name, context.Cause(ctx))
-	if !r.remove(ctx, false) {
-		return nil, err
-	}
-	var exit *ExitStatus
-	if pod := r.awaitTermination(ctx); pod != nil {
-		exit = exitStatusOf(pod, name)
-		s.noteExit()
-		err = errors.Join(err, s.wait(r.cmd.WaitDelay))
-	}
-	if !r.cmd.Retain {
-		r.remove(ctx, true)
-	}
-	return exit, err
-}
-
-// cleanUp removes the container. If the container may be running, cleanUp waits until it has
-// terminated, so that it cannot affect the caller's next command.
-func (r *run) cleanUp(ctx context.Context, mayBeRunning bool) {
-	if r.cmd.Keep {
+// stop stops a canceled command. It retains the status, which has the exit code.
+func (a *attempt) stop(ctx context.Context, s *stream, seen *observation) {
+	seen.isStopped, seen.status, seen.streamErr = true, nil, nil
+	if !a.remove(ctx, false) {
+		a.state = stateUnremovable
 		return
 	}
-	if r.remove(ctx, !r.cmd.Retain) && mayBeRunning {
-		r.awaitTermination(ctx)
+	a.state = stateStopped
+	if !a.awaitTermination(ctx) {
+		return
+	}
+	seen.status = exitStatusOf(a.pod, a.container.Name)
+	s.noteExit()
+	if s.endsWithin(a.cmd.WaitDelay) {
+		s.record(seen)
+	} else {
+		seen.streamErr = fmt.Errorf("the remaining output was not copied within %v", a.cmd.WaitDelay)
+	}
+}
+
+// cleanUp gives the container its ending. If the container may be running, cleanUp waits until it
+// has terminated, so that it cannot affect the caller's next command.
+func (a *attempt) cleanUp(ctx context.Context, result result) {
+	ending := a.plan.ending
+	if a.plan.next[result.obstacle] != nil {
+		// The container has run nothing, and the next attempt needs its name.
+		ending = discardContainer
+	}
+	switch {
+	case a.state == stateStopped && ending == discardContainer:
+		a.remove(ctx, true)
+	case a.state == stateAdded && ending != keepContainer:
+		mayBeRunning := result.exit == nil || canRestart(a.container)
+		if a.remove(ctx, ending == discardContainer) && mayBeRunning {
+			a.awaitTermination(ctx)
+		}
 	}
 }
 
 // remove removes the container, even if the context is canceled. It retries in case the API server
-// is restarting, and returns true if r.pod no longer has the container.
-func (r *run) remove(ctx context.Context, discard bool) (removed bool) {
+// is restarting, and returns true if a.pod no longer has the container.
+func (a *attempt) remove(ctx context.Context, discard bool) (removed bool) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), transport.RetryTimeout)
 	defer cancel()
 	err := Retry(ctx, func(ctx context.Context) error {
-		pod, err := r.removeOnce(ctx, discard)
+		pod, err := a.removeOnce(ctx, discard)
 		if err == nil {
-			r.pod, removed = pod, true
+			a.pod, removed = pod, true
 			return nil
 		}
 		// The response can have been lost, or the addition can have failed for the same reason.
-		current, getErr := r.client.get(ctx, r.pod)
+		current, getErr := a.client.get(ctx, a.pod)
 		switch {
 		case apierrors.IsNotFound(getErr):
 			return nil
@@ -77,42 +85,43 @@ func (r *run) remove(ctx context.Context, discard bool) (removed bool) {
 			return err
 		case current.DeletionTimestamp != nil || isTerminal(current):
 			return nil
-		case FindContainer(current.Spec.Containers, r.container.Name) == nil:
-			r.pod, removed = current, true
+		case FindContainer(current.Spec.Containers, a.container.Name) == nil:
+			a.pod, removed = current, true
 			return nil
 		}
 		return err
 	})
 	if err != nil {
-		r.warn(&RemovalError{Container: r.container.Name, Err: err})
+		a.warn(&RemovalError{Container: a.container.Name, Err: err})
 	}
 	return removed
 }
 
-func (r *run) removeOnce(ctx context.Context, discard bool) (*v1.Pod, error) {
+func (a *attempt) removeOnce(ctx context.Context, discard bool) (*v1.Pod, error) {
 	if discard {
 		// A policy that only forbids discarding must not leave the container in the pod.
-		if pod, err := r.client.Discard(ctx, r.pod, r.container.Name); !IsRejected(err) {
+		if pod, err := a.client.Discard(ctx, a.pod, a.container.Name); !IsRejected(err) {
 			return pod, err
 		}
 	}
-	return r.client.Remove(ctx, r.pod, r.container.Name)
+	return a.client.Remove(ctx, a.pod, a.container.Name)
 }
 
-// awaitTermination returns the pod after the removed container has terminated, or else nil.
-func (r *run) awaitTermination(ctx context.Context) *v1.Pod {
-	name := r.container.Name
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), seconds(r.pod.Spec.TerminationGracePeriodSeconds)+transport.RetryTimeout)
+// awaitTermination returns true if a.pod shows that the removed container has terminated.
+func (a *attempt) awaitTermination(ctx context.Context) bool {
+	name := a.container.Name
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), seconds(a.pod.Spec.TerminationGracePeriodSeconds)+transport.RetryTimeout)
 	defer cancel()
-	if r.cmd.Trace.Terminating != nil {
-		r.cmd.Trace.Terminating(name)
+	if a.cmd.Trace.Terminating != nil {
+		a.cmd.Trace.Terminating(name)
 	}
-	pod, err := r.client.Wait(ctx, r.pod, name, Removed)
+	pod, err := a.client.Wait(ctx, a.pod, name, Removed)
 	if err == nil {
-		return pod
+		a.pod = pod
+		return true
 	}
 	if !apierrors.IsNotFound(err) {
-		r.warn(fmt.Errorf("container %s may still be running: %w", name, err))
+		a.warn(fmt.Errorf("container %s may still be running: %w", name, err))
 	}
-	return nil
+	return false
 }

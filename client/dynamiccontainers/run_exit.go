@@ -17,62 +17,57 @@ limitations under the License.
 package dynamiccontainers
 
 import (
-	"cmp"
 	"context"
+	"time"
 
 	v1 "k8s.io/api/core/v1"
 )
 
-// awaitExit waits until the container has exited and its output is complete.
-func (r *run) awaitExit(ctx context.Context, pod *v1.Pod, added *v1.Container, s *stream) (*ExitStatus, error) {
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	exited := make(chan *ExitStatus, 1)
-	client := r.client
+// awaitExit waits until the container has exited and its output is complete, or until either has
+// become impossible.
+func (a *attempt) awaitExit(ctx context.Context, pod *v1.Pod, s *stream, seen *observation) {
+	type podReport struct {
+		status *ExitStatus
+		err    error
+	}
+	watchCtx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	client, added := a.client, seen.container
+	reported := make(chan podReport, 1)
 	go func() {
-		pod, err := client.Wait(ctx, pod, added.Name, exitedUnchanged(added))
+		pod, err := client.Wait(watchCtx, pod, added.Name, exitedUnchanged(added))
 		if err != nil {
-			cancel(err)
+			reported <- podReport{err: err}
 			return
 		}
-		exited <- exitStatusOf(pod, added.Name)
+		reported <- podReport{status: exitStatusOf(pod, added.Name)}
 		s.noteExit()
 	}()
-	select {
-	case <-s.done:
-	case <-ctx.Done():
-		return nil, context.Cause(ctx)
-	}
-	if s.err != nil {
-		return nil, cmp.Or(context.Cause(ctx), s.err)
-	}
-	if exit := exitStatusFromStream(added, s.exitCode); exit != nil && ctx.Err() == nil {
-		return exit, nil
-	}
-	select {
-	case exit := <-exited:
-		return exit, nil
-	case <-ctx.Done():
-		return nil, context.Cause(ctx)
-	}
-}
 
-// exitStatusFromStream returns the exit status that the pod is about to report, or nil if the exit
-// code from the streams does not tell.
-func exitStatusFromStream(c *v1.Container, code *int) *ExitStatus {
-	// A preStop hook can end the command without a signal.
-	if code == nil || c.Lifecycle != nil {
-		return nil
+	hasExitCode := func() bool { return seen.status != nil || exitStatusFromMarker(added, seen.markerCode) != nil }
+	for streaming := s.done; streaming != nil || !hasExitCode(); {
+		select {
+		case <-streaming:
+			streaming = nil
+			s.record(seen)
+		case report := <-reported:
+			seen.status, seen.stopErr = report.status, report.err
+		case <-ctx.Done():
+		}
+		switch {
+		case ctx.Err() != nil:
+			seen.cancellation = context.Cause(ctx)
+			return
+		case seen.stopErr != nil && seen.isHeld:
+			// Only a released command can block the canceled stream, with its output.
+			if s.cancel(); s.endsWithin(time.Second) {
+				s.record(seen)
+			}
+			return
+		case seen.stopErr != nil || seen.streamErr != nil:
+			return
+		}
 	}
-	if *code == 0 {
-		return &ExitStatus{Reason: "Completed"}
-	}
-	hasOtherMessage := c.TerminationMessagePath != v1.TerminationMessagePathDefault || c.TerminationMessagePolicy != v1.TerminationMessageReadFile
-	// The kubelet must see a failure that a restart rule can match.
-	if hasOtherMessage || canRestart(c) {
-		return nil
-	}
-	return &ExitStatus{Code: *code, Reason: "Error"}
 }
 
 // exitedUnchanged returns the milestone Exited, but fails if an update makes the kubelet stop the

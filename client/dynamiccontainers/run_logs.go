@@ -38,54 +38,55 @@ const exitNoticeDelay = 5 * time.Second
 
 // streamLogs is the streamer for a container that is not held. It copies the output from the logs,
 // because attaching would miss its beginning. Only a terminal receives its output through attach.
-func (r *run) streamLogs(ctx context.Context, pod *v1.Pod, name string, exited <-chan struct{}) (*int, error) {
+func (a *attempt) streamLogs(ctx context.Context, pod *v1.Pod, stdout io.Writer, exited <-chan struct{}) error {
+	name := a.container.Name
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	// A stream can fail or close only because the container has exited.
 	failUnlessExited := func(err error) {
-		if !r.client.hasExited(ctx, pod, name, exited) {
+		if !a.client.hasExited(ctx, pod, name, exited) {
 			cancel(err)
 		}
 	}
-	if r.cmd.Terminal != nil {
-		r.warn(errors.New("if you don't see a command prompt, try pressing enter"))
-		err := r.attach(ctx, pod, name, remotecommand.StreamOptions{Stdin: r.cmd.Stdin, Stdout: r.cmd.Stdout}, stdio.Attach)
+	if a.cmd.Terminal != nil {
+		a.warn(errors.New("if you don't see a command prompt, try pressing enter"))
+		err := a.attach(ctx, pod, remotecommand.StreamOptions{Stdin: a.cmd.Stdin, Stdout: stdout}, stdio.Attach)
 		if err == nil {
-			return nil, nil
+			return nil
 		}
 		failUnlessExited(fmt.Errorf("failed to attach to the container: %w", err))
-	} else if r.cmd.Stdin != nil {
+	} else if a.cmd.Stdin != nil {
 		go func() {
-			if err := r.attach(ctx, pod, name, remotecommand.StreamOptions{Stdin: r.cmd.Stdin}, stdio.Attach); err != nil {
+			if err := a.attach(ctx, pod, remotecommand.StreamOptions{Stdin: a.cmd.Stdin}, stdio.Attach); err != nil {
 				failUnlessExited(fmt.Errorf("failed to attach to the container: %w", err))
 			}
 		}()
 	}
 
-	switch err := r.copyLogs(ctx, pod, name); {
+	switch err := a.copyLogs(ctx, pod, stdout); {
 	case apierrors.IsForbidden(err):
-		r.warn(fmt.Errorf("the output is not available: %w", err))
+		a.warn(fmt.Errorf("the output is not available: %w", err))
 		// Returning would end the input.
 		select {
 		case <-exited:
 		case <-ctx.Done():
 		}
-		return nil, context.Cause(ctx)
+		return context.Cause(ctx)
 	case err != nil:
-		return nil, cmp.Or(context.Cause(ctx), fmt.Errorf("failed to copy the logs of container %s: %w", name, err))
+		return cmp.Or(context.Cause(ctx), fmt.Errorf("failed to copy the logs of container %s: %w", name, err))
 	}
 	failUnlessExited(fmt.Errorf("the connection to the logs of container %s was lost", name))
-	return nil, context.Cause(ctx)
+	return context.Cause(ctx)
 }
 
 // copyLogs follows the container's logs. It retries only before their first byte, because another
 // request would repeat the output.
-func (r *run) copyLogs(ctx context.Context, pod *v1.Pod, name string) error {
+func (a *attempt) copyLogs(ctx context.Context, pod *v1.Pod, stdout io.Writer) error {
 	retryCtx, cancel := context.WithTimeout(ctx, transport.RetryTimeout)
 	defer cancel()
 	var final error
 	err := Retry(retryCtx, func(context.Context) error {
-		logs, err := r.client.Pods.Pods(pod.Namespace).GetLogs(pod.Name, &v1.PodLogOptions{Container: name, Follow: true}).Stream(ctx)
+		logs, err := a.client.Pods.Pods(pod.Namespace).GetLogs(pod.Name, &v1.PodLogOptions{Container: a.container.Name, Follow: true}).Stream(ctx)
 		if apierrors.IsForbidden(err) {
 			final = err
 			return nil
@@ -94,7 +95,7 @@ func (r *run) copyLogs(ctx context.Context, pod *v1.Pod, name string) error {
 		}
 		defer logs.Close() //nolint:errcheck
 		counted := &io.LimitedReader{R: logs, N: math.MaxInt64}
-		if _, err = io.Copy(r.cmd.Stdout, counted); counted.N == math.MaxInt64 {
+		if _, err = io.Copy(stdout, counted); counted.N == math.MaxInt64 {
 			return err
 		}
 		final = err

@@ -44,21 +44,21 @@ func (cmd *Command) lease(age time.Duration) time.Duration {
 }
 
 // renewExpiry keeps the container from expiring until the context is done or stop is called.
-func (r *run) renewExpiry(ctx context.Context, pod *v1.Pod, name string) (stop func()) {
-	if r.cmd.Keep {
+func (a *attempt) renewExpiry(ctx context.Context, pod *v1.Pod) (stop func()) {
+	if a.plan.ending == keepContainer {
 		return func() {}
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	start := time.Now()
 	var renewing sync.WaitGroup
 	renewing.Go(func() {
-		delay := r.cmd.lease(0) / 3
+		delay := a.cmd.lease(0) / 3
 		_ = wait.DelayFunc(func() time.Duration { return delay }).Until(ctx, false, true, func(ctx context.Context) (bool, error) {
-			lease := r.cmd.lease(time.Since(start))
+			lease := a.cmd.lease(time.Since(start))
 			// Do not cancel the request, because it could overtake the removal, which deletes the expiry.
 			// Its timeout leaves time for another attempt.
 			requestCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), minDefaultLease/4)
-			_, err := r.client.Renew(requestCtx, pod, name, r.client.Now().Add(lease))
+			_, err := a.client.Renew(requestCtx, pod, a.container.Name, a.client.Now().Add(lease))
 			cancel()
 			delay = lease / 3
 			if err != nil {

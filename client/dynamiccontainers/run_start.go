@@ -25,16 +25,16 @@ import (
 	v1 "k8s.io/api/core/v1"
 )
 
-func (r *run) withStartTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
-	if timeout := r.cmd.StartTimeout; timeout > 0 {
+func (a *attempt) withStartTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
+	if timeout := a.cmd.StartTimeout; timeout > 0 {
 		return context.WithTimeoutCause(ctx, timeout, fmt.Errorf("timed out after %v", timeout))
 	}
 	return context.WithCancel(ctx)
 }
 
-func (r *run) awaitStart(ctx context.Context, pod *v1.Pod) (*v1.Pod, error) {
-	trace := &r.cmd.Trace
-	return r.client.Wait(ctx, pod, r.container.Name, func(pod *v1.Pod, name string) (bool, error) {
+func (a *attempt) awaitStart(ctx context.Context, pod *v1.Pod) (*v1.Pod, error) {
+	trace := &a.cmd.Trace
+	return a.client.Wait(ctx, pod, a.container.Name, func(pod *v1.Pod, name string) (bool, error) {
 		started, err := Started(pod, name)
 		if started && trace.Started != nil {
 			trace.Started(name)
@@ -45,15 +45,6 @@ func (r *run) awaitStart(ctx context.Context, pod *v1.Pod) (*v1.Pod, error) {
 		}
 		return started, err
 	})
-}
-
-// startErrorFor returns the error for a container that Run has not seen start. That is a StartError
-// only if the command cannot have started.
-func startErrorFor(name string, holding holding, err error) error {
-	if failure, ok := errors.AsType[*Failure](err); holding == held || (ok && failure.precedesStart()) {
-		return &StartError{Err: err}
-	}
-	return fmt.Errorf("%w; the command of container %s may have started", err, name)
 }
 
 // precedesStart returns true if the failure occurs before a process runs. In contrast, a runtime

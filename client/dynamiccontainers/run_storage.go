@@ -31,36 +31,35 @@ import (
 // logPrefixSize is about the size of the time and the stream name before each line of a log.
 const logPrefixSize = 40
 
-// warnAboutLargeOutput wraps the command's writers, so that Run warns once if the output passes a
-// quarter of the pod's ephemeral-storage limit, and the node logs it. Logs count toward that limit.
-func (r *run) warnAboutLargeOutput(ctx context.Context) {
-	limits := resourcehelper.PodLimits(r.pod, resourcehelper.PodResourcesOptions{})
+// meteredOutputs returns the command's writers. They warn once if the output passes a quarter of the
+// pod's ephemeral-storage limit, and the node logs it. Logs count toward that limit.
+func (a *attempt) meteredOutputs(ctx context.Context) (stdout, stderr io.Writer) {
+	limits := resourcehelper.PodLimits(a.pod, resourcehelper.PodResourcesOptions{})
 	limit := limits.StorageEphemeral()
 	if limit.IsZero() {
-		return
+		return a.cmd.Stdout, a.cmd.Stderr
 	}
 	warning := fmt.Errorf("the node also logs this output, and those logs have passed a quarter of the ephemeral-storage limit of pod %s (%v), "+
-		"so the kubelet can evict the pod; for large output, use exact streams without retaining the logs, on a node with temporary containers, or else kubectl exec", r.pod.Name, limit)
-	pod := r.pod
+		"so the kubelet can evict the pod; for large output, use exact streams without retaining the logs, on a node with temporary containers, or else kubectl exec", a.pod.Name, limit)
+	pod := a.pod
 	meter := &outputMeter{threshold: limit.Value() / 4, onExceeded: sync.OnceFunc(func() {
-		if r.isLogged(ctx, pod) {
-			r.warn(warning)
+		if a.isLogged(ctx, pod) {
+			a.warn(warning)
 		}
 	})}
-	r.cmd.Stdout = io.MultiWriter(r.cmd.Stdout, meter)
-	r.cmd.Stderr = io.MultiWriter(r.cmd.Stderr, meter)
+	return io.MultiWriter(a.cmd.Stdout, meter), io.MultiWriter(a.cmd.Stderr, meter)
 }
 
 // isLogged returns true unless the node discards the output of the running command. A node without
 // temporary containers ignores that request, so isLogged asks the node.
-func (r *run) isLogged(ctx context.Context, pod *v1.Pod) bool {
-	if !r.isAttached {
+func (a *attempt) isLogged(ctx context.Context, pod *v1.Pod) bool {
+	if a.plan.temporary != temporaryAttached {
 		return true
 	}
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	options := &v1.PodLogOptions{Container: r.container.Name, LimitBytes: new(int64(1))}
-	logs, err := r.client.Pods.Pods(pod.Namespace).GetLogs(pod.Name, options).DoRaw(ctx)
+	options := &v1.PodLogOptions{Container: a.container.Name, LimitBytes: new(int64(1))}
+	logs, err := a.client.Pods.Pods(pod.Namespace).GetLogs(pod.Name, options).DoRaw(ctx)
 	return err == nil && len(logs) > 0
 }
 

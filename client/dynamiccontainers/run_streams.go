@@ -19,7 +19,6 @@ package dynamiccontainers
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net/url"
 	"sync"
 	"time"
@@ -35,15 +34,26 @@ import (
 // streamer connects a running container to the command's streams, and returns after the end of its
 // output. exited is closed when the pod status reports the exit. exitCode is nil unless the
 // streams themselves report it.
-type streamer func(ctx context.Context, pod *v1.Pod, name string, exited <-chan struct{}) (exitCode *int, err error)
+type streamer func(ctx context.Context, pod *v1.Pod, exited <-chan struct{}) (exitCode *int, err error)
 
-func withoutStreams(context.Context, *v1.Pod, string, <-chan struct{}) (*int, error) {
-	return nil, nil
+// streamer returns the streamer of the plan.
+func (a *attempt) streamer(ctx context.Context, container *v1.Container) streamer {
+	options := remotecommand.StreamOptions{Stdin: a.cmd.Stdin}
+	options.Stdout, options.Stderr = a.meteredOutputs(ctx)
+	switch a.plan.streams {
+	case exactStreams:
+		return a.exactStreamer(container, options)
+	case logStreams:
+		return func(ctx context.Context, pod *v1.Pod, exited <-chan struct{}) (*int, error) {
+			return nil, a.streamLogs(ctx, pod, options.Stdout, exited)
+		}
+	}
+	return func(context.Context, *v1.Pod, <-chan struct{}) (*int, error) { return nil, nil }
 }
 
 // stream is a running streamer.
 type stream struct {
-	// done is closed after exitCode and err are set. err is nil or a *StreamError.
+	// done is closed after exitCode and err are set.
 	done     chan struct{}
 	exitCode *int
 	err      error
@@ -53,73 +63,51 @@ type stream struct {
 
 // startStream starts the streamer. The stream outlasts the context, because a canceled command can
 // write output while it terminates.
-func startStream(ctx context.Context, streamer streamer, pod *v1.Pod, name string) *stream {
+func startStream(ctx context.Context, streamer streamer, pod *v1.Pod) *stream {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	exited := make(chan struct{})
 	s := &stream{done: make(chan struct{}), noteExit: sync.OnceFunc(func() { close(exited) }), cancel: cancel}
 	go func() {
 		defer close(s.done)
-		exitCode, err := streamer(ctx, pod, name, exited)
-		s.exitCode = exitCode
-		if err != nil {
-			s.err = &StreamError{Err: err}
-		}
+		s.exitCode, s.err = streamer(ctx, pod, exited)
 	}()
 	return s
 }
 
-// wait returns the error of a terminated container's stream. If the timeout is zero, it has none.
-func (s *stream) wait(timeout time.Duration) error {
+// endsWithin waits for the end of the stream. A timeout of zero means no limit.
+func (s *stream) endsWithin(timeout time.Duration) bool {
 	var timedOut <-chan time.Time
 	if timeout > 0 {
 		timedOut = time.After(timeout)
 	}
 	select {
 	case <-timedOut:
-		return &StreamError{Err: fmt.Errorf("the remaining output was not copied within %v", timeout)}
+		return false
 	case <-s.done:
+		return true
 	}
-	// If the container has terminated before its command started, there is no output to lose.
-	if errors.Is(s.err, stdio.ErrNotStarted) {
-		return nil
-	}
-	return s.err
 }
 
-// explainFailure returns the error for a held container that Kubernetes has stopped. The stream
-// must have been canceled.
-func (s *stream) explainFailure(failure *Failure) error {
-	select {
-	case <-s.done:
-	case <-time.After(time.Second):
-		// Only a released command can block the stream, with its output.
-		return failure
-	}
-	switch {
-	case !errors.Is(s.err, stdio.ErrNotStarted):
-		return failure
-	case failure.reason == reasonInterrupted:
-		// The kubelet has stopped the container because Run could not attach.
-		return s.err
-	}
-	return &StartError{Err: failure}
+// record adds the outcome of the stream, which has ended, to the observation.
+func (s *stream) record(seen *observation) {
+	seen.markerCode, seen.streamErr = s.exitCode, s.err
+	seen.isUnreleased = errors.Is(s.err, stdio.ErrNotStarted)
 }
 
 // exactStreamer returns the streamer for a held container, and can change that container.
-func (r *run) exactStreamer(container *v1.Container) streamer {
-	options := remotecommand.StreamOptions{Stdin: r.cmd.Stdin, Stdout: r.cmd.Stdout, Stderr: r.cmd.Stderr}
+func (a *attempt) exactStreamer(container *v1.Container, options remotecommand.StreamOptions) streamer {
 	var detector *stdio.ExitDetector
 	// If the container stays, the caller may expect its status to show the exit, and its logs to have
 	// only the command's output.
-	if r.cmd.Terminal == nil && !r.cmd.Keep && !r.cmd.Retain {
-		detector = stdio.DetectExit(container, r.cmd.Stderr)
+	if a.cmd.Terminal == nil && a.plan.ending == discardContainer {
+		detector = stdio.DetectExit(container, options.Stderr)
 		options.Stderr = detector
 	}
-	return func(ctx context.Context, pod *v1.Pod, name string, exited <-chan struct{}) (*int, error) {
+	return func(ctx context.Context, pod *v1.Pod, exited <-chan struct{}) (*int, error) {
 		connect := func(ctx context.Context, config *rest.Config, url *url.URL, options remotecommand.StreamOptions) error {
 			return stdio.Stream(ctx, config, url, options, exited)
 		}
-		if err := r.attach(ctx, pod, name, options, connect); err != nil || detector == nil {
+		if err := a.attach(ctx, pod, options, connect); err != nil || detector == nil {
 			return nil, err
 		}
 		return detector.Finish()
@@ -129,19 +117,19 @@ func (r *run) exactStreamer(container *v1.Container) streamer {
 type attachFunc func(context.Context, *rest.Config, *url.URL, remotecommand.StreamOptions) error
 
 // attach attaches stdin, and the output streams that the options have.
-func (r *run) attach(ctx context.Context, pod *v1.Pod, name string, options remotecommand.StreamOptions, connect attachFunc) error {
-	if r.cmd.Terminal != nil {
+func (a *attempt) attach(ctx context.Context, pod *v1.Pod, options remotecommand.StreamOptions, connect attachFunc) error {
+	if a.cmd.Terminal != nil {
 		options.Tty = true
 		options.Stderr = nil
 	}
-	parameters := &v1.PodAttachOptions{Container: name, Stdin: true, Stdout: options.Stdout != nil, Stderr: options.Stderr != nil, TTY: options.Tty}
-	request := r.client.rest.Post().Namespace(pod.Namespace).Resource("pods").Name(pod.Name).SubResource("attach")
+	parameters := &v1.PodAttachOptions{Container: a.container.Name, Stdin: true, Stdout: options.Stdout != nil, Stderr: options.Stderr != nil, TTY: options.Tty}
+	request := a.client.rest.Post().Namespace(pod.Namespace).Resource("pods").Name(pod.Name).SubResource("attach")
 	attach := func(sizes remotecommand.TerminalSizeQueue) error {
 		options.TerminalSizeQueue = sizes
-		return connect(ctx, r.client.config, request.VersionedParams(parameters, scheme.ParameterCodec).URL(), options)
+		return connect(ctx, a.client.config, request.VersionedParams(parameters, scheme.ParameterCodec).URL(), options)
 	}
-	if r.cmd.Terminal == nil {
+	if a.cmd.Terminal == nil {
 		return attach(nil)
 	}
-	return r.cmd.Terminal(attach)
+	return a.cmd.Terminal(attach)
 }

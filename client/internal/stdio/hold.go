@@ -79,9 +79,6 @@ func Hold(container *v1.Container, gracePeriod time.Duration) (*v1.Container, er
 	if name := container.Command[0]; strings.HasPrefix(name, "-") || strings.Contains(name, "=") {
 		return nil, fmt.Errorf("env would parse the command %q as an option or a variable; the command replaces the image's ENTRYPOINT", name)
 	}
-	if container.Lifecycle != nil && container.Lifecycle.PostStart != nil {
-		return nil, errors.New("the postStart hook would run before the command")
-	}
 	// /dev/shm is writable even if the root file system is not.
 	settings := fmt.Sprintf("%s _fifo=/dev/shm/hold-%s _timeout=%.0f _grace=%.0f _stdin=",
 		exitSetting, rand.String(10), releaseTimeout.Seconds(), 10*gracePeriod.Seconds())

@@ -1,0 +1,135 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package dynamiccontainers
+
+import (
+	"errors"
+	"fmt"
+
+	v1 "k8s.io/api/core/v1"
+
+	"dynamic-containers/client/internal/stdio"
+)
+
+// observation is what an attempt has seen of a container that it may have added.
+type observation struct {
+	// container has the API server's defaults, if the addition has returned them.
+	container *v1.Container
+	isHeld    bool
+
+	// startErr is why the attempt has not seen the container start.
+	startErr error
+	// isUnreleased is true if the command is held, and was never released.
+	isUnreleased bool
+	// markerCode is the exit code that the holder has written to the streams.
+	markerCode *int
+	// status is the exit that the pod has reported.
+	status *ExitStatus
+	// stopErr is why the pod will report no exit of the command's own: a *Failure or NotFound.
+	stopErr   error
+	streamErr error
+	// cancellation is the cause of the caller's context, if that has ended the attempt.
+	cancellation error
+	// isStopped is true if the attempt has stopped the container because of the cancellation.
+	isStopped bool
+}
+
+// result is the outcome of an attempt. If it has an obstacle, err describes that obstacle.
+type result struct {
+	exit     *ExitStatus
+	err      error
+	obstacle obstacle
+}
+
+// result decides how the command has ended.
+func (o observation) result() result {
+	name := o.container.Name
+	switch {
+	case o.startErr != nil:
+		return o.startResult()
+	case o.isStopped:
+		err := fmt.Errorf("container %s was stopped: %w", name, o.cancellation)
+		// If the command has not started, there is no output to lose.
+		if o.streamErr != nil && !o.isUnreleased {
+			err = errors.Join(err, &StreamError{Err: o.streamErr})
+		}
+		return result{exit: o.status, err: err}
+	case o.cancellation != nil:
+		return result{err: o.cancellation}
+	case o.isUnreleased:
+		return o.unreleasedResult()
+	case o.stopErr != nil:
+		return result{err: o.stopErr}
+	case o.streamErr != nil:
+		return result{err: &StreamError{Err: o.streamErr}}
+	}
+	exit := o.status
+	if exit == nil {
+		exit = exitStatusFromMarker(o.container, o.markerCode)
+	}
+	if exit.Code != 0 {
+		return result{exit: exit, err: &ExitError{Container: name, ExitStatus: *exit}}
+	}
+	return result{exit: exit}
+}
+
+// startResult is the result for a container that the attempt has not seen start. The error is a
+// StartError only if the command cannot have started.
+func (o observation) startResult() result {
+	err := &StartError{Err: o.startErr}
+	failure, hasFailed := errors.AsType[*Failure](o.startErr)
+	switch {
+	case o.isHeld && o.cancellation == nil && err.ShellCode() != 0:
+		return result{obstacle: holderUnusable, err: fmt.Errorf("the image has no usable %s", stdio.Shell)}
+	case o.isHeld || (hasFailed && failure.precedesStart()):
+		return result{err: err}
+	}
+	return result{err: fmt.Errorf("%w; the command of container %s may have started", o.startErr, o.container.Name)}
+}
+
+// unreleasedResult is the result for a held container that has started, although its command has
+// not.
+func (o observation) unreleasedResult() result {
+	failure, hasFailed := errors.AsType[*Failure](o.stopErr)
+	switch {
+	case o.stopErr == nil:
+	case !hasFailed:
+		return result{err: o.stopErr}
+	// The kubelet also stops a container to which the client cannot attach.
+	case failure.reason != reasonInterrupted:
+		return result{err: &StartError{Err: failure}}
+	}
+	return result{obstacle: exactImpossible, err: o.streamErr}
+}
+
+// exitStatusFromMarker returns the exit status that the pod is about to report, or nil if the
+// holder's exit code does not tell.
+func exitStatusFromMarker(c *v1.Container, code *int) *ExitStatus {
+	// A preStop hook can end the command without a signal.
+	if code == nil || c.Lifecycle != nil {
+		return nil
+	}
+	if *code == 0 {
+		return &ExitStatus{Reason: "Completed"}
+	}
+	hasOtherMessage := c.TerminationMessagePath != v1.TerminationMessagePathDefault || c.TerminationMessagePolicy != v1.TerminationMessageReadFile
+	// The kubelet must see a failure that a restart rule can match.
+	if hasOtherMessage || canRestart(c) {
+		return nil
+	}
+	return &ExitStatus{Code: *code, Reason: "Error"}
+}
