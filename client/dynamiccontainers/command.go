@@ -155,6 +155,11 @@ func (e *RemovalError) Unwrap() error { return e.Err }
 // ErrNotExact is wrapped by a StartError if StreamsExact is impossible.
 var ErrNotExact = errors.New("cannot stream the output exactly")
 
+// ErrOutputCut is the warning for background processes that still had stdout or stderr open some
+// seconds after the command's exit, and were therefore killed.
+var ErrOutputCut = errors.New("output may be missing: the command has exited, and its background processes were killed; " +
+	"make the command wait for them, or redirect their output")
+
 // EscapeReferences returns a command, argument or variable that arrives in the container as the
 // given value. The kubelet would otherwise expand $(NAME), and replace $$ with $.
 func EscapeReferences(value string) string {

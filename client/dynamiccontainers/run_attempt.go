@@ -25,8 +25,6 @@ import (
 
 	v1 "k8s.io/api/core/v1"
 	"k8s.io/klog/v2"
-
-	"dynamic-containers/client/internal/stdio"
 )
 
 // attempt runs a command by one plan, in at most one container.
@@ -71,8 +69,7 @@ func (a *attempt) execute(ctx context.Context) result {
 	if container == nil {
 		return blocked
 	}
-	streamer := a.streamer(ctx, container)
-	seen := observation{container: container, isHeld: a.plan.holder != ""}
+	seen := observation{container: container, holder: a.plan.holder}
 
 	// 2. Add the container.
 	startCtx, cancel := a.withStartTimeout(ctx)
@@ -101,9 +98,12 @@ func (a *attempt) execute(ctx context.Context) result {
 	}
 
 	// 4. Copy the streams until the exit.
-	s := startStream(ctx, streamer, pod)
+	s := a.startStream(ctx, pod)
 	defer s.cancel()
 	a.awaitExit(ctx, pod, s, &seen)
+	if seen.isCut {
+		a.warn(ErrOutputCut)
+	}
 
 	// 5. Stop a canceled command.
 	if seen.cancellation != nil && a.plan.ending != keepContainer {
@@ -121,7 +121,7 @@ func (a *attempt) define(plan *plan) (*v1.Container, result) {
 			return nil, result{obstacle: exactImpossible, err: errors.New("the postStart hook would run before the command")}
 		}
 		var err error
-		if container, err = stdio.Hold(container, seconds(a.pod.Spec.TerminationGracePeriodSeconds)); err != nil {
+		if container, err = plan.holder.Hold(container, a.settings()); err != nil {
 			return nil, result{obstacle: holderUnusable, err: err}
 		}
 	}

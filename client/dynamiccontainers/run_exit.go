@@ -58,7 +58,7 @@ func (a *attempt) awaitExit(ctx context.Context, pod *v1.Pod, s *stream, seen *o
 		case ctx.Err() != nil:
 			seen.cancellation = context.Cause(ctx)
 			return
-		case seen.stopErr != nil && seen.isHeld:
+		case seen.stopErr != nil && seen.holder != "":
 			// Only a released command can block the canceled stream, with its output.
 			if s.cancel(); s.endsWithin(time.Second) {
 				s.record(seen)

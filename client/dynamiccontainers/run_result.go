@@ -29,7 +29,8 @@ import (
 type observation struct {
 	// container has the API server's defaults, if the addition has returned them.
 	container *v1.Container
-	isHeld    bool
+	// holder is empty unless the command is held.
+	holder stdio.Holder
 
 	// startErr is why the attempt has not seen the container start.
 	startErr error
@@ -37,6 +38,8 @@ type observation struct {
 	isUnreleased bool
 	// markerCode is the exit code that the holder has written to the streams.
 	markerCode *int
+	// isCut is true if the holder has killed processes that could still write output.
+	isCut bool
 	// status is the exit that the pod has reported.
 	status *ExitStatus
 	// stopErr is why the pod will report no exit of the command's own: a *Failure or NotFound.
@@ -93,9 +96,9 @@ func (o observation) startResult() result {
 	err := &StartError{Err: o.startErr}
 	failure, hasFailed := errors.AsType[*Failure](o.startErr)
 	switch {
-	case o.isHeld && o.cancellation == nil && err.ShellCode() != 0:
+	case o.holder != "" && o.cancellation == nil && err.ShellCode() != 0:
 		return result{obstacle: holderUnusable, err: fmt.Errorf("the image has no usable %s", stdio.Shell)}
-	case o.isHeld || (hasFailed && failure.precedesStart()):
+	case o.holder != "" || (hasFailed && failure.precedesStart()):
 		return result{err: err}
 	}
 	return result{err: fmt.Errorf("%w; the command of container %s may have started", o.startErr, o.container.Name)}
@@ -113,7 +116,7 @@ func (o observation) unreleasedResult() result {
 	case failure.reason != reasonInterrupted:
 		return result{err: &StartError{Err: failure}}
 	}
-	return result{obstacle: exactImpossible, err: o.streamErr}
+	return result{obstacle: exactImpossible, err: fmt.Errorf("cannot attach to the container: %w", o.streamErr)}
 }
 
 // exitStatusFromMarker returns the exit status that the pod is about to report, or nil if the

@@ -25,6 +25,8 @@ import (
 
 	v1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"dynamic-containers/client/internal/stdio"
 )
 
 func TestResult(t *testing.T) {
@@ -55,15 +57,15 @@ func TestResult(t *testing.T) {
 		"not held, failed pull":     {observation{startErr: notPulled}, "none StartError", "no such image"},
 		"not held, missing command": {observation{startErr: notFound}, "none StartError", "no such file"},
 		"not held, timeout":         {observation{startErr: context.DeadlineExceeded}, "none wrapError", "may have started"},
-		"held, failed pull":         {observation{isHeld: true, startErr: notPulled}, "none StartError", "no such image"},
-		"held, timeout":             {observation{isHeld: true, startErr: context.DeadlineExceeded}, "none StartError", "deadline"},
-		"held, missing shell":       {observation{isHeld: true, startErr: notFound}, "none holder unusable", "/bin/sh"},
-		"held, canceled":            {observation{isHeld: true, startErr: notFound, cancellation: context.Canceled}, "none StartError", ""},
+		"held, failed pull":         {observation{holder: stdio.Shell, startErr: notPulled}, "none StartError", "no such image"},
+		"held, timeout":             {observation{holder: stdio.Shell, startErr: context.DeadlineExceeded}, "none StartError", "deadline"},
+		"held, missing shell":       {observation{holder: stdio.Shell, startErr: notFound}, "none holder unusable", "/bin/sh"},
+		"held, canceled":            {observation{holder: stdio.Shell, startErr: notFound, cancellation: context.Canceled}, "none StartError", ""},
 
-		"cannot attach":             {observation{isHeld: true, isUnreleased: true, streamErr: lost}, "none exact impossible", "lost"},
-		"stopped without an attach": {observation{isHeld: true, isUnreleased: true, streamErr: lost, stopErr: interrupted}, "none exact impossible", "lost"},
-		"evicted before the attach": {observation{isHeld: true, isUnreleased: true, streamErr: lost, stopErr: evicted}, "none StartError", "evicted"},
-		"deleted before the attach": {observation{isHeld: true, isUnreleased: true, streamErr: lost, stopErr: deleted}, "none StatusError", "not found"},
+		"cannot attach":             {observation{holder: stdio.Shell, isUnreleased: true, streamErr: lost}, "none exact impossible", "lost"},
+		"stopped without an attach": {observation{holder: stdio.Shell, isUnreleased: true, streamErr: lost, stopErr: interrupted}, "none exact impossible", "lost"},
+		"evicted before the attach": {observation{holder: stdio.Shell, isUnreleased: true, streamErr: lost, stopErr: evicted}, "none StartError", "evicted"},
+		"deleted before the attach": {observation{holder: stdio.Shell, isUnreleased: true, streamErr: lost, stopErr: deleted}, "none StatusError", "not found"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			tc.seen.container = &v1.Container{Name: "w", TerminationMessagePath: v1.TerminationMessagePathDefault, TerminationMessagePolicy: v1.TerminationMessageReadFile}

@@ -18,7 +18,6 @@ package dynamiccontainers
 
 import (
 	"context"
-	"errors"
 	"net/url"
 	"sync"
 	"time"
@@ -31,47 +30,50 @@ import (
 	"dynamic-containers/client/internal/stdio"
 )
 
-// streamer connects a running container to the command's streams, and returns after the end of its
-// output. exited is closed when the pod status reports the exit. exitCode is nil unless the
-// streams themselves report it.
-type streamer func(ctx context.Context, pod *v1.Pod, exited <-chan struct{}) (exitCode *int, err error)
-
-// streamer returns the streamer of the plan.
-func (a *attempt) streamer(ctx context.Context, container *v1.Container) streamer {
-	options := remotecommand.StreamOptions{Stdin: a.cmd.Stdin}
-	options.Stdout, options.Stderr = a.meteredOutputs(ctx)
-	switch a.plan.streams {
-	case exactStreams:
-		return a.exactStreamer(container, options)
-	case logStreams:
-		return func(ctx context.Context, pod *v1.Pod, exited <-chan struct{}) (*int, error) {
-			return nil, a.streamLogs(ctx, pod, options.Stdout, exited)
-		}
-	}
-	return func(context.Context, *v1.Pod, <-chan struct{}) (*int, error) { return nil, nil }
-}
-
-// stream is a running streamer.
+// stream copies the streams of a running container.
 type stream struct {
-	// done is closed after exitCode and err are set.
-	done     chan struct{}
-	exitCode *int
-	err      error
+	// done is closed after report and err are set.
+	done   chan struct{}
+	report stdio.Report
+	err    error
 
+	// noteExit tells the stream that the pod status has reported the exit.
 	noteExit, cancel func()
 }
 
-// startStream starts the streamer. The stream outlasts the context, because a canceled command can
-// write output while it terminates.
-func startStream(ctx context.Context, streamer streamer, pod *v1.Pod) *stream {
+// startStream connects the container to the command's streams. The stream outlasts the context,
+// because a canceled command can write output while it terminates.
+func (a *attempt) startStream(ctx context.Context, pod *v1.Pod) *stream {
+	options := remotecommand.StreamOptions{Stdin: a.cmd.Stdin}
+	options.Stdout, options.Stderr = a.meteredOutputs(ctx)
+	settings := a.settings()
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	exited := make(chan struct{})
 	s := &stream{done: make(chan struct{}), noteExit: sync.OnceFunc(func() { close(exited) }), cancel: cancel}
 	go func() {
 		defer close(s.done)
-		s.exitCode, s.err = streamer(ctx, pod, exited)
+		switch a.plan.streams {
+		case exactStreams:
+			s.err = a.attach(ctx, pod, options, func(ctx context.Context, config *rest.Config, url *url.URL, options remotecommand.StreamOptions) (err error) {
+				s.report, err = stdio.Stream(ctx, config, url, options, settings, exited)
+				return err
+			})
+		case logStreams:
+			s.err = a.streamLogs(ctx, pod, options.Stdout, exited)
+		}
 	}()
 	return s
+}
+
+// settings returns the settings of the plan's holder.
+func (a *attempt) settings() stdio.Settings {
+	return stdio.Settings{
+		Stdin: a.cmd.Stdin != nil,
+		// If the container stays, the caller may expect its status to show the exit, and its logs to
+		// have only the command's output.
+		ReportExit:  a.cmd.Terminal == nil && a.plan.ending == discardContainer,
+		GracePeriod: seconds(a.pod.Spec.TerminationGracePeriodSeconds),
+	}
 }
 
 // endsWithin waits for the end of the stream. A timeout of zero means no limit.
@@ -90,28 +92,8 @@ func (s *stream) endsWithin(timeout time.Duration) bool {
 
 // record adds the outcome of the stream, which has ended, to the observation.
 func (s *stream) record(seen *observation) {
-	seen.markerCode, seen.streamErr = s.exitCode, s.err
-	seen.isUnreleased = errors.Is(s.err, stdio.ErrNotStarted)
-}
-
-// exactStreamer returns the streamer for a held container, and can change that container.
-func (a *attempt) exactStreamer(container *v1.Container, options remotecommand.StreamOptions) streamer {
-	var detector *stdio.ExitDetector
-	// If the container stays, the caller may expect its status to show the exit, and its logs to have
-	// only the command's output.
-	if a.cmd.Terminal == nil && a.plan.ending == discardContainer {
-		detector = stdio.DetectExit(container, options.Stderr)
-		options.Stderr = detector
-	}
-	return func(ctx context.Context, pod *v1.Pod, exited <-chan struct{}) (*int, error) {
-		connect := func(ctx context.Context, config *rest.Config, url *url.URL, options remotecommand.StreamOptions) error {
-			return stdio.Stream(ctx, config, url, options, exited)
-		}
-		if err := a.attach(ctx, pod, options, connect); err != nil || detector == nil {
-			return nil, err
-		}
-		return detector.Finish()
-	}
+	seen.markerCode, seen.isCut, seen.streamErr = s.report.ExitCode, s.report.IsCut, s.err
+	seen.isUnreleased = seen.holder != "" && !s.report.IsReleased
 }
 
 type attachFunc func(context.Context, *rest.Config, *url.URL, remotecommand.StreamOptions) error

@@ -37,46 +37,43 @@ import (
 // with its own error page. client-go does not report the status code of such a page.
 const maxUnexplainedRejections = 3
 
-// ErrNotStarted is wrapped by an error of Stream if the command has not started and never will.
-var ErrNotStarted = errors.New("cannot attach to the container")
-
 // Stream starts the command of a held container, and copies its streams until the command has
 // exited. attachURL is a URL of pods/attach. The caller closes exited after the container has
 // exited. Stream returns nil only if the output is complete.
 //
 // Until the command is released, Stream retries each failure that is not a rejection. It prefers
-// SPDY, over which the runtime confirms the end of the streams even if the shell was killed.
-func Stream(ctx context.Context, config *rest.Config, attachURL *url.URL, options remotecommand.StreamOptions, exited <-chan struct{}) error {
-	s := session{options: options, exited: exited}
+// SPDY, over which the runtime confirms the end of the streams even if the holder was killed.
+func Stream(ctx context.Context, config *rest.Config, attachURL *url.URL, options remotecommand.StreamOptions, settings Settings, exited <-chan struct{}) (Report, error) {
+	s := session{options: options, settings: settings, exited: exited}
 	deadline := time.Now().Add(transport.RetryTimeout)
 	for attempt := 1; ; attempt++ {
 		overSPDY, err := newSPDYExecutor(config, attachURL)
 		if err != nil {
-			return fmt.Errorf("%w: %w", ErrNotStarted, err)
+			return Report{}, err
 		}
-		released, spdyErr := s.stream(ctx, overSPDY, confirmedByRuntime)
-		if released {
-			return spdyErr
+		report, spdyErr := s.stream(ctx, overSPDY, confirmedByRuntime)
+		if report.IsReleased {
+			return report, spdyErr
 		}
 		overWebSocket, err := remotecommand.NewWebSocketExecutor(config, http.MethodGet, attachURL.String())
 		if err != nil {
-			return fmt.Errorf("%w: %w", ErrNotStarted, err)
+			return Report{}, err
 		}
-		released, webSocketErr := s.stream(ctx, overWebSocket, confirmedByMarkers)
-		if released {
-			return webSocketErr
+		report, webSocketErr := s.stream(ctx, overWebSocket, confirmedByMarkers)
+		if report.IsReleased {
+			return report, webSocketErr
 		}
 
-		err = fmt.Errorf("%w: over SPDY: %w; over WebSockets: %w", ErrNotStarted, spdyErr, webSocketErr)
+		err = fmt.Errorf("over SPDY: %w; over WebSockets: %w", spdyErr, webSocketErr)
 		isRejected := isRejection(spdyErr) && isWebSocketRejection(webSocketErr, attempt)
 		if isRejected || time.Now().After(deadline) {
-			return err
+			return Report{}, err
 		}
 		select {
 		case <-exited:
-			return fmt.Errorf("%w: %w", ErrNotStarted, errShellExited)
+			return Report{}, errHolderExited
 		case <-ctx.Done():
-			return err
+			return Report{}, err
 		case <-time.After(time.Second):
 		}
 	}

@@ -30,7 +30,7 @@ import (
 	"k8s.io/utils/ptr"
 )
 
-func TestDetectExit(t *testing.T) {
+func TestScriptReportsExit(t *testing.T) {
 	const none = -1
 	// The executor passes the process ID of the main shell as $0.
 	const stopShell = `trap 'exit 0' TERM; sleep 60 & sleep 0.5; kill $0; wait`
@@ -60,19 +60,15 @@ func TestDetectExit(t *testing.T) {
 		}
 		for _, shell := range shells {
 			t.Run(name+"/"+shell, func(t *testing.T) {
-				held, err := Hold(&v1.Container{Command: []string{"sh", "-c", tc.script}}, time.Minute)
-				if err != nil {
-					t.Fatal(err)
-				}
+				settings := Settings{ReportExit: true, GracePeriod: time.Minute}
+				wrapped := append(holderCommand{"sh", "-c", `exec "$@" $$$$`, "sh"}, strings.Fields(shell)...)
+				executor := wrapped.executor(t, &v1.Container{Command: []string{"sh", "-c", tc.script}}, settings)
+				text := &executor.container.Command[2]
+				*text = strings.NewReplacer("/sys/fs/cgroup", dir, "/dev/termination-log", dir+"/termination-log").Replace(*text)
 				var out, errOut bytes.Buffer
-				detector := DetectExit(held, &errOut)
-				held.Command[2] = strings.NewReplacer("/sys/fs/cgroup", dir, "/dev/termination-log", dir+"/termination-log").Replace(held.Command[2])
-				executor := localExecutor{container: held, shell: append([]string{"sh", "-c", `exec "$@" $$$$`, "sh"}, strings.Fields(shell)...)}
-				if err := stream(t.Context(), executor, remotecommand.StreamOptions{Stdout: &out, Stderr: detector}); err != nil {
-					t.Fatal(err)
-				}
-				if got, err := detector.Finish(); ptr.Deref(got, none) != tc.want || err != nil || errOut.String() != tc.wantErrOut {
-					t.Errorf("got %v, stderr %q and error %v, want %v and %q", ptr.Deref(got, none), &errOut, err, tc.want, tc.wantErrOut)
+				report, err := stream(t.Context(), executor, settings, remotecommand.StreamOptions{Stdout: &out, Stderr: &errOut})
+				if got := ptr.Deref(report.ExitCode, none); got != tc.want || err != nil || errOut.String() != tc.wantErrOut {
+					t.Errorf("got %v, stderr %q and error %v, want %v and %q", got, &errOut, err, tc.want, tc.wantErrOut)
 				}
 			})
 		}

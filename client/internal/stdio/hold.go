@@ -17,22 +17,22 @@ limitations under the License.
 // Package stdio connects to the standard streams of an added container without losing or changing a
 // byte.
 //
-// An attached client receives only the output from after it connected. Hold therefore makes a shell
-// in the container wait, and Stream lets that shell execute the command:
+// An attached client receives only the output from after it connected. Hold therefore puts a holder
+// in front of the command, and Stream lets that holder start the command:
 //
-//  1. Stream sends empty lines until the shell's answer, ACK, has arrived on each output stream.
-//  2. Stream sends a random line, which releases the command.
-//  3. The shell writes STX and a newline to each output stream, and starts the command.
-//  4. After the command has exited, the shell writes the end marker, ETX and that line, to stderr.
-//  5. Stream closes stdin, and the shell exits.
+//  1. Stream sends empty lines until the holder's answer, ACK, has arrived on each output stream.
+//  2. Stream sends the release line, which has the settings and a random text for markers.
+//  3. The holder writes STX and a newline to each output stream, and starts the command.
+//  4. After the command has exited, the holder writes its markers, of which the end marker is last.
+//  5. Stream closes stdin, and the holder exits.
 //
 // If a frame arrived after the container has exited, the runtime would reset the connection, and
 // the proxies would discard the output that they have not forwarded yet. Steps 4 and 5 prevent
-// that. If the command has no input, the shell instead waits for the end of stdin before it starts
+// that. If the command has no input, the holder instead waits for the end of stdin before it starts
 // the command. A terminal needs neither.
 //
-// Over WebSockets, only end markers show that the output is complete. The random line then begins
-// with a plus sign, which makes the shell write a marker to each output stream in any case.
+// Over WebSockets, only end markers show that the output is complete, so the release line then
+// requests one on each output stream. The package comment of cmd/kubelet-hold has the details.
 package stdio
 
 import (
@@ -51,11 +51,17 @@ import (
 // Holder is the path of the program that holds a command.
 type Holder string
 
-// Shell is the shell that the image of a held container must have, along with env, mkfifo, rm, sed,
-// sleep and tr.
-const Shell Holder = "/bin/sh"
+const (
+	// Program is kubelet-hold, which the kubelet mounts into a container that names it.
+	Program Holder = "/dev/kubelet-hold"
+	// Shell runs hold.sh, for nodes without Program. The image must also have ShellTools.
+	Shell Holder = "/bin/sh"
+)
 
-// releaseTimeout is how long the shell waits for Stream, before it exits with 125. Otherwise, the
+// ShellTools are the programs that hold.sh runs.
+const ShellTools = "env, mkfifo, rm, sed, sleep and tr"
+
+// releaseTimeout is how long a holder waits for Stream, before it exits with 125. Otherwise, the
 // container of a killed client would run forever on a node without temporary containers.
 const releaseTimeout = 5 * time.Minute
 
@@ -66,31 +72,33 @@ var script string
 var comments = regexp.MustCompile(`(?m)^ *(#.*\n|\n)?`)
 
 // Hold returns a copy of the container whose command does not start until Stream has connected. It
-// returns an error if the container cannot be held.
+// returns an error if the holder cannot start that command.
 //
-// The command is a child of the container's main process, which forwards stop signals to the
-// command's process group, and then waits for that group for the grace period. The command's
-// environment, file descriptors and signal handling are those of a plain process. If the container
-// has no Stdin, the input that is passed to Stream must be nil or empty.
-func Hold(container *v1.Container, gracePeriod time.Duration) (*v1.Container, error) {
+// The command is a child of the holder, which forwards signals. The command's environment, file
+// descriptors and signal handling are those of a plain process.
+func (h Holder) Hold(container *v1.Container, settings Settings) (*v1.Container, error) {
+	held := container.DeepCopy()
+	held.Stdin = true
+	held.StdinOnce = true
+	if h == Program {
+		held.Command = slices.Insert(held.Command, 0, string(Program))
+		return held, nil
+	}
 	if len(container.Command) == 0 {
-		return nil, errors.New("no command was specified, and the image's own command cannot be held until the client has attached")
+		return nil, errors.New("no command was specified, and a shell cannot find the image's ENTRYPOINT")
 	}
 	if name := container.Command[0]; strings.HasPrefix(name, "-") || strings.Contains(name, "=") {
 		return nil, fmt.Errorf("env would parse the command %q as an option or a variable; the command replaces the image's ENTRYPOINT", name)
 	}
 	// /dev/shm is writable even if the root file system is not.
-	settings := fmt.Sprintf("%s _fifo=/dev/shm/hold-%s _timeout=%.0f _grace=%.0f _stdin=",
-		exitSetting, rand.String(10), releaseTimeout.Seconds(), 10*gracePeriod.Seconds())
-	if container.Stdin {
-		settings += "true"
+	variables := fmt.Sprintf("_fifo=/dev/shm/hold-%s _timeout=%.0f _grace=%.0f _stdin=",
+		rand.String(10), releaseTimeout.Seconds(), 10*settings.GracePeriod.Seconds())
+	if settings.Stdin {
+		variables += "true"
 	}
-	text := strings.Replace(comments.ReplaceAllString(script, ""), "SETTINGS", settings, 1)
-	held := container.DeepCopy()
+	text := strings.Replace(comments.ReplaceAllString(script, ""), "SETTINGS", variables, 1)
 	// The kubelet replaces $$ with $.
 	held.Command = []string{string(Shell), "-c", strings.ReplaceAll(text, "$", "$$"), "sh"}
 	held.Args = slices.Concat(container.Command, container.Args)
-	held.Stdin = true
-	held.StdinOnce = true
 	return held, nil
 }

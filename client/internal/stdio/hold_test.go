@@ -35,32 +35,25 @@ import (
 	"k8s.io/utils/ptr"
 )
 
-func forEachShell(t *testing.T, test func(t *testing.T, shell []string)) {
-	for _, shell := range shells {
-		t.Run(shell, func(t *testing.T) {
-			t.Parallel()
-			test(t, strings.Fields(shell))
-		})
-	}
-}
-
-func heldCommand(t *testing.T, shell []string, gracePeriod time.Duration, command ...string) *exec.Cmd {
+func heldCommand(t *testing.T, holder holderCommand, gracePeriod time.Duration, command ...string) *exec.Cmd {
 	t.Helper()
 	for i := range command {
 		command[i] = strings.ReplaceAll(command[i], "$", "$$")
 	}
-	held, err := Hold(&v1.Container{Command: command}, gracePeriod)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return localExecutor{container: held, shell: shell}.command(t.Context())
+	settings := Settings{GracePeriod: gracePeriod}
+	cmd := holder.executor(t, &v1.Container{Command: command}, settings).command(t.Context())
+	cmd.Stdin = strings.NewReader(releaseLine(settings))
+	return cmd
+}
+
+func releaseLine(settings Settings) string {
+	return settings.releaseLine(strings.Repeat("m", markerLength), confirmedByRuntime) + "\n"
 }
 
 // startReleased returns after the command has printed its first line. Like a runtime, wait kills
 // the remaining processes after the main process has exited.
 func startReleased(t *testing.T, cmd *exec.Cmd) (wait func() int) {
 	t.Helper()
-	cmd.Stdin = strings.NewReader("start\n")
 	stdout, err := cmd.StdoutPipe()
 	if err := errors.Join(err, cmd.Start()); err != nil {
 		t.Fatal(err)
@@ -80,9 +73,9 @@ func startReleased(t *testing.T, cmd *exec.Cmd) (wait func() int) {
 
 // An image can name any signal as its STOPSIGNAL. systemd uses 37.
 func TestHoldForwardsSignals(t *testing.T) {
-	forEachShell(t, func(t *testing.T, shell []string) {
+	forEachHolder(t, func(t *testing.T, holder holderCommand) {
 		for _, signal := range []syscall.Signal{syscall.SIGTERM, syscall.SIGUSR1, syscall.SIGALRM, syscall.SIGPWR, syscall.SIGWINCH, 37, 64} {
-			cmd := heldCommand(t, shell, time.Minute, "sh", "-c", fmt.Sprintf("trap 'exit 7' %d; sleep 0.5; echo ready; while :; do sleep 0.1; done", signal))
+			cmd := heldCommand(t, holder, time.Minute, "sh", "-c", fmt.Sprintf("trap 'exit 7' %d; sleep 0.5; echo ready; while :; do sleep 0.1; done", signal))
 			wait := startReleased(t, cmd)
 			if err := cmd.Process.Signal(signal); err != nil {
 				t.Fatal(err)
@@ -97,11 +90,11 @@ func TestHoldForwardsSignals(t *testing.T) {
 func TestHoldGivesTheProcessGroupItsGracePeriod(t *testing.T) {
 	// The shell that runs the tool exits at once.
 	const tool = `sh -c 'trap "sleep 1; rm $0; exit" TERM; sleep 0.5; echo ready; while :; do sleep 0.1; done' "$0"; echo next`
-	forEachShell(t, func(t *testing.T, shell []string) {
+	forEachHolder(t, func(t *testing.T, holder holderCommand) {
 		// timeout creates a process group.
 		for _, prefix := range [][]string{nil, {"timeout", "1h"}} {
 			lock := filepath.Join(t.TempDir(), "lock")
-			cmd := heldCommand(t, shell, time.Minute, append(prefix, "sh", "-c", tool, lock)...)
+			cmd := heldCommand(t, holder, time.Minute, append(prefix, "sh", "-c", tool, lock)...)
 			wait := startReleased(t, cmd)
 			if err := errors.Join(os.WriteFile(lock, nil, 0o600), cmd.Process.Signal(syscall.SIGTERM)); err != nil {
 				t.Fatal(err)
@@ -114,14 +107,45 @@ func TestHoldGivesTheProcessGroupItsGracePeriod(t *testing.T) {
 	})
 }
 
+// Many tools abort their cleanup on a second signal.
+func TestHoldSignalsAToolBelowAForwarderOnce(t *testing.T) {
+	const (
+		tool      = `trap 'n=$((n + 1))' TERM; sleep 0.5; echo ready; until [ "$n" ]; do sleep 0.1; done; sleep 1; exit $((10 + n))`
+		forwarder = `trap 'sleep 0.5; kill $tool' TERM; sh -c "$0" & tool=$!; wait $tool; wait $tool`
+	)
+	forEachHolder(t, func(t *testing.T, holder holderCommand) {
+		cmd := heldCommand(t, holder, time.Minute, "sh", "-c", forwarder, tool)
+		wait := startReleased(t, cmd)
+		if err := cmd.Process.Signal(syscall.SIGTERM); err != nil {
+			t.Fatal(err)
+		}
+		if code := wait(); code != 11 {
+			t.Errorf("got exit code %d, want 11, for one signal", code)
+		}
+	})
+}
+
+func TestScriptExitsIfTrIsGone(t *testing.T) {
+	forEachShell(t, func(t *testing.T, holder holderCommand) {
+		settings := Settings{Stdin: true, GracePeriod: time.Minute}
+		executor := holder.executor(t, &v1.Container{Command: []string{"sh", "-c", "exit 3"}}, settings)
+		executor.container.Command[2] = strings.Replace(executor.container.Command[2], "tr a a", "missing a a", 1)
+		cmd := executor.command(t.Context())
+		cmd.Stdin = strings.NewReader(releaseLine(settings))
+		if err := cmd.Run(); cmd.ProcessState.ExitCode() != 3 {
+			t.Errorf("got error %v, want exit code 3", err)
+		}
+	})
+}
+
 func TestHoldDoesNotWaitForeverForBackgroundProcesses(t *testing.T) {
-	forEachShell(t, func(t *testing.T, shell []string) {
+	forEachHolder(t, func(t *testing.T, holder holderCommand) {
 		for script, gracePeriod := range map[string]time.Duration{
 			"sleep 3600 & echo ready": time.Hour,
 			// No kubelet follows this signal with SIGKILL.
 			"trap '' TERM; sleep 3600 & sleep 0.5; echo ready; kill 0": time.Second,
 		} {
-			if code := startReleased(t, heldCommand(t, shell, gracePeriod, "sh", "-c", script))(); code != 0 {
+			if code := startReleased(t, heldCommand(t, holder, gracePeriod, "sh", "-c", script))(); code != 0 {
 				t.Errorf("%s: got exit code %d", script, code)
 			}
 		}
@@ -129,13 +153,13 @@ func TestHoldDoesNotWaitForeverForBackgroundProcesses(t *testing.T) {
 }
 
 func TestHoldSignalsNoForeignProcessGroup(t *testing.T) {
-	forEachShell(t, func(t *testing.T, shell []string) {
+	forEachHolder(t, func(t *testing.T, holder holderCommand) {
 		leader := exec.CommandContext(t.Context(), "sleep", "3600")
 		leader.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 		if err := leader.Start(); err != nil {
 			t.Fatal(err)
 		}
-		cmd := heldCommand(t, shell, time.Minute, "sh", "-c", "sleep 0.5; echo ready; exec sleep 3600")
+		cmd := heldCommand(t, holder, time.Minute, "sh", "-c", "sleep 0.5; echo ready; exec sleep 3600")
 		cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pgid: leader.Process.Pid}
 		wait := startReleased(t, cmd)
 		if err := cmd.Process.Signal(syscall.SIGTERM); err != nil {
@@ -150,8 +174,9 @@ func TestHoldSignalsNoForeignProcessGroup(t *testing.T) {
 }
 
 func TestHoldExitsWithoutARelease(t *testing.T) {
-	forEachShell(t, func(t *testing.T, shell []string) {
-		cmd := heldCommand(t, shell, time.Minute, "echo", "started")
+	forEachShell(t, func(t *testing.T, holder holderCommand) {
+		cmd := heldCommand(t, holder, time.Minute, "echo", "started")
+		cmd.Stdin = nil
 		for i := range cmd.Args {
 			cmd.Args[i] = strings.Replace(cmd.Args[i], "_timeout=300", "_timeout=1", 1)
 		}
@@ -167,19 +192,16 @@ func TestHoldExitsWithoutARelease(t *testing.T) {
 
 // An early exit would reset the connection, and lose the output of a slow reader.
 func TestHoldWaitsForTheEndOfNonblockingInput(t *testing.T) {
-	forEachShell(t, func(t *testing.T, shell []string) {
-		held, err := Hold(&v1.Container{Command: []string{"/bin/dd", "iflag=nonblock", "count=0"}, Stdin: true}, time.Minute)
-		if err != nil {
-			t.Fatal(err)
-		}
-		cmd := localExecutor{container: held, shell: shell}.command(t.Context())
+	forEachHolder(t, func(t *testing.T, holder holderCommand) {
+		settings := Settings{Stdin: true, GracePeriod: time.Minute}
+		cmd := holder.executor(t, &v1.Container{Command: []string{"/bin/dd", "iflag=nonblock", "count=0"}}, settings).command(t.Context())
 		stdin, err := cmd.StdinPipe()
 		if err := errors.Join(err, cmd.Start()); err != nil {
 			t.Fatal(err)
 		}
 		began := time.Now()
 		defer time.AfterFunc(2*time.Second, func() { _ = stdin.Close() }).Stop()
-		_, err = io.WriteString(stdin, "start\n")
+		_, err = io.WriteString(stdin, releaseLine(settings))
 		if err := errors.Join(err, cmd.Wait()); err != nil || time.Since(began) < 2*time.Second {
 			t.Errorf("got error %v after %v, want a success after the end of the input", err, time.Since(began))
 		}
@@ -192,17 +214,15 @@ func TestHoldIgnoresVariablesThatConfigureAShell(t *testing.T) {
 		"SHELLOPTS=allexport:errexit:keyword:monitor:noclobber:noglob:nounset:pipefail:verbose:xtrace", "BASHOPTS=extglob:failglob:nocasematch:xpg_echo",
 		"BASH_FUNC_read%%=() { return 1; }", "BASH_FUNC_command%%=() { return 1; }", "BASH_FUNC_printf%%=() { :; }", "BASH_FUNC_[%%=() { :; }",
 	}
-	forEachShell(t, func(t *testing.T, shell []string) {
+	forEachHolder(t, func(t *testing.T, holder holderCommand) {
 		// The command outlasts TMOUT.
-		held, err := Hold(&v1.Container{Command: []string{"awk", `BEGIN { system("/bin/sleep 2"); for (name in ENVIRON) print name "=" ENVIRON[name] }`}}, time.Minute)
-		if err != nil {
-			t.Fatal(err)
-		}
+		settings := Settings{ReportExit: true, GracePeriod: time.Minute}
+		executor := holder.executor(t, &v1.Container{Command: []string{"awk", `BEGIN { system("/bin/sleep 2"); for (name in ENVIRON) print name "=" ENVIRON[name] }`}}, settings)
+		executor.env = variables
 		var out bytes.Buffer
-		detector := DetectExit(held, io.Discard)
-		err = stream(t.Context(), localExecutor{container: held, shell: shell, env: variables}, remotecommand.StreamOptions{Stdout: &out, Stderr: detector})
-		if code, _ := detector.Finish(); err != nil || ptr.Deref(code, -1) != 0 {
-			t.Errorf("got error %v and the exit code %d", err, ptr.Deref(code, -1))
+		report, err := stream(t.Context(), executor, settings, remotecommand.StreamOptions{Stdout: &out, Stderr: io.Discard})
+		if code := ptr.Deref(report.ExitCode, -1); err != nil || code != 0 {
+			t.Errorf("got error %v and the exit code %d", err, code)
 		}
 		for _, variable := range variables {
 			if !strings.Contains("\n"+out.String(), "\n"+variable+"\n") {

@@ -18,34 +18,93 @@ package stdio
 
 import (
 	"bytes"
+	"cmp"
 	"io"
+	"strconv"
+	"sync"
 )
 
-// markerLength makes it unlikely that a command writes a marker by accident.
-const markerLength = 16
+const (
+	// markerLength makes it unlikely that a command writes a marker by accident.
+	markerLength = 16
+	// valueLength is the length of a marker's value, which is an exit code or one of those below.
+	valueLength = 3
 
-// markerFilter removes a marker, which is ETX followed by a random text, from a stream.
+	// valueCut means that the holder kills processes that could still write output.
+	valueCut = "cut"
+	// valueEnd means that the stream is complete.
+	valueEnd = "end"
+)
+
+// markers removes the holder's markers from the output streams of one connection, and collects
+// their values.
+type markers struct {
+	text string
+	// onEnd is called after each stream that needs an end marker has had one. It can be nil.
+	onEnd   func()
+	filters []*markerFilter
+
+	mutex  sync.Mutex
+	ended  int
+	report Report
+}
+
+// filter returns a writer that removes the markers, and that needs an end marker.
+func (m *markers) filter(out io.Writer) io.Writer {
+	filter := &markerFilter{out: out, marker: []byte("\x03" + m.text), onFound: m.note}
+	m.filters = append(m.filters, filter)
+	return filter
+}
+
+func (m *markers) note(value string) {
+	m.mutex.Lock()
+	defer m.mutex.Unlock()
+	switch value {
+	case valueCut:
+		m.report.IsCut = true
+	case valueEnd:
+		if m.ended++; m.ended == len(m.filters) && m.onEnd != nil {
+			m.onEnd()
+		}
+	default:
+		if code, err := strconv.ParseUint(value, 10, 8); err == nil {
+			m.report.ExitCode = new(int(code))
+		}
+	}
+}
+
+// collected returns the values so far, and true if each stream has had its end marker.
+func (m *markers) collected() (_ Report, isComplete bool) {
+	m.mutex.Lock()
+	defer m.mutex.Unlock()
+	return m.report, m.ended == len(m.filters)
+}
+
+func (m *markers) flush() (err error) {
+	for _, filter := range m.filters {
+		err = cmp.Or(err, filter.flush())
+	}
+	return err
+}
+
+// markerFilter removes each marker, which is ETX, a random text and a value, from a stream.
 type markerFilter struct {
 	out     io.Writer
 	marker  []byte
-	onFound func()
-	// value is the valueLength bytes that follow the marker, which the filter also removes.
-	value       string
-	valueLength int
-	// pending is output that could be the beginning of the marker.
+	onFound func(value string)
+	// pending is output that could be the beginning of a marker.
 	pending []byte
-}
-
-func newMarkerFilter(out io.Writer, text string, onFound func()) *markerFilter {
-	return &markerFilter{out: out, marker: []byte("\x03" + text), onFound: onFound}
 }
 
 func (f *markerFilter) Write(data []byte) (int, error) {
 	output := append(f.pending, data...)
-	if before, after, ok := bytes.Cut(output, f.marker); ok && len(after) >= f.valueLength {
-		f.value = string(after[:f.valueLength])
-		output = append(before, after[f.valueLength:]...)
-		f.onFound()
+	for {
+		before, after, ok := bytes.Cut(output, f.marker)
+		if !ok || len(after) < valueLength {
+			break
+		}
+		f.onFound(string(after[:valueLength]))
+		output = append(before, after[valueLength:]...)
 	}
 	f.pending = nil
 	if i := bytes.LastIndexByte(output, f.marker[0]); i >= 0 && f.isIncomplete(output[i:]) {
@@ -59,7 +118,7 @@ func (f *markerFilter) Write(data []byte) (int, error) {
 
 // isIncomplete returns true if more output could make the tail a marker with its value.
 func (f *markerFilter) isIncomplete(tail []byte) bool {
-	isShort := len(tail) < len(f.marker)+f.valueLength
+	isShort := len(tail) < len(f.marker)+valueLength
 	return isShort && bytes.HasPrefix(f.marker, tail[:min(len(tail), len(f.marker))])
 }
 

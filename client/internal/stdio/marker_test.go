@@ -20,45 +20,32 @@ import (
 	"bytes"
 	"slices"
 	"testing"
+
+	"k8s.io/utils/ptr"
 )
 
 func TestMarkerAloneWritesNothing(t *testing.T) {
-	filter := newMarkerFilter(closedPipe{}, "mark", func() {})
-	if _, err := filter.Write(filter.marker); err != nil {
+	if _, err := (&markers{text: "mark"}).filter(closedPipe{}).Write([]byte("\x03markend")); err != nil {
 		t.Error(err)
 	}
 }
 
-func TestMarkerInSeveralWrites(t *testing.T) {
-	const output = "a\x03m\x03mark\x03mab\x03m"
+func TestMarkersInSeveralWrites(t *testing.T) {
+	const output = "a\x03m\x03markcut\x03mark042\x03markend\x03mab\x03mark0"
 	for size := 1; size <= len(output); size++ {
 		var got bytes.Buffer
-		found := false
-		filter := newMarkerFilter(&got, "mark", func() { found = true })
+		markers := &markers{text: "mark"}
+		filter := markers.filter(&got)
 		for chunk := range slices.Chunk([]byte(output), size) {
 			if n, err := filter.Write(chunk); n != len(chunk) || err != nil {
 				t.Fatalf("wrote %d of %d bytes: %v", n, len(chunk), err)
 			}
 		}
-		if err := filter.flush(); err != nil || !found || got.String() != "a\x03m\x03mab\x03m" {
-			t.Errorf("writes of %d bytes: got %v, %q and error %v", size, found, &got, err)
+		if err := markers.flush(); err != nil || got.String() != "a\x03m\x03mab\x03mark0" {
+			t.Errorf("writes of %d bytes: got %q and error %v", size, &got, err)
 		}
-	}
-}
-
-func TestMarkerWithValueInSeveralWrites(t *testing.T) {
-	const output = "a\x03mark042b\x03mark0"
-	for size := 1; size <= len(output); size++ {
-		var got bytes.Buffer
-		filter := newMarkerFilter(&got, "mark", func() {})
-		filter.valueLength = 3
-		for chunk := range slices.Chunk([]byte(output), size) {
-			if _, err := filter.Write(chunk); err != nil {
-				t.Fatal(err)
-			}
-		}
-		if err := filter.flush(); err != nil || filter.value != "042" || got.String() != "ab\x03mark0" {
-			t.Errorf("writes of %d bytes: got the value %q, %q and error %v", size, filter.value, &got, err)
+		if report, isComplete := markers.collected(); !isComplete || !report.IsCut || ptr.Deref(report.ExitCode, 0) != 42 {
+			t.Errorf("writes of %d bytes: got %+v, and an end marker: %t", size, report, isComplete)
 		}
 	}
 }

@@ -23,7 +23,6 @@ import (
 	"fmt"
 	"io"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"k8s.io/apimachinery/pkg/util/rand"
@@ -33,28 +32,41 @@ import (
 
 var (
 	errStreamClosed = errors.New("the connection to the container was lost")
-	errShellExited  = errors.New(string(Shell) + " exited")
+	errHolderExited = errors.New("the container has exited")
 	errNoEndMarker  = errors.New("the output may be incomplete: the connection was lost, or the container was killed")
 )
 
-// confirmation is what shows that the output is complete. Its value begins the release line.
-type confirmation string
+// confirmation is what shows that the output is complete.
+type confirmation int
 
 const (
-	confirmedByRuntime confirmation = ""
+	confirmedByRuntime confirmation = iota
 	// A proxy that translates WebSockets reports a lost connection to the runtime as a success.
-	confirmedByMarkers confirmation = "+"
+	confirmedByMarkers
 )
+
+// Report is what Stream has learned about a command.
+type Report struct {
+	// IsReleased is false if the command has not started and never will.
+	IsReleased bool
+	// ExitCode is nil without Settings.ReportExit, and if the pod status can say more about the exit:
+	// after a stop signal, or if a failed command was killed, has run out of memory, or has written a
+	// termination message to the default path.
+	ExitCode *int
+	// IsCut is true if the holder has killed processes that still had an output stream open.
+	IsCut bool
+}
 
 // session has what all connections to one held container share.
 type session struct {
-	options remotecommand.StreamOptions
-	exited  <-chan struct{}
+	options  remotecommand.StreamOptions
+	settings Settings
+	exited   <-chan struct{}
 }
 
 // stream makes one connection. If it has not released the command, it has not used the streams of
 // the options, and the error is not nil.
-func (s session) stream(ctx context.Context, executor remotecommand.Executor, confirmation confirmation) (released bool, err error) {
+func (s session) stream(ctx context.Context, executor remotecommand.Executor, confirmation confirmation) (_ Report, err error) {
 	// The executor only logs errors of the streams. The cause of this context returns them instead.
 	ctx, cancel := context.WithCancelCause(klog.NewContext(ctx, klog.Logger{}))
 	defer cancel(nil)
@@ -63,21 +75,21 @@ func (s session) stream(ctx context.Context, executor remotecommand.Executor, co
 	defer unread.Close() //nolint:errcheck
 
 	options := s.options
-	line := string(confirmation) + rand.String(markerLength)
-	end := &endMarkers{text: line}
+	markers := &markers{text: rand.String(markerLength)}
 	if !options.Tty {
-		end.onComplete = func() { _ = feed.Close() }
+		markers.onEnd = func() { _ = feed.Close() }
 	}
 	var stdout io.Writer = checkedWriter{options.Stdout, cancel}
-	if confirmation == confirmedByMarkers {
-		stdout = end.expectIn(stdout)
+	if confirmation == confirmedByMarkers || options.Tty {
+		stdout = markers.filter(stdout)
 	}
 	outputs := []*heldOutput{newHeldOutput(stdout)}
 	options.Stdout = outputs[0]
 	if !options.Tty {
-		outputs = append(outputs, newHeldOutput(end.expectIn(checkedWriter{options.Stderr, cancel})))
+		outputs = append(outputs, newHeldOutput(markers.filter(checkedWriter{options.Stderr, cancel})))
 		options.Stderr = outputs[1]
 	}
+	line := s.settings.releaseLine(markers.text, confirmation)
 	handshake := newHandshake(outputs)
 	options.Stdin = io.MultiReader(handshake, strings.NewReader(line+"\n"), unread)
 
@@ -95,24 +107,27 @@ func (s session) stream(ctx context.Context, executor remotecommand.Executor, co
 	go func() { done <- executor.StreamWithContext(ctx, options) }()
 	select {
 	case err = <-done:
-		if confirmation == confirmedByMarkers && end.isComplete() {
+		if _, isComplete := markers.collected(); confirmation == confirmedByMarkers && isComplete {
 			err = nil
 		}
 		if err == nil {
-			err = end.flush()
+			err = markers.flush()
 		}
 	case <-ctx.Done():
 	}
 	err = cmp.Or(context.Cause(ctx), err)
-	switch {
-	case handshake.cancel():
-		return false, cmp.Or(err, errShellExited)
-	case ctx.Err() != nil || confirmation != confirmedByMarkers || end.isComplete():
-		return true, err
-	case err != nil:
-		return true, fmt.Errorf("%w: %w", errNoEndMarker, err)
+	if handshake.cancel() {
+		return Report{}, cmp.Or(err, errHolderExited)
 	}
-	return true, errNoEndMarker
+	report, isComplete := markers.collected()
+	report.IsReleased = true
+	switch {
+	case ctx.Err() != nil || confirmation != confirmedByMarkers || isComplete:
+		return report, err
+	case err != nil:
+		return report, fmt.Errorf("%w: %w", errNoEndMarker, err)
+	}
+	return report, errNoEndMarker
 }
 
 // feedInput copies the input of a released command.
@@ -120,55 +135,25 @@ func (s session) feedInput(feed io.WriteCloser, confirmation confirmation, cance
 	if s.options.Stdin != nil {
 		_, _ = io.Copy(feed, checkedReader{s.options.Stdin, cancel})
 	} else if confirmation == confirmedByMarkers {
-		// The open input keeps the shell running until its end markers have arrived.
+		// The open input keeps the holder running until its end markers have arrived.
 		return
 	}
 	_ = feed.Close()
 }
 
-// limitHandshake cancels a connection to a shell that will not answer.
+// limitHandshake cancels a connection to a holder that will not answer.
 func (s session) limitHandshake(ctx context.Context, handshake *handshake, cancel context.CancelCauseFunc) {
-	cause := errShellExited
+	cause := errHolderExited
 	select {
 	case <-ctx.Done():
 		return
 	case <-s.exited:
 	case <-time.After(releaseTimeout):
-		cause = fmt.Errorf("%s did not respond in %v", Shell, releaseTimeout)
+		cause = fmt.Errorf("the container did not respond in %v", releaseTimeout)
 	}
 	if handshake.cancel() {
 		cancel(cause)
 	}
-}
-
-// endMarkers removes the shell's end marker from output streams.
-type endMarkers struct {
-	text string
-	// onComplete can be nil.
-	onComplete func()
-	filters    []*markerFilter
-	found      atomic.Int32
-}
-
-func (e *endMarkers) expectIn(out io.Writer) io.Writer {
-	filter := newMarkerFilter(out, e.text, func() {
-		if e.found.Add(1); e.isComplete() && e.onComplete != nil {
-			e.onComplete()
-		}
-	})
-	e.filters = append(e.filters, filter)
-	return filter
-}
-
-func (e *endMarkers) isComplete() bool {
-	return int(e.found.Load()) == len(e.filters)
-}
-
-func (e *endMarkers) flush() (err error) {
-	for _, filter := range e.filters {
-		err = cmp.Or(err, filter.flush())
-	}
-	return err
 }
 
 type checkedWriter struct {

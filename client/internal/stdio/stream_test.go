@@ -36,6 +36,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	v1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/httpstream"
 	"k8s.io/client-go/tools/remotecommand"
@@ -46,10 +48,9 @@ import (
 type localExecutor struct {
 	remotecommand.Executor
 	container *v1.Container
-	// shell replaces the container's shell.
-	shell []string
-	env   []string
-	delay time.Duration
+	holder    holderCommand
+	env       []string
+	delay     time.Duration
 }
 
 type lateWriter struct {
@@ -65,7 +66,7 @@ func (w lateWriter) Write(data []byte) (int, error) {
 }
 
 func (e localExecutor) command(ctx context.Context) *exec.Cmd {
-	args := slices.Concat(e.shell, e.container.Command[1:], e.container.Args)
+	args := slices.Concat(e.holder, e.container.Command[1:], e.container.Args)
 	for i := range args {
 		args[i] = strings.ReplaceAll(args[i], "$$", "$")
 	}
@@ -91,11 +92,15 @@ func (e localExecutor) StreamWithContext(ctx context.Context, options remotecomm
 		inputEnded.Store(err == nil)
 		_ = stdin.Close()
 	}()
-	if err := cmd.Run(); cmd.ProcessState == nil {
+	if err := cmd.Start(); err != nil {
 		return err
 	}
+	// Like a runtime, kill the remaining processes as soon as the main process has exited.
+	_ = unix.Waitid(unix.P_PID, cmd.Process.Pid, nil, unix.WEXITED|unix.WNOWAIT, nil)
+	_ = cmd.Cancel()
+	_ = cmd.Wait()
 	// A frame that arrives after the exit makes the runtime reset the connection.
-	if e.shell[0] != "true" && !inputEnded.Load() {
+	if e.holder[0] != "true" && !inputEnded.Load() {
 		return syscall.ECONNRESET
 	}
 	return nil
@@ -105,22 +110,19 @@ type closedPipe struct{}
 
 func (closedPipe) Write([]byte) (int, error) { return 0, syscall.EPIPE }
 
-var shells = []string{"dash", "bash --posix", "busybox sh"}
-
 // stream makes one connection, as over SPDY.
-func stream(ctx context.Context, executor remotecommand.Executor, options remotecommand.StreamOptions) error {
-	_, err := session{options: options}.stream(ctx, executor, confirmedByRuntime)
-	return err
+func stream(ctx context.Context, executor remotecommand.Executor, settings Settings, options remotecommand.StreamOptions) (Report, error) {
+	return session{options: options, settings: settings}.stream(ctx, executor, confirmedByRuntime)
 }
 
 func TestStream(t *testing.T) {
-	for _, shell := range shells {
-		t.Run(shell+"/SPDY", func(t *testing.T) { testStream(t, strings.Fields(shell), confirmedByRuntime) })
-		t.Run(shell+"/WebSocket", func(t *testing.T) { testStream(t, strings.Fields(shell), confirmedByMarkers) })
-	}
+	forEachHolder(t, func(t *testing.T, holder holderCommand) {
+		t.Run("SPDY", func(t *testing.T) { testStream(t, holder, confirmedByRuntime) })
+		t.Run("WebSocket", func(t *testing.T) { testStream(t, holder, confirmedByMarkers) })
+	})
 }
 
-func testStream(t *testing.T, shell []string, confirmation confirmation) {
+func testStream(t *testing.T, holder holderCommand, confirmation confirmation) {
 	const value = "=a 'b' \"c\" #\\ $(id) * \xff\n\n"
 	var env []string
 	for _, name := range strings.Fields("-x 1 A BASH_FUNC_f%% IFS OLDPWD PPID PS1 PWD RANDOM SHLVL _ _fifo _hash a.b") {
@@ -135,7 +137,7 @@ func testStream(t *testing.T, shell []string, confirmation confirmation) {
 		stdin               io.Reader
 		out                 io.Writer
 		delay               time.Duration
-		noShell             bool
+		noHolder            bool
 		env                 []string
 		wantOut, wantErrOut string
 		wantErr             error
@@ -152,23 +154,21 @@ func testStream(t *testing.T, shell []string, confirmation confirmation) {
 		"file descriptors":             {command: []string{"sh", "-c", "for fd in 2 3 4 5; do if [ -e /proc/$$$$/fd/$fd ]; then echo $fd; fi; done"}, wantOut: "2\n"},
 		"stdout is closed":             {command: []string{"echo"}, out: closedPipe{}, wantErr: syscall.EPIPE},
 		"stdin fails":                  {command: []string{"cat"}, stdin: iotest.ErrReader(os.ErrPermission), wantErr: os.ErrPermission},
-		"shell exits":                  {command: []string{"true"}, noShell: true, wantErr: errShellExited},
+		"holder exits":                 {command: []string{"true"}, noHolder: true, wantErr: errHolderExited},
 	} {
 		t.Run(name, func(t *testing.T) {
-			held, err := Hold(&v1.Container{Command: tc.command[:1], Args: tc.command[1:], Stdin: tc.stdin != nil}, time.Minute)
-			if err != nil {
-				t.Fatal(err)
-			}
-			executor := localExecutor{container: held, shell: shell, env: tc.env, delay: tc.delay}
-			if tc.noShell {
-				executor.shell = []string{"true"}
+			settings := Settings{Stdin: tc.stdin != nil, GracePeriod: time.Minute}
+			executor := holder.executor(t, &v1.Container{Command: tc.command[:1], Args: tc.command[1:]}, settings)
+			executor.env, executor.delay = tc.env, tc.delay
+			if tc.noHolder {
+				executor.holder = holderCommand{"true"}
 			}
 			var out, errOut bytes.Buffer
 			if tc.out == nil {
 				tc.out = &out
 			}
 			options := remotecommand.StreamOptions{Stdin: tc.stdin, Stdout: tc.out, Stderr: &errOut}
-			_, err = session{options: options}.stream(t.Context(), executor, confirmation)
+			_, err := session{options: options, settings: settings}.stream(t.Context(), executor, confirmation)
 			if !errors.Is(err, tc.wantErr) || out.String() != tc.wantOut || errOut.String() != tc.wantErrOut {
 				t.Errorf("got %q, %q and error %v, want %q, %q and %v", &out, &errOut, err, tc.wantOut, tc.wantErrOut, tc.wantErr)
 			}
@@ -190,7 +190,7 @@ func (e blockedExecutor) StreamWithContext(_ context.Context, options remotecomm
 
 func TestStreamReturnsWhileInputIsBlocked(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		err := stream(t.Context(), blockedExecutor{unblock: t.Context().Done()}, remotecommand.StreamOptions{Stdout: closedPipe{}})
+		_, err := stream(t.Context(), blockedExecutor{unblock: t.Context().Done()}, Settings{}, remotecommand.StreamOptions{Stdout: closedPipe{}})
 		if !errors.Is(err, syscall.EPIPE) {
 			t.Errorf("got error %v, want EPIPE", err)
 		}
@@ -209,20 +209,37 @@ func (r lateEOF) Read([]byte) (int, error) {
 
 // If the end of stdin arrives after the command has exited, the runtime resets the connection.
 func TestCommandWithoutInputStartsAfterEndOfStdin(t *testing.T) {
-	for _, shell := range shells {
-		t.Run(shell, func(t *testing.T) {
-			path := filepath.Join(t.TempDir(), "eof")
-			held, err := Hold(&v1.Container{Command: []string{"ls", path}}, time.Minute)
-			if err != nil {
-				t.Fatal(err)
-			}
-			var out, errOut bytes.Buffer
-			executor := localExecutor{container: held, shell: strings.Fields(shell)}
-			err = stream(t.Context(), executor, remotecommand.StreamOptions{Stdin: lateEOF{path}, Stdout: &out, Stderr: &errOut})
-			if err != nil || out.String() != path+"\n" {
-				t.Errorf("got %q, %q and error %v, want the command to find %s", &out, &errOut, err, path)
-			}
-		})
+	forEachHolder(t, func(t *testing.T, holder holderCommand) {
+		path := filepath.Join(t.TempDir(), "eof")
+		var out, errOut bytes.Buffer
+		executor := holder.executor(t, &v1.Container{Command: []string{"ls", path}}, defaultSettings)
+		_, err := stream(t.Context(), executor, defaultSettings, remotecommand.StreamOptions{Stdin: lateEOF{path}, Stdout: &out, Stderr: &errOut})
+		if err != nil || out.String() != path+"\n" {
+			t.Errorf("got %q, %q and error %v, want the command to find %s", &out, &errOut, err, path)
+		}
+	})
+}
+
+// The filter has all of its input, but is still working when the command exits.
+func TestOutputOfAFilterIsComplete(t *testing.T) {
+	const script = `exec > >(while kill -0 $$$$ 2>/dev/null; do sleep 0.01; done; exec cat); seq 100`
+	forEachHolder(t, func(t *testing.T, holder holderCommand) {
+		var out bytes.Buffer
+		executor := holder.executor(t, &v1.Container{Command: []string{"bash", "-c", script}}, defaultSettings)
+		_, err := stream(t.Context(), executor, defaultSettings, remotecommand.StreamOptions{Stdout: &out, Stderr: io.Discard})
+		if lines := strings.Count(out.String(), "\n"); err != nil || lines != 100 {
+			t.Errorf("got %d lines and error %v, want 100", lines, err)
+		}
+	})
+}
+
+func TestStreamReportsCutOutput(t *testing.T) {
+	t.Parallel()
+	var errOut bytes.Buffer
+	executor := holderCommand{program}.executor(t, &v1.Container{Command: []string{"sh", "-c", "sleep 60 &"}}, defaultSettings)
+	report, err := stream(t.Context(), executor, defaultSettings, remotecommand.StreamOptions{Stdout: io.Discard, Stderr: &errOut})
+	if err != nil || !report.IsCut || errOut.Len() > 0 {
+		t.Errorf("got %+v, stderr %q and error %v, want only the report of a cut", report, &errOut, err)
 	}
 }
 
@@ -242,7 +259,7 @@ type cuttingWriter struct {
 }
 
 func (w cuttingWriter) Write(data []byte) (int, error) {
-	before, _, found := bytes.Cut(data, []byte("\x03+"))
+	before, _, found := bytes.Cut(data, []byte("\x03"))
 	if found {
 		defer w.cut()
 	}
@@ -263,17 +280,15 @@ func (e cuttingExecutor) StreamWithContext(ctx context.Context, options remoteco
 }
 
 func TestWebSocketStreamNeedsEachEndMarker(t *testing.T) {
-	for _, cutsStderr := range []bool{false, true} {
-		held, err := Hold(&v1.Container{Command: []string{"echo"}}, time.Minute)
-		if err != nil {
-			t.Fatal(err)
+	forEachHolder(t, func(t *testing.T, holder holderCommand) {
+		for _, cutsStderr := range []bool{false, true} {
+			executor := cuttingExecutor{holder.executor(t, &v1.Container{Command: []string{"echo"}}, defaultSettings), cutsStderr}
+			options := remotecommand.StreamOptions{Stdout: io.Discard, Stderr: io.Discard}
+			if _, err := (session{options: options}).stream(t.Context(), executor, confirmedByMarkers); !errors.Is(err, errNoEndMarker) {
+				t.Errorf("cutsStderr=%t: got error %v, want %v", cutsStderr, err, errNoEndMarker)
+			}
 		}
-		executor := cuttingExecutor{localExecutor{container: held, shell: []string{"dash"}}, cutsStderr}
-		options := remotecommand.StreamOptions{Stdout: io.Discard, Stderr: io.Discard}
-		if _, err := (session{options: options}).stream(t.Context(), executor, confirmedByMarkers); !errors.Is(err, errNoEndMarker) {
-			t.Errorf("cutsStderr=%t: got error %v, want %v", cutsStderr, err, errNoEndMarker)
-		}
-	}
+	})
 }
 
 // The runtime can deliver the handshake and the command's first bytes in one frame.
