@@ -37,10 +37,12 @@ import (
 	"k8s.io/apimachinery/pkg/util/strategicpatch"
 	"k8s.io/apimachinery/pkg/util/wait"
 	corev1ac "k8s.io/client-go/applyconfigurations/core/v1"
+	"k8s.io/client-go/discovery"
 	corev1client "k8s.io/client-go/kubernetes/typed/core/v1"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/util/retry"
 
+	"dynamic-containers/client/internal/apiserver"
 	"dynamic-containers/client/internal/transport"
 )
 
@@ -69,6 +71,9 @@ var replaceBackoff = wait.Backoff{Steps: 20, Duration: 5 * time.Millisecond, Fac
 // See KEP-5972, "Dynamic Subresource".
 type Client struct {
 	Pods corev1client.PodsGetter
+	// Discovery tells Run whether the cluster is Kubernetes 1.38. NewForConfig sets it to a client
+	// that asks only once.
+	Discovery discovery.ServerVersionInterfaceWithContext
 	// FieldManager identifies the writer. It is limited to 128 printable characters.
 	FieldManager string
 	// DryRun makes the API server validate updates without persisting them.
@@ -107,6 +112,7 @@ func NewForConfig(config *rest.Config) (Client, error) {
 	}
 	c.Pods = core
 	c.rest = core.RESTClient()
+	c.Discovery = apiserver.CacheVersion(discovery.NewDiscoveryClient(c.rest))
 	return c, nil
 }
 

@@ -33,12 +33,12 @@ import (
 // Command is the input of Run. Only Container is required.
 type Command struct {
 	// Container needs an image. Its name defaults to a generated one, and its restart policy to Never.
-	// Its Command replaces the image's ENTRYPOINT. Run sets Stdin, StdinOnce and TTY, and drops the
-	// liveness and startup probes, which would stop the command.
+	// Its Command and Args override the image's ENTRYPOINT and CMD as in any container. Run sets Stdin,
+	// StdinOnce and TTY, and drops the liveness and startup probes, which would stop the command.
 	Container v1.Container
 
 	// Stdin, Stdout and Stderr are the command's streams. Each can be nil. If all are, Run does not
-	// connect to the container, which then needs no shell and outlasts a restart of the API server.
+	// connect to the container, which is then not held, and outlasts a restart of the API server.
 	Stdin          io.Reader
 	Stdout, Stderr io.Writer
 	// Streams says how Run gets the output.
@@ -77,9 +77,10 @@ type Command struct {
 type StreamMode string
 
 const (
-	// StreamsExact keeps stdout and stderr separate and byte-exact. It needs a Command, /bin/sh and
-	// basic utilities in the image, and permission to create pods/attach. Otherwise, the command does
-	// not start, and the error wraps ErrNotExact. This is the default.
+	// StreamsExact keeps stdout and stderr separate and byte-exact. It needs permission to create
+	// pods/attach, and no postStart hook. If the node lacks kubelet-hold, it also needs a Command, and
+	// /bin/sh and basic utilities in the image. Otherwise, the command does not start, and the error
+	// wraps ErrNotExact. This is the default.
 	StreamsExact StreamMode = "exact"
 	// StreamsLogs copies the container's logs to Stdout. They merge stderr into stdout, and can alter
 	// or lose output.
@@ -154,6 +155,9 @@ func (e *RemovalError) Unwrap() error { return e.Err }
 
 // ErrNotExact is wrapped by a StartError if StreamsExact is impossible.
 var ErrNotExact = errors.New("cannot stream the output exactly")
+
+// ErrStartTimeout is wrapped by the error after Command.StartTimeout.
+var ErrStartTimeout = errors.New("timed out")
 
 // ErrOutputCut is the warning for background processes that still had stdout or stderr open some
 // seconds after the command's exit, and were therefore killed.

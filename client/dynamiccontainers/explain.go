@@ -71,3 +71,16 @@ func explain(reason, message string) string {
 	}
 	return fmt.Sprintf("%s: %s", reason, printers.EscapeTerminal(message))
 }
+
+// pullHint continues the explanation for a container that may be waiting for its image. The status
+// does not show a pull.
+func pullHint(pod *v1.Pod, name string) string {
+	container, status := FindContainer(pod.Spec.Containers, name), FindStatus(pod, name)
+	if container == nil || status == nil || status.State.Waiting == nil {
+		return ""
+	}
+	if status.State.Waiting.Reason != "ContainerCreating" {
+		return ""
+	}
+	return fmt.Sprintf("; the node may still be pulling image %s (see the events of the pod)", container.Image)
+}

@@ -20,11 +20,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	v1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/klog/v2"
 
+	"dynamic-containers/client/internal/apiserver"
 	"dynamic-containers/client/internal/stdio"
 )
 
@@ -58,7 +60,10 @@ const namePrefix = "run-"
 //     container has terminated, and also returns its exit status.
 //   - Any other error, if Run cannot tell whether a command that was not held has started.
 func (c Client) Run(ctx context.Context, pod *v1.Pod, cmd Command) (*ExitStatus, error) {
-	plans, err := plansFor(&cmd)
+	if c.config == nil || c.DryRun {
+		return nil, &StartError{Err: errors.New("running a command needs a client from NewForConfig, without DryRun")}
+	}
+	plans, err := plansFor(&cmd, func() []stdio.Holder { return c.holders(ctx) })
 	if err != nil {
 		return nil, &StartError{Err: err}
 	}
@@ -67,13 +72,18 @@ func (c Client) Run(ctx context.Context, pod *v1.Pod, cmd Command) (*ExitStatus,
 		return nil, &StartError{Err: err}
 	}
 	defer guardWriters(&cmd)()
+	// obstacles explain why the streams cannot be exact.
+	var obstacles []string
 	for {
 		result := a.run(ctx)
 		if result.obstacle == "" {
 			return result.exit, result.err
 		}
 		next := a.plan.next[result.obstacle]
-		notExact := fmt.Errorf("%w: %s", ErrNotExact, result.err.Error())
+		if result.obstacle != logsRequired {
+			obstacles = append(obstacles, result.err.Error())
+		}
+		notExact := fmt.Errorf("%w: %s", ErrNotExact, strings.Join(obstacles, "; "))
 		switch {
 		case next == nil:
 			return nil, &StartError{Err: notExact}
@@ -86,11 +96,17 @@ func (c Client) Run(ctx context.Context, pod *v1.Pod, cmd Command) (*ExitStatus,
 	}
 }
 
+// holders returns the holders that the cluster can have, in order of preference. If the version is
+// unknown, trying kubelet-hold is safe, because a node without it runs nothing.
+func (c Client) holders(ctx context.Context) []stdio.Holder {
+	if identity, err := apiserver.Identify(ctx, c.Discovery); err == nil && !identity.IsPatched() {
+		return []stdio.Holder{stdio.Shell}
+	}
+	return []stdio.Holder{stdio.Program, stdio.Shell}
+}
+
 // firstAttempt validates the command, and prunes the pod.
 func (c Client) firstAttempt(ctx context.Context, pod *v1.Pod, cmd *Command, plan *plan) (_ *attempt, err error) {
-	if c.config == nil || c.DryRun {
-		return nil, errors.New("running a command needs a client from NewForConfig, without DryRun")
-	}
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
 	}

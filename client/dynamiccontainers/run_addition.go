@@ -20,11 +20,22 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"slices"
 
 	v1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"dynamic-containers/client/internal/stdio"
 	"dynamic-containers/client/internal/transport"
+)
+
+const (
+	// causeHeldCommandsUnavailable is in the rejection of a container for a node without kubelet-hold.
+	causeHeldCommandsUnavailable metav1.CauseType = "HeldCommandsUnavailable"
+	// scriptsPerPod is about the number of containers with hold.sh that fit in a pod's size limit.
+	scriptsPerPod = 85
 )
 
 // unknownOutcome is the error for an addition that the API server may have stored.
@@ -39,7 +50,7 @@ func (a *attempt) add(ctx context.Context, container *v1.Container) (*v1.Pod, ob
 	pod, err := a.addPersistently(ctx, *container)
 	next := a.plan.next[logsRequired]
 	if next == nil || !mayBeDeniedByPolicy(err) {
-		return pod, "", err
+		return a.explainRejection(pod, err)
 	}
 	// A policy can require that each container has logs. But a rejection can also pass, as when the
 	// pod starts, so it must occur both before and after admission has accepted the logged
@@ -48,15 +59,38 @@ func (a *attempt) add(ctx context.Context, container *v1.Container) (*v1.Pod, ob
 	dryRun := *a
 	dryRun.client.DryRun = true
 	_, dryRunErr := a.client.retryThrottled(ctx, a.pod, logged.Name, func() (*v1.Pod, error) { return dryRun.addOnce(ctx, *logged) })
-	if IsStorageNearQuota(dryRunErr) {
-		return nil, "", dryRunErr
+	if IsStorageNearQuota(dryRunErr) || lacksHolder(dryRunErr) {
+		return a.explainRejection(nil, dryRunErr)
 	} else if dryRunErr != nil {
-		return nil, "", err
+		return a.explainRejection(nil, err)
 	}
 	if pod, err = a.addPersistently(ctx, *container); mayBeDeniedByPolicy(err) {
 		return nil, logsRequired, err
 	}
+	return a.explainRejection(pod, err)
+}
+
+// explainRejection completes the result of an addition that no policy has denied.
+func (a *attempt) explainRejection(pod *v1.Pod, err error) (*v1.Pod, obstacle, error) {
+	switch {
+	case lacksHolder(err):
+		return nil, holderUnusable, fmt.Errorf("node %s lacks kubelet-hold", a.pod.Spec.NodeName)
+	case a.plan.holder == stdio.Shell && exceedsPodSize(err):
+		err = fmt.Errorf("%w; without kubelet-hold on the node, each command adds a script to the pod, so only about %d fit at once", err, scriptsPerPod)
+	}
 	return pod, "", err
+}
+
+// lacksHolder returns true if the API server has rejected an addition because the pod's node has no
+// kubelet-hold.
+func lacksHolder(err error) bool {
+	return apierrors.HasStatusCause(err, causeHeldCommandsUnavailable) && !errors.As(err, new(*unknownOutcome))
+}
+
+// exceedsPodSize returns true for the only rejection of an addition that forbids the whole spec.
+func exceedsPodSize(err error) bool {
+	cause, ok := apierrors.StatusCause(err, metav1.CauseTypeForbidden)
+	return ok && cause.Field == "spec"
 }
 
 // mayBeDeniedByPolicy returns true for a rejection that has no other known cause.
@@ -65,8 +99,8 @@ func mayBeDeniedByPolicy(err error) bool {
 		return false
 	}
 	isDenied := apierrors.IsForbidden(err) || apierrors.IsInvalid(err) || apierrors.IsBadRequest(err)
-	hasOtherCause := isTransientRejection(err) || exceedsQuota(err) || isNameInUse(err)
-	return isDenied && !hasOtherCause
+	otherCauses := []func(error) bool{isTransientRejection, exceedsQuota, isNameInUse, lacksHolder, exceedsPodSize}
+	return isDenied && !slices.ContainsFunc(otherCauses, func(matches func(error) bool) bool { return matches(err) })
 }
 
 // addPersistently retries the addition after transient errors. Unless the error is an

@@ -101,6 +101,9 @@ func (a *attempt) execute(ctx context.Context) result {
 	s := a.startStream(ctx, pod)
 	defer s.cancel()
 	a.awaitExit(ctx, pod, s, &seen)
+	if seen.isUnreleased && seen.cancellation == nil {
+		a.findWhyUnreleased(ctx, &seen)
+	}
 	if seen.isCut {
 		a.warn(ErrOutputCut)
 	}

@@ -21,6 +21,7 @@ import (
 	"time"
 
 	v1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 )
 
 // awaitExit waits until the container has exited and its output is complete, or until either has
@@ -67,6 +68,24 @@ func (a *attempt) awaitExit(ctx context.Context, pod *v1.Pod, s *stream, seen *o
 		case seen.stopErr != nil || seen.streamErr != nil:
 			return
 		}
+	}
+}
+
+// findWhyUnreleased reads the pod, because an attach can fail before the watch has shown the cause.
+func (a *attempt) findWhyUnreleased(ctx context.Context, seen *observation) {
+	pod, err := a.client.get(ctx, a.pod)
+	if apierrors.IsNotFound(err) {
+		seen.stopErr = err
+	}
+	if err != nil {
+		return
+	}
+	name := seen.container.Name
+	seen.hasPodCompleted = hasWorkloadCompleted(pod)
+	if hasExited, err := checkMilestone(pod, name, Exited); err != nil {
+		seen.stopErr = err
+	} else if hasExited {
+		seen.status = exitStatusOf(pod, name)
 	}
 }
 

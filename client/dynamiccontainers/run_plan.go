@@ -71,8 +71,9 @@ const (
 	exactImpossible obstacle = "exact impossible"
 )
 
-// plansFor returns the plans for the command, in order of preference.
-func plansFor(cmd *Command) ([]*plan, error) {
+// plansFor returns the plans for the command, in order of preference. It calls holders only if the
+// command can be held.
+func plansFor(cmd *Command, holders func() []stdio.Holder) ([]*plan, error) {
 	base := plan{temporary: temporaryLogged, ending: discardContainer}
 	switch {
 	case cmd.Keep:
@@ -105,8 +106,10 @@ func plansFor(cmd *Command) ([]*plan, error) {
 		modes = []string{temporaryAttached, temporaryLogged}
 	}
 	var exact []*plan
-	for _, mode := range modes {
-		exact = append(exact, &plan{streams: exactStreams, holder: stdio.Shell, temporary: mode, ending: base.ending})
+	for _, holder := range holders() {
+		for _, mode := range modes {
+			exact = append(exact, &plan{streams: exactStreams, holder: holder, temporary: mode, ending: base.ending})
+		}
 	}
 	plans = append(exact, plans...)
 	for i, p := range plans {

@@ -25,12 +25,16 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	v1 "k8s.io/api/core/v1"
+
+	"dynamic-containers/client/internal/stdio"
 )
 
 func TestPlansFor(t *testing.T) {
 	restarting := v1.Container{RestartPolicy: new(v1.ContainerRestartPolicyOnFailure)}
 	for name, tc := range map[string]struct {
 		cmd Command
+		// is138 is true for a cluster without kubelet-hold.
+		is138 bool
 		// want has each plan's streams, holder, temporary mode and ending, and the index of each next plan.
 		want []string
 	}{
@@ -38,21 +42,37 @@ func TestPlansFor(t *testing.T) {
 		"no streams, kept": {cmd: Command{Keep: true, Retain: true}, want: []string{"none,,,keep"}},
 		"logs":             {cmd: Command{Stdout: io.Discard, Streams: StreamsLogs, Retain: true}, want: []string{"logs,,logged,retain"}},
 		"default": {cmd: Command{Stdout: io.Discard}, want: []string{
-			"exact,/bin/sh,attached,discard; logs required: 1",
+			"exact,/dev/kubelet-hold,attached,discard; logs required: 1; holder unusable: 2",
+			"exact,/dev/kubelet-hold,logged,discard; holder unusable: 3",
+			"exact,/bin/sh,attached,discard; logs required: 3",
 			"exact,/bin/sh,logged,discard",
 		}},
 		"auto": {cmd: Command{Stdout: io.Discard, Streams: StreamsAuto}, want: []string{
-			"exact,/bin/sh,attached,discard; logs required: 1; holder unusable: 2; exact impossible: 2",
-			"exact,/bin/sh,logged,discard; holder unusable: 2; exact impossible: 2",
+			"exact,/dev/kubelet-hold,attached,discard; logs required: 1; holder unusable: 2; exact impossible: 4",
+			"exact,/dev/kubelet-hold,logged,discard; holder unusable: 3; exact impossible: 4",
+			"exact,/bin/sh,attached,discard; logs required: 3; holder unusable: 4; exact impossible: 4",
+			"exact,/bin/sh,logged,discard; holder unusable: 4; exact impossible: 4",
 			"logs,,logged,discard",
 		}},
-		"retained": {cmd: Command{Stdout: io.Discard, Retain: true}, want: []string{"exact,/bin/sh,logged,retain"}},
-		"restarts": {cmd: Command{Stdout: io.Discard, Container: restarting}, want: []string{"exact,/bin/sh,logged,discard"}},
-		"kept":     {cmd: Command{Stdout: io.Discard, Keep: true}, want: []string{"exact,/bin/sh,,keep"}},
+		"retained": {cmd: Command{Stdout: io.Discard, Retain: true}, want: []string{
+			"exact,/dev/kubelet-hold,logged,retain; holder unusable: 1",
+			"exact,/bin/sh,logged,retain",
+		}},
+		"Kubernetes 1.38": {cmd: Command{Stdout: io.Discard}, is138: true, want: []string{
+			"exact,/bin/sh,attached,discard; logs required: 1",
+			"exact,/bin/sh,logged,discard",
+		}},
+		"restarts": {cmd: Command{Stdout: io.Discard, Container: restarting}, is138: true, want: []string{"exact,/bin/sh,logged,discard"}},
+		"kept":     {cmd: Command{Stdout: io.Discard, Keep: true}, is138: true, want: []string{"exact,/bin/sh,,keep"}},
 		"invalid":  {cmd: Command{Streams: "all"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			plans, err := plansFor(&tc.cmd)
+			plans, err := plansFor(&tc.cmd, func() []stdio.Holder {
+				if tc.is138 {
+					return []stdio.Holder{stdio.Shell}
+				}
+				return []stdio.Holder{stdio.Program, stdio.Shell}
+			})
 			var got []string
 			for _, p := range plans {
 				text := fmt.Sprintf("%s,%s,%s,%s", p.streams, p.holder, p.temporary, p.ending)

@@ -25,6 +25,8 @@ import (
 	"dynamic-containers/client/internal/stdio"
 )
 
+var errNoShell = fmt.Errorf("the image has no usable %s with %s", stdio.Shell, stdio.ShellTools)
+
 // observation is what an attempt has seen of a container that it may have added.
 type observation struct {
 	// container has the API server's defaults, if the addition has returned them.
@@ -36,6 +38,8 @@ type observation struct {
 	startErr error
 	// isUnreleased is true if the command is held, and was never released.
 	isUnreleased bool
+	// hasPodCompleted is true if the workload had completed when the attempt gave up the release.
+	hasPodCompleted bool
 	// markerCode is the exit code that the holder has written to the streams.
 	markerCode *int
 	// isCut is true if the holder has killed processes that could still write output.
@@ -95,9 +99,13 @@ func (o observation) result() result {
 func (o observation) startResult() result {
 	err := &StartError{Err: o.startErr}
 	failure, hasFailed := errors.AsType[*Failure](o.startErr)
+	mayLackHolder := hasFailed && failure.isFromRuntime() && o.cancellation == nil
 	switch {
-	case o.holder != "" && o.cancellation == nil && err.ShellCode() != 0:
-		return result{obstacle: holderUnusable, err: fmt.Errorf("the image has no usable %s", stdio.Shell)}
+	// The script is the last holder, so any other failure of the runtime is the caller's to fix.
+	case mayLackHolder && o.holder == stdio.Shell && err.ShellCode() != 0:
+		return result{obstacle: holderUnusable, err: fmt.Errorf("%w: %s", errNoShell, failure.Explanation)}
+	case mayLackHolder && o.holder == stdio.Program:
+		return result{obstacle: holderUnusable, err: fmt.Errorf("the container did not start with %s: %s", o.holder, failure.Explanation)}
 	case o.holder != "" || (hasFailed && failure.precedesStart()):
 		return result{err: err}
 	}
@@ -109,14 +117,19 @@ func (o observation) startResult() result {
 func (o observation) unreleasedResult() result {
 	failure, hasFailed := errors.AsType[*Failure](o.stopErr)
 	switch {
-	case o.stopErr == nil:
-	case !hasFailed:
-		return result{err: o.stopErr}
-	// The kubelet also stops a container to which the client cannot attach.
-	case failure.reason != reasonInterrupted:
-		return result{err: &StartError{Err: failure}}
+	case o.hasPodCompleted:
+		return result{err: &StartError{Err: &Failure{Container: o.container.Name, Explanation: "the pod completed before the command started"}}}
+	case o.stopErr == nil && o.status != nil:
+		exit := fmt.Sprintf("%s exited with code %d (%s) before the command started", o.holder, o.status.Code, explain(o.status.Reason, o.status.Message))
+		if o.holder == stdio.Shell {
+			return result{obstacle: holderUnusable, err: fmt.Errorf("%w: %s", errNoShell, exit)}
+		}
+		return result{obstacle: holderUnusable, err: errors.New(exit)}
+	// The kubelet also interrupts a container to which the client cannot attach.
+	case o.stopErr == nil, hasFailed && failure.reason == reasonInterrupted:
+		return result{obstacle: exactImpossible, err: fmt.Errorf("cannot attach to the container: %w", o.streamErr)}
 	}
-	return result{obstacle: exactImpossible, err: fmt.Errorf("cannot attach to the container: %w", o.streamErr)}
+	return result{err: &StartError{Err: o.stopErr}}
 }
 
 // exitStatusFromMarker returns the exit status that the pod is about to report, or nil if the

@@ -37,6 +37,7 @@ func TestResult(t *testing.T) {
 		evicted     = &Failure{Explanation: "evicted"}
 		interrupted = &Failure{Explanation: "stopped", reason: reasonInterrupted}
 		notPulled   = &Failure{Explanation: "no such image", reason: "ErrImagePull"}
+		notMounted  = &Failure{Explanation: "cannot mount", reason: reasonStartError}
 		notFound    = &Failure{Explanation: `exec: "/x": no such file`, reason: "RunContainerError"}
 	)
 	for name, tc := range map[string]struct {
@@ -62,10 +63,18 @@ func TestResult(t *testing.T) {
 		"held, missing shell":       {observation{holder: stdio.Shell, startErr: notFound}, "none holder unusable", "/bin/sh"},
 		"held, canceled":            {observation{holder: stdio.Shell, startErr: notFound, cancellation: context.Canceled}, "none StartError", ""},
 
-		"cannot attach":             {observation{holder: stdio.Shell, isUnreleased: true, streamErr: lost}, "none exact impossible", "lost"},
-		"stopped without an attach": {observation{holder: stdio.Shell, isUnreleased: true, streamErr: lost, stopErr: interrupted}, "none exact impossible", "lost"},
-		"evicted before the attach": {observation{holder: stdio.Shell, isUnreleased: true, streamErr: lost, stopErr: evicted}, "none StartError", "evicted"},
-		"deleted before the attach": {observation{holder: stdio.Shell, isUnreleased: true, streamErr: lost, stopErr: deleted}, "none StatusError", "not found"},
+		"cannot attach":               {observation{holder: stdio.Shell, isUnreleased: true, streamErr: lost}, "none exact impossible", "lost"},
+		"stopped without an attach":   {observation{holder: stdio.Shell, isUnreleased: true, streamErr: lost, stopErr: interrupted}, "none exact impossible", "lost"},
+		"evicted before the attach":   {observation{holder: stdio.Shell, isUnreleased: true, streamErr: lost, stopErr: evicted}, "none StartError", "evicted"},
+		"deleted before the attach":   {observation{holder: stdio.Shell, isUnreleased: true, streamErr: lost, stopErr: deleted}, "none StartError", "not found"},
+		"completed before the attach": {observation{holder: stdio.Program, isUnreleased: true, streamErr: lost, stopErr: interrupted, hasPodCompleted: true}, "none StartError", "pod completed"},
+
+		"program does not start": {observation{holder: stdio.Program, startErr: notMounted}, "none holder unusable", "mount"},
+		"script does not start":  {observation{holder: stdio.Shell, startErr: notMounted}, "none StartError", "mount"},
+		"program, failed pull":   {observation{holder: stdio.Program, startErr: notPulled}, "none StartError", "no such image"},
+		"program, removed":       {observation{holder: stdio.Program, startErr: &Failure{Explanation: "no longer in the pod spec"}}, "none StartError", "no longer"},
+		"program exits":          {observation{holder: stdio.Program, isUnreleased: true, streamErr: lost, status: failed}, "none holder unusable", "code 3 (OOMKilled)"},
+		"script exits":           {observation{holder: stdio.Shell, isUnreleased: true, streamErr: lost, status: failed}, "none holder unusable", "mkfifo"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			tc.seen.container = &v1.Container{Name: "w", TerminationMessagePath: v1.TerminationMessagePathDefault, TerminationMessagePolicy: v1.TerminationMessageReadFile}

@@ -21,13 +21,14 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 
 	v1 "k8s.io/api/core/v1"
 )
 
 func (a *attempt) withStartTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
 	if timeout := a.cmd.StartTimeout; timeout > 0 {
-		return context.WithTimeoutCause(ctx, timeout, fmt.Errorf("timed out after %v", timeout))
+		return context.WithTimeoutCause(ctx, timeout, fmt.Errorf("%w after %v", ErrStartTimeout, timeout))
 	}
 	return context.WithCancel(ctx)
 }
@@ -51,12 +52,18 @@ func (a *attempt) awaitStart(ctx context.Context, pod *v1.Pod) (*v1.Pod, error) 
 // that restarts reports a failed start even for a container that has run.
 func (f *Failure) precedesStart() bool {
 	switch f.reason {
-	case "", "RunContainerError":
+	case "", reasonStartError, "RunContainerError":
 		return cannotCreate.MatchString(f.Explanation) || cannotExecute.MatchString(f.Explanation)
 	case "PostStartHookError":
 		return false
 	}
 	return true
+}
+
+// isFromRuntime returns true if the runtime has failed to create or start the container. That is how
+// a missing holder appears.
+func (f *Failure) isFromRuntime() bool {
+	return slices.Contains([]string{reasonStartError, "RunContainerError", "CreateContainerError"}, f.reason)
 }
 
 // These patterns match the messages of the runtime. The CRI has no code for these failures.

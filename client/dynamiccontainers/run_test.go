@@ -18,6 +18,7 @@ package dynamiccontainers
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -33,7 +34,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/version"
 	"k8s.io/apimachinery/pkg/watch"
+	fakediscovery "k8s.io/client-go/discovery/fake"
 	"k8s.io/client-go/kubernetes/fake"
 	"k8s.io/client-go/rest"
 	clienttesting "k8s.io/client-go/testing"
@@ -59,7 +62,7 @@ func newFakeCluster(state v1.ContainerState, names ...string) *fakeCluster {
 		pod.Status.ContainerStatuses = append(pod.Status.ContainerStatuses, v1.ContainerStatus{Name: name, State: state})
 	}
 	c := &fakeCluster{Clientset: fake.NewSimpleClientset(pod), pod: pod, client: NewForConfigOrDie(&rest.Config{Host: "http://localhost"})}
-	c.client.Pods = c.CoreV1()
+	c.client.Pods, c.client.Discovery = c.CoreV1(), c.Discovery()
 	c.PrependWatchReactor("pods", func(clienttesting.Action) (bool, watch.Interface, error) { return true, watch.NewFake(), nil })
 	c.PrependReactor("patch", "pods", func(action clienttesting.Action) (bool, runtime.Object, error) {
 		c.mutex.Lock()
@@ -284,6 +287,80 @@ func TestStartErrorMeansThatTheCommandHasNotStarted(t *testing.T) {
 					t.Errorf("%s, %s: got %T (%[3]v), want a StartError: %t", name, mode, err, want)
 				}
 			})
+		}
+	}
+}
+
+func TestRunTriesTheScriptOnlyIfTheProgramIsMissing(t *testing.T) {
+	unavailable := apierrors.NewForbidden(v1.Resource("pods"), "p", errors.New("unavailable"))
+	unavailable.ErrStatus.Details.Causes = []metav1.StatusCause{{Type: causeHeldCommandsUnavailable}}
+	denial := apierrors.NewForbidden(v1.Resource("pods"), "p", errors.New("denied"))
+	failedStart := v1.ContainerState{Terminated: &v1.ContainerStateTerminated{Reason: "StartError", ExitCode: 128, StartedAt: metav1.Unix(0, 0)}}
+	for name, tc := range map[string]struct {
+		state v1.ContainerState
+		minor string
+		// rejections has the answers to some additions, and want lists all additions.
+		rejections map[string]error
+		want       string
+	}{
+		"node lacks the program": {state: waiting("ErrImagePull"), rejections: map[string]error{"program/attached": unavailable}, want: "program/attached script/attached"},
+		"program does not start": {state: failedStart, want: "program/attached script/attached"},
+		"failed pull":            {state: waiting("ErrImagePull"), want: "program/attached"},
+		"timeout":                {state: waiting("ContainerCreating"), want: "program/attached"},
+		"denial":                 {rejections: map[string]error{"program/attached": denial, "program/logged": denial}, want: "program/attached program/logged"},
+		"denial hides the missing program": {
+			state: waiting("ErrImagePull"), rejections: map[string]error{"program/attached": denial, "program/logged": unavailable},
+			want: "program/attached program/logged script/attached",
+		},
+		"Kubernetes 1.38": {state: failedStart, minor: "38", want: "script/attached"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			cluster := newFakeCluster(tc.state, "w")
+			cluster.client.Discovery = &fakediscovery.FakeDiscovery{Fake: &clienttesting.Fake{}, FakedServerVersion: &version.Info{Major: "1", Minor: cmp.Or(tc.minor, "37")}}
+			var additions []string
+			cluster.onPatch = func(patch clienttesting.PatchAction) error {
+				if patch.GetPatchType() != types.JSONPatchType {
+					return nil
+				}
+				has := func(text string) bool { return bytes.Contains(patch.GetPatch(), []byte(text)) }
+				addition := map[bool]string{true: "program", false: "script"}[has(`"/dev/kubelet-hold"`)] + "/" + map[bool]string{true: "attached", false: "logged"}[has(`"attached"`)]
+				additions = append(additions, addition)
+				return tc.rejections[addition]
+			}
+			_, err := cluster.client.Run(t.Context(), cluster.pod, Command{
+				Container: v1.Container{Name: "w", Command: []string{"true"}}, Stdout: &bytes.Buffer{},
+				StartTimeout: time.Minute, Trace: Trace{Warning: func(error) {}},
+			})
+			if got := strings.Join(additions, " "); got != tc.want || !errors.As(err, new(*StartError)) {
+				t.Errorf("%s: got the additions %q and error %v, want %q and a StartError", name, got, err, tc.want)
+			}
+		})
+	}
+}
+
+func TestHasWorkloadCompleted(t *testing.T) {
+	exitedWith := func(code int32) v1.ContainerState {
+		return v1.ContainerState{Terminated: &v1.ContainerStateTerminated{ExitCode: code}}
+	}
+	for name, tc := range map[string]struct {
+		policy v1.RestartPolicy
+		state  v1.ContainerState
+		reason string
+		want   bool
+	}{
+		"running":           {policy: v1.RestartPolicyNever, state: running},
+		"succeeded":         {policy: v1.RestartPolicyOnFailure, state: exitedWith(0), want: true},
+		"failed":            {policy: v1.RestartPolicyNever, state: exitedWith(1), want: true},
+		"restarts":          {policy: v1.RestartPolicyAlways, state: exitedWith(0)},
+		"failed, restarts":  {policy: v1.RestartPolicyOnFailure, state: exitedWith(1)},
+		"stopped by a node": {policy: v1.RestartPolicyNever, state: exitedWith(0), reason: "Evicted"},
+	} {
+		pod := newPod("main")
+		pod.Spec.RestartPolicy, pod.Status.Reason = tc.policy, tc.reason
+		pod.Spec.Containers = append(pod.Spec.Containers, withTemporaryMode(v1.Container{Name: "w"}, temporaryAttached))
+		pod.Status.ContainerStatuses = []v1.ContainerStatus{{Name: "main", State: tc.state}, {Name: "w", State: running}}
+		if got := hasWorkloadCompleted(pod); got != tc.want {
+			t.Errorf("%s: got %t", name, got)
 		}
 	}
 }

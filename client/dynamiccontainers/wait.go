@@ -115,7 +115,7 @@ func (c Client) watchUntil(ctx context.Context, pod *v1.Pod, name string, milest
 		if ctx.Err() != nil && err != nil {
 			err = fmt.Errorf("%w while waiting for container %q", context.Cause(ctx), name)
 			if explanation := Explain(pod, name); explanation != "" {
-				err = fmt.Errorf("%w: %s", err, explanation)
+				err = fmt.Errorf("%w: %s%s", err, explanation, pullHint(pod, name))
 			}
 		}
 		return pod, err
@@ -211,12 +211,15 @@ func LastExit(status *v1.ContainerStatus) *v1.ContainerStateTerminated {
 	return status.LastTerminationState.Terminated
 }
 
+// reasonStartError is the reason of a terminated container that the runtime has failed to start.
+const reasonStartError = "StartError"
+
 // hasRun returns true if the container has started and then exited at least once. A terminated
 // state alone does not prove that, because the kubelet also reports one if the runtime fails to
 // start the container.
 func hasRun(status *v1.ContainerStatus) bool {
 	exit := LastExit(status)
-	if exit == nil || exit.Reason == "StartError" {
+	if exit == nil || exit.Reason == reasonStartError {
 		return false
 	}
 	// StartedAt is the Unix epoch if the container never started, and unset if the kubelet can no
@@ -245,7 +248,11 @@ func startFailure(pod *v1.Pod, name string, status *v1.ContainerStatus) error {
 		return nil
 	case LastExit(status) != nil:
 		// The container has not run, so the runtime failed to start it.
-		return &Failure{Container: name, Explanation: Explain(pod, name)}
+		failure := &Failure{Container: name, Explanation: Explain(pod, name)}
+		if LastExit(status).Reason == reasonStartError {
+			failure.reason = reasonStartError
+		}
+		return failure
 	case status.State.Waiting == nil:
 		return nil
 	case isUnallocated(status) && isInfeasible:

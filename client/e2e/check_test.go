@@ -58,7 +58,7 @@ func runCheck(f *fixture, args ...string) ([]preflight.Result, int) {
 // isPatchedServer returns true if the API server is from this project.
 func isPatchedServer(f *fixture) bool {
 	f.T.Helper()
-	identity, err := apiserver.Identify(f.Client.Discovery())
+	identity, err := apiserver.Identify(f.T.Context(), f.Client.Discovery())
 	f.Must(err)
 	return identity.IsPatched()
 }

@@ -18,6 +18,7 @@ limitations under the License.
 package apiserver
 
 import (
+	"context"
 	"fmt"
 
 	"k8s.io/apimachinery/pkg/util/version"
@@ -32,8 +33,8 @@ type Identity struct {
 }
 
 // Identify gets the API server's version.
-func Identify(client discovery.ServerVersionInterface) (Identity, error) {
-	info, err := client.ServerVersion()
+func Identify(ctx context.Context, client discovery.ServerVersionInterfaceWithContext) (Identity, error) {
+	info, err := client.ServerVersionWithContext(ctx)
 	if err != nil {
 		return Identity{}, err
 	}

@@ -17,8 +17,11 @@ limitations under the License.
 package apiserver
 
 import (
+	"errors"
+	"sync"
 	"testing"
 
+	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/version"
 	fakediscovery "k8s.io/client-go/discovery/fake"
 	clienttesting "k8s.io/client-go/testing"
@@ -32,12 +35,37 @@ func TestIsPatched(t *testing.T) {
 		{Major: "1", Minor: "38+", GitVersion: "v1.38.0-rc.0"}:       false,
 		{Major: "1", Minor: "39", GitVersion: "v1.39.1"}:             false,
 	} {
-		identity, err := Identify(&fakediscovery.FakeDiscovery{Fake: &clienttesting.Fake{}, FakedServerVersion: &info})
+		identity, err := Identify(t.Context(), &fakediscovery.FakeDiscovery{Fake: &clienttesting.Fake{}, FakedServerVersion: &info})
 		if err != nil {
 			t.Fatal(err)
 		}
 		if got := identity.IsPatched(); got != want {
 			t.Errorf("%s: got %t, want %t", info.GitVersion, got, want)
 		}
+	}
+}
+
+func TestCacheVersion(t *testing.T) {
+	fake := &fakediscovery.FakeDiscovery{Fake: &clienttesting.Fake{}}
+	fake.AddReactor("get", "version", func(clienttesting.Action) (bool, runtime.Object, error) {
+		// Fail only once.
+		fake.ReactionChain = nil
+		return true, nil, errors.New("unavailable")
+	})
+	cached := CacheVersion(fake)
+	if _, err := cached.ServerVersionWithContext(t.Context()); err == nil {
+		t.Fatal("the first request has succeeded")
+	}
+	var callers sync.WaitGroup
+	for range 10 {
+		callers.Go(func() {
+			if _, err := cached.ServerVersionWithContext(t.Context()); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	callers.Wait()
+	if got := len(fake.Actions()); got != 2 {
+		t.Errorf("got %d requests, want one failure and one success", got)
 	}
 }

@@ -119,6 +119,7 @@ func (o *AddOptions) newCommand(f cmdutil.Factory) *cobra.Command {
 	}
 	cmd.SetFlagErrorFunc(explainFlagError)
 	o.containerFlags.addFlags(cmd)
+	o.containerFlags.addCommandFlag(cmd)
 	beforeSet(cmd, "image", func(string) error {
 		o.argsBeforeImage = cmd.Flags().NArg()
 		return nil
@@ -199,7 +200,7 @@ func (o *AddOptions) Run(ctx context.Context) error {
 		effects.Unready = true
 	}
 	// The default must not bypass the check in a cluster where the exemption has no effect.
-	if o.isExemptByDefault && o.versionWithoutExemptions() != "" {
+	if o.isExemptByDefault && o.upstreamVersion() != "" {
 		effects.Unready = true
 	}
 	if err := o.validate(ctx, o.Pod, effects, o.Container); err != nil {
@@ -260,6 +261,9 @@ func (o *AddOptions) waitForStart(ctx context.Context, pod *corev1.Pod) (*corev1
 	}
 	pod, err := o.wait(ctx, pod, name, milestone)
 	if err != nil {
+		if errors.Is(err, errTimeout) {
+			err = fmt.Errorf("%w%s", err, timeoutAdvice)
+		}
 		if status := dynamiccontainers.FindStatus(pod, name); status != nil && status.State.Running != nil {
 			err = fmt.Errorf("%w; the container is running, but not ready; to see the results of its probes, run: kubectl describe pod %s -n %s", err, pod.Name, pod.Namespace)
 		}

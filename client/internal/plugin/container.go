@@ -22,6 +22,7 @@ import (
 	"io"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode/utf8"
 
@@ -47,6 +48,8 @@ type containerFlags struct {
 	VolumeMounts []string
 	Volumes      []string
 	Claims       []string
+	// KeepEntrypoint makes the words after "--" the container's args instead of its command.
+	KeepEntrypoint bool
 }
 
 func (f *containerFlags) addFlags(cmd *cobra.Command) {
@@ -67,6 +70,19 @@ func (f *containerFlags) addFlags(cmd *cobra.Command) {
 		case f.Filename != "":
 			return fmt.Errorf("the container is already defined by %s; specify only one file", f.Filename)
 		}
+		return nil
+	})
+}
+
+// addCommandFlag adds --command, which has the meaning of "kubectl run" but the opposite default.
+func (f *containerFlags) addCommandFlag(cmd *cobra.Command) {
+	cmd.Flags().Bool("command", true, i18n.T("If false, the words after -- are the arguments of the image's ENTRYPOINT, or of the command in --filename."))
+	beforeSet(cmd, "command", func(value string) error {
+		isCommand, err := strconv.ParseBool(value)
+		if err != nil {
+			return errors.New("must be true or false; put the command after --")
+		}
+		f.KeepEntrypoint = !isCommand
 		return nil
 	})
 }
@@ -113,12 +129,16 @@ func (f *containerFlags) applyTo(container *corev1.Container, command []string) 
 			return fmt.Errorf("invalid argument %q: the API accepts only UTF-8; pass binary data through stdin or a volume", value)
 		}
 	}
-	if len(command) > 0 {
-		container.Command = nil
-		container.Args = nil
-		for _, argument := range command {
-			container.Command = append(container.Command, dynamiccontainers.EscapeReferences(argument))
-		}
+	var words []string
+	for _, word := range command {
+		words = append(words, dynamiccontainers.EscapeReferences(word))
+	}
+	switch {
+	case len(words) == 0:
+	case f.KeepEntrypoint:
+		container.Args = words
+	default:
+		container.Command, container.Args = words, nil
 	}
 
 	for _, variable := range f.Env {

@@ -61,6 +61,16 @@ func TestContainerFlags(t *testing.T) {
 			flags: []string{"-f", file, "--image=i", "--env=A=1", "--env=B-"}, command: []string{"c"},
 			want: corev1.Container{Image: "i", Command: []string{"c"}, Env: []corev1.EnvVar{{Name: "A", Value: "1"}}},
 		},
+		"arguments of the ENTRYPOINT": {
+			flags: []string{"--image=i", "--command=false"}, command: []string{"-v", "$(A)"},
+			want: corev1.Container{Image: "i", Args: []string{"-v", "$$(A)"}},
+		},
+		"arguments of the file's command": {
+			flags: []string{"-f", "-", "--command=false"}, stdin: "{image: i, command: [a], args: [b]}", command: []string{"c"},
+			want: corev1.Container{Image: "i", Command: []string{"a"}, Args: []string{"c"}},
+		},
+		"explicit --command":   {flags: []string{"--image=i", "--command"}, command: []string{"c"}, want: corev1.Container{Image: "i", Command: []string{"c"}}},
+		"command in --command": {flags: []string{"--image=i", "--command=ls"}, wantError: "put the command after --"},
 		"override keeps its place": {
 			flags: []string{"-f", file, "--env=C=1", "--env=A=1"}, command: []string{"c"},
 			want: corev1.Container{Image: "file", Command: []string{"c"}, Env: []corev1.EnvVar{{Name: "A", Value: "1"}, {Name: "B", Value: "file"}, {Name: "C", Value: "1"}}},
@@ -90,6 +100,7 @@ func TestContainerFlags(t *testing.T) {
 			flags := containerFlags{}
 			cmd := &cobra.Command{}
 			flags.addFlags(cmd)
+			flags.addCommandFlag(cmd)
 			var got *corev1.Container
 			err := cmd.ParseFlags(tc.flags)
 			if err == nil {

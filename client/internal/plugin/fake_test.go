@@ -149,6 +149,7 @@ func (n *fakeNode) options(streams genericiooptions.IOStreams) updateOptions {
 	options := newUpdateOptions(streams, 10*time.Second)
 	options.Client = dynamiccontainers.NewForConfigOrDie(&rest.Config{Host: "http://localhost"})
 	options.Client.Pods = n.CoreV1()
+	options.Client.Discovery = n.Discovery()
 	options.Clientset = n
 	options.Pod = n.pod()
 	return options

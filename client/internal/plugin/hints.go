@@ -28,6 +28,9 @@ import (
 	"dynamic-containers/client/dynamiccontainers"
 )
 
+// timeoutAdvice continues the error for a container that has not started in time.
+const timeoutAdvice = "; to wait longer, raise --timeout"
+
 // withHint appends a suggested fix to API errors that do not include one.
 func withHint(err error, pod *corev1.Pod) error {
 	var status *apierrors.StatusError

@@ -17,6 +17,8 @@ limitations under the License.
 package plugin
 
 import (
+	"context"
+
 	corev1 "k8s.io/api/core/v1"
 
 	"dynamic-containers/client/internal/apiserver"
@@ -35,15 +37,15 @@ func (o *updateOptions) warnIfExemptionsAreIgnored() {
 	if o.Quiet {
 		return
 	}
-	if gitVersion := o.versionWithoutExemptions(); gitVersion != "" {
+	if gitVersion := o.upstreamVersion(); gitVersion != "" {
 		o.warn("Kubernetes %s cannot exempt containers from pod readiness; on a node with that version, a pod leaves its Services while an added container is not ready", gitVersion)
 	}
 }
 
-// versionWithoutExemptions returns the cluster's version if it is Kubernetes 1.38 or later, which
-// accepts the annotation without any effect. Otherwise, it returns "".
-func (o *updateOptions) versionWithoutExemptions() string {
-	if identity, err := apiserver.Identify(o.Clientset.Discovery()); err == nil && !identity.IsPatched() {
+// upstreamVersion returns the cluster's version if it is Kubernetes 1.38 or later, which has none of
+// this project's extensions. Otherwise, it returns "".
+func (o *updateOptions) upstreamVersion() string {
+	if identity, err := apiserver.Identify(context.Background(), o.Client.Discovery); err == nil && !identity.IsPatched() {
 		return identity.GitVersion
 	}
 	return ""

@@ -110,7 +110,7 @@ func (o *RemoveOptions) warnIfAllAreExempt(pod *corev1.Pod) {
 	switch {
 	case !slices.ContainsFunc(pod.Spec.Containers, keepsPodRunning):
 		o.warn("pod %s completes, because no remaining container keeps it running; you cannot add containers to a completed pod", pod.Name)
-	case !hasSidecar && o.versionWithoutExemptions() == "":
+	case !hasSidecar && o.upstreamVersion() == "":
 		o.warn("pod %s is not ready with only exempt containers; to make it ready, add a container with --readiness-exempt=false", pod.Name)
 	}
 }

@@ -46,17 +46,19 @@ var (
 		Run a command in a new container in a running pod.
 
 		This command adds the container, prints its output, and removes the container, with its status and logs, after it
-		exits. The command replaces the ENTRYPOINT of the image. The container does not affect the readiness of the pod, nor,
-		unless you use --rm=false, the result of its Job.
+		exits. The command replaces the ENTRYPOINT of the image, unless you use --command=false. Without a command, the image's
+		own command runs. The container does not affect the readiness of the pod, nor, unless you use --rm=false, the result of
+		its Job.
 
-		As with "kubectl exec", stdout and stderr are separate and byte-exact, and the node does not log them. This requires a
-		command, /bin/sh and basic utilities in the image, and permission to create pods/attach. Otherwise, a terminal shows the
-		container's logs, with a warning. If stdout is not a terminal, or the input is piped, this command fails instead.
+		As with "kubectl exec", stdout and stderr are separate and byte-exact, and the node does not log them. This requires
+		permission to create pods/attach. On a node without kubelet-hold, as in Kubernetes 1.38, it also requires a command, and
+		/bin/sh and basic utilities in the image. If the streams cannot be exact, the command does not start.
 
 		The exit code is the container's exit code, 125 if the container could not be run or was stopped from outside, 126 if
 		the command cannot be executed, and 127 if it was not found. If you interrupt this command, it removes the container,
-		waits until the container has terminated, and exits with code 130. If this command is killed, the kubelet stops the
-		container after 30 seconds, and a later run or "kubectl dynamic prune" removes it.`))
+		waits until the container has terminated, and exits with code 130. If this command is killed, the kubelet stops a
+		container whose output it does not log after 30 seconds. A later run or "kubectl dynamic prune" removes any expired
+		container.`))
 
 	runExample = templates.Examples(i18n.T(`
 		# Run a command in a new container in the pod web
@@ -64,6 +66,9 @@ var (
 
 		# Start an interactive shell with a memory limit
 		kubectl dynamic run web -it --image=busybox --limits=memory=64Mi -- sh
+
+		# Pass arguments to the ENTRYPOINT of the image
+		kubectl dynamic run web --image=curlimages/curl --command=false -- -s localhost:8080
 
 		# Run a command with the device of the request first in the pod's claim gpus
 		kubectl dynamic run worker --image=cuda:13 --claim=gpus/first -- nvidia-smi
@@ -117,12 +122,13 @@ func NewCmdRun(f cmdutil.Factory, streams genericiooptions.IOStreams) *cobra.Com
 		return uexec.CodeExitError{Err: explainFlagError(cmd, err), Code: failedExitCode}
 	})
 	o.containerFlags.addFlags(cmd)
+	o.containerFlags.addCommandFlag(cmd)
 	cmd.Flags().BoolVarP(&o.Stdin, "stdin", "i", o.Stdin, i18n.T("Pass stdin to the container."))
 	cmd.Flags().BoolVarP(&o.TTY, "tty", "t", o.TTY, i18n.T("Stdin is a TTY."))
 	cmd.Flags().BoolVarP(&o.Quiet, "quiet", "q", o.Quiet, i18n.T("Only print the container's output and errors."))
 	cmd.Flags().BoolVar(&o.Remove, "rm", o.Remove, i18n.T("If false, add an ordinary container, which has logs and counts for the phase of the pod, and leave it in the pod, even if it fails or this command is interrupted."))
 	cmd.Flags().BoolVar(&o.Retain, "retain", o.Retain, i18n.T("If true, let the node log the output, and retain the status and logs of the container after its removal."))
-	cmd.Flags().StringVar((*string)(&o.Streams), "streams", string(o.Streams), i18n.T(`How to get the output. "exact" attaches before the command starts, or fails. "logs" reads the container's logs. "auto" tries "exact" first. The default is "auto" if stdout is a terminal and no input is piped, and "exact" otherwise.`))
+	cmd.Flags().StringVar((*string)(&o.Streams), "streams", string(o.Streams), i18n.T(`How to get the output. "exact" attaches before the command starts, or fails. "logs" reads the container's logs. "auto" tries "exact" first. The default is "exact". On Kubernetes 1.38, it is "auto" if stdout is a terminal and no input is piped.`))
 	o.updateOptions.addFlags(cmd, "The length of time to wait for the container to start.")
 	return cmd
 }
@@ -152,10 +158,7 @@ func (o *RunOptions) Complete(f cmdutil.Factory, cmd *cobra.Command, args []stri
 	if len(names) == 2 && cmd.ArgsLenAtDash() < 0 {
 		return cmdutil.UsageErrorf(cmd, "to run the command %[1]q, use \"-- %[1]s\"; to name the container and run its default command, use \"%[1]s --\"", names[1])
 	}
-	if !cmd.Flags().Changed("streams") {
-		o.Streams = o.defaultStreams()
-	}
-	if !slices.Contains([]string{"auto", "exact", "logs"}, string(o.Streams)) {
+	if cmd.Flags().Changed("streams") && !slices.Contains([]string{"auto", "exact", "logs"}, string(o.Streams)) {
 		return cmdutil.UsageErrorf(cmd, "invalid --streams %q: must be auto, exact or logs", o.Streams)
 	}
 	if o.TTY && !o.Stdin {
@@ -184,6 +187,9 @@ func (o *RunOptions) Complete(f cmdutil.Factory, cmd *cobra.Command, args []stri
 	if err := o.complete(f, names[0]); err != nil {
 		return err
 	}
+	if o.Streams == "" {
+		o.Streams = o.defaultStreams()
+	}
 	o.warnIfExemptionsAreIgnored()
 	o.CanAttach = func() bool { return o.isAllowed(cmd.Context(), "create", "attach") }
 	if len(names) == 2 {
@@ -192,11 +198,11 @@ func (o *RunOptions) Complete(f cmdutil.Factory, cmd *cobra.Command, args []stri
 	return nil
 }
 
-// defaultStreams allows the fallback to logs only if a person reads the output. A program would
-// miss the warning, and use altered data.
+// defaultStreams allows the fallback to logs only on Kubernetes 1.38, which logs all output anyway,
+// and only if a person reads the output. A program would miss the warning, and use altered data.
 func (o *RunOptions) defaultStreams() dynamiccontainers.StreamMode {
 	hasPipedInput := o.Stdin && !printers.IsTerminal(o.In)
-	if printers.IsTerminal(o.Out) && !hasPipedInput {
+	if printers.IsTerminal(o.Out) && !hasPipedInput && o.upstreamVersion() != "" {
 		return dynamiccontainers.StreamsAuto
 	}
 	return dynamiccontainers.StreamsExact
@@ -285,6 +291,9 @@ func (o *RunOptions) withExitCode(err error) error {
 	}
 	if errors.Is(err, dynamiccontainers.ErrNotExact) {
 		return fmt.Errorf("%w; the command has not started; with --streams=logs, run reads %s", err, stdio.LogsCaveat)
+	}
+	if errors.Is(err, dynamiccontainers.ErrStartTimeout) {
+		return fmt.Errorf("%w%s", err, timeoutAdvice)
 	}
 	start, ok := errors.AsType[*dynamiccontainers.StartError](err)
 	switch {

@@ -32,7 +32,9 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/version"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
+	fakediscovery "k8s.io/client-go/discovery/fake"
 	restclient "k8s.io/client-go/rest"
 	clienttesting "k8s.io/client-go/testing"
 	"k8s.io/client-go/tools/remotecommand"
@@ -82,6 +84,8 @@ func TestRunFallsBackToLogs(t *testing.T) {
 					streams, _, out, errOut := genericiooptions.NewTestIOStreams()
 					o := newRunOptions(node, streams)
 					o.Streams = mode
+					// Only the script cannot hold every command.
+					o.Client.Discovery = &fakediscovery.FakeDiscovery{Fake: &clienttesting.Fake{}, FakedServerVersion: &version.Info{Major: "1", Minor: "38"}}
 					o.CanAttach = func() bool { return tc.canAttach }
 					o.Container = &tc.container
 					tc.container.Name = "w"
@@ -219,6 +223,10 @@ func TestRun(t *testing.T) {
 		"container is never allocated": {
 			statuses: []corev1.ContainerStatus{unallocated}, wantError: `timed out after 10s while waiting for container "w": Unallocated`,
 			wantProgress: "waiting for container w: Unallocated\n",
+		},
+		"pull takes too long": {
+			statuses: []corev1.ContainerStatus{failing("ContainerCreating", "")}, wantProgress: "waiting for container w: ContainerCreating\n",
+			wantError: "may still be pulling image image (see the events of the pod); the command of container w may have started; to wait longer, raise --timeout",
 		},
 		"interrupted while the container is waiting":   {statuses: []corev1.ContainerStatus{unallocated}, interruptAfter: 1500 * time.Millisecond, wantError: "canceled"},
 		"interrupted while the container is running":   {statuses: []corev1.ContainerStatus{running}, interruptAfter: 3 * time.Second, wantError: "canceled", wantOutput: "hello\n"},

@@ -18,6 +18,7 @@ package plugin
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	corev1 "k8s.io/api/core/v1"
@@ -25,11 +26,14 @@ import (
 	"dynamic-containers/client/dynamiccontainers"
 )
 
+// errTimeout is wrapped by the error of a wait after --timeout.
+var errTimeout = errors.New("timed out")
+
 // wait waits up to --timeout for the milestone, and reports progress if the wait is long.
 func (o *updateOptions) wait(ctx context.Context, pod *corev1.Pod, name string, milestone dynamiccontainers.Milestone) (*corev1.Pod, error) {
 	if o.Timeout > 0 {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeoutCause(ctx, o.Timeout, fmt.Errorf("timed out after %v", o.Timeout))
+		ctx, cancel = context.WithTimeoutCause(ctx, o.Timeout, fmt.Errorf("%w after %v", errTimeout, o.Timeout))
 		defer cancel()
 	}
 	progress := newProgress(o.ErrOut)

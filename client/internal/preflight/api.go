@@ -43,8 +43,8 @@ const (
 )
 
 // checkAPI reports which subresources the API server serves, and returns its enforcement.
-func checkAPI(ctx context.Context, client discovery.DiscoveryInterface) ([]Result, enforcement) {
-	identity, err := apiserver.Identify(client)
+func checkAPI(ctx context.Context, client discovery.DiscoveryInterfaces) ([]Result, enforcement) {
+	identity, err := apiserver.Identify(ctx, client)
 	if err != nil {
 		return failures(err), unknownEnforcement
 	}

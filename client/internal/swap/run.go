@@ -84,7 +84,7 @@ type Cluster struct {
 func (c *Cluster) Run(interrupt context.Context, request *Request, report func(Status)) error {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(interrupt))
 	defer cancel()
-	identity, err := apiserver.Identify(c.Clientset.Discovery())
+	identity, err := apiserver.Identify(ctx, c.Clientset.Discovery())
 	if err != nil {
 		return err
 	}
