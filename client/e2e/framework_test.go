@@ -45,7 +45,7 @@ func newFixture(t testing.TB) *fixture {
 // exemptionWarning returns the line that the plugin prints if it exempts a container on Kubernetes
 // 1.38. With this project's API server, it returns "".
 func (f *fixture) exemptionWarning() string {
-	identity, err := apiserver.Identify(f.Client.Discovery())
+	identity, err := apiserver.Identify(f.T.Context(), f.Client.Discovery())
 	f.Must(err)
 	if identity.IsPatched() {
 		return ""
@@ -56,6 +56,11 @@ func (f *fixture) exemptionWarning() string {
 // hasPatchedKubelet returns true if the nodes run this project's kubelet.
 func (f *fixture) hasPatchedKubelet() bool {
 	return strings.Contains(f.kubectl("get", "nodes", "-o=jsonpath={..kubeletVersion}"), "+dynamic")
+}
+
+// hasHeldCommands returns true if Run uses kubelet-hold instead of the script.
+func (f *fixture) hasHeldCommands() bool {
+	return f.exemptionWarning() == "" && strings.Contains(f.kubectl("get", "nodes", "-o=jsonpath={..declaredFeatures}"), "HeldCommands")
 }
 
 // waitFor waits for a container to reach the milestone, ignoring failures.

@@ -200,7 +200,12 @@ func TestLibraryRunErrors(t *testing.T) {
 			modify: func(_ *rest.Config, cmd *dynamiccontainers.Command) { cmd.Container.Image = framework.MissingImage },
 			want:   func(err error) bool { return isA[*dynamiccontainers.StartError](err) && !isNotExact(err) },
 		},
-		"no shell":  {modify: func(_ *rest.Config, cmd *dynamiccontainers.Command) { cmd.Container.Image = framework.Pause }, want: isNotExact},
+		"postStart hook": {
+			modify: func(_ *rest.Config, cmd *dynamiccontainers.Command) {
+				cmd.Container.Lifecycle = &v1.Lifecycle{PostStart: &v1.LifecycleHandler{Sleep: &v1.SleepAction{Seconds: 1}}}
+			},
+			want: isNotExact,
+		},
 		"no attach": {modify: noAttach, want: isNotExact},
 		"no attach, logs allowed": {
 			modify: func(config *rest.Config, cmd *dynamiccontainers.Command) {

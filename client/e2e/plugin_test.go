@@ -61,8 +61,6 @@ func TestRun(t *testing.T) {
 		"arguments arrive as typed":    {args: []string{imageFlag, "--env=A=$$ $(HOSTNAME)", "--", "sh", "-c", `echo "$A" "$0"`, "$$ $(A)"}, wantOutput: "$$ $(HOSTNAME) $$ $(A)\n"},
 		"output from the logs":         {args: []string{imageFlag, "--streams=logs", "--", "sh", "-c", "echo err >&2; exit 7"}, wantOutput: "err\n", wantExitCode: 7},
 		"logs, command does not exist": {args: []string{imageFlag, "--streams=logs", "--", "/no/such/command"}, wantExitCode: 127},
-		"image has no shell":           {args: []string{"named", "--image=" + framework.Pause, "--streams=auto", "--", "/pause", "-v"}, wantOutput: "pause.c v3.10.2-dynamic\n", wantError: "no usable /bin/sh; using the container's logs"},
-		"image has no shell, exact":    {args: []string{"--image=" + framework.Pause, "--", "/pause", "-v"}, wantError: "no usable /bin/sh.*--streams=logs", wantExitCode: 125},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := fixture{new(*f.Fixture)}

@@ -29,6 +29,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -150,6 +151,32 @@ func (r *registry) push(tag, archive string) (image, digest string) {
 	}
 	// With another configuration, the node does not know the image from another repository.
 	config := bytes.Replace(files[index[0].Config], []byte("{"), fmt.Appendf(nil, `{"author":%q,`, r.repository), 1)
+	return r.tag(tag, config, layers)
+}
+
+// pushFiles points the tag at an image with the given executable files and configuration, and
+// returns its name.
+func (r *registry) pushFiles(tag string, files map[string][]byte, imageConfig map[string]any) string {
+	var layer bytes.Buffer
+	archive := tar.NewWriter(&layer)
+	for name, content := range files {
+		r.f.Must(archive.WriteHeader(&tar.Header{Name: strings.TrimPrefix(name, "/"), Mode: 0o755, Size: int64(len(content))}))
+		_, err := archive.Write(content)
+		r.f.Must(err)
+	}
+	r.f.Must(archive.Close())
+	descriptor := r.store("application/vnd.oci.image.layer.v1.tar", layer.Bytes())
+	config, err := json.Marshal(map[string]any{
+		"os": "linux", "architecture": runtime.GOARCH, "config": imageConfig,
+		"rootfs": map[string]any{"type": "layers", "diff_ids": []any{descriptor["digest"]}},
+	})
+	r.f.Must(err)
+	image, _ := r.tag(tag, config, []map[string]any{descriptor})
+	return image
+}
+
+// tag points the tag at a new manifest, and returns the image's name and digest.
+func (r *registry) tag(tag string, config []byte, layers []map[string]any) (image, digest string) {
 	manifest, err := json.Marshal(map[string]any{
 		"schemaVersion": 2, "mediaType": manifestType, "config": r.store("application/vnd.oci.image.config.v1+json", config), "layers": layers,
 	})

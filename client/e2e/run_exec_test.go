@@ -37,6 +37,8 @@ type execCase struct {
 	// inExec and inRun are regular expressions for the observations of a difference that
 	// docs/reference/kubectl-dynamic.md lists. Without them, the observations must be equal.
 	inExec, inRun string
+	// inScript replaces inRun on a node without kubelet-hold. Without inExec, it is the only difference.
+	inScript string
 }
 
 var execCases = map[string]execCase{
@@ -51,7 +53,7 @@ var execCases = map[string]execCase{
 	"open descriptors": {command: []string{"ls", "/proc/self/fd"}},
 	"no terminal":      {command: script("for fd in 0 1 2; do [ -t $fd ] && echo $fd; done; true")},
 	"signal masks":     {command: []string{"grep", "^Sig[IB]", "/proc/self/status"}},
-	"no children":      {command: script("cat /proc/$$/task/$$/children | wc -w")},
+	"no children":      {command: script(`read -r children </proc/$$/task/$$/children; echo "[$children]"`)},
 	"killed":           {command: script("echo a; kill -KILL $$")},
 	"handles a signal": {command: script("trap 'echo handled; exit 3' TERM; kill $$; echo b")},
 	"broken pipe":      {command: script("yes | head -n 1")},
@@ -66,19 +68,18 @@ var execCases = map[string]execCase{
 		inExec: `effect="file`, inRun: `effect=""`,
 	},
 	// In the pod's own container, the other process is sleep.
-	"process list": {command: []string{"ps", "-o", "comm"}, inExec: `"COMMAND.nsh.nsleep.nps.n"`, inRun: `"COMMAND.nsh.nsh.nps.n"`},
+	"process list": {
+		command: []string{"ps", "-o", "comm"},
+		inExec:  `"COMMAND.nsh.nsleep.nps.n"`, inRun: `"COMMAND.nkubelet-hold.nps.n"`, inScript: `"COMMAND.nsh.nsh.nps.n"`,
+	},
 	"search for its own arguments": {
-		command: script("grep -l 'needl[e]' /proc/[0-9]*/cmdline >$D/list; : needle"), effect: "wc -l <$D/list",
-		inExec: `effect="1.n"`, inRun: `effect="3.n"`,
+		command: script("grep -l 'needl[e]' /proc/[0-9]*/cmdline >$D/list; : needle"), effect: "wc -l <$D/list", inScript: `effect="3.n"`,
 	},
-	"parent":               {command: script("echo $PPID"), inExec: `stdout="0`, inRun: `stdout="[1-9]`},
-	"process group leader": {command: script("kill -0 -$$ 2>/dev/null"), inExec: "exit=0", inRun: "exit=1"},
-	"signal to its process group": {
-		command: script("trap 'echo handled' TERM; kill 0; sleep 2"),
-		inExec:  `stdout="handled.n"`, inRun: `stdout="(handled.n){1,2}"`,
-	},
-	"marker":          {command: script("echo $DYNAMIC_CONTAINER_EXPIRES"), inExec: `stdout=".n"`, inRun: `stdout="true`},
-	"missing command": {command: []string{"missing"}, inExec: `exit=[1-9] `, inRun: "exit=127"},
+	"parent":                      {command: script("echo $PPID"), inExec: `stdout="0`, inRun: `stdout="[1-9]`},
+	"process group leader":        {command: script("kill -0 -$$ 2>/dev/null"), inScript: "exit=1"},
+	"signal to its process group": {command: script("trap 'echo handled' TERM; kill 0; sleep 2"), inScript: `stdout="(handled.n){1,2}"`},
+	"marker":                      {command: script("echo $DYNAMIC_CONTAINER_EXPIRES"), inExec: `stdout=".n"`, inRun: `stdout="true`},
+	"missing command":             {command: []string{"missing"}, inExec: `exit=[1-9] `, inRun: "exit=127"},
 }
 
 // exitNotices are the messages with which kubectl and the plugin repeat an exit code.
@@ -104,7 +105,10 @@ func TestRunIsLikeExec(t *testing.T) {
 
 			// A tool that the image lacks would fail in the same way through both.
 			isExpected := inExec == inRun && !strings.Contains(inExec, "not found")
-			if tc.inExec != "" {
+			if tc.inScript != "" && !f.hasHeldCommands() {
+				tc.inRun = tc.inScript
+			}
+			if tc.inRun != "" {
 				isExpected = regexp.MustCompile(tc.inExec).MatchString(inExec) && regexp.MustCompile(tc.inRun).MatchString(inRun)
 			}
 			if !isExpected {

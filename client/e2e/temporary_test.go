@@ -23,8 +23,12 @@ import (
 	"io"
 	"net/http"
 	"net/http/httputil"
+	"os"
 	"os/exec"
+	"path/filepath"
+	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -248,29 +252,60 @@ func TestCommandEndsWithItsClient(t *testing.T) {
 	})
 }
 
-func TestRunUsesLogsOnlyForATerminal(t *testing.T) {
+func TestRunUsesLogsOnlyForATerminalOnKubernetes138(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
 	pod := f.Start(framework.NewPod("main"))
-	// With only arguments, the image's ENTRYPOINT runs, which cannot be held.
-	const definition = "args: [sh, -c, 'touch /dev/shm/started; seq 60000 | gzip']"
-	stdout, stderr, exitCode := f.plugin(definition, "run", pod.Name, imageFlag, "-f", "-")
-	started := f.kubectl("exec", pod.Name, "--container=main", "--", "ls", "/dev/shm")
-	if exitCode != 125 || stdout != "" || started != "" || !strings.Contains(stderr, "no command was specified") || !strings.Contains(stderr, "--streams=logs") {
-		t.Errorf("got exit code %d, %d bytes and the files %q, want 125 before the start:\n%s", exitCode, len(stdout), started, stderr)
-	}
+	definition := filepath.Join(t.TempDir(), "container.yaml")
+	f.Must(os.WriteFile(definition, []byte("lifecycle: {postStart: {sleep: {seconds: 0}}}"), 0o600))
+	args := []string{"run", pod.Name, imageFlag, "-f", definition}
+	command := []string{"--", "sh", "-c", "echo started | tee -a /dev/shm/runs"}
+	f.expectPlugin(125, "postStart hook.*has not started; with --streams=logs", slices.Concat(args, command)...)
 
-	for hasPipedInput, want := range map[bool]string{false: "pause.c v", true: "--streams=logs"} {
-		command := f.Command("kubectl-dynamic", "run", pod.Name, fmt.Sprint("--stdin=", hasPipedInput), "--image="+framework.Pause, "--", "/pause", "-v")
-		command.Stdin = strings.NewReader("input")
-		terminal, err := pty.StartWithAttrs(command, nil, &syscall.SysProcAttr{})
+	wantRuns := ""
+	for _, hasPipedInput := range []bool{false, true} {
+		usesLogs, want := f.exemptionWarning() != "" && !hasPipedInput, "--streams=logs"
+		if usesLogs {
+			want, wantRuns = "\nstarted", "started\n"
+		}
+		run := f.Command("kubectl-dynamic", slices.Concat(args, []string{fmt.Sprint("--stdin=", hasPipedInput)}, command)...)
+		run.Stdin = strings.NewReader("input")
+		terminal, err := pty.StartWithAttrs(run, nil, &syscall.SysProcAttr{})
 		f.Must(err)
 		output, _ := io.ReadAll(terminal)
 		f.Must(terminal.Close())
-		if err := command.Wait(); (err != nil) != hasPipedInput || !strings.Contains(string(output), want) {
+		if err := run.Wait(); (err == nil) != usesLogs || !strings.Contains(string(output), want) {
 			t.Errorf("hasPipedInput=%t: got error %v and the output %q, want %q", hasPipedInput, err, output, want)
 		}
 	}
+	f.expectRuns(pod, wantRuns)
+}
+
+// expectRuns checks what the commands of the pod have appended to /dev/shm/runs.
+func (f *fixture) expectRuns(pod *v1.Pod, want string) {
+	f.T.Helper()
+	if got := f.kubectl("exec", pod.Name, "--container=main", "--", "sh", "-c", "touch /dev/shm/runs; cat /dev/shm/runs"); got != want {
+		f.T.Errorf("got the runs %q, want %q", got, want)
+	}
+}
+
+func TestPodCompletesBeforeTheAttach(t *testing.T) {
+	f := newTemporaryFixture(t)
+	pod, finish, expectOneSuccess := f.startStrictJob()
+	finishOnce := sync.OnceFunc(finish)
+	gateway := f.startGateway(func(w http.ResponseWriter, r *http.Request, server *httputil.ReverseProxy) {
+		if strings.HasSuffix(r.URL.Path, "/attach") {
+			finishOnce()
+			unavailable(w, r, server)
+			return
+		}
+		server.ServeHTTP(w, r)
+	})
+	_, stderr, exitCode := f.plugin("", "run", pod.Name, "--server="+gateway, imageFlag, "--", "true")
+	if exitCode != 125 || !strings.Contains(stderr, "the pod completed before the command started") || strings.Contains(stderr, "--streams") {
+		t.Errorf("got exit code %d:\n%s", exitCode, stderr)
+	}
+	expectOneSuccess()
 }
 
 func TestProbesDoNotStopTheCommand(t *testing.T) {
