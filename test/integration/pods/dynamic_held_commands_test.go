@@ -33,7 +33,7 @@ func TestHeldCommandOnNodeWithoutFeature(t *testing.T) {
 	startQuotaController(t, client, informers.NewSharedInformerFactory(client, 0))
 	ns := framework.CreateNamespaceOrDie(client, "held", t)
 	quota := newCPUQuota(t, client, ns.Name, "50m")
-	pod := createPodWithCPU(t, client, ns.Name, "0", "20m")
+	pod := createPodWithStatus(t, client, ns.Name, olderNode, withCPURequests("0", "20m"), withReportedResources)
 	const addHeld = `{"spec":{"containers":[{"name":"w","image":"image","command":["/dev/kubelet-hold","true"],"resources":{"requests":{"cpu":"30m"}}}]}}`
 
 	for _, dryRun := range [][]string{{metav1.DryRunAll}, nil} {

@@ -36,6 +36,7 @@ import (
 	"k8s.io/client-go/rest"
 	"k8s.io/component-helpers/nodedeclaredfeatures/features/dynamiccontainers"
 	"k8s.io/component-helpers/nodedeclaredfeatures/features/dynamicvolumes"
+	"k8s.io/component-helpers/nodedeclaredfeatures/features/heldcommands"
 	"k8s.io/component-helpers/nodedeclaredfeatures/features/inplacepodresize"
 	"k8s.io/component-helpers/nodedeclaredfeatures/features/restartallcontainers"
 	kubeapiservertesting "k8s.io/kubernetes/cmd/kube-apiserver/app/testing"
@@ -46,6 +47,7 @@ import (
 
 const (
 	dynamicNode = "dynamic-node" // declares DynamicContainers
+	olderNode   = "older-node"   // declares only DynamicContainers
 	staticNode  = "static-node"  // does not declare DynamicContainers
 )
 
@@ -69,8 +71,8 @@ func startDynamicServerOnEtcd(t testing.TB, enabled bool, flags []string, etcd *
 	server := kubeapiservertesting.StartTestServerOrDie(t, nil, flags, etcd)
 	t.Cleanup(server.TearDownFn)
 	client := clientset.NewForConfigOrDie(server.ClientConfig)
-	dynamicFeatures := []string{dynamiccontainers.Feature.Name(), dynamicvolumes.Feature.Name(), inplacepodresize.PodLevelResourcesResizeFeature.Name(), restartallcontainers.Feature.Name()}
-	for name, declared := range map[string][]string{dynamicNode: dynamicFeatures, staticNode: nil} {
+	dynamicFeatures := []string{dynamiccontainers.Feature.Name(), dynamicvolumes.Feature.Name(), heldcommands.Feature.Name(), inplacepodresize.PodLevelResourcesResizeFeature.Name(), restartallcontainers.Feature.Name()}
+	for name, declared := range map[string][]string{dynamicNode: dynamicFeatures, olderNode: {dynamiccontainers.Feature.Name()}, staticNode: nil} {
 		resources := v1.ResourceList{v1.ResourceCPU: resource.MustParse("4"), v1.ResourceMemory: resource.MustParse("4Gi")}
 		node := &v1.Node{
 			ObjectMeta: metav1.ObjectMeta{Name: name},
