@@ -35,6 +35,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/rest"
 	"k8s.io/klog/v2"
+	"k8s.io/utils/ptr"
 
 	"dynamic-containers/client/dynamiccontainers"
 	"dynamic-containers/integrations/broker/api"
@@ -193,7 +194,12 @@ func (b *broker) run(ctx context.Context, cmd dynamiccontainers.Command) (api.Re
 	// validate has checked the pod. A label that arrives later must not fail the clients.
 	cmd.AllowPodDeletion = true
 	var isLeftInPod atomic.Bool
+	var outputWarning atomic.Pointer[string]
 	cmd.Trace.Warning = func(err error) {
+		if errors.Is(err, dynamiccontainers.ErrOutputCut) {
+			outputWarning.Store(new(err.Error()))
+			return
+		}
 		klog.ErrorS(err, "Problem while running container", "container", cmd.Container.Name)
 		if errors.As(err, new(*dynamiccontainers.RemovalError)) {
 			isLeftInPod.Store(true)
@@ -204,7 +210,7 @@ func (b *broker) run(ctx context.Context, cmd dynamiccontainers.Command) (api.Re
 		b.finishRemoval(context.WithoutCancel(ctx), pod, cmd.Container.Name)
 	}
 	if exit != nil && !errors.As(err, new(*dynamiccontainers.StreamError)) {
-		return api.Result{ExitCode: exit.Code, Reason: exit.Reason}, nil
+		return api.Result{ExitCode: exit.Code, Reason: exit.Reason, Warning: ptr.Deref(outputWarning.Load(), "")}, nil
 	}
 	hasFailed := errors.As(err, new(*dynamiccontainers.Failure)) || errors.Is(err, dynamiccontainers.ErrNotExact)
 	if hasFailed && errors.As(err, new(*dynamiccontainers.StartError)) {

@@ -59,6 +59,7 @@ func TestNewContainer(t *testing.T) {
 		"NUL in a variable":       {api.Request{Env: []string{"A=\x00"}}, "no NUL"},
 		"too many variables":      {api.Request{Env: variables}, "149000 variables are too many"},
 		"too many arguments":      {api.Request{Command: variables}, "between 1 and 10000 elements"},
+		"held command":            {api.Request{Command: []string{"/dev/kubelet-hold", "true"}}, "is reserved"},
 		"long command":            {api.Request{Command: []string{strings.Repeat("x", 1025)}}, "too long"},
 		"exponent":                {api.Request{Memory: "1e2000000000"}, "is not a positive quantity"},
 		"bytes":                   {request: api.Request{Memory: "2199023255552", CPU: "0.3333333333333333"}},

@@ -212,13 +212,19 @@ func TestMCPTools(t *testing.T) {
 	if r := a.call("run_command", arguments{"workspace": id, "command": []string{"pidof", "sleep"}}); r.ExitCode != 1 {
 		t.Errorf("got %+v, want no process of an earlier command", r)
 	}
+	if r := a.call("run_command", with(shell(id, "true"), "image", framework.Pause)); r.ExitCode != 127 || r.Note != "" {
+		t.Errorf("got %+v, want the exit code of a missing program in an image without a shell", r)
+	}
+	if r := a.call("run_command", shell(id, "sleep 602 & echo out")); r.Stdout.Text != "out\n" || !strings.Contains(r.Note, "start_process") {
+		t.Errorf("got %+v, want a note about the killed process", r)
+	}
 
 	for _, tc := range []struct {
 		tool, want string
 		args       arguments
 	}{
 		{"run_command", `"other" is not allowed`, with(shell(id, "true"), "image", "other")},
-		{"run_command", "/bin/sh", with(shell(id, "true"), "image", framework.Pause)},
+		{"run_command", "is reserved", arguments{"workspace": id, "command": []string{"/dev/kubelet-hold", "true"}}},
 		{"run_command", "memory: ", with(shell(id, "true"), "memory", "lots")},
 		{"run_command", "memory: ", with(shell(id, "true"), "memory", "1e-99999999")},
 		{"write_file", "NUL", arguments{"workspace": id, "path": "a\x00b", "text": ""}},

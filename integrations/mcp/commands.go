@@ -24,10 +24,12 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	v1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/validation"
+	"k8s.io/utils/ptr"
 
 	"dynamic-containers/client/dynamiccontainers"
 	"dynamic-containers/integrations/internal/untrusted"
@@ -86,6 +88,7 @@ type result struct {
 	Stderr   output `json:"stderr"`
 	ExitCode *int   `json:"exitCode,omitempty" jsonschema:"absent if the command timed out"`
 	Reason   string `json:"reason" jsonschema:"Completed, Error, OOMKilled or TimedOut"`
+	Note     string `json:"note,omitempty" jsonschema:"says why the end of the output may be missing"`
 }
 
 // newContainer validates the input, and returns a container without a name. Its values are literal.
@@ -145,8 +148,14 @@ func (s *server) runCommand(ctx context.Context, in runInput) (result, error) {
 	}
 	var stdout, stderr limitedBuffer
 	cmd := dynamiccontainers.Command{Stdout: &stdout, Stderr: &stderr}
+	var note atomic.Pointer[string]
+	cmd.Trace.Warning = func(err error) {
+		if errors.Is(err, dynamiccontainers.ErrOutputCut) {
+			note.Store(new(err.Error() + ". To run a program in the background, use start_process."))
+		}
+	}
 	exit, err := s.runIn(ctx, in.containerInput, cmd, cmp.Or(time.Duration(in.TimeoutSeconds)*time.Second, defaultTimeout))
-	r := result{Stdout: stdout.output(), Stderr: stderr.output()}
+	r := result{Stdout: stdout.output(), Stderr: stderr.output(), Note: ptr.Deref(note.Load(), "")}
 	switch {
 	case errors.Is(err, errTimedOut):
 		r.Reason = "TimedOut"

@@ -65,7 +65,6 @@ func (s *server) newMCPServer(shutdown context.Context) *mcp.Server {
 	addTool(shutdown, m, s.createWorkspace, "create_workspace", additive, fmt.Sprintf("Create a workspace with an empty directory /workspace. It expires after %v without use.", s.expireAfter))
 	addTool(shutdown, m, s.runCommand, "run_command", arbitrary, "Run a command in a new container, and wait until it exits. It can write only to /workspace, /tmp and HOME (/home/agent), which persist. "+
 		"When the command exits, everything that it has started in the background is killed, so use start_process for a server. "+
-		"Two wrapper shells have the command in their arguments and share its process group, so ps and pkill -f also match them, kill 0 can signal twice, and kill -- -$$ fails; signal a process by its ID or exact name. "+
 		"A missing program gives the exit code 127. "+
 		"Of a long output, the result has the beginning and the end. The allowed images are "+strings.Join(s.images, ", ")+". The first is the default.")
 	addTool(shutdown, m, s.startProcess, "start_process", arbitrary, "Start a background process, such as a server or a database, in a new container. It has the same images and directories as run_command. "+

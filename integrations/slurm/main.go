@@ -41,6 +41,9 @@ func main() {
 		fmt.Fprintln(os.Stderr, "slurm-dynamic:", err)
 		os.Exit(exitFailure)
 	}
+	if result.Warning != "" {
+		fmt.Fprintln(os.Stderr, "slurm-dynamic: warning:", result.Warning)
+	}
 	if result.Reason == "OOMKilled" {
 		fmt.Fprintln(os.Stderr, "slurm-dynamic: the task exceeded its memory limit (OOMKilled): increase --mem")
 	}

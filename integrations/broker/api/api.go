@@ -37,8 +37,9 @@ type Request struct {
 	CPU    string `json:"cpu,omitempty"`
 	Memory string `json:"memory,omitempty"`
 	// Attach makes the broker first send one byte with pipes to the container's stdin, stdout and
-	// stderr. The image then needs a shell, and a restart of the kubelet or of the API server fails
-	// the request. The Result follows the output, so read or close the pipes.
+	// stderr. A restart of the kubelet or of the API server then fails the request, and on a node
+	// without kubelet-hold, the image needs a shell. The Result follows the output, so read or close
+	// the pipes.
 	Attach bool `json:"attach,omitempty"`
 }
 
@@ -49,6 +50,8 @@ type Result struct {
 	ExitCode int    `json:"exitCode"`
 	// Reason is the reason from the container's status, such as OOMKilled, or else ReasonNotStarted.
 	Reason string `json:"reason,omitempty"`
+	// Warning is set if the end of the output may be missing. Show it to the user.
+	Warning string `json:"warning,omitempty"`
 }
 
 // ReasonNotStarted means that the container was added, but the kubelet could not start it.

@@ -66,14 +66,20 @@ const (
 	maxNameLength = 1024
 )
 
-// ValidateCommand returns an error if the command is empty, has more than 10,000 elements, or could
-// harm the node.
+// holdPath is the first word that makes the kubelet hold a command. Only Run may add it, because
+// the command would otherwise wait for a release that nobody sends.
+const holdPath = "/dev/kubelet-hold"
+
+// ValidateCommand returns an error if the command is empty, has more than 10,000 elements, begins
+// with /dev/kubelet-hold, or could harm the node.
 func ValidateCommand(command []string) error {
 	switch {
 	case len(command) == 0 || len(command) > maxArguments:
 		return fmt.Errorf("command: must have between 1 and %d elements", maxArguments)
 	case len(command[0]) > maxNameLength:
 		return fmt.Errorf("command: the path is too long; use at most %d bytes", maxNameLength)
+	case command[0] == holdPath:
+		return fmt.Errorf("command: %s is reserved; begin with the program to run", holdPath)
 	case strings.ContainsRune(strings.Join(command, ""), 0):
 		return errors.New("command: must not contain a NUL character")
 	}
