@@ -79,7 +79,7 @@ func (f *fixture) hostFiles(names ...string) map[string][]byte {
 func TestRunNeedsNoShell(t *testing.T) {
 	f, pod := startHeldPod(t)
 	f.expectRun(outcome{stdout: "pause.c v3.10.2-dynamic\n"}, pod, "--image="+framework.Pause, "--", "/pause", "-v")
-	f.expectRun(outcome{stderr: "kubelet-hold: sh: executable file not found in $PATH\n", exitCode: 127}, pod, "--image="+framework.Pause, "--", "sh")
+	f.expectPlugin(127, `cannot run "sh": executable file not found`, "run", pod.Name, "--image="+framework.Pause, "--", "sh")
 
 	files := map[string][]byte{"/busybox/sh": f.hostFiles("busybox")["/bin/busybox"]}
 	image := startRegistry(f, "").pushFiles("debug", files, map[string]any{"Env": []string{"PATH=/busybox"}})
@@ -106,7 +106,7 @@ func TestRunNamesAnImageForAnotherProcessor(t *testing.T) {
 	// No emulator is registered for this machine, whose number is at offset 18 of the header.
 	binary.NativeEndian.PutUint16(foreign[18:], uint16(elf.EM_VAX))
 	image := startRegistry(f, "").pushFiles("foreign", map[string][]byte{"/bin/sh": foreign, "/bin/true": foreign}, nil)
-	f.expectPlugin(126, "/bin/true: exec format error", "run", pod.Name, "--image="+image, "--", "true")
+	f.expectPlugin(126, `"/bin/true": exec format error`, "run", pod.Name, "--image="+image, "--", "true")
 }
 
 // terminalSession is "kubectl dynamic run" on a terminal.
