@@ -118,7 +118,7 @@ type terminalSession struct {
 }
 
 func (f *fixture) startTerminal(pod *v1.Pod, args ...string) terminalSession {
-	command := f.Command("kubectl-dynamic", append([]string{"run", pod.Name, "w", "-it", "--quiet"}, args...)...)
+	command := f.Command("kubectl-dynamic", append([]string{"run", pod.Name, "-it", "--quiet"}, args...)...)
 	terminal, err := pty.StartWithSize(command, &pty.Winsize{Rows: 24, Cols: 200})
 	f.Must(err)
 	f.T.Cleanup(func() { _ = terminal.Close() })

@@ -19,6 +19,7 @@ package e2e
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
@@ -141,11 +142,17 @@ func TestPolicySeesTheCommand(t *testing.T) {
 }
 
 func TestHeldCommandNeedsNoPrivileges(t *testing.T) {
-	const definition = `securityContext: {runAsNonRoot: true, runAsUser: 1234, readOnlyRootFilesystem: true, allowPrivilegeEscalation: false,
-  capabilities: {drop: [ALL]}, seccompProfile: {type: RuntimeDefault}}`
+	securityContext := &v1.SecurityContext{
+		RunAsNonRoot: new(true), RunAsUser: new(int64(1234)), ReadOnlyRootFilesystem: new(true), AllowPrivilegeEscalation: new(false),
+		Capabilities: &v1.Capabilities{Drop: []v1.Capability{"ALL"}}, SeccompProfile: &v1.SeccompProfile{Type: v1.SeccompProfileTypeRuntimeDefault},
+	}
 	f, pod := startHeldPod(t, func(pod *v1.Pod) {
+		pod.Spec.Containers[0].SecurityContext = securityContext
 		pod.Spec.Containers[0].Resources.Requests = v1.ResourceList{v1.ResourceMemory: resource.MustParse("16Mi")}
 	})
+	data, err := json.Marshal(map[string]any{"securityContext": securityContext})
+	f.Must(err)
+	definition := string(data)
 	f.kubectl("label", "--overwrite", "namespace", f.Namespace, "pod-security.kubernetes.io/enforce=restricted")
 	run := []string{"run", pod.Name, imageFlag, "--timeout=" + framework.Timeout.String(), "--limits=memory=16Mi", "-f", "-", "--"}
 	if stdout, stderr, exitCode := f.plugin(definition, append(run, "id", "-u")...); stdout != "1234\n" || exitCode != 0 {
