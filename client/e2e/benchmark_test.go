@@ -229,7 +229,7 @@ func (p benchmarkPod) execWithKubectl(command []string, stdout io.Writer) error 
 }
 
 func (p benchmarkPod) runWithLibrary(command []string, stdout io.Writer) error {
-	pod := &v1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: p.Namespace, Name: p.Name}}
+	pod := &v1.Pod{Namespace: p.Namespace, Name: p.Name}
 	container := v1.Container{Image: framework.Busybox, Command: command}
 	_, err := p.client.Run(p.f.T.Context(), pod, dynamiccontainers.Command{Container: container, Stdout: stdout, Stderr: io.Discard})
 	return err

@@ -99,10 +99,9 @@ type admissionRules = []admissionv1.NamedRuleWithOperations
 
 // admissionRule returns one rule. The name "self" stands for the pod of the test case.
 func admissionRule(operation admissionv1.OperationType, resource string, names ...string) admissionRules {
-	return admissionRules{{ResourceNames: names, RuleWithOperations: admissionv1.RuleWithOperations{
+	return admissionRules{{ResourceNames: names,
 		Operations: []admissionv1.OperationType{operation},
-		Rule:       admissionv1.Rule{APIGroups: []string{""}, APIVersions: []string{"v1"}, Resources: []string{resource}},
-	}}}
+		APIGroups:  []string{""}, APIVersions: []string{"v1"}, Resources: []string{resource}}}
 }
 
 type admissionCase struct {
@@ -208,7 +207,7 @@ func createInterceptor(f *fixture, kind, podName string, tc admissionCase, failu
 	}
 	webhook := admissionv1.ValidatingWebhook{
 		Name: "check.example.com", NamespaceSelector: namespaces, ObjectSelector: pods, FailurePolicy: &failurePolicy,
-		ClientConfig: admissionv1.WebhookClientConfig{URL: ptr.To("https://127.0.0.1:1")},
+		ClientConfig: admissionv1.WebhookClientConfig{URL: new("https://127.0.0.1:1")},
 		SideEffects:  ptr.To(admissionv1.SideEffectClassNone), AdmissionReviewVersions: []string{"v1"},
 	}
 	for _, rule := range tc.rules {

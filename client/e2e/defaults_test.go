@@ -73,7 +73,7 @@ func TestAddKeepsThePodInService(t *testing.T) {
 	f.requireExemptions()
 	pod := f.serveOneReplica(v1.Container{
 		Name: "main", Image: agnhost, Args: []string{"netexec", "--http-port=8080", "--udp-port=-1"},
-		ReadinessProbe: &v1.Probe{PeriodSeconds: 1, TimeoutSeconds: 30, ProbeHandler: v1.ProbeHandler{TCPSocket: &v1.TCPSocketAction{Port: intstr.FromInt32(8080)}}},
+		ReadinessProbe: &v1.Probe{PeriodSeconds: 1, TimeoutSeconds: 30, TCPSocket: &v1.TCPSocketAction{Port: intstr.FromInt32(8080)}},
 	})
 	defer startLoad(f, "web", 1).expectNoFailure(1)
 

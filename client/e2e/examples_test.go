@@ -46,15 +46,14 @@ import (
 var workMount = v1.VolumeMount{Name: "work", MountPath: "/work"}
 
 func step(name, script string) steps.Step {
-	return steps.Step{Container: v1.Container{
-		Name: name, Image: framework.Busybox, Command: []string{"sh", "-c", script}, WorkingDir: workMount.MountPath, VolumeMounts: []v1.VolumeMount{workMount},
-	}}
+	return steps.Step{
+		Name: name, Image: framework.Busybox, Command: []string{"sh", "-c", script}, WorkingDir: workMount.MountPath, VolumeMounts: []v1.VolumeMount{workMount}}
 }
 
 // newRunner returns a runner for a new pod, and the results that the runner has reported.
 func newRunner(f *fixture, groups ...[]steps.Step) (*steps.Runner, *[]steps.Result) {
 	pod := framework.NewPod("idle")
-	pod.Spec.Volumes = []v1.Volume{{Name: workMount.Name, VolumeSource: v1.VolumeSource{EmptyDir: &v1.EmptyDirVolumeSource{}}}}
+	pod.Spec.Volumes = []v1.Volume{{Name: workMount.Name, EmptyDir: &v1.EmptyDirVolumeSource{}}}
 	pod.Spec.Containers[0].VolumeMounts = []v1.VolumeMount{workMount}
 	var results []steps.Result
 	report := func(result steps.Result) { results = append(results, result) }
@@ -113,7 +112,7 @@ var idle = labels.Set{warmpool.Label: warmpool.Idle}
 // newPool creates a Deployment with the given selector, and waits for its pods.
 func newPool(f *fixture, size int, selector labels.Set) *warmpool.Pool {
 	_, err := f.Client.AppsV1().Deployments(f.Namespace).Create(f.T.Context(), &appsv1.Deployment{
-		ObjectMeta: metav1.ObjectMeta{Name: "warm"},
+		Name: "warm",
 		Spec: appsv1.DeploymentSpec{
 			Replicas: new(int32(size)),
 			Selector: &metav1.LabelSelector{MatchLabels: selector},

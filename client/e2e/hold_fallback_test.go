@@ -51,7 +51,7 @@ func rejectHoldWord(w http.ResponseWriter, r *http.Request, server *httputil.Rev
 			w.Header().Set("Content-Type", "application/json")
 			w.WriteHeader(http.StatusForbidden)
 			_ = json.NewEncoder(w).Encode(metav1.Status{
-				TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Status"}, Status: metav1.StatusFailure, Code: http.StatusForbidden,
+				APIVersion: "v1", Kind: "Status", Status: metav1.StatusFailure, Code: http.StatusForbidden,
 				Details: &metav1.StatusDetails{Causes: []metav1.StatusCause{{Type: "HeldCommandsUnavailable"}}},
 			})
 			return

@@ -33,7 +33,7 @@ import (
 // startJob starts the Job work, which counts container restarts, and returns its pod.
 func (f *fixture) startJob(spec v1.PodSpec) (pod *v1.Pod) {
 	f.T.Helper()
-	job := &batchv1.Job{ObjectMeta: metav1.ObjectMeta{Name: "work"}, Spec: batchv1.JobSpec{BackoffLimit: new(int32(1))}}
+	job := &batchv1.Job{Name: "work", Spec: batchv1.JobSpec{BackoffLimit: new(int32(1))}}
 	job.Spec.Template.Spec = spec
 	job.Spec.Template.Spec.RestartPolicy = v1.RestartPolicyOnFailure
 	_, err := f.Client.BatchV1().Jobs(f.Namespace).Create(f.T.Context(), job, metav1.CreateOptions{})

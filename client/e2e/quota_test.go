@@ -37,7 +37,7 @@ func (f *fixture) startUnderQuota(containers ...string) *v1.Pod {
 	pod := framework.NewPod(containers...)
 	pod.Spec.TerminationGracePeriodSeconds = new(int64(30))
 	// Unlike /dev/shm, this volume can hold more than the limit of one container.
-	pod.Spec.Volumes = []v1.Volume{{Name: "memory", VolumeSource: v1.VolumeSource{EmptyDir: &v1.EmptyDirVolumeSource{Medium: v1.StorageMediumMemory}}}}
+	pod.Spec.Volumes = []v1.Volume{{Name: "memory", EmptyDir: &v1.EmptyDirVolumeSource{Medium: v1.StorageMediumMemory}}}
 	for i := range pod.Spec.Containers {
 		pod.Spec.Containers[i].VolumeMounts = []v1.VolumeMount{{Name: "memory", MountPath: "/memory"}}
 		pod.Spec.Containers[i].Resources.Limits = v1.ResourceList{v1.ResourceMemory: resource.MustParse("64Mi")}

@@ -112,7 +112,7 @@ func processCases() (cases []runCase) {
 			cases = append(cases, runCase{name: fmt.Sprintf("process/%s, sharePIDs=%t", name, share), command: command, sharePIDs: share})
 		}
 	}
-	for _, name := range strings.Fields("HUP INT ABRT KILL USR1 SEGV PIPE ALRM TERM") {
+	for name := range strings.FieldsSeq("HUP INT ABRT KILL USR1 SEGV PIPE ALRM TERM") {
 		add("killed by "+name, script("echo a; kill -%s $$; echo b", name)...)
 		add("handles "+name, script("trap 'echo handled; exit 3' %[1]s; kill -%[1]s $$; echo b", name)...)
 	}
@@ -130,7 +130,7 @@ func processCases() (cases []runCase) {
 }
 
 func environmentCases() (cases []runCase) {
-	for _, name := range strings.Fields("A log.level a-b 1st PWD OLDPWD SHLVL _ _line _fifo IFS PS1 PPID RANDOM LC_ALL") {
+	for name := range strings.FieldsSeq("A log.level a-b 1st PWD OLDPWD SHLVL _ _line _fifo IFS PS1 PPID RANDOM LC_ALL") {
 		// Short runs cover a name that a shell cannot have, and one that a shell sets.
 		isSampledName := name == "log.level" || name == "PWD"
 		for kind, value := range map[string]string{"empty": "", "hostile": "a 'b' \"c\" #\\ $(id) $$ `id` * é\n\n", "large": strings.Repeat("a'#\n", 20e3)} {
@@ -317,7 +317,7 @@ func (c runCase) throughRun(f *fixture, pod *v1.Pod) outcome {
 }
 
 func (c runCase) createConfigMap(f *fixture) (name string) {
-	configMap, err := f.Client.CoreV1().ConfigMaps(f.Namespace).Create(f.T.Context(), &v1.ConfigMap{ObjectMeta: metav1.ObjectMeta{GenerateName: "env-"}, Data: c.env}, metav1.CreateOptions{})
+	configMap, err := f.Client.CoreV1().ConfigMaps(f.Namespace).Create(f.T.Context(), &v1.ConfigMap{GenerateName: "env-", Data: c.env}, metav1.CreateOptions{})
 	f.Must(err)
 	return configMap.Name
 }
@@ -335,7 +335,7 @@ func (c runCase) throughLibrary(f *fixture, pod *v1.Pod) outcome {
 		cmd.Stdin = bytes.NewReader(c.stdin)
 	}
 	if c.envFrom {
-		cmd.Container.EnvFrom = []v1.EnvFromSource{{ConfigMapRef: &v1.ConfigMapEnvSource{LocalObjectReference: v1.LocalObjectReference{Name: c.createConfigMap(f)}}}}
+		cmd.Container.EnvFrom = []v1.EnvFromSource{{ConfigMapRef: &v1.ConfigMapEnvSource{Name: c.createConfigMap(f)}}}
 	} else {
 		for name, value := range c.env {
 			cmd.Container.Env = append(cmd.Container.Env, v1.EnvVar{Name: name, Value: value})
@@ -348,7 +348,7 @@ func (c runCase) throughLibrary(f *fixture, pod *v1.Pod) outcome {
 	if c.proxy != nil {
 		config.Host, config.ServerName = "https://"+c.proxy.start(f), "kubernetes"
 	}
-	exit, err := dynamiccontainers.NewForConfigOrDie(config).Run(f.T.Context(), &v1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: pod.Namespace, Name: pod.Name}}, cmd)
+	exit, err := dynamiccontainers.NewForConfigOrDie(config).Run(f.T.Context(), &v1.Pod{Namespace: pod.Namespace, Name: pod.Name}, cmd)
 	if exit == nil {
 		return outcome{stderr: fmt.Sprint("error: ", err), exitCode: 125}
 	}

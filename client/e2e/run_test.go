@@ -154,7 +154,7 @@ func TestRunIsStoppedFromOutside(t *testing.T) {
 			return f.Pods.Delete(f.T.Context(), pod.Name, metav1.DeleteOptions{})
 		},
 		"eviction": func(f *fixture, pod *v1.Pod) error {
-			return f.Pods.EvictV1(f.T.Context(), &policyv1.Eviction{ObjectMeta: metav1.ObjectMeta{Name: pod.Name}})
+			return f.Pods.EvictV1(f.T.Context(), &policyv1.Eviction{Name: pod.Name})
 		},
 		"storage limit": func(f *fixture, pod *v1.Pod) error {
 			return f.Command("kubectl", "exec", pod.Name, "--container=main", "--", "sh", "-c", "head -c 3000000 /dev/zero >/proc/1/fd/1").Run()
@@ -242,7 +242,7 @@ func TestSwapVerifiesWithoutOldContainer(t *testing.T) {
 			pod := framework.NewPod("old")
 			probe := []string{"wget", "-qO-", "127.0.0.1:8080"}
 			pod.Spec.Containers[0].Command = serve
-			pod.Spec.Containers[0].ReadinessProbe = &v1.Probe{PeriodSeconds: 2, TimeoutSeconds: 2, FailureThreshold: 4, ProbeHandler: v1.ProbeHandler{Exec: &v1.ExecAction{Command: probe}}}
+			pod.Spec.Containers[0].ReadinessProbe = &v1.Probe{PeriodSeconds: 2, TimeoutSeconds: 2, FailureThreshold: 4, Exec: &v1.ExecAction{Command: probe}}
 			pod = f.Start(pod)
 			_, stderr, exitCode := f.plugin("", append([]string{"swap", pod.Name, "old", "new", "--min-ready=1s"}, tc.args...)...)
 			if names := framework.ContainerNames(f.Get(pod)); (exitCode == 0) != (tc.wantName == "new") || len(names) != 1 || !strings.HasPrefix(names[0], tc.wantName) {

@@ -79,7 +79,7 @@ func TestPullSecretThatIsCreatedLater(t *testing.T) {
 
 	host, _, _ := strings.Cut(image, "/")
 	_, err := f.Client.CoreV1().Secrets(f.Namespace).Create(t.Context(), &v1.Secret{
-		ObjectMeta: metav1.ObjectMeta{Name: "registry"},
+		Name:       "registry",
 		Type:       v1.SecretTypeDockerConfigJson,
 		StringData: map[string]string{v1.DockerConfigJsonKey: fmt.Sprintf(`{"auths": {%q: {"username": "user", "password": "password"}}}`, host)},
 	}, metav1.CreateOptions{})

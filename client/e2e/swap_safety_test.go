@@ -44,7 +44,7 @@ func server(name string, stopSeconds int) v1.Container {
 }
 
 func execProbe(command ...string) *v1.Probe {
-	return &v1.Probe{PeriodSeconds: 1, TimeoutSeconds: 2, FailureThreshold: 2, ProbeHandler: v1.ProbeHandler{Exec: &v1.ExecAction{Command: command}}}
+	return &v1.Probe{PeriodSeconds: 1, TimeoutSeconds: 2, FailureThreshold: 2, Exec: &v1.ExecAction{Command: command}}
 }
 
 // shortened returns the first value in a short run, and the second one otherwise.
@@ -111,7 +111,7 @@ func TestSwapKeepsTheOtherReplicaFromBeingEvicted(t *testing.T) {
 			pods := f.deploy(2, template, nil)
 			f.kubectl("create", "poddisruptionbudget", "web", "--selector=app=web", "--min-available=1")
 			evictOther := func() error {
-				eviction := &policyv1.Eviction{ObjectMeta: metav1.ObjectMeta{Name: pods[1].Name}, DeleteOptions: &metav1.DeleteOptions{DryRun: []string{metav1.DryRunAll}}}
+				eviction := &policyv1.Eviction{Name: pods[1].Name, DeleteOptions: &metav1.DeleteOptions{DryRun: []string{metav1.DryRunAll}}}
 				return f.Client.CoreV1().RESTClient().Post().Namespace(f.Namespace).Resource("pods").Name(pods[1].Name).SubResource("eviction").
 					Body(eviction).MaxRetries(0).Do(t.Context()).Error()
 			}
@@ -147,7 +147,7 @@ func TestSwapWaitsForThePort(t *testing.T) {
 				pod = f.Start(pod)
 			} else {
 				_, err := f.Client.BatchV1().Jobs(f.Namespace).Create(t.Context(), &batchv1.Job{
-					ObjectMeta: metav1.ObjectMeta{Name: "job"}, Spec: batchv1.JobSpec{Template: v1.PodTemplateSpec{Spec: pod.Spec}},
+					Name: "job", Spec: batchv1.JobSpec{Template: v1.PodTemplateSpec{Spec: pod.Spec}},
 				}, metav1.CreateOptions{})
 				f.Must(err)
 				f.kubectl("wait", "--for=jsonpath={.status.ready}=1", "job/job", "--timeout=3m")

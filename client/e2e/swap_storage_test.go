@@ -47,7 +47,7 @@ spec: {accessModes: [ReadWriteOncePod], resources: {requests: {storage: 1Mi}}, s
 	defer f.kubectl("delete", "persistentvolume", f.Namespace, "--wait=false")
 	pod := framework.NewPod("main", "v1")
 	pod.Spec.TerminationGracePeriodSeconds = new(int64(30))
-	pod.Spec.Volumes = []v1.Volume{{Name: "data", VolumeSource: v1.VolumeSource{PersistentVolumeClaim: &v1.PersistentVolumeClaimVolumeSource{ClaimName: "data"}}}}
+	pod.Spec.Volumes = []v1.Volume{{Name: "data", PersistentVolumeClaim: &v1.PersistentVolumeClaimVolumeSource{ClaimName: "data"}}}
 	writer := &pod.Spec.Containers[1]
 	writer.VolumeMounts = []v1.VolumeMount{{Name: "data", MountPath: "/data"}}
 	writer.Command = script("mkdir /data/lock 2>/dev/null && echo alone || echo second; trap 'sleep 2; rmdir /data/lock; exit 0' TERM; sleep 3600 & wait")

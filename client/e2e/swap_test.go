@@ -40,7 +40,7 @@ func TestSwapWorkloads(t *testing.T) {
 	meta := metav1.ObjectMeta{Name: "web"}
 	labels := map[string]string{"app": "web"}
 	selector := &metav1.LabelSelector{MatchLabels: labels}
-	template := v1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: labels}, Spec: framework.NewPod("main", "old").Spec}
+	template := v1.PodTemplateSpec{Labels: labels, Spec: framework.NewPod("main", "old").Spec}
 	for kind, create := range map[string]func(f *fixture) (any, error){
 		"deployment": func(f *fixture) (any, error) {
 			return f.Client.AppsV1().Deployments(f.Namespace).Create(f.T.Context(), &appsv1.Deployment{ObjectMeta: meta, Spec: appsv1.DeploymentSpec{Replicas: new(int32(2)), Selector: selector, Template: template}}, metav1.CreateOptions{})
@@ -83,7 +83,7 @@ func TestSwapFindsThePodsOfAnAdoptedReplicaSet(t *testing.T) {
 	f := newFixture(t)
 	labels, template := map[string]string{"app": "web"}, framework.NewPod("main", "old")
 	_, err := f.Client.AppsV1().ReplicaSets(f.Namespace).Create(t.Context(), &appsv1.ReplicaSet{
-		ObjectMeta: metav1.ObjectMeta{Name: "legacy", Labels: labels},
+		Name: "legacy", Labels: labels,
 		Spec: appsv1.ReplicaSetSpec{
 			Selector: &metav1.LabelSelector{MatchLabels: labels},
 			Template: v1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: labels}, Spec: template.Spec},
@@ -297,7 +297,7 @@ func (f *fixture) apply(manifest string) {
 func (f *fixture) deploy(replicas int32, pod *v1.Pod, modify func(*appsv1.DeploymentSpec)) []v1.Pod {
 	f.T.Helper()
 	labels := map[string]string{"app": "web"}
-	deployment := &appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Name: "web"}, Spec: appsv1.DeploymentSpec{
+	deployment := &appsv1.Deployment{Name: "web", Spec: appsv1.DeploymentSpec{
 		Replicas: &replicas, Selector: &metav1.LabelSelector{MatchLabels: labels},
 		Template: v1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: labels}, Spec: pod.Spec},
 	}}

@@ -136,7 +136,7 @@ func TestLargeOutputDoesNotEvictThePod(t *testing.T) {
 
 // startStrictJob starts a Job that any nonzero exit code fails. finish makes its container succeed.
 func (f *fixture) startStrictJob(initContainers ...v1.Container) (pod *v1.Pod, finish, expectOneSuccess func()) {
-	job := &batchv1.Job{ObjectMeta: metav1.ObjectMeta{Name: "work"}}
+	job := &batchv1.Job{Name: "work"}
 	job.Spec.PodFailurePolicy = &batchv1.PodFailurePolicy{Rules: []batchv1.PodFailurePolicyRule{{
 		Action:      batchv1.PodFailurePolicyActionFailJob,
 		OnExitCodes: &batchv1.PodFailurePolicyOnExitCodesRequirement{Operator: batchv1.PodFailurePolicyOnExitCodesOpNotIn, Values: []int32{0}},

@@ -32,7 +32,7 @@ import (
 
 // createSecret creates a Secret whose only key and value are its name.
 func (f *fixture) createSecret(name string) {
-	secret := &v1.Secret{ObjectMeta: metav1.ObjectMeta{Name: name}, StringData: map[string]string{name: name}}
+	secret := &v1.Secret{Name: name, StringData: map[string]string{name: name}}
 	_, err := f.Client.CoreV1().Secrets(f.Namespace).Create(f.T.Context(), secret, metav1.CreateOptions{})
 	f.Must(err)
 }

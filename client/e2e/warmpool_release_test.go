@@ -44,7 +44,7 @@ func TestWarmPoolReleaseLeavesNothing(t *testing.T) {
 		Name: "service", Image: framework.Busybox, Command: []string{"sh", "-c", "echo private >/data/index.html; exec httpd -f -p 8080 -h /data"},
 		VolumeMounts: []v1.VolumeMount{{Name: "data", MountPath: "/data"}},
 	}
-	data := v1.Volume{Name: "data", VolumeSource: v1.VolumeSource{EmptyDir: &v1.EmptyDirVolumeSource{}}}
+	data := v1.Volume{Name: "data", EmptyDir: &v1.EmptyDirVolumeSource{}}
 	_, err = client.WithVolumes(data).Add(t.Context(), pod, service)
 	f.Must(err)
 	_, err = client.Run(t.Context(), pod, dynamiccontainers.Command{Retain: true, Container: v1.Container{

@@ -28,7 +28,6 @@ import (
 	"github.com/distribution/reference"
 	v1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/rand"
-	"k8s.io/utils/ptr"
 
 	"dynamic-containers/integrations/broker/api"
 	"dynamic-containers/integrations/internal/untrusted"
@@ -99,9 +98,9 @@ func (p *policy) newContainer(pod *v1.Pod, request *api.Request, user *syscall.U
 			Requests: v1.ResourceList{v1.ResourceCPU: {}, v1.ResourceMemory: {}},
 		},
 		SecurityContext: &v1.SecurityContext{
-			RunAsUser:                ptr.To(int64(user.Uid)),
-			RunAsGroup:               ptr.To(int64(user.Gid)),
-			AllowPrivilegeEscalation: ptr.To(false),
+			RunAsUser:                new(int64(user.Uid)),
+			RunAsGroup:               new(int64(user.Gid)),
+			AllowPrivilegeEscalation: new(false),
 			Capabilities:             &v1.Capabilities{Drop: []v1.Capability{"ALL"}},
 		},
 	}

@@ -154,7 +154,7 @@ func (a *agent) call(tool string, args arguments) toolResult {
 func (a *agent) createWorkspace() (string, *v1.Pod) {
 	id := a.call("create_workspace", arguments{}).Workspace
 	name, _, _ := strings.Cut(id, "/")
-	return id, a.Get(&v1.Pod{ObjectMeta: metav1.ObjectMeta{Name: name}})
+	return id, a.Get(&v1.Pod{Name: name})
 }
 
 func shell(workspace, script string) arguments {

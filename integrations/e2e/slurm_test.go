@@ -62,7 +62,7 @@ func TestSlurm(t *testing.T) {
 	}
 	f := framework.New(t)
 	(&slurm{Fixture: f}).mustRun(f.Command("kubectl", "apply", "--filename=../broker/rbac.yaml,../slurm/slurm.yaml"))
-	pod := &v1.Pod{ObjectMeta: metav1.ObjectMeta{Name: "slurm"}}
+	pod := &v1.Pod{Name: "slurm"}
 	f.Eventually("Slurm to become ready", func() bool { pod = f.Get(pod); return framework.IsReady(pod) })
 
 	for _, test := range []struct {

@@ -36,8 +36,8 @@ func TestWorkspacesAreLimited(t *testing.T) {
 	s := &server{client: dynamiccontainers.Client{Pods: fake.NewClientset().CoreV1()}, namespace: "ns", expireAfter: time.Minute, maxWorkspaces: limit}
 	for i := range calls {
 		pod := &v1.Pod{
-			ObjectMeta: metav1.ObjectMeta{Name: fmt.Sprint("pod-", i), Labels: map[string]string{label: idle}, CreationTimestamp: metav1.Now()},
-			Status:     v1.PodStatus{Conditions: []v1.PodCondition{{Type: v1.PodReady, Status: v1.ConditionTrue}}},
+			Name: fmt.Sprint("pod-", i), Labels: map[string]string{label: idle}, CreationTimestamp: metav1.Now(),
+			Status: v1.PodStatus{Conditions: []v1.PodCondition{{Type: v1.PodReady, Status: v1.ConditionTrue}}},
 		}
 		if _, err := s.pods().Create(t.Context(), pod, metav1.CreateOptions{}); err != nil {
 			t.Fatal(err)

@@ -75,9 +75,8 @@ func New(t testing.TB) *Fixture {
 	f.Config = config
 	f.Client, err = kubernetes.NewForConfig(config)
 	f.Must(err)
-	namespace, err := f.Client.CoreV1().Namespaces().Create(t.Context(), &v1.Namespace{ObjectMeta: metav1.ObjectMeta{
-		GenerateName: "client-", Labels: map[string]string{"pod-security.kubernetes.io/enforce": "baseline"},
-	}}, metav1.CreateOptions{})
+	namespace, err := f.Client.CoreV1().Namespaces().Create(t.Context(), &v1.Namespace{
+		GenerateName: "client-", Labels: map[string]string{"pod-security.kubernetes.io/enforce": "baseline"}}, metav1.CreateOptions{})
 	f.Must(err)
 	f.Namespace, f.Pods = namespace.Name, f.Client.CoreV1().Pods(namespace.Name)
 	t.Cleanup(func() {
@@ -182,7 +181,7 @@ func Sleeper(name string) v1.Container {
 
 // NewPod returns a pod with a generated name, and a Sleeper for each of the names.
 func NewPod(containers ...string) *v1.Pod {
-	pod := &v1.Pod{ObjectMeta: metav1.ObjectMeta{GenerateName: "pod-"}, Spec: v1.PodSpec{TerminationGracePeriodSeconds: new(int64(1))}}
+	pod := &v1.Pod{GenerateName: "pod-", Spec: v1.PodSpec{TerminationGracePeriodSeconds: new(int64(1))}}
 	for _, name := range containers {
 		pod.Spec.Containers = append(pod.Spec.Containers, Sleeper(name))
 	}

@@ -20,7 +20,6 @@ import (
 	"testing"
 
 	rbacv1 "k8s.io/api/rbac/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes/fake"
 )
 
@@ -46,11 +45,11 @@ func TestCheckAccessRules(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			client := fake.NewSimpleClientset(
-				&rbacv1.ClusterRole{ObjectMeta: metav1.ObjectMeta{Name: "r"}, Rules: tc.rules},
+				&rbacv1.ClusterRole{Name: "r", Rules: tc.rules},
 				&rbacv1.ClusterRoleBinding{
-					ObjectMeta: metav1.ObjectMeta{Name: "b"},
-					RoleRef:    rbacv1.RoleRef{Kind: "ClusterRole", Name: "r"},
-					Subjects:   []rbacv1.Subject{{Kind: "User", Name: "jane"}},
+					Name:     "b",
+					RoleRef:  rbacv1.RoleRef{Kind: "ClusterRole", Name: "r"},
+					Subjects: []rbacv1.Subject{{Kind: "User", Name: "jane"}},
 				})
 			expectResults(t, tc.want, checkAccess(t.Context(), client))
 		})
@@ -60,15 +59,15 @@ func TestCheckAccessRules(t *testing.T) {
 func TestCheckAccessRoleBindings(t *testing.T) {
 	binding := func(namespace, kind, role string) *rbacv1.RoleBinding {
 		return &rbacv1.RoleBinding{
-			ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: "b"},
-			RoleRef:    rbacv1.RoleRef{Kind: kind, Name: role},
-			Subjects:   []rbacv1.Subject{{Kind: "ServiceAccount", Name: "sa"}},
+			Namespace: namespace, Name: "b",
+			RoleRef:  rbacv1.RoleRef{Kind: kind, Name: role},
+			Subjects: []rbacv1.Subject{{Kind: "ServiceAccount", Name: "sa"}},
 		}
 	}
 	rules := policyRules("patch", "", "pods/dynamic")
 	client := fake.NewSimpleClientset(
-		&rbacv1.ClusterRole{ObjectMeta: metav1.ObjectMeta{Name: "global"}, Rules: rules},
-		&rbacv1.Role{ObjectMeta: metav1.ObjectMeta{Namespace: "a", Name: "local"}, Rules: rules},
+		&rbacv1.ClusterRole{Name: "global", Rules: rules},
+		&rbacv1.Role{Namespace: "a", Name: "local", Rules: rules},
 		binding("a", "Role", "local"),
 		binding("b", "ClusterRole", "global"),
 		// These bindings refer to Roles that do not exist in their namespaces.

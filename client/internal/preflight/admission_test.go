@@ -33,10 +33,9 @@ const (
 )
 
 func rule(resource string, names ...string) v1.NamedRuleWithOperations {
-	return v1.NamedRuleWithOperations{ResourceNames: names, RuleWithOperations: v1.RuleWithOperations{
+	return v1.NamedRuleWithOperations{ResourceNames: names,
 		Operations: []v1.OperationType{v1.Update},
-		Rule:       v1.Rule{APIGroups: []string{""}, APIVersions: []string{"v1"}, Resources: []string{resource}},
-	}}
+		APIGroups:  []string{""}, APIVersions: []string{"v1"}, Resources: []string{resource}}
 }
 
 func including(rules ...v1.NamedRuleWithOperations) *v1.MatchResources {
@@ -59,14 +58,14 @@ func TestCheckAdmissionReportsEveryInterceptor(t *testing.T) {
 		}},
 		&v1.MutatingWebhookConfiguration{ObjectMeta: meta, Webhooks: []v1.MutatingWebhook{{Name: "c", Rules: rules}}},
 		&v1.ValidatingAdmissionPolicy{ObjectMeta: meta, Spec: v1.ValidatingAdmissionPolicySpec{MatchConstraints: constraints}},
-		&v1.ValidatingAdmissionPolicy{ObjectMeta: metav1.ObjectMeta{Name: "unbound"}, Spec: v1.ValidatingAdmissionPolicySpec{MatchConstraints: constraints}},
+		&v1.ValidatingAdmissionPolicy{Name: "unbound", Spec: v1.ValidatingAdmissionPolicySpec{MatchConstraints: constraints}},
 		&v1.ValidatingAdmissionPolicyBinding{ObjectMeta: meta, Spec: v1.ValidatingAdmissionPolicyBindingSpec{
 			PolicyName: "x", MatchResources: &v1.MatchResources{ObjectSelector: selector("binding")},
 		}},
 		&v1.MutatingAdmissionPolicy{ObjectMeta: meta, Spec: v1.MutatingAdmissionPolicySpec{MatchConstraints: including(rule("pods"))}},
 		&v1.MutatingAdmissionPolicyBinding{ObjectMeta: meta, Spec: v1.MutatingAdmissionPolicyBindingSpec{PolicyName: "x"}},
 		// Only a validating policy has this name.
-		&v1.MutatingAdmissionPolicyBinding{ObjectMeta: metav1.ObjectMeta{Name: "dangling"}, Spec: v1.MutatingAdmissionPolicyBindingSpec{PolicyName: "unbound"}},
+		&v1.MutatingAdmissionPolicyBinding{Name: "dangling", Spec: v1.MutatingAdmissionPolicyBindingSpec{PolicyName: "unbound"}},
 	)
 	for mode, message := range map[enforcement]string{
 		failClosed:         blocks,
@@ -112,8 +111,8 @@ func TestCheckAdmissionPolicy(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			results := checkAdmission(t.Context(), fake.NewSimpleClientset(
-				&v1.ValidatingAdmissionPolicy{ObjectMeta: metav1.ObjectMeta{Name: "p"}, Spec: v1.ValidatingAdmissionPolicySpec{MatchConstraints: tc.policy}},
-				&v1.ValidatingAdmissionPolicyBinding{ObjectMeta: metav1.ObjectMeta{Name: "b"}, Spec: v1.ValidatingAdmissionPolicyBindingSpec{PolicyName: "p", MatchResources: tc.binding}},
+				&v1.ValidatingAdmissionPolicy{Name: "p", Spec: v1.ValidatingAdmissionPolicySpec{MatchConstraints: tc.policy}},
+				&v1.ValidatingAdmissionPolicyBinding{Name: "b", Spec: v1.ValidatingAdmissionPolicyBindingSpec{PolicyName: "p", MatchResources: tc.binding}},
 			), failClosed)
 			expectResults(t, []string{tc.want}, results)
 			for _, result := range results {
@@ -135,7 +134,7 @@ func TestCheckAdmissionPolicyEngines(t *testing.T) {
 	rules := func(resource string) []v1.RuleWithOperations {
 		return []v1.RuleWithOperations{rule(resource).RuleWithOperations}
 	}
-	client := fake.NewSimpleClientset(&v1.ValidatingWebhookConfiguration{ObjectMeta: metav1.ObjectMeta{Name: "x"}, Webhooks: []v1.ValidatingWebhook{
+	client := fake.NewSimpleClientset(&v1.ValidatingWebhookConfiguration{Name: "x", Webhooks: []v1.ValidatingWebhook{
 		{Name: "validation.gatekeeper.sh", Rules: rules("pods")},
 		{Name: "validate.kyverno.svc-fail", Rules: rules("pods/*")},
 		{Name: "other", Rules: rules("pods/*")},

@@ -40,7 +40,7 @@ var (
 )
 
 func newPod(name string, options ...podOption) *corev1.Pod {
-	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: name}, Status: corev1.PodStatus{Phase: corev1.PodRunning}}
+	pod := &corev1.Pod{Namespace: "ns", Name: name, Status: corev1.PodStatus{Phase: corev1.PodRunning}}
 	for _, option := range append([]podOption{container("main"), status("main", running)}, options...) {
 		option(pod)
 	}
@@ -76,8 +76,8 @@ func phase(phase corev1.PodPhase) podOption {
 func debugger(target string) podOption {
 	return func(pod *corev1.Pod) {
 		pod.Spec.EphemeralContainers = append(pod.Spec.EphemeralContainers, corev1.EphemeralContainer{
-			EphemeralContainerCommon: corev1.EphemeralContainerCommon{Name: "debug-" + target},
-			TargetContainerName:      target,
+			Name:                "debug-" + target,
+			TargetContainerName: target,
 		})
 	}
 }
@@ -92,9 +92,9 @@ func TestCheckPods(t *testing.T) {
 	initContainer := func(pod *corev1.Pod) { pod.Spec.InitContainers = []corev1.Container{{Name: "init"}} }
 	volumes := func(pod *corev1.Pod) {
 		for _, name := range []string{"regular", "init", "ephemeral", "unmounted"} {
-			pod.Spec.Volumes = append(pod.Spec.Volumes, corev1.Volume{Name: name, VolumeSource: corev1.VolumeSource{EmptyDir: &corev1.EmptyDirVolumeSource{}}})
+			pod.Spec.Volumes = append(pod.Spec.Volumes, corev1.Volume{Name: name, EmptyDir: &corev1.EmptyDirVolumeSource{}})
 		}
-		pod.Spec.Volumes = append(pod.Spec.Volumes, corev1.Volume{Name: "secret", VolumeSource: corev1.VolumeSource{Secret: &corev1.SecretVolumeSource{}}})
+		pod.Spec.Volumes = append(pod.Spec.Volumes, corev1.Volume{Name: "secret", Secret: &corev1.SecretVolumeSource{}})
 		initContainer(pod)
 		debugger("")(pod)
 		pod.Spec.Containers[0].VolumeMounts = []corev1.VolumeMount{{Name: "regular"}}
@@ -175,7 +175,7 @@ func TestCheckPodsPaginates(t *testing.T) {
 			return true, nil, apierrors.NewResourceExpired("expired")
 		}
 		next := options.Continue + "x"
-		return true, &corev1.PodList{ListMeta: metav1.ListMeta{Continue: next}, Items: []corev1.Pod{*newPod(next, container("a"))}}, nil
+		return true, &corev1.PodList{Continue: next, Items: []corev1.Pod{*newPod(next, container("a"))}}, nil
 	})
 	expectResults(t, []string{
 		"Warning|ns/x|containers are not allocated: a",

@@ -138,7 +138,7 @@ func TestCheckAPI(t *testing.T) {
 
 func TestCheckNodes(t *testing.T) {
 	node := func(name string, features ...string) *corev1.Node {
-		return &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name}, Status: corev1.NodeStatus{DeclaredFeatures: features}}
+		return &corev1.Node{Name: name, Status: corev1.NodeStatus{DeclaredFeatures: features}}
 	}
 	for name, tc := range map[string]struct {
 		features []string

@@ -125,7 +125,7 @@ func TestStream(t *testing.T) {
 func testStream(t *testing.T, holder holderCommand, confirmation confirmation) {
 	const value = "=a 'b' \"c\" #\\ $(id) * \xff\n\n"
 	var env []string
-	for _, name := range strings.Fields("-x 1 A BASH_FUNC_f%% IFS OLDPWD PPID PS1 PWD RANDOM SHLVL _ _fifo _hash a.b") {
+	for name := range strings.FieldsSeq("-x 1 A BASH_FUNC_f%% IFS OLDPWD PPID PS1 PWD RANDOM SHLVL _ _fifo _hash a.b") {
 		env = append(env, name+value)
 	}
 	env = append(env, "PS2=", "ZZ=")
