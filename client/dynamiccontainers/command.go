@@ -33,8 +33,9 @@ import (
 // Command is the input of Run. Only Container is required.
 type Command struct {
 	// Container needs an image. Its name defaults to a generated one, and its restart policy to Never.
-	// Its Command and Args override the image's ENTRYPOINT and CMD as in any container. Run sets Stdin,
-	// StdinOnce and TTY, and drops the liveness and startup probes, which would stop the command.
+	// Its Command and Args override the image's ENTRYPOINT and CMD as in any container. Run sets
+	// Stdin, StdinOnce and TTY, and drops the liveness and startup probes, which would stop the
+	// command.
 	Container v1.Container
 
 	// Stdin, Stdout and Stderr are the command's streams. Each can be nil. If all are, Run does not

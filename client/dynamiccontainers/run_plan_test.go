@@ -35,7 +35,7 @@ func TestPlansFor(t *testing.T) {
 		cmd Command
 		// is138 is true for a cluster without kubelet-hold.
 		is138 bool
-		// want has each plan's streams, holder, temporary mode and ending, and the index of each next plan.
+		// want has each plan's streams, holder, temporary mode and ending, and its next plans' indexes.
 		want []string
 	}{
 		"no streams":       {cmd: Command{Streams: StreamsAuto}, want: []string{"none,,logged,discard"}},

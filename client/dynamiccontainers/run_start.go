@@ -60,8 +60,8 @@ func (f *Failure) precedesStart() bool {
 	return true
 }
 
-// isFromRuntime returns true if the runtime has failed to create or start the container. That is how
-// a missing holder appears.
+// isFromRuntime returns true if the runtime has failed to create or start the container. That is
+// how a missing holder appears.
 func (f *Failure) isFromRuntime() bool {
 	return slices.Contains([]string{reasonStartError, "RunContainerError", "CreateContainerError"}, f.reason)
 }

@@ -31,8 +31,8 @@ import (
 // logPrefixSize is about the size of the time and the stream name before each line of a log.
 const logPrefixSize = 40
 
-// meteredOutputs returns the command's writers. They warn once if the output passes a quarter of the
-// pod's ephemeral-storage limit, and the node logs it. Logs count toward that limit.
+// meteredOutputs returns the command's writers. They warn once if the output passes a quarter of
+// the pod's ephemeral-storage limit, and the node logs it. Logs count toward that limit.
 func (a *attempt) meteredOutputs(ctx context.Context) (stdout, stderr io.Writer) {
 	limits := resourcehelper.PodLimits(a.pod, resourcehelper.PodResourcesOptions{})
 	limit := limits.StorageEphemeral()

@@ -37,7 +37,8 @@ type execCase struct {
 	// inExec and inRun are regular expressions for the observations of a difference that
 	// docs/reference/kubectl-dynamic.md lists. Without them, the observations must be equal.
 	inExec, inRun string
-	// inScript replaces inRun on a node without kubelet-hold. Without inExec, it is the only difference.
+	// inScript replaces inRun on a node without kubelet-hold. Without inExec, only the script
+	// differs.
 	inScript string
 }
 

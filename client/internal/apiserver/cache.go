@@ -27,7 +27,7 @@ import (
 // versionTimeout ends a request that a proxy never answers.
 const versionTimeout = 10 * time.Second
 
-// CacheVersion returns a client that stops asking for the version after the first answer.
+// CacheVersion returns a client that requests the version only until it has an answer.
 func CacheVersion(client discovery.ServerVersionInterfaceWithContext) discovery.ServerVersionInterfaceWithContext {
 	return &cachedVersion{client: client, asking: make(chan struct{}, 1)}
 }

@@ -42,8 +42,8 @@ func (o *updateOptions) warnIfExemptionsAreIgnored() {
 	}
 }
 
-// upstreamVersion returns the cluster's version if it is Kubernetes 1.38 or later, which has none of
-// this project's extensions. Otherwise, it returns "".
+// upstreamVersion returns the cluster's version if it is Kubernetes 1.38 or later, which has none
+// of this project's extensions. Otherwise, it returns "".
 func (o *updateOptions) upstreamVersion() string {
 	if identity, err := apiserver.Identify(context.Background(), o.Client.Discovery); err == nil && !identity.IsPatched() {
 		return identity.GitVersion

@@ -146,7 +146,7 @@ _remains() {
     read -r _line <"$_dir/stat" || continue
     # shellcheck disable=SC2086
     set -- "${_line%% *}" ${_line##*) }
-    [ "$4" = "$_group" ] && [ "$1" != $$ ] && [ "$2" != Z ] || continue
+    [ "$4" != "$_group" ] || [ "$1" = $$ ] || [ "$2" = Z ] && continue
     # shellcheck disable=SC3013
     [ "$_stop" ] || [ "$_dir/fd/1" -ef /proc/$$/fd/1 ] || [ "$_dir/fd/2" -ef /proc/$$/fd/5 ] && return
   done

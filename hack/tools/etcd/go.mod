@@ -2,6 +2,7 @@ module dynamic-containers/hack/tools/etcd
 
 go 1.27.0
 
+// The version is the latest patch of the minor version that kubeadm installs.
 tool go.etcd.io/etcd/server/v3
 
 require (
