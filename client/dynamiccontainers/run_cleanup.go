@@ -34,6 +34,7 @@ func (a *attempt) stop(ctx context.Context, s *stream, seen *observation) {
 		return
 	}
 	a.state = stateStopped
+	a.traceTerminating()
 	if !a.awaitTermination(ctx) {
 		return
 	}
@@ -59,9 +60,20 @@ func (a *attempt) cleanUp(ctx context.Context, result result) {
 		a.remove(ctx, true)
 	case a.state == stateAdded && ending != keepContainer:
 		mayBeRunning := result.exit == nil || canRestart(a.container)
-		if a.remove(ctx, ending == discardContainer) && mayBeRunning {
-			a.awaitTermination(ctx)
+		if !a.remove(ctx, ending == discardContainer) || !mayBeRunning {
+			return
 		}
+		// After an obstacle, the wait is part of the start, and the caller's stderr must not show it.
+		if result.obstacle == "" {
+			a.traceTerminating()
+		}
+		a.awaitTermination(ctx)
+	}
+}
+
+func (a *attempt) traceTerminating() {
+	if a.cmd.Trace.Terminating != nil {
+		a.cmd.Trace.Terminating(a.container.Name)
 	}
 }
 
@@ -112,9 +124,6 @@ func (a *attempt) awaitTermination(ctx context.Context) bool {
 	name := a.container.Name
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), seconds(a.pod.Spec.TerminationGracePeriodSeconds)+transport.RetryTimeout)
 	defer cancel()
-	if a.cmd.Trace.Terminating != nil {
-		a.cmd.Trace.Terminating(name)
-	}
 	pod, err := a.client.Wait(ctx, a.pod, name, Removed)
 	if err == nil {
 		a.pod = pod

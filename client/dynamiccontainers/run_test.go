@@ -327,10 +327,14 @@ func TestRunTriesTheScriptOnlyIfTheProgramIsMissing(t *testing.T) {
 				additions = append(additions, addition)
 				return tc.rejections[addition]
 			}
+			terminations := 0
 			_, err := cluster.client.Run(t.Context(), cluster.pod, Command{
 				Container: v1.Container{Name: "w", Command: []string{"true"}}, Stdout: &bytes.Buffer{},
-				StartTimeout: time.Minute, Trace: Trace{Warning: func(error) {}},
+				StartTimeout: time.Minute, Trace: Trace{Warning: func(error) {}, Terminating: func(string) { terminations++ }},
 			})
+			if terminations > 1 {
+				t.Errorf("%s: Run has reported the termination of a container that it replaced", name)
+			}
 			if got := strings.Join(additions, " "); got != tc.want || !errors.As(err, new(*StartError)) {
 				t.Errorf("%s: got the additions %q and error %v, want %q and a StartError", name, got, err, tc.want)
 			}
