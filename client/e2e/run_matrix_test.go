@@ -256,6 +256,9 @@ func (c runCase) observe(f *fixture, command *exec.Cmd, stdin []byte, readDelay 
 }
 
 func (c runCase) normalize(result outcome) outcome {
+	// The cluster or this test inherits the ignored signal 32 if make has started it. Go cannot reset
+	// that signal.
+	result.stdout = strings.Replace(result.stdout, "SigIgn:\t0000000080000000", "SigIgn:\t0000000000000000", 1)
 	if c.env != nil {
 		variables := slices.DeleteFunc(strings.Split(result.stdout, "\x00"), runtimeVariable.MatchString)
 		result.stdout = strings.Join(slices.Sorted(slices.Values(variables)), "\x00")

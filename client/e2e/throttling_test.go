@@ -53,7 +53,7 @@ func TestAdditionsWaitForEtcd(t *testing.T) {
 	t.Parallel()
 	const (
 		waiting  = `waiting for container c: cannot add containers to pod "p": etcd uses 71% of its quota\n`
-		timedOut = `error: timed out after 1s: cannot add containers to pod "p": etcd uses 71% of its quota\n`
+		timedOut = `error: timed out after 1s: cannot add containers to pod "p": etcd uses 71% of its quota`
 	)
 	for name, tc := range map[string]struct {
 		command, flag  string
@@ -63,9 +63,9 @@ func TestAdditionsWaitForEtcd(t *testing.T) {
 	}{
 		"run":             {"run", "--timeout=1m", waiting, 0, []string{"main"}},
 		"run --quiet":     {"run", "--quiet", "", 0, []string{"main"}},
-		"run, timeout":    {"run", "--timeout=1s", waiting + timedOut, 125, []string{"main"}},
+		"run, timeout":    {"run", "--timeout=1s", waiting + timedOut + "; to wait longer, raise --timeout\n", 125, []string{"main"}},
 		"add":             {"add", "--timeout=1m", waiting, 0, []string{"main", "c"}},
-		"add, timeout":    {"add", "--timeout=1s", waiting + timedOut, 1, []string{"main"}},
+		"add, timeout":    {"add", "--timeout=1s", waiting + timedOut + "\n", 1, []string{"main"}},
 		"add, no timeout": {"add", "--timeout=0", waiting, 0, []string{"main", "c"}},
 		"add, dry run":    {"add", "--dry-run=server", `Error from server .*etcd uses 71% of its quota\n`, 1, []string{"main"}},
 	} {
