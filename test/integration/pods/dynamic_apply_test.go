@@ -22,6 +22,8 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	v1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -93,5 +95,58 @@ func TestDynamicApplyByTwoManagers(t *testing.T) {
 	}
 	if diff := cmp.Diff([]string{"a", "b", "ray2"}, containerNames(got)); diff != "" {
 		t.Errorf("a container that another manager also owns was removed (-want +got):\n%s", diff)
+	}
+}
+
+// Apply removes only its own metadata, also if the other entries have no field manager.
+func TestDynamicApplyKeepsUnownedMetadata(t *testing.T) {
+	client, _ := startDynamicServer(t, true)
+	ns := framework.CreateNamespaceOrDie(client, "dynamic-apply-metadata", t)
+	defer framework.DeleteNamespaceOrDie(client, ns, t)
+	// metadata returns an entry with the given name for each list and map.
+	metadata := func(name string) string {
+		return strings.ReplaceAll(`,"annotations":{"NAME":"x"},"labels":{"NAME":"x"},"finalizers":["example.com/NAME"],`+
+			`"ownerReferences":[{"apiVersion":"v1","kind":"ConfigMap","name":"NAME","uid":"NAME"}]`, "NAME", name)
+	}
+	const task = `{"name":"task","image":"image"}`
+
+	for name, unowned := range map[string]int{"without other entries": 0, "with unowned entries": 1} {
+		t.Run(name, func(t *testing.T) {
+			pod := createRunningPod(t, client, ns.Name, dynamicNode)
+			if unowned > 0 {
+				_, err := patchPod(t, client, pod, fmt.Sprintf(`{"metadata":{"name":%q%s}}`, pod.Name, metadata("unowned")), metav1.PatchOptions{})
+				require.NoError(t, err)
+				// Dropping the manager leaves the entries as admission would.
+				_, err = patchPod(t, client, pod, `{"metadata":{"managedFields":[{"manager":"creator","operation":"Update",`+
+					`"apiVersion":"v1","fieldsType":"FieldsV1","fieldsV1":{"f:spec":{"f:dnsPolicy":{}}}}]}}`, metav1.PatchOptions{})
+				require.NoError(t, err)
+			}
+			// No step forces, so a conflict is an error.
+			for i, step := range []struct {
+				manager, metadata, containers string
+				wantOwned                     int
+			}{
+				{"one", metadata("one"), task, 1},
+				{"one", "", "", 0},
+				{"one", metadata("one"), "", 1},
+				{"two", metadata("two"), "", 2},
+				{"one", metadata("other"), "", 2},
+				{"one", "", "", 1},
+				{"two", `,"annotations":{},"labels":{},"finalizers":[],"ownerReferences":[]`, "", 0},
+				{"two", "", "", 0},
+			} {
+				config := fmt.Sprintf(`{"apiVersion":"v1","kind":"Pod","metadata":{"name":%q%s},"spec":{"containers":[%s]}}`, pod.Name, step.metadata, step.containers)
+				got, err := client.CoreV1().Pods(ns.Name).Patch(t.Context(), pod.Name, types.ApplyYAMLPatchType, []byte(config),
+					metav1.PatchOptions{FieldManager: step.manager}, "dynamic")
+				require.NoError(t, err, "step %d", i)
+				want := unowned + step.wantOwned
+				assert.Len(t, got.Annotations, want, "annotations after step %d", i)
+				assert.Len(t, got.Labels, want, "labels after step %d", i)
+				assert.Len(t, got.Finalizers, want, "finalizers after step %d", i)
+				assert.Len(t, got.OwnerReferences, want, "owner references after step %d", i)
+			}
+			_, err := patchPod(t, client, pod, `{"metadata":{"finalizers":null}}`, metav1.PatchOptions{})
+			require.NoError(t, err)
+		})
 	}
 }

@@ -20,6 +20,8 @@ import (
 	"context"
 	"slices"
 
+	"sigs.k8s.io/structured-merge-diff/v6/fieldpath"
+
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apiserver/pkg/registry/rest"
@@ -40,10 +42,10 @@ func skipLastAppliedSync(_ context.Context, newObj, oldObj runtime.Object) (runt
 	return newObj, nil
 }
 
-// listOwner makes server-side apply remove only the volumes and containers that the field manager
-// has applied. Items that admission has added, such as the token volume, have no field manager, and
-// apply deletes a list as a whole along with its last owned item. listOwner prevents that by owning
-// the lists for the duration of the request.
+// listOwner makes server-side apply remove only the entries that the field manager has applied.
+// Entries that admission has added, such as the token volume, have no field manager, and apply
+// deletes a list or a map as a whole along with its last owned entry. listOwner prevents that by
+// owning the lists and maps for the duration of the request.
 type listOwner struct {
 	rest.UpdatedObjectInfo
 }
@@ -57,17 +59,16 @@ func (o listOwner) UpdatedObject(ctx context.Context, oldObj runtime.Object) (ru
 	if len(old.ManagedFields) == 0 {
 		return o.UpdatedObjectInfo.UpdatedObject(ctx, oldObj)
 	}
-	lists := `{"f:spec":{"f:containers":{},"f:volumes":{}}}`
-	if len(old.Spec.Volumes) == 0 {
-		// Adding the first volume would conflict with an owner of the list.
-		lists = `{"f:spec":{"f:containers":{}}}`
+	lists, err := populatedLists(&old).ToJSON()
+	if err != nil {
+		return nil, err
 	}
 	old.ManagedFields = append(slices.Clone(old.ManagedFields), metav1.ManagedFieldsEntry{
 		Manager:    listOwnerName,
 		Operation:  metav1.ManagedFieldsOperationApply,
 		APIVersion: "v1",
 		FieldsType: "FieldsV1",
-		FieldsV1:   metav1.NewFieldsV1(lists),
+		FieldsV1:   metav1.NewFieldsV1(string(lists)),
 	})
 	newObj, err := o.UpdatedObjectInfo.UpdatedObject(ctx, &old)
 	if err != nil {
@@ -78,4 +79,26 @@ func (o listOwner) UpdatedObject(ctx context.Context, oldObj runtime.Object) (ru
 		return e.Manager == listOwnerName && e.Subresource == ""
 	})
 	return pod, nil
+}
+
+// populatedLists returns the pod's lists and maps that apply could delete as a whole. The result
+// omits the empty ones, because adding the first entry would conflict with their owner.
+func populatedLists(pod *api.Pod) *fieldpath.Set {
+	lists := fieldpath.NewSet()
+	for _, list := range []struct {
+		parent, name string
+		entries      int
+	}{
+		{"metadata", "annotations", len(pod.Annotations)},
+		{"metadata", "finalizers", len(pod.Finalizers)},
+		{"metadata", "labels", len(pod.Labels)},
+		{"metadata", "ownerReferences", len(pod.OwnerReferences)},
+		{"spec", "containers", len(pod.Spec.Containers)},
+		{"spec", "volumes", len(pod.Spec.Volumes)},
+	} {
+		if list.entries > 0 {
+			lists.Insert(fieldpath.MakePathOrDie(list.parent, list.name))
+		}
+	}
+	return lists
 }
