@@ -19,6 +19,7 @@ package storage
 import (
 	"context"
 	"fmt"
+	"sync"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -27,6 +28,7 @@ import (
 	"k8s.io/apiserver/pkg/registry/rest"
 	"k8s.io/apiserver/pkg/storage/etcd3/metrics"
 	"k8s.io/apiserver/pkg/storage/storagebackend/factory"
+	"k8s.io/klog/v2"
 	api "k8s.io/kubernetes/pkg/apis/core"
 )
 
@@ -57,12 +59,15 @@ const (
 type etcdLimit struct {
 	percent int64
 	usage   *etcdUsage
+	// loggedReasons holds the results of whyUnenforceable that have been logged.
+	loggedReasons sync.Map
 }
 
 // LimitEtcdUsage rejects additions while the given percentage of the quota is in use, in the etcd
 // that stores pods. Zero disables the limit. Call LimitEtcdUsage before r serves requests.
 func (r *DynamicREST) LimitEtcdUsage(optsGetter generic.RESTOptionsGetter, percent int) error {
 	if percent == 0 {
+		logUnenforcedLimit(klog.Background(), "--dynamic-containers-etcd-limit-percent is 0")
 		return nil
 	}
 	opts, err := optsGetter.GetRESTOptions(api.Resource("pods"), &api.Pod{})
@@ -80,7 +85,7 @@ func (r *DynamicREST) LimitEtcdUsage(optsGetter generic.RESTOptionsGetter, perce
 // rejected update is not charged to a ResourceQuota.
 func (l *etcdLimit) before(admit rest.ValidateObjectUpdateFunc) rest.ValidateObjectUpdateFunc {
 	return func(ctx context.Context, obj, old runtime.Object) error {
-		if err := l.check(obj.(*api.Pod), old.(*api.Pod)); err != nil {
+		if err := l.check(klog.FromContext(ctx), obj.(*api.Pod), old.(*api.Pod)); err != nil {
 			return err
 		}
 		if admit == nil {
@@ -90,14 +95,17 @@ func (l *etcdLimit) before(admit rest.ValidateObjectUpdateFunc) rest.ValidateObj
 	}
 }
 
-func (l *etcdLimit) check(pod, oldPod *api.Pod) error {
+func (l *etcdLimit) check(logger klog.Logger, pod, oldPod *api.Pod) error {
 	// A replacement passes, so that an upgrade that is in progress can complete or roll back.
 	if len(pod.Spec.Containers) <= len(oldPod.Spec.Containers) {
 		return nil
 	}
 	// The limit protects availability, so it must not cause an outage of its own.
 	usage, isFresh := l.usage.get()
-	if !isFresh || usage.Quota <= 0 {
+	if reason := whyUnenforceable(usage, isFresh); reason != "" {
+		if _, isLogged := l.loggedReasons.LoadOrStore(reason, true); !isLogged {
+			logUnenforcedLimit(logger, reason)
+		}
 		return nil
 	}
 
@@ -115,6 +123,23 @@ func (l *etcdLimit) check(pod, oldPod *api.Pod) error {
 			inUse, largeFileLimit, file))
 	}
 	return nil
+}
+
+// whyUnenforceable returns the reason why the limit cannot apply to a reading, or "" if it can.
+func whyUnenforceable(usage metrics.StorageMetrics, isFresh bool) string {
+	switch {
+	case !isFresh:
+		return "there is no recent reading of etcd's size, which is expected for the first addition after a pause"
+	case usage.Quota == 0:
+		return "etcd does not report its quota; upgrade it to 3.6 or later"
+	case usage.Quota < 0:
+		return "etcd's quota is disabled"
+	}
+	return ""
+}
+
+func logUnenforcedLimit(logger klog.Logger, reason string) {
+	logger.Info("Not limiting the addition of containers by the size of etcd", "reason", reason)
 }
 
 func newStorageNearQuota(pod *api.Pod, reason string) error {

@@ -19,6 +19,7 @@ package storage
 import (
 	"context"
 	"errors"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -30,6 +31,8 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apiserver/pkg/storage/etcd3/metrics"
+	"k8s.io/klog/v2"
+	"k8s.io/klog/v2/ktesting"
 	api "k8s.io/kubernetes/pkg/apis/core"
 )
 
@@ -80,7 +83,7 @@ func updateContainers(l *etcdLimit, names ...string) error {
 	for _, name := range names {
 		pod.Spec.Containers = append(pod.Spec.Containers, api.Container{Name: name})
 	}
-	return l.check(pod, oldPod)
+	return l.before(nil)(context.Background(), pod, oldPod)
 }
 
 func addContainer(l *etcdLimit) error {
@@ -180,11 +183,44 @@ func TestEtcdUsageRefresh(t *testing.T) {
 		etcd.requests.Store(0)
 		require.Error(t, addFor(maxEtcdUsageAge/2))
 		require.NoError(t, addFor(maxEtcdUsageAge/2), "with a stale reading")
-		assert.EqualValues(t, 1, etcd.requests.Load(), "while a request hangs")
+		assert.LessOrEqual(t, etcd.requests.Load(), int32(maxEtcdUsageAge/(2*time.Second)), "while requests hang")
 
 		assert.EqualValues(t, 1, etcd.connections.Load())
 		limit.usage.close()
 		require.NoError(t, addFor(2*time.Second))
 		assert.Zero(t, etcd.connections.Load(), "after the shutdown")
 	})
+}
+
+func TestEtcdLimitHoldsWhileMemberIsDown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		etcd := &fakeEtcd{usage: nearQuota}
+		limit := etcd.newLimit(t, 70)
+		require.NoError(t, addContainer(limit), "there is no reading yet")
+		for i := range 600 {
+			time.Sleep(100 * time.Millisecond)
+			synctest.Wait()
+			// Three of four requests go to the member that is down.
+			etcd.hangs = etcd.requests.Load()%4 != 0
+			require.Error(t, addContainer(limit), "addition %d", i)
+		}
+	})
+}
+
+func TestUnenforcedEtcdLimitIsLoggedOnce(t *testing.T) {
+	for reason, quota := range map[string]int64{"does not report its quota": 0, "quota is disabled": -1} {
+		synctest.Test(t, func(t *testing.T) {
+			logger := ktesting.NewLogger(t, ktesting.NewConfig(ktesting.BufferLogs(true)))
+			validate := (&fakeEtcd{usage: metrics.StorageMetrics{Quota: quota}}).newLimit(t, 70).before(nil)
+			pod := &api.Pod{Spec: api.PodSpec{Containers: []api.Container{{Name: "a"}}}}
+			for _, pause := range []time.Duration{0, time.Second, time.Hour, 0} {
+				time.Sleep(pause)
+				require.NoError(t, validate(klog.NewContext(t.Context(), logger), pod, &api.Pod{}))
+				synctest.Wait()
+			}
+			log := logger.GetSink().(ktesting.Underlier).GetBuffer().String()
+			assert.Equal(t, 1, strings.Count(log, reason), log)
+			assert.Equal(t, 1, strings.Count(log, "no recent reading"), log)
+		})
+	}
 }

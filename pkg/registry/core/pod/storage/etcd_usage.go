@@ -28,8 +28,11 @@ import (
 const (
 	// etcdUsageRefreshInterval is the shortest time between two status requests to etcd.
 	etcdUsageRefreshInterval = time.Second
-	// maxEtcdUsageAge is the age at which a reading is stale. It also limits a status request.
+	// maxEtcdUsageAge is the age at which a reading is stale.
 	maxEtcdUsageAge = 10 * time.Second
+	// etcdStatusTimeout limits a status request. Each request goes to a random member, and waits if
+	// that member is down. Several requests must therefore fit into maxEtcdUsageAge.
+	etcdStatusTimeout = 2 * time.Second
 )
 
 // etcdUsage caches the size and the quota of etcd. Only calls of get cause requests, so a cluster
@@ -90,7 +93,7 @@ func (u *etcdUsage) read() (metrics.StorageMetrics, error) {
 		}
 		u.monitor = monitor
 	}
-	ctx, cancel := context.WithTimeout(u.ctx, maxEtcdUsageAge)
+	ctx, cancel := context.WithTimeout(u.ctx, etcdStatusTimeout)
 	defer cancel()
 	return u.monitor.Monitor(ctx)
 }
