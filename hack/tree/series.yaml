@@ -402,7 +402,8 @@
     kube-apiserver: serve pods/dynamic and pods/allocated
 
     An update to pods/dynamic atomically adds and removes containers and volumes in a running pod.
-    The writes to a pod are queued, so that frequent updates cannot starve its status updates.
+    These updates share a queue with the statuses of a dynamically updated pod, so that they do not
+    race.
     --disable-pod-subresources disables subresources regardless of feature gates.
 
     Upstream: carried

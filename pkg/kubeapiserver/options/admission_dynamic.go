@@ -28,6 +28,7 @@ import (
 	api "k8s.io/kubernetes/pkg/apis/core"
 	"k8s.io/kubernetes/pkg/features"
 	"k8s.io/kubernetes/pkg/kubeapiserver/admission/createequivalent"
+	"k8s.io/kubernetes/pkg/kubeapiserver/admission/observer"
 )
 
 // dynamicExpansions holds the equivalent expansions of pods/dynamic. An update to pods/dynamic can
@@ -62,4 +63,12 @@ func (a *AdmissionOptions) guardDynamicUpdates(gates featuregate.FeatureGate, in
 	default:
 		return append(slices.Clip(initializers), initializer.NewEquivalentExpansions(dynamicExpansions))
 	}
+}
+
+// observeAdmission lets the write queue of pods/dynamic measure the time in admission.
+func observeAdmission(gates featuregate.FeatureGate, chain admission.Interface) admission.Interface {
+	if !features.AnyDynamicPodGateEnabled(gates) {
+		return chain
+	}
+	return observer.Wrap(chain)
 }

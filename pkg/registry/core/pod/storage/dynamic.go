@@ -97,16 +97,16 @@ func (r *DynamicREST) Update(ctx context.Context, name string, objInfo rest.Upda
 		updateValidation = r.etcdLimit.before(updateValidation)
 	}
 	ctx = registrypod.WithAdmissionState(ctx, state)
-	update := func(objInfo rest.UpdatedObjectInfo) (runtime.Object, bool, error) {
+	update := func(ctx context.Context, objInfo rest.UpdatedObjectInfo) (runtime.Object, bool, error) {
 		// We are explicitly setting forceAllowCreate to false in the call to the underlying storage
 		// because subresources should never allow create on update.
 		return updateAndChargeOnce(ctx, r.store, name, objInfo, createValidation, updateValidation, false, options)
 	}
 	// A dry run cannot cause a conflict, so it must not delay the writes.
 	if dryrun.IsDryRun(options.DryRun) {
-		return update(untilCanceled{objInfo})
+		return update(ctx, untilCanceled{objInfo})
 	}
-	return r.writes.update(ctx, name, untilCanceled{objInfo}, update)
+	return updateInQueue(ctx, r.writes.newSlot(ctx, name, specWrite), untilCanceled{objInfo}, update)
 }
 
 // untilCanceled ends the work on an update whose request is canceled or has timed out. The handler

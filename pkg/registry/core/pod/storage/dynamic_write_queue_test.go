@@ -17,114 +17,168 @@ limitations under the License.
 package storage
 
 import (
+	"cmp"
 	"context"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apiserver/pkg/admission"
 	genericapirequest "k8s.io/apiserver/pkg/endpoints/request"
 	"k8s.io/apiserver/pkg/registry/rest"
 	api "k8s.io/kubernetes/pkg/apis/core"
+	"k8s.io/kubernetes/pkg/kubeapiserver/admission/observer"
 )
+
+// slowWebhook is an admission plugin that takes the given time in each phase.
+type slowWebhook time.Duration
+
+func (slowWebhook) Handles(admission.Operation) bool { return true }
+
+func (w slowWebhook) Admit(context.Context, admission.Attributes, admission.ObjectInterfaces) error {
+	time.Sleep(time.Duration(w))
+	return nil
+}
+
+func (w slowWebhook) Validate(ctx context.Context, a admission.Attributes, o admission.ObjectInterfaces) error {
+	return w.Admit(ctx, a, o)
+}
+
+func dynamicPodWithVersion(version string) *api.Pod {
+	return &api.Pod{
+		ObjectMeta: metav1.ObjectMeta{ResourceVersion: version},
+		Status:     api.PodStatus{Conditions: []api.PodCondition{{Type: api.DynamicallyUpdated, Status: api.ConditionTrue}}},
+	}
+}
 
 func TestWriteQueue(t *testing.T) {
 	const ms = time.Millisecond
-	for name, tc := range map[string]struct {
-		pods              []string
-		duration, timeout time.Duration
-		wantStarts        []time.Duration
-	}{
-		"writes to one pod run in order": {pods: []string{"a", "a", "a"}, duration: 10 * ms, timeout: time.Minute, wantStarts: []time.Duration{0, 10 * ms, 20 * ms}},
-		"another pod does not wait":      {pods: []string{"a", "b", "a"}, duration: 10 * ms, timeout: time.Minute, wantStarts: []time.Duration{0, 0, 10 * ms}},
-		"a webhook hangs":                {pods: []string{"a", "a"}, duration: time.Minute, timeout: time.Minute, wantStarts: []time.Duration{0, maxSlotDuration}},
-		"the request times out":          {pods: []string{"a", "a"}, duration: 10 * ms, timeout: ms, wantStarts: []time.Duration{0, ms}},
+	type write struct {
+		pod                  string
+		isStatus, isOrdinary bool
+		// A write takes work outside of admission, and webhook in each of the two phases.
+		work, webhook, timeout time.Duration
+		wantStart              time.Duration
+	}
+	for name, writes := range map[string][]write{
+		"writes to one pod run in order": {{work: 10 * ms}, {work: 10 * ms, wantStart: 10 * ms}, {wantStart: 20 * ms}},
+		"another pod does not wait":      {{work: 10 * ms}, {pod: "other"}, {wantStart: 10 * ms}},
+		"a webhook hangs":                {{work: 700 * ms, webhook: time.Minute}, {wantStart: 700*ms + maxAdmissionDuration}},
+		"a status's webhook hangs":       {{isStatus: true, webhook: time.Minute}, {wantStart: maxAdmissionDuration}},
+		"both phases of admission count": {{webhook: 300 * ms}, {wantStart: maxAdmissionDuration}},
+		"other time does not count":      {{work: 3 * time.Second, webhook: 100 * ms}, {wantStart: 3200 * ms}},
+		"etcd hangs":                     {{work: time.Minute}, {wantStart: maxSlotDuration}},
+		"a request times out":            {{work: 10 * ms}, {timeout: ms, wantStart: ms}, {wantStart: 10 * ms}},
+		"statuses go first": {
+			{work: 10 * ms}, {wantStart: 30 * ms},
+			{isStatus: true, work: 10 * ms, wantStart: 10 * ms}, {isStatus: true, work: 10 * ms, wantStart: 20 * ms},
+		},
+		"a status stops waiting, and stays ahead": {
+			{work: 2 * time.Second}, {wantStart: 3 * time.Second},
+			{isStatus: true, work: 2 * time.Second, wantStart: maxStatusWait},
+		},
+		"an ordinary pod's status does not wait": {{isOrdinary: true, work: time.Minute}, {isOrdinary: true, isStatus: true}},
+		"an ordinary pod's status holds no slot": {{isOrdinary: true, isStatus: true, work: time.Minute}, {isOrdinary: true}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				var queue writeQueue
-				ctx, cancel := context.WithTimeout(t.Context(), tc.timeout)
-				defer cancel()
 				start := time.Now()
-				starts := make([]time.Duration, len(tc.pods))
-				for i, pod := range tc.pods {
+				for i, w := range writes {
+					kind, stored := specWrite, dynamicPodWithVersion("1")
+					if w.isStatus {
+						kind = statusWrite
+					}
+					if w.isOrdinary {
+						stored = &api.Pod{}
+					}
+					// The condition in the request must have no effect.
+					objInfo := rest.DefaultUpdatedObjectInfo(dynamicPodWithVersion("1"))
+					update := func(ctx context.Context, objInfo rest.UpdatedObjectInfo) (runtime.Object, bool, error) {
+						obj, err := objInfo.UpdatedObject(ctx, stored)
+						assert.Equal(t, w.wantStart, time.Since(start), "start of write %d", i)
+						time.Sleep(w.work)
+						chain := observer.Wrap(slowWebhook(w.webhook))
+						assert.NoError(t, chain.(admission.MutationInterface).Admit(ctx, nil, nil))
+						assert.NoError(t, chain.(admission.ValidationInterface).Validate(ctx, nil, nil))
+						return obj, false, err
+					}
 					go func() {
-						_, _, _ = queue.update(ctx, pod, nil, func(rest.UpdatedObjectInfo) (runtime.Object, bool, error) {
-							starts[i] = time.Since(start)
-							time.Sleep(tc.duration)
-							return nil, false, nil
-						})
+						ctx, cancel := context.WithTimeout(t.Context(), cmp.Or(w.timeout, time.Hour))
+						defer cancel()
+						_, _, err := updateInQueue(ctx, queue.newSlot(ctx, w.pod, kind), objInfo, update)
+						assert.NoError(t, err)
 					}()
 					synctest.Wait()
 				}
 				time.Sleep(time.Hour)
 				synctest.Wait()
-				if diff := cmp.Diff(tc.wantStarts, starts); diff != "" {
-					t.Errorf("unexpected start times (-want +got):\n%s", diff)
-				}
-				for pod := range queue.last.Range {
-					t.Errorf("%v is still in the queue", pod)
-				}
+				assert.Empty(t, queue.pods)
 			})
 		})
 	}
 }
 
 func TestQueuedWriteSkipsStalePod(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		withVersion := func(version string) *api.Pod {
-			return &api.Pod{ObjectMeta: metav1.ObjectMeta{ResourceVersion: version}}
-		}
-		var queue writeQueue
-		go func() {
-			_, _, _ = queue.update(t.Context(), "a", nil, func(rest.UpdatedObjectInfo) (runtime.Object, bool, error) {
-				time.Sleep(time.Millisecond)
-				return withVersion("10"), false, nil
-			})
-		}()
-		synctest.Wait()
-		_, _, _ = queue.update(t.Context(), "a", rest.DefaultUpdatedObjectInfo(&api.Pod{}), func(objInfo rest.UpdatedObjectInfo) (runtime.Object, bool, error) {
-			// A deleted pod has no version.
-			for version, wantSkipped := range map[string]bool{"9": true, "10": false, "11": false, "": false} {
-				if _, err := objInfo.UpdatedObject(t.Context(), withVersion(version)); (err != nil) != wantSkipped {
-					t.Errorf("version %q: got error %v, want skipped=%v", version, err, wantSkipped)
+	// A deleted pod has no version.
+	for version, wantCalls := range map[string]int{"9": 2, "10": 1, "11": 1, "": 1} {
+		for _, kind := range []writeKind{statusWrite, specWrite} {
+			synctest.Test(t, func(t *testing.T) {
+				var queue writeQueue
+				previous := queue.newSlot(t.Context(), "a", specWrite)
+				previous.acquire(t.Context())
+				previous.finish("10")
+				time.Sleep(idleQueueRetention / 2)
+
+				calls := 0
+				update := func(ctx context.Context, objInfo rest.UpdatedObjectInfo) (runtime.Object, bool, error) {
+					calls++
+					obj, err := objInfo.UpdatedObject(ctx, dynamicPodWithVersion(version))
+					return obj, false, err
 				}
-			}
-			return nil, false, nil
-		})
-	})
+				_, _, err := updateInQueue(t.Context(), queue.newSlot(t.Context(), "a", kind), rest.DefaultUpdatedObjectInfo(&api.Pod{}), update)
+
+				require.NoError(t, err)
+				assert.Equal(t, wantCalls, calls, "version %q, kind %d", version, kind)
+			})
+		}
+	}
 }
 
-func TestOnlyDynamicWritesWaitForPreviousWrite(t *testing.T) {
-	storage, _, _, server := newStorage(t)
+func TestDryRunDoesNotQueue(t *testing.T) {
+	storage, _, status, server := newStorage(t)
 	defer server.Terminate(t)
 	defer storage.Store.DestroyFunc()
 	pod := validNewPod()
-	dynamic := newDynamicREST(*storage.Store)
+	ctx := genericapirequest.WithNamespace(t.Context(), pod.Namespace)
+	key, err := storage.KeyFunc(ctx, pod.Name)
+	require.NoError(t, err)
+	pod.Status = dynamicPodWithVersion("").Status
+	require.NoError(t, storage.Storage.Create(ctx, key, pod, nil, 0, false))
 
-	for name, tc := range map[string]struct {
-		dryRun   []string
-		wantWait bool
-	}{
-		"write":   {wantWait: true},
-		"dry run": {dryRun: []string{metav1.DryRunAll}},
-	} {
-		t.Run(name, func(t *testing.T) {
-			previous := make(chan string, 1)
-			previous <- ""
-			dynamic.writes.last.Store(types.NamespacedName{Namespace: pod.Namespace, Name: pod.Name}, previous)
-			ctx := genericapirequest.WithNamespace(t.Context(), pod.Namespace)
+	for _, dryRun := range [][]string{nil, {metav1.DryRunAll}} {
+		dynamic := newDynamicREST(*storage.Store)
+		for name, updater := range map[string]rest.Updater{"dynamic": dynamic, "status": dynamic.ShareQueue(status)} {
+			isQueued := false
+			objInfo := rest.DefaultUpdatedObjectInfo(pod, func(context.Context, runtime.Object, runtime.Object) (runtime.Object, error) {
+				dynamic.writes.lock.Lock()
+				defer dynamic.writes.lock.Unlock()
+				for _, queue := range dynamic.writes.pods {
+					isQueued = len(queue.holders) > 0
+				}
+				return nil, apierrors.NewBadRequest("denied")
+			})
 
-			_, _, err := dynamic.Update(ctx, pod.Name, rest.DefaultUpdatedObjectInfo(pod), nil, nil, false, &metav1.UpdateOptions{DryRun: tc.dryRun})
+			_, _, err := updater.Update(ctx, pod.Name, objInfo, nil, nil, false, &metav1.UpdateOptions{DryRun: dryRun})
 
-			if waited := len(previous) == 0; !apierrors.IsNotFound(err) || waited != tc.wantWait {
-				t.Errorf("got error %v and waited=%t, want NotFound and waited=%t", err, waited, tc.wantWait)
-			}
-		})
+			require.ErrorContains(t, err, "denied")
+			assert.Equal(t, dryRun == nil, isQueued, "%s with dryRun=%v", name, dryRun)
+		}
 	}
 }
