@@ -30,6 +30,7 @@ import (
 	v1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/component-helpers/podcontainers"
+	internalapi "k8s.io/cri-api/pkg/apis"
 	runtimeapi "k8s.io/cri-api/pkg/apis/runtime/v1"
 	apitest "k8s.io/cri-api/pkg/apis/testing"
 	featurestesting "k8s.io/kubernetes/pkg/features/testing"
@@ -61,7 +62,7 @@ type commandFixture struct {
 }
 
 // startCommand starts the container with the value for podcontainers.TemporaryEnvName.
-func startCommand(t *testing.T, value string) (ktesting.TContext, *commandFixture) {
+func startCommand(t *testing.T, value string, options ...func(*commandFixture)) (ktesting.TContext, *commandFixture) {
 	featurestesting.SetDynamicContainersDuringTest(t, true)
 	tCtx := ktesting.Init(t)
 	runtime, _, m, err := createTestRuntimeManager(tCtx)
@@ -81,6 +82,9 @@ func startCommand(t *testing.T, value string) (ktesting.TContext, *commandFixtur
 		RestartPolicy:            new(v1.ContainerRestartPolicyNever),
 		TerminationMessagePolicy: v1.TerminationMessageFallbackToLogsOnError,
 	})
+	for _, option := range options {
+		option(f)
+	}
 	syncAndWait(tCtx, m, pod, f.list(tCtx), false)
 	f.container = runtime.Containers[f.status(tCtx).ID.ID]
 	f.logPath = filepath.Join(BuildContainerLogsDirectory(m.podLogsDirectory, "ns", "pod", "uid", "command"), "0.log")
@@ -176,6 +180,64 @@ func TestInterruptedReason(t *testing.T) {
 			status := f.status(tCtx)
 			assert.Equal(t, kubecontainer.ContainerStateExited, status.State)
 			assert.Equal(t, tc.want, status.Reason)
+		})
+	}
+}
+
+// timeoutRecorder records the timeout of the last stop of each container.
+type timeoutRecorder struct {
+	internalapi.RuntimeService
+	timeouts map[string]int64
+}
+
+func (r timeoutRecorder) StopContainer(ctx context.Context, id string, timeout int64) error {
+	r.timeouts[id] = timeout
+	return r.RuntimeService.StopContainer(ctx, id, timeout)
+}
+
+func TestGracePeriodOfTerminal(t *testing.T) {
+	const gracePeriod = 3600
+	for name, tc := range map[string]struct {
+		noTerminal, notTemporary, workloadRuns, workloadRestarts, isStopping bool
+		wantShort                                                            bool
+	}{
+		"the workload has completed":     {wantShort: true},
+		"the command has no terminal":    {noTerminal: true},
+		"the container is not temporary": {notTemporary: true},
+		"the workload runs":              {workloadRuns: true},
+		"the workload must restart":      {workloadRestarts: true},
+		"another stop has begun":         {isStopping: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			tCtx, f := startCommand(t, podcontainers.TemporaryLogged, func(f *commandFixture) {
+				f.pod.Spec.TerminationGracePeriodSeconds = new(int64(gracePeriod))
+				f.pod.Spec.Containers[1].TTY = !tc.noTerminal
+				if tc.notTemporary {
+					f.pod.Spec.Containers[1].Env = nil
+				}
+				if !tc.workloadRestarts {
+					f.pod.Spec.RestartPolicy = v1.RestartPolicyNever
+				}
+			})
+			id := f.status(tCtx).ID
+			if tc.isStopping {
+				require.NoError(t, f.m.withinGracePeriod(tCtx.Logger(), f.pod, "command", id, gracePeriod, func() error { return nil }))
+			}
+			status := f.list(tCtx)
+			if !tc.workloadRuns {
+				status.FindContainerStatusByName("main").State = kubecontainer.ContainerStateExited
+			}
+			recorder := timeoutRecorder{f.m.runtimeService, map[string]int64{}}
+			f.m.runtimeService = recorder
+
+			f.m.PreparePodSync(tCtx, f.pod, status, &v1.PodStatus{})
+			// The pod worker always passes the pod's grace period.
+			require.NoError(t, f.m.killContainer(tCtx, f.pod, id, "command", "", reasonUnknown, new(int64(gracePeriod)), nil))
+			if tc.wantShort {
+				assert.EqualValues(t, minimumGracePeriodInSeconds, recorder.timeouts[id.ID])
+			} else {
+				assert.Greater(t, recorder.timeouts[id.ID], int64(gracePeriod/2))
+			}
 		})
 	}
 }
