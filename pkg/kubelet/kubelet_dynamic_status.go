@@ -39,6 +39,7 @@ func (kl *Kubelet) convertAllocatedStatus(ctx context.Context, pod *v1.Pod, podS
 	reportPendingStarts(pod, podStatus, s)
 	kl.reportHeldRequests(pod, podStatus, s)
 	kl.reportHeldLimits(klog.FromContext(ctx), pod, s)
+	kl.reportUnappliedLimits(pod, podStatus, s)
 	return s
 }
 

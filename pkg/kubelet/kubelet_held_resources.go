@@ -131,6 +131,21 @@ func (kl *Kubelet) reportHeldLimits(logger klog.Logger, pod *v1.Pod, s *v1.PodSt
 	raise(v1.ResourceMemory, cm.MemoryLimitsFromConfig)
 }
 
+// reportUnappliedLimits raises the limits in the status of a terminating dynamic pod to those of
+// its allocation. Only SyncPod grows the pod cgroup, so the cgroup can have missed the last
+// addition. If a restarted kubelet does not resume an eviction, it can still start that container.
+func (kl *Kubelet) reportUnappliedLimits(pod *v1.Pod, podStatus *kubecontainer.PodStatus, s *v1.PodStatus) {
+	if !podStatus.Dynamic || s.Resources == nil || !kl.podWorkers.IsPodTerminationRequested(pod.UID) {
+		return
+	}
+	for name, allocated := range getEffectiveAllocatedResources(pod).Limits {
+		// A missing limit is the highest one.
+		if applied, hasLimit := s.Resources.Limits[name]; hasLimit && allocated.Cmp(applied) > 0 {
+			s.Resources.Limits[name] = allocated
+		}
+	}
+}
+
 // withHeldRequests returns a pod whose requests are the larger of the allocated and held requests.
 // The difference counts as overhead.
 func withHeldRequests(allocatedPod *v1.Pod, held v1.PodSpec) *v1.Pod {
