@@ -747,6 +747,7 @@
   - pkg/kubelet/kubelet_delayed_completion.go
   - pkg/kubelet/kubelet_getters
   - pkg/kubelet/kubelet_held_resources.go
+  - pkg/kubelet/kubelet_null_device_logs.go
   - pkg/kubelet/kubelet_volume_statuses
 
 - message: |
@@ -798,6 +799,8 @@
   - pkg/kubelet/kuberuntime/kuberuntime_container_statuses
   - pkg/kubelet/pleg/
   changes:
+    pkg/kubelet/kubelet.go:
+    - pleg.WithDynamicPods(
     pkg/kubelet/kuberuntime/kuberuntime_container.go:
     - m.containerStatuses(
 

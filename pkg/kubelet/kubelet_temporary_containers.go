@@ -17,6 +17,8 @@ limitations under the License.
 package kubelet
 
 import (
+	"context"
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -104,26 +106,27 @@ func (kl *Kubelet) watchAttachedContainers(pod *v1.Pod, podStatus *kubecontainer
 }
 
 // supportsNullDeviceLogs returns true if the kubelet can discard the output of attached temporary
-// containers. It tries to, because the answer depends on mount options and on privileges.
+// containers. It tries to, because the answer depends on mounts and on privileges.
 func (kl *Kubelet) supportsNullDeviceLogs(logger klog.Logger) bool {
 	if !utilfeature.DefaultFeatureGate.Enabled(features.DynamicContainers) {
 		return false
 	}
-	if err := probeNullDevice(kl.getPodLogsDir()); err != nil {
-		logger.Info("Not declaring the TemporaryContainers feature, because the pod logs directory does not allow devices", "path", kl.getPodLogsDir(), "err", err)
+	if err := probeNullDevice(klog.NewContext(context.Background(), logger), kl.getPodLogsDir(), kl.runtimeEndpoint); err != nil {
+		logger.Info("Not declaring the TemporaryContainers feature, because a container log cannot be a null device", "path", kl.getPodLogsDir(), "err", err)
 		return false
 	}
 	return true
 }
 
-func probeNullDevice(dir string) error {
+func probeNullDevice(ctx context.Context, dir, runtimeEndpoint string) error {
 	// The kubelet discovers its features before setupDataDirs creates the directory.
 	if err := utilfs.MkdirAll(dir, 0750); err != nil {
 		return err
 	}
-	path := filepath.Join(dir, "null-device-probe")
-	if err := logs.CreateNullDevice(path); err != nil {
+	path := filepath.Join(dir, "null-device-probe.log")
+	release, err := logs.Discard(ctx, path, runtimeEndpoint)
+	if err != nil {
 		return err
 	}
-	return os.Remove(path)
+	return errors.Join(release(), os.Remove(path))
 }

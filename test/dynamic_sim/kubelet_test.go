@@ -87,6 +87,8 @@ func newKubeletConfig(t trace) *kubeletconfig.KubeletConfiguration {
 	// These settings avoid the host.
 	c.MakeIPTablesUtilChains = false
 	c.ResolverConfig = ""
+	// The default is the socket of the host's runtime.
+	c.ContainerRuntimeEndpoint = ""
 	c.LocalStorageCapacityIsolation = false
 	// These settings avoid periodic work that does not affect pods.
 	c.NodeStatusUpdateFrequency.Duration = forever

@@ -46,30 +46,41 @@ const (
 	reasonInterrupted = "Interrupted"
 )
 
+// SetRuntimeEndpoint tells a manager from NewKubeGenericRuntimeManager where its runtime listens.
+// Without the endpoint, the manager can discard output only in a directory that allows devices.
+func SetRuntimeEndpoint(manager KubeGenericRuntime, endpoint string) {
+	manager.(*kubeGenericRuntimeManager).runtimeEndpoint = endpoint
+}
+
 // prepareTemporaryContainer annotates the config of a temporary container. If the container is
-// attached, it also makes the log file a null device.
+// attached, it also makes the log file a null device. Call releaseLog after the start.
 //
 // An empty LogPath would discard the output too. But to delete a container's logs, every kubelet
 // deletes the files that match the log path followed by "*", relative to its working directory.
-func (m *kubeGenericRuntimeManager) prepareTemporaryContainer(ctx context.Context, pod *v1.Pod, container *v1.Container, config *runtimeapi.ContainerConfig) error {
+func (m *kubeGenericRuntimeManager) prepareTemporaryContainer(ctx context.Context, pod *v1.Pod, container *v1.Container, config *runtimeapi.ContainerConfig) (releaseLog func(), _ error) {
 	if !podcontainers.IsTemporary(pod, container.Name) {
-		return nil
+		return func() {}, nil
 	}
 	if !podcontainers.IsTemporaryAttached(pod, container.Name) {
 		config.Annotations[containerTemporaryAnnotation] = podcontainers.TemporaryLogged
-		return nil
+		return func() {}, nil
 	}
 	config.Annotations[containerTemporaryAnnotation] = podcontainers.TemporaryAttached
-	err := logs.CreateNullDevice(filepath.Join(BuildPodLogsDirectory(m.podLogsDirectory, pod.Namespace, pod.Name, pod.UID), config.LogPath))
+	path := filepath.Join(BuildPodLogsDirectory(m.podLogsDirectory, pod.Namespace, pod.Name, pod.UID), config.LogPath)
+	release, err := logs.Discard(ctx, path, m.runtimeEndpoint)
 	if errors.Is(err, errors.ErrUnsupported) {
 		m.recordContainerEvent(ctx, pod, container, "", v1.EventTypeWarning, events.OutputLogged,
-			"The output of container %s is written to the node's disk, because the pod logs directory does not allow devices: %v", container.Name, err)
-		return nil
+			"The output of container %s is written to the node's disk, because its log cannot be a null device: %v", container.Name, err)
+		return func() {}, nil
 	}
 	if err != nil {
-		return fmt.Errorf("failed to discard the log of container %q: %w", container.Name, err)
+		return nil, fmt.Errorf("failed to discard the log of container %q: %w", container.Name, err)
 	}
-	return nil
+	return func() {
+		if err := release(); err != nil {
+			klog.FromContext(ctx).Error(err, "Failed to detach the null device from a container log", "pod", klog.KObj(pod), "containerName", container.Name)
+		}
+	}, nil
 }
 
 // hasNoLog returns true if the runtime container with these annotations is an attached temporary

@@ -27,17 +27,17 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-func TestCreateNullDevice(t *testing.T) {
-	// mountTmpfs returns a new directory with the mount flags.
-	mountTmpfs := func(t *testing.T, flags uintptr) string {
-		dir := t.TempDir()
-		if err := unix.Mount("tmpfs", dir, "tmpfs", flags, ""); err != nil {
-			t.Skipf("The test needs to mount a file system: %v", err)
-		}
-		t.Cleanup(func() { assert.NoError(t, unix.Unmount(dir, 0)) })
-		return dir
+// mountTmpfs returns a new directory with the mount flags.
+func mountTmpfs(t *testing.T, flags uintptr) string {
+	dir := t.TempDir()
+	if err := unix.Mount("tmpfs", dir, "tmpfs", flags, "mode=0750"); err != nil {
+		t.Skipf("The test needs to mount a file system: %v", err)
 	}
+	t.Cleanup(func() { assert.NoError(t, unix.Unmount(dir, 0)) })
+	return dir
+}
 
+func TestCreateNullDevice(t *testing.T) {
 	t.Run("devices are allowed", func(t *testing.T) {
 		path := filepath.Join(mountTmpfs(t, 0), "0.log")
 		// The second call is a retry after a failed start.

@@ -18,9 +18,21 @@ limitations under the License.
 
 package logs
 
-import "errors"
+import (
+	"context"
+	"errors"
+)
 
 // CreateNullDevice is only supported on Linux.
 func CreateNullDevice(string) error {
 	return errors.ErrUnsupported
+}
+
+func mountNullDevice(context.Context, string, string) (func() error, error) {
+	return nil, errors.ErrUnsupported
+}
+
+// DetachNullDevices does nothing, because only Linux has such mounts.
+func DetachNullDevices(string) error {
+	return nil
 }

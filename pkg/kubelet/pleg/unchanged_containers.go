@@ -21,11 +21,11 @@ import (
 	"slices"
 	"time"
 
+	"k8s.io/apimachinery/pkg/types"
 	utilfeature "k8s.io/apiserver/pkg/util/feature"
 	runtimeapi "k8s.io/cri-api/pkg/apis/runtime/v1"
 	"k8s.io/kubernetes/pkg/features"
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
-	"k8s.io/utils/ptr"
 )
 
 // exitSettleTime is how long after a failure the status can still change. containerd can learn of
@@ -33,9 +33,21 @@ import (
 // reason can remain Completed. Any pod misses a kill that is reported after its last inspection.
 const exitSettleTime = 500 * time.Millisecond
 
-// getPodStatus is Runtime.GetPodStatus. In a pod with added containers, it inspects only the
-// containers and sandboxes that may have changed, so that an addition or a removal does not pay for
-// its neighbors. A resize changes a status without changing the state, and sets reinspect.
+// runtimeWithDynamicPods is a runtime that knows which of its pods are dynamic.
+type runtimeWithDynamicPods struct {
+	kubecontainer.Runtime
+	isDynamic func(types.UID) bool
+}
+
+// WithDynamicPods returns a runtime for NewGenericPLEG. With that runtime, the PLEG does not inspect
+// the unchanged containers of dynamic pods.
+func WithDynamicPods(runtime kubecontainer.Runtime, isDynamic func(types.UID) bool) kubecontainer.Runtime {
+	return runtimeWithDynamicPods{runtime, isDynamic}
+}
+
+// getPodStatus is Runtime.GetPodStatus. In a dynamic pod, it inspects only the containers and
+// sandboxes that may have changed, so that an addition or a removal does not pay for its
+// neighbors. A resize changes a status without changing the state, and sets reinspect.
 func (g *GenericPLEG) getPodStatus(ctx context.Context, pod *kubecontainer.Pod, reinspect bool) (*kubecontainer.PodStatus, error) {
 	cached := g.reusableStatus(pod)
 	if reinspect || cached == nil {
@@ -77,16 +89,18 @@ func (g *GenericPLEG) getPodStatus(ctx context.Context, pod *kubecontainer.Pod, 
 	return status, nil
 }
 
-// reusableStatus returns the cached status if the runtime has an added container of the pod, even a
-// removed one. Otherwise, it returns nil.
+// reusableStatus returns the cached status if the pod is dynamic. Otherwise, it returns nil.
 func (g *GenericPLEG) reusableStatus(pod *kubecontainer.Pod) *kubecontainer.PodStatus {
 	// With EventedPLEG, one call returns all statuses.
-	if !features.AnyDynamicPodGateEnabled(utilfeature.DefaultFeatureGate) || utilfeature.DefaultFeatureGate.Enabled(features.EventedPLEG) {
+	if utilfeature.DefaultFeatureGate.Enabled(features.EventedPLEG) {
 		return nil
 	}
-	isAdded := func(s *kubecontainer.Status) bool { return ptr.Deref(s.Generation, 0) != 0 }
+	runtime, ok := g.runtime.(runtimeWithDynamicPods)
+	if !ok || !runtime.isDynamic(pod.ID) {
+		return nil
+	}
 	cached, err := g.cache.Get(pod.ID)
-	if err != nil || !slices.ContainsFunc(cached.ContainerStatuses, isAdded) {
+	if err != nil {
 		return nil
 	}
 	return cached

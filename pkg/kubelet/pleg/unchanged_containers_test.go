@@ -25,6 +25,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"k8s.io/apimachinery/pkg/types"
 	runtimeapi "k8s.io/cri-api/pkg/apis/runtime/v1"
 	featurestesting "k8s.io/kubernetes/pkg/features/testing"
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
@@ -57,6 +58,7 @@ func TestGetPodStatusInspectsChanges(t *testing.T) {
 	// The pod has an original container that keeps running, and a newer one that the case describes.
 	for name, tc := range map[string]struct {
 		original       bool
+		plain          bool
 		cached, listed kubecontainer.State
 		justExited     bool
 		exitCode       int
@@ -78,7 +80,8 @@ func TestGetPodStatusInspectsChanges(t *testing.T) {
 		"sandbox died":       {cached: exited, listed: exited, sandboxDied: true, want: "fetched cached cached"},
 		"new sandbox":        {cached: exited, listed: exited, newSandbox: true, want: "fetched cached cached"},
 		"resized":            {cached: running, listed: running, reinspect: true, want: "fetched fetched fetched"},
-		"no added container": {original: true, cached: running, listed: running, want: "fetched fetched fetched"},
+		"no added container": {original: true, cached: running, listed: running, want: "cached cached cached", wantActive: 2},
+		"not dynamic":        {original: true, plain: true, cached: running, listed: running, want: "fetched fetched fetched"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			featurestesting.SetDynamicContainersDuringTest(t, true)
@@ -92,7 +95,7 @@ func TestGetPodStatusInspectsChanges(t *testing.T) {
 			if tc.justExited {
 				task.FinishedAt = now
 			}
-			pleg := newTestGenericPLEGWithRuntimeMock(inspectingRuntime{})
+			pleg := newTestGenericPLEGWithRuntimeMock(WithDynamicPods(inspectingRuntime{}, func(types.UID) bool { return !tc.plain }))
 			pleg.cache.Set("uid", &kubecontainer.PodStatus{
 				TimeStamp:         now,
 				IPs:               []string{"cached"},

@@ -56,7 +56,7 @@ func (p *Plugin) warnAboutOptionalFeatures(ctx context.Context, a admission.Attr
 			warnUnlessDeclared(readinessexemption.Feature.Name(), "affects the readiness of the pod", "upgrade its kubelet")
 		}
 		if effect := effectOfTemporaryContainer(container); effect != "" {
-			warnUnlessDeclared(temporarycontainers.Feature.Name(), effect, "upgrade its kubelet, and mount its podLogsDir without nodev")
+			warnUnlessDeclared(temporarycontainers.Feature.Name(), effect, "upgrade its kubelet, or search its log for TemporaryContainers")
 		}
 	}
 }
