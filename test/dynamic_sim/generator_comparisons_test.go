@@ -183,7 +183,7 @@ func (g *generator) neighborStep(create step, isLast bool) step {
 	case "failProbe":
 		s.Names = []string{name}
 		s.Call = oneOf(g, liveness, liveness, liveness, readiness)
-		if differsAfterFailedProbe(create, name) {
+		if differsAfterFailedProbe(create, name) || extendsSidecarGracePeriod(create, name) {
 			s.Call = readiness
 		}
 	case "exit":
@@ -230,6 +230,15 @@ func differsInDelayedRestart(create step, name string) bool {
 func differsAfterFailedProbe(create step, name string) bool {
 	return create.Restart == v1.RestartPolicyNever && slices.ContainsFunc(create.Containers, func(c containerSpec) bool {
 		return c.Name == name && c.RuleOnAnyFailure
+	})
+}
+
+// extendsSidecarGracePeriod returns true if the container's failed liveness probe can complete the
+// pod, and its stop is slow enough to show in a sidecar's timeout. See probe-sidecar-grace.yaml.
+func extendsSidecarGracePeriod(create step, name string) bool {
+	return len(sidecarsOf(create)) > 0 && slices.ContainsFunc(create.Containers, func(c containerSpec) bool {
+		neverRestarts := create.Restart == v1.RestartPolicyNever || c.Restart == v1.ContainerRestartPolicyNever
+		return c.Name == name && neverRestarts && c.PreStop+c.StopAfter > time.Second
 	})
 }
 

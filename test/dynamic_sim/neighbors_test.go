@@ -86,6 +86,13 @@ func (o observation) deadline(doublings int) time.Duration {
 	return time.Duration(backoffJitter*float64(after)) + relistDelay
 }
 
+// kind returns the method of a call, or the name of a field.
+func (o observation) kind() string {
+	word, _, _ := strings.Cut(o.Detail, " ")
+	name, _, _ := strings.Cut(word, "=")
+	return name
+}
+
 func (o observation) String() string {
 	if o.SidecarTimeout > 0 {
 		return fmt.Sprintf("%s timeout=%ds", o.Detail, o.SidecarTimeout)
@@ -226,7 +233,8 @@ func compareNeighbors(t trace, disturbed, baseline []map[string][]observation) [
 				}
 				message := fmt.Sprintf("after step %v, %s has [%s] after %v with additions and removals, and [%s] after %v without", steps[i], name,
 					got[j], got[j].After.Round(time.Millisecond), want[j], want[j].After.Round(time.Millisecond))
-				return []violation{{Rule: rule, Pod: steps[i].Pod, Message: message}}
+				kind := fmt.Sprintf("%s after %s: %s instead of %s", name, steps[i].Op, got[j].kind(), want[j].kind())
+				return []violation{{Rule: rule, Pod: steps[i].Pod, Message: message, Kind: kind}}
 			}
 		}
 	}

@@ -25,6 +25,8 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 const (
@@ -151,4 +153,21 @@ func TestShrink(t *testing.T) {
 	if diff := cmp.Diff(want.String(), got.String()); diff != "" {
 		t.Errorf("unexpected trace (-want +got):\n%s", diff)
 	}
+}
+
+func TestShrinkKeepsKindOfDifference(t *testing.T) {
+	s := newSimulator()
+	defer s.stop()
+	original, err := readTrace("testdata/differences/probe-sidecar-grace.yaml")
+	require.NoError(t, err)
+	v, violated := s.findViolation(original)
+	require.True(t, violated)
+	// Without its removal, the added container rightly keeps the pod running.
+	smaller := original.clone()
+	smaller.Steps = slices.DeleteFunc(smaller.Steps, step.isRemoval)
+	_, violated = s.findViolation(smaller)
+	require.True(t, violated)
+
+	assert.True(t, s.counts(original, v.Rule, v.Kind))
+	assert.False(t, s.counts(smaller, v.Rule, v.Kind))
 }

@@ -60,6 +60,7 @@ const (
 type finding struct {
 	firstSeed uint64
 	message   string
+	kind      string
 	foundIn   time.Duration
 	seeds     int
 }
@@ -81,7 +82,7 @@ func TestSimulation(t *testing.T) {
 		t.Run(rule, func(t *testing.T) {
 			t.Parallel()
 			t.Logf("shrinking the trace for up to %v", shrinkTimeout)
-			t.Error(shrinkAndSave(rule, generate(f.firstSeed)))
+			t.Error(shrinkAndSave(rule, f.kind, generate(f.firstSeed)))
 		})
 	}
 }
@@ -147,7 +148,7 @@ func search(t *testing.T) map[string]*finding {
 			return
 		}
 		if findings[v.Rule] == nil {
-			findings[v.Rule] = &finding{firstSeed: seed, message: v.Message, foundIn: time.Since(began)}
+			findings[v.Rule] = &finding{firstSeed: seed, message: v.Message, kind: v.Kind, foundIn: time.Since(began)}
 		}
 		findings[v.Rule].seeds++
 		if findings[v.Rule].seeds <= loggedSeeds {
@@ -181,12 +182,12 @@ func search(t *testing.T) map[string]*finding {
 	return findings
 }
 
-// shrinkAndSave saves a small trace that violates the rule, and returns a report.
-func shrinkAndSave(rule string, original trace) string {
+// shrinkAndSave saves a small trace that violates the rule in the same way, and returns a report.
+func shrinkAndSave(rule, kind string, original trace) string {
 	s := newSimulator()
 	defer s.stop()
 	shrunk := shrink(original, func(candidate trace) bool {
-		return s.counts(candidate, rule)
+		return s.counts(candidate, rule, kind)
 	})
 	shrunk.Violation = rule
 	path := filepath.Join(*outputDir, strings.ReplaceAll(rule, "/", "-")+".yaml")

@@ -79,9 +79,12 @@ func (s *simulator) isInherited(t trace, v violation) bool {
 	return false
 }
 
-// counts returns true if a run of the trace has a violation of the rule that is not inherited.
-func (s *simulator) counts(t trace, rule string) bool {
-	return slices.ContainsFunc(s.run(t, options{StopAt: rule}).Violations, func(v violation) bool { return v.Rule == rule && !s.isInherited(t, v) })
+// counts returns true if a run of the trace has a violation of the rule and the kind that is not
+// inherited.
+func (s *simulator) counts(t trace, rule, kind string) bool {
+	return slices.ContainsFunc(s.run(t, options{StopAt: rule}).Violations, func(v violation) bool {
+		return v.Rule == rule && v.Kind == kind && !s.isInherited(t, v)
+	})
 }
 
 // withoutFeature returns the trace for the unpatched kubelet. Of an update through pods/dynamic,
@@ -118,9 +121,9 @@ func TestTriage(t *testing.T) {
 			t.Run(dir+"/"+filepath.Base(path), func(t *testing.T) {
 				trace, err := readTrace(path)
 				require.NoError(t, err)
-				_, violated := s.findViolation(trace)
+				v, violated := s.findViolation(trace)
 				require.True(t, violated, "the trace must violate %s", trace.Violation)
-				assert.Equal(t, want, s.counts(trace, trace.Violation), "the violation counts")
+				assert.Equal(t, want, s.counts(trace, v.Rule, v.Kind), "the violation counts")
 			})
 		}
 	}

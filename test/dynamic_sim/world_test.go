@@ -114,6 +114,9 @@ type result struct {
 
 type violation struct {
 	Rule, Pod, Message string
+	// Kind says what differs in a comparison. A smaller trace can differ for another reason, such as
+	// one that the generator avoids, so the shrinker keeps the kind.
+	Kind string
 	// MayBeInherited is true if the violation does not count in case the unpatched kubelet has it too.
 	MayBeInherited bool
 }
