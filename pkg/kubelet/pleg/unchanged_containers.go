@@ -39,8 +39,8 @@ type runtimeWithDynamicPods struct {
 	isDynamic func(types.UID) bool
 }
 
-// WithDynamicPods returns a runtime for NewGenericPLEG. With that runtime, the PLEG does not inspect
-// the unchanged containers of dynamic pods.
+// WithDynamicPods returns a runtime for NewGenericPLEG. With that runtime, the PLEG does not
+// inspect the unchanged containers of dynamic pods.
 func WithDynamicPods(runtime kubecontainer.Runtime, isDynamic func(types.UID) bool) kubecontainer.Runtime {
 	return runtimeWithDynamicPods{runtime, isDynamic}
 }
