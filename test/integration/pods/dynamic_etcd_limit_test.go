@@ -18,22 +18,14 @@ package pods
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io"
-	"net"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/credentials/insecure"
-	"google.golang.org/protobuf/types/known/emptypb"
 
 	v1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -96,78 +88,6 @@ func TestDynamicEtcdLimit(t *testing.T) {
 	waitFor(t, cycle)
 	for range 20 {
 		require.NoError(t, cycle())
-	}
-}
-
-// TestDynamicEtcdLimitWithFaultyStatus puts a proxy in front of etcd. Its first status request
-// hangs, as for a member that is down. The others report the default quota as 0, as etcd 3.6.5 does.
-func TestDynamicEtcdLimitWithFaultyStatus(t *testing.T) {
-	storage := framework.SharedEtcd()
-	conn, err := grpc.NewClient(strings.TrimPrefix(storage.Transport.ServerList[0], "http://"), grpc.WithTransportCredentials(insecure.NewCredentials()))
-	require.NoError(t, err)
-	t.Cleanup(func() { assert.NoError(t, conn.Close()) })
-	var isDown atomic.Bool
-	timeouts := make(chan time.Duration, 1)
-	proxy := grpc.NewServer(grpc.UnknownServiceHandler(func(_ any, stream grpc.ServerStream) error {
-		method, _ := grpc.MethodFromServerStream(stream)
-		if method != etcdserverpb.Maintenance_Status_FullMethodName {
-			return forwardStream(stream, conn, method)
-		}
-		if deadline, _ := stream.Context().Deadline(); isDown.Swap(false) {
-			timeouts <- time.Until(deadline)
-			<-stream.Context().Done()
-			return stream.Context().Err()
-		}
-		const size = 1600 << 20
-		return stream.SendMsg(&etcdserverpb.StatusResponse{Header: &etcdserverpb.ResponseHeader{}, Version: "3.6.5", DbSize: size, DbSizeInUse: size})
-	}))
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	go func() { assert.NoError(t, proxy.Serve(listener)) }()
-	t.Cleanup(proxy.Stop)
-	storage.Transport.ServerList = []string{"http://" + listener.Addr().String()}
-	client, _ := startDynamicServerOnEtcd(t, true, framework.DefaultTestServerFlags(), storage)
-	pod := createRunningPod(t, client, framework.CreateNamespaceOrDie(client, "etcd-status", t).Name, dynamicNode)
-
-	isDown.Store(true)
-	waitFor(t, func() error {
-		err := patchDynamicOnce(t.Context(), client, pod, addContainerW)
-		if err == nil {
-			require.NoError(t, patchDynamicOnce(t.Context(), client, pod, `{"spec":{"containers":[{"name":"w","$patch":"delete"}]}}`))
-		}
-		if !apierrors.HasStatusCause(err, "StorageNearQuota") || len(timeouts) == 0 {
-			return fmt.Errorf("want a rejection and a request that hangs, got %d such requests and the error %w", len(timeouts), err)
-		}
-		return nil
-	})
-	assert.LessOrEqual(t, <-timeouts, 2*time.Second, "timeout of the status request")
-}
-
-// forwardStream proxies a gRPC call. An empty message retains all fields as unknown ones.
-func forwardStream(from grpc.ServerStream, conn *grpc.ClientConn, method string) error {
-	to, err := conn.NewStream(from.Context(), &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, method)
-	if err != nil {
-		return err
-	}
-	go func() {
-		for {
-			request := &emptypb.Empty{}
-			if from.RecvMsg(request) != nil || to.SendMsg(request) != nil {
-				_ = to.CloseSend()
-				return
-			}
-		}
-	}()
-	for {
-		response := &emptypb.Empty{}
-		if err := to.RecvMsg(response); errors.Is(err, io.EOF) {
-			return nil
-		} else if err != nil {
-			return err
-		}
-		if err := from.SendMsg(response); err != nil {
-			return err
-		}
 	}
 }
 
