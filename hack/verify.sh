@@ -299,7 +299,7 @@ verify::vulnerabilities() {
     {
       # Use the release's toolchain, because the standard library is scanned too.
       GOTOOLCHAIN=$(version::tree_toolchain) \
-        scan "${TREE}" ./cmd/kube{-apiserver,-controller-manager,-scheduler,-proxy,let,adm,ctl,ctl-convert} &&
+        scan "${TREE}" ./cmd/kube{-apiserver,-controller-manager,-scheduler,-proxy,let,let-hold,adm,ctl,ctl-convert} &&
         scan "${REPO_ROOT}/client" ./... &&
         scan "${REPO_ROOT}/integrations" ./...
     } | jq --raw-output --slurp --from-file "${REPO_ROOT}/hack/verify/vulnerabilities.jq"

@@ -61,8 +61,8 @@ limitations under the License.
 // writes markers. A marker is ETX (0x03), the value of marker, and three more bytes, in one write.
 // The order is:
 //
-//   - "cut" to stderr, if the program has killed processes that had an output open, unless the
-//     container is being stopped.
+//   - "cut" to stderr, if the program has signaled or killed remaining processes that had an
+//     output open.
 //   - The exit code as three digits to stderr, if exit is true, the program has forwarded no
 //     signal, and the code is 0 or the failure is plain. A failure is plain if the code is below
 //     128, /dev/termination-log is empty or missing, and the cgroup reports "oom_kill 0".

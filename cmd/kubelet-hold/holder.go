@@ -87,9 +87,9 @@ func (h *holder) run() int {
 	}
 
 	// Steps 5 and 6.
-	isOutputCut := false
+	var isOutputCut bool
 	if h.isStopping() {
-		h.waitForStop()
+		isOutputCut = h.waitForStop()
 	} else {
 		isOutputCut = h.waitForOutput()
 	}
@@ -173,20 +173,23 @@ func (h *holder) graceLeft() time.Duration {
 	return h.settings.grace - margin - time.Since(h.lastSignalTime)
 }
 
-// waitForStop passes the stop signal on to the remaining processes, and waits for them.
-func (h *holder) waitForStop() {
+// waitForStop passes the stop signal on to the remaining processes, and waits for them. It returns
+// whether one of them had an output open. Only the client knows whether the signal meant a stop.
+func (h *holder) waitForStop() (isOutputCut bool) {
 	if !h.reap() {
-		return
+		return false
 	}
+	isOutputCut = takeSample(h.pid).hasWriter
 	signalDescendants(h.lastSignal)
 	for h.reap() && h.graceLeft() > 0 {
 		h.handleEvent(time.After(h.graceLeft()))
 	}
 	h.killDescendants()
+	return isOutputCut
 }
 
 // waitForOutput waits for the remaining processes that have an output open, and returns whether the
-// client must be told that it has killed them.
+// client must be told that it has signaled or killed them.
 func (h *holder) waitForOutput() (isOutputCut bool) {
 	var wait outputWait
 	began := time.Now()
@@ -195,7 +198,7 @@ func (h *holder) waitForOutput() (isOutputCut bool) {
 		if !s.hasWriter {
 			// Reading /proc is not atomic, and misses a process whose parent exits meanwhile.
 			if s = takeSample(h.pid); !s.hasWriter {
-				return false
+				break
 			}
 		}
 		isSignaled := h.lastSignalTime.After(began)
@@ -205,10 +208,11 @@ func (h *holder) waitForOutput() (isOutputCut bool) {
 		wait, sampled = wait.after(s, now.Sub(sampled)), now
 		if wait.hasTimedOut() || (isSignaled && h.graceLeft() <= 0) {
 			h.killDescendants()
-			return !isSignaled
+			return true
 		}
 	}
-	return false
+	// A signal can have ended a writer early.
+	return h.lastSignalTime.After(began)
 }
 
 // killDescendants ensures that no output follows the markers. It repeats the signal for processes

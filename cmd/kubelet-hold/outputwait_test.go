@@ -155,14 +155,14 @@ func TestStopDuringTheWaitForOutput(t *testing.T) {
 		waitUntilReaped(t, c.readPID())
 		c.expect(c.stdout, "ready\n")
 		c.signal(syscall.SIGTERM)
-		c.expectExit(7, "TERM\n", "")
+		c.expectExit(7, "TERM\n", cutMarker)
 	})
 	t.Run("ends with the grace period", func(t *testing.T) {
 		t.Parallel()
 		c := startScript(t, options{}, "grace=0", `echo $$; trap '' TERM; cat <&4 & exit 7`)
 		waitUntilReaped(t, c.readPID())
 		c.signal(syscall.SIGTERM)
-		c.expectExit(7, "", "")
+		c.expectExit(7, "", cutMarker)
 	})
 	t.Run("waits neither for the grace period nor for the reader", func(t *testing.T) {
 		t.Parallel()

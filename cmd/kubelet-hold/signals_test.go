@@ -83,12 +83,14 @@ func TestStop(t *testing.T) {
 		// signals is how often the tool gets SIGTERM.
 		signals int
 		code    int
+		// stderr has the marker for a tool that outlives the command.
+		stderr string
 	}{
 		"entrypoint that forwards and waits": {script: `trap 'kill $!; wait $!; exit 7' TERM; sh -c "$0" & echo armed >&2; wait`, signals: 1, code: 7},
-		"shell that exits at once":           {script: `echo armed >&2; sh -c "$0"; echo next`, signals: 1, code: 143},
-		"tool in another session":            {script: `echo armed >&2; setsid sh -c "$0"; echo next`, signals: 1, code: 143},
+		"shell that exits at once":           {script: `echo armed >&2; sh -c "$0"; echo next`, signals: 1, code: 143, stderr: cutMarker},
+		"tool in another session":            {script: `echo armed >&2; setsid sh -c "$0"; echo next`, signals: 1, code: 143, stderr: cutMarker},
 		// These two are the price of signaling the command alone first.
-		"entrypoint that forwards and exits": {script: `trap 'kill $!; read x <&3; exit 7' TERM; sh -c "$0" & echo armed >&2; wait`, signals: 2, code: 7},
+		"entrypoint that forwards and exits": {script: `trap 'kill $!; read x <&3; exit 7' TERM; sh -c "$0" & echo armed >&2; wait`, signals: 2, code: 7, stderr: cutMarker},
 		"shell with a trap":                  {script: `trap 'exit 7' TERM; echo armed >&2; sh -c "$0"`, signals: 0, code: 7},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -103,7 +105,7 @@ func TestStop(t *testing.T) {
 			}
 			c.expectRunning()
 			must(t, syscall.Kill(pid, syscall.SIGUSR1))
-			c.expectExit(tc.code, "done\n", "")
+			c.expectExit(tc.code, "done\n", tc.stderr)
 		})
 	}
 }
@@ -115,7 +117,7 @@ func TestLaterSignalsReachTheRemainingProcesses(t *testing.T) {
 	c.signal(syscall.SIGTERM)
 	c.expect(c.stdout, "TERM\n")
 	c.signal(syscall.SIGUSR1)
-	c.expectExit(143, "done\n", "")
+	c.expectExit(143, "done\n", cutMarker)
 }
 
 func TestStopEndsWithTheGracePeriod(t *testing.T) {
