@@ -79,7 +79,8 @@ func pullHint(pod *v1.Pod, name string) string {
 	if container == nil || status == nil || status.State.Waiting == nil {
 		return ""
 	}
-	if status.State.Waiting.Reason != "ContainerCreating" {
+	// A message names another cause, such as a volume.
+	if status.State.Waiting.Reason != "ContainerCreating" || status.State.Waiting.Message != "" {
 		return ""
 	}
 	return fmt.Sprintf("; the node may still be pulling image %s (see the events of the pod)", container.Image)

@@ -79,6 +79,9 @@ func (c Client) Run(ctx context.Context, pod *v1.Pod, cmd Command) (*ExitStatus,
 		if result.obstacle == "" {
 			return result.exit, result.err
 		}
+		if ctx.Err() != nil {
+			return nil, &StartError{Err: context.Cause(ctx)}
+		}
 		next := a.plan.next[result.obstacle]
 		if result.obstacle != logsRequired {
 			obstacles = append(obstacles, result.err.Error())

@@ -104,7 +104,8 @@ func (a *attempt) execute(ctx context.Context) result {
 	if seen.isUnreleased && seen.cancellation == nil {
 		a.findWhyUnreleased(ctx, &seen)
 	}
-	if seen.isCut {
+	// After a stop from outside, the error already says that the command was cut.
+	if seen.isCut && seen.stopErr == nil {
 		a.warn(ErrOutputCut)
 	}
 
@@ -122,6 +123,9 @@ func (a *attempt) define(plan *plan) (*v1.Container, result) {
 	if plan.holder != "" {
 		if container.Lifecycle != nil && container.Lifecycle.PostStart != nil {
 			return nil, result{obstacle: exactImpossible, err: errors.New("the postStart hook would run before the command")}
+		}
+		if plan.ending == keepContainer && canRestart(container) {
+			return nil, result{obstacle: exactImpossible, err: errors.New("the container stays in the pod and can restart, and no client would release its restarts")}
 		}
 		var err error
 		if container, err = plan.holder.Hold(container, a.settings()); err != nil {

@@ -100,7 +100,7 @@ func plansFor(cmd *Command, holders func() []stdio.Holder) ([]*plan, error) {
 		return plans, nil
 	}
 
-	// Only the logs have the output of a restart, and of a container that outlasts Run.
+	// The kubelet stops an attached container without a client, and has no logs for it.
 	modes := []string{base.temporary}
 	if base.ending == discardContainer && !canRestart(&cmd.Container) {
 		modes = []string{temporaryAttached, temporaryLogged}

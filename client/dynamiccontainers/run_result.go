@@ -19,6 +19,7 @@ package dynamiccontainers
 import (
 	"errors"
 	"fmt"
+	"strings"
 
 	v1 "k8s.io/api/core/v1"
 
@@ -99,12 +100,14 @@ func (o observation) result() result {
 func (o observation) startResult() result {
 	err := &StartError{Err: o.startErr}
 	failure, hasFailed := errors.AsType[*Failure](o.startErr)
-	mayLackHolder := hasFailed && failure.isFromRuntime() && o.cancellation == nil
+	// The CRI has no code for a missing executable, but every runtime's message names it.
+	isHolderMissing := hasFailed && failure.isFromRuntime() && (err.ShellCode() != 0 || strings.Contains(failure.Explanation, string(stdio.Program)))
 	switch {
-	// The script is the last holder, so any other failure of the runtime is the caller's to fix.
-	case mayLackHolder && o.holder == stdio.Shell && err.ShellCode() != 0:
+	case o.holder != "" && o.cancellation != nil:
+		return result{err: err}
+	case isHolderMissing && o.holder == stdio.Shell:
 		return result{obstacle: holderUnusable, err: fmt.Errorf("%w: %s", errNoShell, failure.Explanation)}
-	case mayLackHolder && o.holder == stdio.Program:
+	case isHolderMissing && o.holder == stdio.Program:
 		return result{obstacle: holderUnusable, err: fmt.Errorf("the container did not start with %s: %s", o.holder, failure.Explanation)}
 	case o.holder != "" || (hasFailed && failure.precedesStart()):
 		return result{err: err}
@@ -120,16 +123,28 @@ func (o observation) unreleasedResult() result {
 	case o.hasPodCompleted:
 		return result{err: &StartError{Err: &Failure{Container: o.container.Name, Explanation: "the pod completed before the command started"}}}
 	case o.stopErr == nil && o.status != nil:
-		exit := fmt.Sprintf("%s exited with code %d (%s) before the command started", o.holder, o.status.Code, explain(o.status.Reason, o.status.Message))
-		if o.holder == stdio.Shell {
-			return result{obstacle: holderUnusable, err: fmt.Errorf("%w: %s", errNoShell, exit)}
-		}
-		return result{obstacle: holderUnusable, err: errors.New(exit)}
+		return o.holderExitResult()
 	// The kubelet also interrupts a container to which the client cannot attach.
 	case o.stopErr == nil, hasFailed && failure.reason == reasonInterrupted:
 		return result{obstacle: exactImpossible, err: fmt.Errorf("cannot attach to the container: %w", o.streamErr)}
 	}
 	return result{err: &StartError{Err: o.stopErr}}
+}
+
+// holderExitResult is the result for a holder that has exited by itself before the release.
+func (o observation) holderExitResult() result {
+	// goRuntimeFailure is the exit code with which Go rejects its settings.
+	const goRuntimeFailure = 2
+	err := fmt.Errorf("%s exited with code %d (%s) before the command started", o.holder, o.status.Code, explain(o.status.Reason, o.status.Message))
+	switch {
+	case o.status.Reason == "OOMKilled":
+		return result{err: &StartError{Err: fmt.Errorf("%w; raise the memory limit of the container or the pod", err)}}
+	case o.holder == stdio.Shell:
+		err = fmt.Errorf("%w: %w", errNoShell, err)
+	case o.status.Code == goRuntimeFailure:
+		err = fmt.Errorf("%w, as it does for an invalid GOMEMLIMIT or an obsolete GODEBUG", err)
+	}
+	return result{obstacle: holderUnusable, err: err}
 }
 
 // exitStatusFromMarker returns the exit status that the pod is about to report, or nil if the

@@ -69,12 +69,14 @@ func TestResult(t *testing.T) {
 		"deleted before the attach":   {observation{holder: stdio.Shell, isUnreleased: true, streamErr: lost, stopErr: deleted}, "none StartError", "not found"},
 		"completed before the attach": {observation{holder: stdio.Program, isUnreleased: true, streamErr: lost, stopErr: interrupted, hasPodCompleted: true}, "none StartError", "pod completed"},
 
-		"program does not start": {observation{holder: stdio.Program, startErr: notMounted}, "none holder unusable", "mount"},
-		"script does not start":  {observation{holder: stdio.Shell, startErr: notMounted}, "none StartError", "mount"},
-		"program, failed pull":   {observation{holder: stdio.Program, startErr: notPulled}, "none StartError", "no such image"},
-		"program, removed":       {observation{holder: stdio.Program, startErr: &Failure{Explanation: "no longer in the pod spec"}}, "none StartError", "no longer"},
-		"program exits":          {observation{holder: stdio.Program, isUnreleased: true, streamErr: lost, status: failed}, "none holder unusable", "code 3 (OOMKilled)"},
-		"script exits":           {observation{holder: stdio.Shell, isUnreleased: true, streamErr: lost, status: failed}, "none holder unusable", "mkfifo"},
+		"program does not start":   {observation{holder: stdio.Program, startErr: notMounted}, "none StartError", "mount"},
+		"program is missing":       {observation{holder: stdio.Program, startErr: &Failure{Explanation: "no /dev/kubelet-hold", reason: reasonStartError}}, "none holder unusable", "kubelet-hold"},
+		"program is out of memory": {observation{holder: stdio.Program, isUnreleased: true, streamErr: lost, status: failed}, "none StartError", "memory limit"},
+		"script does not start":    {observation{holder: stdio.Shell, startErr: notMounted}, "none StartError", "mount"},
+		"program, failed pull":     {observation{holder: stdio.Program, startErr: notPulled}, "none StartError", "no such image"},
+		"program, removed":         {observation{holder: stdio.Program, startErr: &Failure{Explanation: "no longer in the pod spec"}}, "none StartError", "no longer"},
+		"program exits":            {observation{holder: stdio.Program, isUnreleased: true, streamErr: lost, status: &ExitStatus{Code: 2}}, "none holder unusable", "GODEBUG"},
+		"script exits":             {observation{holder: stdio.Shell, isUnreleased: true, streamErr: lost, status: &ExitStatus{Code: 127}}, "none holder unusable", "mkfifo"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			tc.seen.container = &v1.Container{Name: "w", TerminationMessagePath: v1.TerminationMessagePathDefault, TerminationMessagePolicy: v1.TerminationMessageReadFile}

@@ -295,7 +295,7 @@ func TestRunTriesTheScriptOnlyIfTheProgramIsMissing(t *testing.T) {
 	unavailable := apierrors.NewForbidden(v1.Resource("pods"), "p", errors.New("unavailable"))
 	unavailable.ErrStatus.Details.Causes = []metav1.StatusCause{{Type: causeHeldCommandsUnavailable}}
 	denial := apierrors.NewForbidden(v1.Resource("pods"), "p", errors.New("denied"))
-	failedStart := v1.ContainerState{Terminated: &v1.ContainerStateTerminated{Reason: "StartError", ExitCode: 128, StartedAt: metav1.Unix(0, 0)}}
+	failedStart := v1.ContainerState{Terminated: &v1.ContainerStateTerminated{Reason: "StartError", ExitCode: 128, Message: "no /dev/kubelet-hold"}}
 	for name, tc := range map[string]struct {
 		state v1.ContainerState
 		minor string
@@ -366,5 +366,38 @@ func TestHasWorkloadCompleted(t *testing.T) {
 		if got := hasWorkloadCompleted(pod); got != tc.want {
 			t.Errorf("%s: got %t", name, got)
 		}
+	}
+}
+
+func TestCanceledRunMakesNoOtherAttempt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cluster := newFakeCluster(v1.ContainerState{Terminated: &v1.ContainerStateTerminated{Reason: "StartError", Message: "no /dev/kubelet-hold"}}, "w")
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		additions := 0
+		cluster.onPatch = func(patch clienttesting.PatchAction) error {
+			if patch.GetPatchType() == types.JSONPatchType {
+				additions++
+			} else if additions > 0 {
+				cancel()
+			}
+			return nil
+		}
+		_, err := cluster.client.Run(ctx, cluster.pod, Command{
+			Container: v1.Container{Name: "w", Command: []string{"true"}}, Stdout: &bytes.Buffer{}, Trace: Trace{Warning: func(error) {}},
+		})
+		if additions != 1 || !errors.Is(err, context.Canceled) {
+			t.Errorf("got %d additions and error %v, want one and the cancellation", additions, err)
+		}
+	})
+}
+
+func TestRunHoldsNoKeptContainerThatRestarts(t *testing.T) {
+	cluster := newFakeCluster(waiting("ErrImagePull"), "w")
+	_, err := cluster.client.Run(t.Context(), cluster.pod, Command{
+		Container: v1.Container{Name: "w", RestartPolicy: new(v1.ContainerRestartPolicyOnFailure)}, Stdout: &bytes.Buffer{}, Keep: true,
+	})
+	if !errors.Is(err, ErrNotExact) || len(cluster.current(t).Spec.Containers) != 1 {
+		t.Errorf("got error %v, want ErrNotExact and no addition", err)
 	}
 }

@@ -90,6 +90,8 @@ func TestRunUsesTheCommandOfTheImage(t *testing.T) {
 	f, pod := startHeldPod(t)
 	f.expectRun(outcome{stdout: "pause.c v3.10.2-dynamic\n"}, pod, "--image="+framework.Pause, "--command=false", "--", "-v")
 
+	f.expectPlugin(127, "use --command=false", "run", pod.Name, "--image="+framework.Pause, "--", "-v")
+
 	registry, files := startRegistry(f, ""), f.hostFiles("busybox")
 	image := "--image=" + registry.pushFiles("entrypoint", files, map[string]any{
 		"Entrypoint": []string{"/bin/busybox", "sh", "-c", `printf '[%s]' "$@"; printf b >&2; exit 3`, "sh", "$(A)"},

@@ -60,6 +60,8 @@ func TestOutputOfAFilterIsComplete(t *testing.T) {
 func TestRunWarnsAboutKilledWriters(t *testing.T) {
 	f, pod := startHeldPod(t)
 	f.expectRun(outcome{stdout: "a\n", stderr: "warning: " + dynamiccontainers.ErrOutputCut.Error() + "\n"}, pod, imageFlag, "--", "sh", "-c", "sleep 3600 & echo a")
+	// The holder cannot tell a reload from the stop signal.
+	f.expectPlugin(0, "output may be missing", "run", pod.Name, imageFlag, "--", "sh", "-c", "trap 'n=1' HUP; kill -HUP 1; until [ $n ]; do sleep 0.1; done; sleep 3600 &")
 	f.expectRun(outcome{stdout: "a\n"}, pod, imageFlag, "--", "sh", "-c", "sleep 3600 >/dev/null 2>&1 & echo a")
 }
 
@@ -121,7 +123,7 @@ func TestPolicySeesTheCommand(t *testing.T) {
 	f, pod := startHeldPod(t)
 	// docs/operations/admission.md has this expression.
 	const deniesShells = `object.spec.containers.all(c, oldObject.spec.containers.exists(old, old.name == c.name) ||
-		!c.?command.orValue([]).filter(word, word != '/dev/kubelet-hold')[?0].orValue('').matches('(^|/)(sh|bash)$'))`
+		!(c.?command.orValue([]).filter(word, word != '/dev/kubelet-hold') + c.?args.orValue([]))[?0].orValue('').matches('(^|/)(sh|bash)$'))`
 	api, meta := f.Client.AdmissionregistrationV1(), metav1.ObjectMeta{Name: f.Namespace}
 	createForTest(f, api.ValidatingAdmissionPolicies(), &admissionv1.ValidatingAdmissionPolicy{ObjectMeta: meta, Spec: admissionv1.ValidatingAdmissionPolicySpec{
 		MatchConstraints: &admissionv1.MatchResources{
@@ -139,6 +141,7 @@ func TestPolicySeesTheCommand(t *testing.T) {
 	})
 	f.expectRun(outcome{stdout: "a\n"}, pod, imageFlag, "--", "echo", "a")
 	f.expectPlugin(125, "no shells", "run", pod.Name, imageFlag, "--", "sh", "-c", "echo a")
+	f.expectPlugin(125, "no shells", "run", pod.Name, imageFlag, "--command=false", "--", "sh", "-c", "echo a")
 }
 
 func TestHeldCommandNeedsNoPrivileges(t *testing.T) {

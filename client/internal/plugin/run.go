@@ -50,9 +50,9 @@ var (
 		own command runs. The container does not affect the readiness of the pod, nor, unless you use --rm=false, the result of
 		its Job.
 
-		As with "kubectl exec", stdout and stderr are separate and byte-exact, and the node does not log them. This requires
-		permission to create pods/attach. On a node without kubelet-hold, as in Kubernetes 1.38, it also requires a command, and
-		/bin/sh and basic utilities in the image. If the streams cannot be exact, the command does not start.
+		As with "kubectl exec", stdout and stderr are separate and byte-exact, and by default, the node does not log them. This
+		requires permission to create and get pods/attach. On a node without kubelet-hold, as in Kubernetes 1.38, it also requires
+		a command, and /bin/sh and basic utilities in the image. If the streams cannot be exact, the command does not start.
 
 		The exit code is the container's exit code, 125 if the container could not be run or was stopped from outside, 126 if
 		the command cannot be executed, and 127 if it was not found. If you interrupt this command, it removes the container,
@@ -286,6 +286,8 @@ func (o *RunOptions) withExitCode(err error) error {
 		// A script must get the command's stderr unchanged. OOMKilled is worth a message anyway.
 		if o.Quiet && exit.Reason == "Error" {
 			err = errors.New("")
+		} else if command := o.Container.Command; exit.Code == 127 && len(command) > 0 && strings.HasPrefix(command[0], "-") {
+			err = fmt.Errorf("%w; to pass %s to the image's ENTRYPOINT, use --command=false", err, command[0])
 		}
 		return uexec.CodeExitError{Err: err, Code: exit.Code}
 	}

@@ -53,7 +53,7 @@ type Report struct {
 	// after a stop signal, or if a failed command was killed, has run out of memory, or has written a
 	// termination message to the default path.
 	ExitCode *int
-	// IsCut is true if the holder has killed processes that still had an output stream open.
+	// IsCut is true if the holder has signaled or killed processes that had an output stream open.
 	IsCut bool
 }
 
