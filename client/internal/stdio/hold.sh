@@ -163,6 +163,7 @@ _is_plain() {
   return 1
 }
 _mark() { printf '\003%s%s' "${_go%% *}" "$1"; }
+[ "$_stop" ] || [ "$_grace" -ge 0 ] || _mark cut >&5
 if _has exit && [ -z "$_stop" ] && { [ "$_rc" = 0 ] || _is_plain; }; then
   printf '\003%s%03d' "${_go%% *}" "$_rc" >&5
 fi

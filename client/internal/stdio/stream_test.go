@@ -234,13 +234,14 @@ func TestOutputOfAFilterIsComplete(t *testing.T) {
 }
 
 func TestStreamReportsCutOutput(t *testing.T) {
-	t.Parallel()
-	var errOut bytes.Buffer
-	executor := holderCommand{program}.executor(t, &v1.Container{Command: []string{"sh", "-c", "sleep 60 &"}}, defaultSettings)
-	report, err := stream(t.Context(), executor, defaultSettings, remotecommand.StreamOptions{Stdout: io.Discard, Stderr: &errOut})
-	if err != nil || !report.IsCut || errOut.Len() > 0 {
-		t.Errorf("got %+v, stderr %q and error %v, want only the report of a cut", report, &errOut, err)
-	}
+	forEachHolder(t, func(t *testing.T, holder holderCommand) {
+		var errOut bytes.Buffer
+		executor := holder.executor(t, &v1.Container{Command: []string{"sh", "-c", "sleep 600 &"}}, defaultSettings)
+		report, err := stream(t.Context(), executor, defaultSettings, remotecommand.StreamOptions{Stdout: io.Discard, Stderr: &errOut})
+		if err != nil || !report.IsCut || errOut.Len() > 0 {
+			t.Errorf("got %+v, stderr %q and error %v, want only the report of a cut", report, &errOut, err)
+		}
+	})
 }
 
 func sortedEnvironment(env []string) string {
