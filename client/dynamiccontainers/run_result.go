@@ -19,7 +19,6 @@ package dynamiccontainers
 import (
 	"errors"
 	"fmt"
-	"strings"
 
 	v1 "k8s.io/api/core/v1"
 
@@ -100,8 +99,7 @@ func (o observation) result() result {
 func (o observation) startResult() result {
 	err := &StartError{Err: o.startErr}
 	failure, hasFailed := errors.AsType[*Failure](o.startErr)
-	// The CRI has no code for a missing executable, but every runtime's message names it.
-	isHolderMissing := hasFailed && failure.isFromRuntime() && (err.ShellCode() != 0 || strings.Contains(failure.Explanation, string(stdio.Program)))
+	isHolderMissing := hasFailed && failure.isAboutExecutable()
 	switch {
 	case o.holder != "" && o.cancellation != nil:
 		return result{err: err}

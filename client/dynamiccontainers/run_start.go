@@ -22,8 +22,11 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strings"
 
 	v1 "k8s.io/api/core/v1"
+
+	"dynamic-containers/client/internal/stdio"
 )
 
 func (a *attempt) withStartTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
@@ -60,10 +63,13 @@ func (f *Failure) precedesStart() bool {
 	return true
 }
 
-// isFromRuntime returns true if the runtime has failed to create or start the container. That is
-// how a missing holder appears.
-func (f *Failure) isFromRuntime() bool {
-	return slices.Contains([]string{reasonStartError, "RunContainerError", "CreateContainerError"}, f.reason)
+// isAboutExecutable returns true if the runtime could not execute the container's first word, or
+// could not provide kubelet-hold. The CRI has no code for that, but the message names the file.
+func (f *Failure) isAboutExecutable() bool {
+	if !slices.Contains([]string{reasonStartError, "RunContainerError", "CreateContainerError"}, f.reason) {
+		return false
+	}
+	return cannotExecute.MatchString(f.Explanation) || strings.Contains(f.Explanation, string(stdio.Program))
 }
 
 // These patterns match the messages of the runtime. The CRI has no code for these failures.
