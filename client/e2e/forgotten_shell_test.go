@@ -36,7 +36,7 @@ func TestForgottenShellDoesNotDelayAJob(t *testing.T) {
 	for name, sidecars := range map[string][]v1.Container{"no sidecar": nil, "sidecar": {sidecar}} {
 		t.Run(name, func(t *testing.T) {
 			f := newTemporaryFixture(t)
-			job := &batchv1.Job{ObjectMeta: metav1.ObjectMeta{Name: "work"}}
+			job := &batchv1.Job{Name: "work"}
 			job.Spec.Template.Spec = v1.PodSpec{
 				RestartPolicy: v1.RestartPolicyNever,
 				// The test times out long before the end of this period.
