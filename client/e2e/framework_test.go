@@ -58,11 +58,6 @@ func (f *fixture) hasPatchedKubelet() bool {
 	return strings.Contains(f.kubectl("get", "nodes", "-o=jsonpath={..kubeletVersion}"), "+dynamic")
 }
 
-// hasHeldCommands returns true if Run uses kubelet-hold instead of the script.
-func (f *fixture) hasHeldCommands() bool {
-	return f.exemptionWarning() == "" && strings.Contains(f.kubectl("get", "nodes", "-o=jsonpath={..declaredFeatures}"), "HeldCommands")
-}
-
 // waitFor waits for a container to reach the milestone, ignoring failures.
 func (f *fixture) waitFor(pod *v1.Pod, name string, milestone dynamiccontainers.Milestone) *v1.Pod {
 	f.T.Helper()

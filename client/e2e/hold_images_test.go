@@ -39,7 +39,7 @@ import (
 func startHeldPod(t *testing.T, modifications ...func(*v1.Pod)) (*fixture, *v1.Pod) {
 	t.Parallel()
 	f := newFixture(t)
-	if !f.hasHeldCommands() {
+	if !f.HasHeldCommands() {
 		t.Skip("requires kubelet-hold")
 	}
 	pod := framework.NewPod("main")

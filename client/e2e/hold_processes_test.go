@@ -42,7 +42,7 @@ func TestOutputOfAFilterIsComplete(t *testing.T) {
 	// The filter begins only after the command has exited.
 	const filtered = `exec > >(while kill -0 $$ 2>/dev/null; do sleep 0.01; done; exec awk '{ printf "%%-%ds\n", $0 }'); seq 100`
 	widths := map[int]time.Duration{9: 0}
-	if f.hasHeldCommands() {
+	if f.HasHeldCommands() {
 		// This output fills all buffers, and the reader stalls for longer than any wait of the holder.
 		widths[299999] = 15 * time.Second
 	}

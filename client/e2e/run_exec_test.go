@@ -106,7 +106,7 @@ func TestRunIsLikeExec(t *testing.T) {
 
 			// A tool that the image lacks would fail in the same way through both.
 			isExpected := inExec == inRun && !strings.Contains(inExec, "not found")
-			if tc.inScript != "" && !f.hasHeldCommands() {
+			if tc.inScript != "" && !f.HasHeldCommands() {
 				tc.inRun = tc.inScript
 			}
 			if tc.inRun != "" {

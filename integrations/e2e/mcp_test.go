@@ -212,7 +212,12 @@ func TestMCPTools(t *testing.T) {
 	if r := a.call("run_command", arguments{"workspace": id, "command": []string{"pidof", "sleep"}}); r.ExitCode != 1 {
 		t.Errorf("got %+v, want no process of an earlier command", r)
 	}
-	if r := a.call("run_command", with(shell(id, "true"), "image", framework.Pause)); r.ExitCode != 127 || r.Note != "" {
+	withoutShell := with(shell(id, "true"), "image", framework.Pause)
+	if !a.HasHeldCommands() {
+		if _, err := a.try(t.Context(), "run_command", withoutShell); err == nil || !strings.Contains(err.Error(), "/bin/sh") {
+			t.Errorf("got error %v, want one that names the script's shell", err)
+		}
+	} else if r := a.call("run_command", withoutShell); r.ExitCode != 127 || r.Note != "" {
 		t.Errorf("got %+v, want the exit code of a missing program in an image without a shell", r)
 	}
 	if r := a.call("run_command", shell(id, "sleep 602 & echo out")); r.Stdout.Text != "out\n" || !strings.Contains(r.Note, "start_process") {

@@ -37,6 +37,7 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 
 	"dynamic-containers/client/dynamiccontainers"
+	"dynamic-containers/client/internal/apiserver"
 )
 
 const (
@@ -104,6 +105,16 @@ func (f *Fixture) Eventually(what string, condition func() bool) {
 	if err != nil {
 		f.T.Fatalf("waiting for %s: %v", what, err)
 	}
+}
+
+// HasHeldCommands returns true if Run uses kubelet-hold instead of the script.
+func (f *Fixture) HasHeldCommands() bool {
+	f.T.Helper()
+	identity, err := apiserver.Identify(f.T.Context(), f.Client.Discovery())
+	f.Must(err)
+	nodes, err := f.Client.CoreV1().Nodes().List(f.T.Context(), metav1.ListOptions{})
+	f.Must(err)
+	return identity.IsPatched() && slices.ContainsFunc(nodes.Items, func(node v1.Node) bool { return slices.Contains(node.Status.DeclaredFeatures, "HeldCommands") })
 }
 
 // Start creates the pod and waits for it to become ready.
