@@ -17,13 +17,14 @@
 # Tests the Ray plugin and its task page on a temporary local cluster, which has no route out.
 #
 # Usage: hack/testing/ray.sh [pytest flag...]
+#        hack/testing/ray.sh tests/benchmark.py   Runs the benchmark instead of the tests.
 
 set -o errexit -o nounset -o pipefail
 
 source "$(dirname "${BASH_SOURCE[0]}")/../lib/common.sh"
 source "${REPO_ROOT}/hack/lib/ray.sh"
 
-# With runc, a new actor misses the test's limit for its start time.
+# Each worker is a container, and crun starts one with less CPU time than runc.
 export RUNTIME=${RUNTIME:-crun}
 ray::use_cluster "$@"
 export PATH=${OUT}/venv/bin:${PATH} PYTHONDONTWRITEBYTECODE=1

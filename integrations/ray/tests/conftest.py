@@ -92,6 +92,29 @@ class Node:
         program = f"{self.prelude()}{init}\n{textwrap.dedent(program)}"
         return self.kubectl("exec", "-i", self.name, "--", "python", "-u", "-", input=program)
 
+    def run_until(self, program: str, *texts: str) -> str:
+        """Is like run, but the driver stays until its output has all texts, or for 90 seconds.
+
+        Ray forwards the output of workers asynchronously, and only to a running driver.
+        """
+        wait = "import select; select.select([sys.stdin], [], [], 90)"
+        program = f"{self.prelude()}ray.init()\n{textwrap.dedent(program)}\n{wait}"
+        command = ["kubectl", f"--namespace={self.namespace}", "exec", "-i", self.name, "--"]
+        output = ""
+        with subprocess.Popen(
+            [*command, "timeout", "400", "python", "-uc", program],
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            text=True,
+        ) as driver:
+            for line in driver.stdout:
+                output += line
+                if all(text in output for text in texts):
+                    driver.stdin.close()
+        assert driver.returncode == 0 and all(text in output for text in texts), output
+        return output
+
     def start(self, program):
         """Starts a driver, and returns it with its process ID after the program has run."""
         command = ["kubectl", f"--namespace={self.namespace}", "exec", self.name, "--", "python"]

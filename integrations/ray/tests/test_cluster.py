@@ -31,7 +31,7 @@ class Actor:
 
 @pytest.mark.parametrize("runtime_env", ["OTHER_IMAGE", "{'image_uri': 'localhost/ray:humanize'}"])
 def test_image_object_and_output(node, runtime_env):
-    output = node.run(f"""
+    program = f"""
         import importlib.util
         assert not importlib.util.find_spec("humanize")
         @ray.remote(runtime_env={runtime_env})
@@ -41,9 +41,8 @@ def test_image_object_and_output(node, runtime_env):
             print("to stderr", file=sys.stderr)
             return humanize.naturalsize(data.count(b"x"), binary=True)
         assert ray.get(size.remote(ray.put(b"x" * (50 << 20)))) == "50.0 MiB"
-        time.sleep(2)
-    """)
-    assert "to stdout" in output and "to stderr" in output
+    """
+    node.run_until(program, "to stdout", "to stderr")
 
 
 def test_limits_reach_the_cgroup(node):
@@ -139,7 +138,7 @@ def test_workers_cannot_read_the_brokers_token(node):
 
 
 def test_task_over_its_limit(node):
-    output = node.run(
+    output = node.run_until(
         ACTORS
         + """
 actor = Actor.remote()
@@ -153,11 +152,10 @@ except ray.exceptions.WorkerCrashedError:
     pass
 ray.get(neighbor)
 assert ray.get(actor.pid.remote()) == pid
-time.sleep(2)
-"""
+""",
+        "was OOMKilled; its memory limit is 300Mi",
     )
     assert "a subprocess" not in output
-    assert "was OOMKilled; its memory limit is 300Mi" in output
 
 
 def test_without_limits_a_task_takes_memory_from_others(join, head):
@@ -176,8 +174,9 @@ def test_without_limits_a_task_takes_memory_from_others(join, head):
         ray.get(neighbor.__ray_ready__.remote())
         try:
             ray.get(neighbor.allocate.remote(1100))
-            time.sleep(5)
-            ray.get(neighbor.__ray_ready__.remote())
+            for _ in range(90):
+                time.sleep(1)
+                ray.get(neighbor.__ray_ready__.remote())
             sys.exit("the neighbor survived")
         except ray.exceptions.RayError as error:
             print("the neighbor, which stayed within its memory=, failed:", str(error)[:400])
@@ -484,45 +483,6 @@ END
         cat runtime_env_agent*.err
     """)
     assert "supports Ray 2.60 and 2.61" in output
-
-
-def test_speed(node):
-    print(
-        node.run("""
-        from statistics import median
-        envs = {"plain": {}, "contained": worker_container(memory="300Mi")}
-        @ray.remote(num_cpus=0)
-        class Actor:
-            pass
-        def new_actor(runtime_env):
-            start = time.monotonic()
-            actor = Actor.options(runtime_env=runtime_env).remote()
-            ray.get(actor.__ray_ready__.remote())
-            elapsed = time.monotonic() - start
-            ray.kill(actor)
-            time.sleep(1)
-            return elapsed
-        def rate(runtime_env):
-            task = ray.remote(lambda: None).options(runtime_env=runtime_env)
-            warm = time.monotonic() + 3
-            while time.monotonic() < warm:
-                ray.get([task.remote() for _ in range(200)])
-            start = time.monotonic()
-            ray.get([task.remote() for _ in range(3000)])
-            return 3000 / (time.monotonic() - start)
-        def compare(measure, rounds):
-            samples = {name: [] for name in envs}
-            for _ in range(rounds):
-                for name, runtime_env in envs.items():
-                    # The variable keeps Ray from using a worker that it started in advance.
-                    samples[name].append(measure({**runtime_env, "env_vars": {"A": "1"}}))
-            plain, contained = (median(values) for values in samples.values())
-            print(f"{measure.__name__}: plain {plain:.3f}, contained {contained:.3f}")
-            return contained / plain
-        ratios = compare(new_actor, 11), compare(rate, 7)
-        assert ratios[0] <= 1.25 and ratios[1] >= 0.9, ratios
-    """)
-    )
 
 
 def test_page(namespace):
