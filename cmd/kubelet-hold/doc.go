@@ -49,6 +49,8 @@ limitations under the License.
 //   - confirm: true if only end markers can show the client that the output is complete.
 //   - exit: true if the client reads the exit code from stderr.
 //   - grace: the Pod's grace period in seconds, from 0 (the default) to 2147483647.
+//   - kill: the command's own grace period in milliseconds, up to 2147483647. The default, 0, means
+//     that it has none.
 //
 // Step 3: The program writes STX and a newline ("\x02\n") to each output.
 //
@@ -95,4 +97,7 @@ limitations under the License.
 //
 // If a signal arrives during the wait above, those groups get it, and the wait does not get longer.
 // While the container is being stopped, the markers and step 6 take at most one second.
+//
+// If kill is set, the program kills the command and the remaining processes that long after the
+// first signal. SIGHUP does not count, because it usually means a reload.
 package main

@@ -66,6 +66,8 @@ type holder struct {
 	// lastSignal is the last signal that was forwarded, or 0.
 	lastSignal     syscall.Signal
 	lastSignalTime time.Time
+	// killTime is the end of the command's own grace period. It is zero until that period begins.
+	killTime time.Time
 }
 
 // run follows the protocol in the package comment, and returns the program's exit code.
@@ -82,9 +84,7 @@ func (h *holder) run() int {
 	}
 	h.pid, h.isRunning = pid, true
 
-	for h.isRunning {
-		h.handleEvent(nil)
-	}
+	h.waitForCommand()
 
 	// Steps 5 and 6.
 	var isOutputCut bool
@@ -126,11 +126,29 @@ func (h *holder) waitForRelease() (code int, isReleased bool) {
 	}
 }
 
+// waitForCommand returns after the command has exited, or has outlived its own grace period.
+func (h *holder) waitForCommand() {
+	for h.isRunning && h.killTime.IsZero() {
+		h.handleEvent(nil)
+	}
+	for h.isRunning && time.Now().Before(h.killTime) {
+		h.handleEvent(time.After(time.Until(h.killTime)))
+	}
+	if h.isRunning {
+		// If the signal fails, the runtime kills the command when this program exits.
+		h.code = exitSignalBase + int(syscall.SIGKILL)
+		h.killDescendants()
+	}
+}
+
 // handleEvent forwards one signal, reaps children, or returns at the timeout.
 func (h *holder) handleEvent(timeout <-chan time.Time) {
 	select {
 	case received := <-h.signals:
 		h.lastSignal, h.lastSignalTime = received.(syscall.Signal), time.Now()
+		if h.settings.kill > 0 && h.killTime.IsZero() && h.lastSignal != syscall.SIGHUP {
+			h.killTime = h.lastSignalTime.Add(h.settings.kill)
+		}
 		if h.isRunning {
 			// Without CAP_KILL, this fails if the command has changed its user.
 			_ = syscall.Kill(h.pid, h.lastSignal)
@@ -170,7 +188,11 @@ func (h *holder) isStopping() bool {
 // ends shortly before the runtime's SIGKILL, which would replace the command's exit code with 137.
 func (h *holder) graceLeft() time.Duration {
 	margin := min(h.settings.grace/10, time.Second)
-	return h.settings.grace - margin - time.Since(h.lastSignalTime)
+	left := h.settings.grace - margin - time.Since(h.lastSignalTime)
+	if h.killTime.IsZero() {
+		return left
+	}
+	return min(left, time.Until(h.killTime))
 }
 
 // waitForStop passes the stop signal on to the remaining processes, and waits for them. It returns

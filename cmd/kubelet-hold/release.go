@@ -37,6 +37,7 @@ type settings struct {
 	confirm bool
 	exit    bool
 	grace   time.Duration
+	kill    time.Duration
 }
 
 // parseReleaseLine returns the settings on a line without its newline, and whether the line
@@ -62,6 +63,9 @@ func parseReleaseLine(line string) (settings, bool) {
 		case "grace":
 			seconds, err := strconv.ParseUint(value, 10, 31)
 			s.grace, isValid = time.Duration(seconds)*time.Second, err == nil
+		case "kill":
+			milliseconds, err := strconv.ParseUint(value, 10, 31)
+			s.kill, isValid = time.Duration(milliseconds)*time.Millisecond, err == nil
 		}
 		if !isValid {
 			return settings{}, false

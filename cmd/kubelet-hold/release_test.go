@@ -41,6 +41,7 @@ type releaseLine struct {
 		Confirm bool   `json:"confirm"`
 		Exit    bool   `json:"exit"`
 		Grace   int64  `json:"grace"`
+		Kill    int64  `json:"kill"`
 	} `json:"settings"`
 }
 
@@ -58,13 +59,17 @@ func loadReleaseLines(t testing.TB) []releaseLine {
 }
 
 func canonicalLine(s settings) string {
-	return fmt.Sprintf("marker=%s stdin=%t confirm=%t exit=%t grace=%d", s.marker, s.stdin, s.confirm, s.exit, s.grace/time.Second)
+	line := fmt.Sprintf("marker=%s stdin=%t confirm=%t exit=%t grace=%d", s.marker, s.stdin, s.confirm, s.exit, s.grace/time.Second)
+	if s.kill > 0 {
+		line += fmt.Sprintf(" kill=%d", s.kill.Milliseconds())
+	}
+	return line
 }
 
 func TestParseReleaseLine(t *testing.T) {
 	for _, tc := range loadReleaseLines(t) {
 		s := tc.Settings
-		want := settings{marker: s.Marker, stdin: s.Stdin, confirm: s.Confirm, exit: s.Exit, grace: time.Duration(s.Grace) * time.Second}
+		want := settings{marker: s.Marker, stdin: s.Stdin, confirm: s.Confirm, exit: s.Exit, grace: time.Duration(s.Grace) * time.Second, kill: time.Duration(s.Kill) * time.Millisecond}
 		if got, releases := parseReleaseLine(tc.Line); got != want || releases != tc.Releases {
 			t.Errorf("%s: got %+v and %t, want %+v and %t", tc.Name, got, releases, want, tc.Releases)
 		}
@@ -80,8 +85,8 @@ func FuzzParseReleaseLine(f *testing.F) {
 		f.Add(tc.Line)
 	}
 	anyField := regexp.MustCompile(`^[^=]+=`)
-	knownField := regexp.MustCompile(`^(marker|stdin|confirm|exit|grace)=`)
-	validField := regexp.MustCompile(`^(marker=[a-z0-9]{16,64}|(stdin|confirm|exit)=(true|false)|grace=([0-9]+))$`)
+	knownField := regexp.MustCompile(`^(marker|stdin|confirm|exit|grace|kill)=`)
+	validField := regexp.MustCompile(`^(marker=[a-z0-9]{16,64}|(stdin|confirm|exit)=(true|false)|(?:grace|kill)=([0-9]+))$`)
 	isValid := func(field string) bool {
 		match := validField.FindStringSubmatch(field)
 		if match == nil {

@@ -130,6 +130,29 @@ func TestStopEndsWithTheGracePeriod(t *testing.T) {
 	c.wait(143)
 }
 
+func TestOwnGracePeriod(t *testing.T) {
+	t.Parallel()
+	// The output ends only if the program has killed all processes.
+	t.Run("kills the command", func(t *testing.T) {
+		c := startScript(t, options{}, "kill=1", `trap '' TERM; cat <&4 & echo ready; wait`)
+		c.expect(c.stdout, "ready\n")
+		c.signal(syscall.SIGTERM)
+		c.wait(137)
+	})
+	t.Run("kills the remaining processes", func(t *testing.T) {
+		c := startScript(t, options{}, "kill=1000", `(trap '' TERM; echo ready; exec cat <&4); echo next`)
+		c.expect(c.stdout, "ready\n")
+		c.signal(syscall.SIGTERM)
+		c.wait(143)
+	})
+	t.Run("does not begin with a reload", func(t *testing.T) {
+		c := startScript(t, options{}, "kill=1", `trap 'sleep 0.2; exit 3' HUP; echo ready; while :; do sleep 0.05; done`)
+		c.expect(c.stdout, "ready\n")
+		c.signal(syscall.SIGHUP)
+		c.wait(3)
+	})
+}
+
 func TestOldSignalIsNoStop(t *testing.T) {
 	t.Parallel()
 	c := startScript(t, options{short: "idleWriter"}, "grace=0", `cat <&4 & trap 'sleep 2.1; exit 0' HUP; echo ready; wait`)

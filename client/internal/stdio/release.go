@@ -32,10 +32,18 @@ type Settings struct {
 	ReportExit bool
 	// GracePeriod limits the wait for the remaining processes after a signal.
 	GracePeriod time.Duration
+	// KillAfter, if it is not zero, makes Program kill the command that long after a signal.
+	KillAfter time.Duration
+	// Released is called when the command starts. It can be nil.
+	Released func()
 }
 
 // releaseLine returns the line that starts the command, without the newline.
 func (s Settings) releaseLine(marker string, confirmation confirmation) string {
-	return fmt.Sprintf("marker=%s stdin=%t confirm=%t exit=%t grace=%d",
+	line := fmt.Sprintf("marker=%s stdin=%t confirm=%t exit=%t grace=%d",
 		marker, s.Stdin, confirmation == confirmedByMarkers, s.ReportExit, min(int64(s.GracePeriod.Seconds()), math.MaxInt32))
+	if s.KillAfter > 0 {
+		line += fmt.Sprintf(" kill=%d", min(max(s.KillAfter.Milliseconds(), 1), math.MaxInt32))
+	}
+	return line
 }

@@ -96,6 +96,9 @@ func (s session) stream(ctx context.Context, executor remotecommand.Executor, co
 	go func() {
 		select {
 		case <-handshake.released:
+			if s.settings.Released != nil {
+				s.settings.Released()
+			}
 			s.feedInput(feed, confirmation, cancel)
 		case <-handshake.canceled:
 		}
