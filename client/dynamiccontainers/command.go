@@ -35,7 +35,7 @@ type Command struct {
 	// Container needs an image. Its name defaults to a generated one, and its restart policy to Never.
 	// Its Command and Args override the image's ENTRYPOINT and CMD as in any container. Run sets
 	// Stdin, StdinOnce and TTY, and drops the liveness and startup probes, which would stop the
-	// command.
+	// command. With a warning, it also drops a preStop hook that one of the pod's own containers has.
 	Container v1.Container
 
 	// Stdin, Stdout and Stderr are the command's streams. Each can be nil. If all are, Run does not
@@ -52,6 +52,12 @@ type Command struct {
 	// waits for a name that is being discarded and for etcd's quota. Zero means no limit. To limit the
 	// whole call, use its context.
 	StartTimeout time.Duration
+	// TimeLimit limits the time from the command's start. Run then stops the command as after a
+	// cancellation, and the error wraps ErrTimeLimit. Zero means no limit. It cannot be used with Keep.
+	TimeLimit time.Duration
+	// GracePeriod shortens the time between the stop signal and SIGKILL. Zero means the pod's grace
+	// period. That period also applies, with a warning, unless kubelet-hold runs the command.
+	GracePeriod time.Duration
 	// WaitDelay limits the time for copying the remaining output after a canceled command has
 	// terminated, in case a writer blocks. Zero means no limit.
 	WaitDelay time.Duration
@@ -160,6 +166,9 @@ var ErrNotExact = errors.New("cannot stream the output exactly")
 // ErrStartTimeout is wrapped by the error after Command.StartTimeout.
 var ErrStartTimeout = errors.New("timed out")
 
+// ErrTimeLimit is wrapped by the error after Command.TimeLimit.
+var ErrTimeLimit = errors.New("the command exceeded its time limit")
+
 // ErrOutputCut is the warning for background processes that still had stdout or stderr open some
 // seconds after the command's exit, and were therefore killed.
 var ErrOutputCut = errors.New("output may be missing: the command has exited, and its background processes were killed; " +
@@ -185,6 +194,9 @@ func (cmd *Command) container(pod *v1.Pod) (*v1.Container, error) {
 	}
 	if cmd.Expiry != 0 && cmd.Expiry < minExpiry {
 		return nil, fmt.Errorf("invalid Expiry %v: use at least %v", cmd.Expiry, minExpiry)
+	}
+	if cmd.TimeLimit < 0 || cmd.GracePeriod < 0 {
+		return nil, errors.New("neither TimeLimit nor GracePeriod can be negative; for the default, use 0")
 	}
 	c := cmd.Container.DeepCopy()
 	if c.Name == "" {

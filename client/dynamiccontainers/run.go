@@ -58,6 +58,7 @@ const namePrefix = "run-"
 //   - An error that wraps the cause of the context. If the context is canceled while the command
 //     runs, the container gets its stop signal and grace period. Run copies the output until the
 //     container has terminated, and also returns its exit status.
+//   - An error that wraps ErrTimeLimit. Run has stopped the command in the same way.
 //   - Any other error, if Run cannot tell whether a command that was not held has started.
 func (c Client) Run(ctx context.Context, pod *v1.Pod, cmd Command) (*ExitStatus, error) {
 	if c.config == nil || c.DryRun {

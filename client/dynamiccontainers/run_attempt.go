@@ -98,6 +98,7 @@ func (a *attempt) execute(ctx context.Context) result {
 	}
 
 	// 4. Copy the streams until the exit.
+	a.warnIfGracePeriodIsIgnored()
 	s := a.startStream(ctx, pod)
 	defer s.cancel()
 	a.awaitExit(ctx, pod, s, &seen)

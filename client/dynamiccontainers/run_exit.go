@@ -18,6 +18,7 @@ package dynamiccontainers
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	v1 "k8s.io/api/core/v1"
@@ -25,7 +26,7 @@ import (
 )
 
 // awaitExit waits until the container has exited and its output is complete, or until either has
-// become impossible.
+// become impossible. The time limit counts as a cancellation.
 func (a *attempt) awaitExit(ctx context.Context, pod *v1.Pod, s *stream, seen *observation) {
 	type podReport struct {
 		status *ExitStatus
@@ -46,8 +47,17 @@ func (a *attempt) awaitExit(ctx context.Context, pod *v1.Pod, s *stream, seen *o
 	}()
 
 	hasExitCode := func() bool { return seen.status != nil || exitStatusFromMarker(added, seen.markerCode) != nil }
-	for streaming := s.done; streaming != nil || !hasExitCode(); {
+	var timeLimit <-chan time.Time
+	for starting, streaming := s.started, s.done; streaming != nil || !hasExitCode(); {
 		select {
+		case <-starting:
+			starting, timeLimit = nil, a.timeLimit()
+		case <-timeLimit:
+			// After the exit, only the caller's writer is slow.
+			if seen.status == nil {
+				seen.cancellation = fmt.Errorf("%w of %v", ErrTimeLimit, a.cmd.TimeLimit)
+				return
+			}
 		case <-streaming:
 			streaming = nil
 			s.record(seen)

@@ -17,6 +17,7 @@ limitations under the License.
 package dynamiccontainers
 
 import (
+	"errors"
 	"fmt"
 
 	v1 "k8s.io/api/core/v1"
@@ -76,6 +77,8 @@ const (
 func plansFor(cmd *Command, holders func() []stdio.Holder) ([]*plan, error) {
 	base := plan{temporary: temporaryLogged, ending: discardContainer}
 	switch {
+	case cmd.Keep && cmd.TimeLimit != 0:
+		return nil, errors.New("a TimeLimit stops the command by removing its container, so it cannot be used with Keep")
 	case cmd.Keep:
 		base = plan{ending: keepContainer}
 	case cmd.Retain:

@@ -49,7 +49,7 @@ type observation struct {
 	// stopErr is why the pod will report no exit of the command's own: a *Failure or NotFound.
 	stopErr   error
 	streamErr error
-	// cancellation is the cause of the caller's context, if that has ended the attempt.
+	// cancellation is the cause of the caller's context or ErrTimeLimit, if that ended the attempt.
 	cancellation error
 	// isStopped is true if the attempt has stopped the container because of the cancellation.
 	isStopped bool

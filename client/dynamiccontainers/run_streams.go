@@ -32,6 +32,8 @@ import (
 
 // stream copies the streams of a running container.
 type stream struct {
+	// started is closed when the command starts. A held command starts later than its container.
+	started chan struct{}
 	// done is closed after report and err are set.
 	done   chan struct{}
 	report stdio.Report
@@ -49,7 +51,12 @@ func (a *attempt) startStream(ctx context.Context, pod *v1.Pod) *stream {
 	settings := a.settings()
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	exited := make(chan struct{})
-	s := &stream{done: make(chan struct{}), noteExit: sync.OnceFunc(func() { close(exited) }), cancel: cancel}
+	s := &stream{started: make(chan struct{}), done: make(chan struct{}), noteExit: sync.OnceFunc(func() { close(exited) }), cancel: cancel}
+	if a.plan.holder == "" {
+		close(s.started)
+	} else {
+		settings.Released = func() { close(s.started) }
+	}
 	go func() {
 		defer close(s.done)
 		switch a.plan.streams {
@@ -73,6 +80,7 @@ func (a *attempt) settings() stdio.Settings {
 		// have only the command's output.
 		ReportExit:  a.cmd.Terminal == nil && a.plan.ending == discardContainer,
 		GracePeriod: seconds(a.pod.Spec.TerminationGracePeriodSeconds),
+		KillAfter:   a.cmd.GracePeriod,
 	}
 }
 

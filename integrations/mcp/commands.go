@@ -44,7 +44,7 @@ const (
 	// throttleTimeout limits the wait for etcd's quota, which can last for minutes. Only the result of
 	// a call can tell the agent the reason.
 	throttleTimeout = 10 * time.Second
-	// defaultTimeout begins when the container starts. It leaves time to start and to stop the
+	// defaultTimeout begins when the command starts. It leaves time to start and to stop the
 	// command within the 60 seconds after which the TypeScript SDK cancels a call.
 	defaultTimeout = 45 * time.Second
 	maxTimeout     = time.Hour
@@ -65,8 +65,6 @@ var defaultEnv = map[string]string{
 
 const changeDirectory = `cd "$1" 2>/dev/null || { echo "directory: cannot enter $1" >&2; exit 125; }; shift; exec "$@"`
 
-var errTimedOut = errors.New("the command timed out")
-
 // containerInput describes the container of a command or a process.
 type containerInput struct {
 	workspaceRef
@@ -80,7 +78,7 @@ type containerInput struct {
 
 type runInput struct {
 	containerInput
-	TimeoutSeconds int64 `json:"timeoutSeconds,omitempty" jsonschema:"counted from the container's start; the default is 45, and the maximum 3600"`
+	TimeoutSeconds int64 `json:"timeoutSeconds,omitempty" jsonschema:"counted from the command's start; the default is 45, and the maximum 3600"`
 }
 
 type result struct {
@@ -157,7 +155,7 @@ func (s *server) runCommand(ctx context.Context, in runInput) (result, error) {
 	exit, err := s.runIn(ctx, in.containerInput, cmd, cmp.Or(time.Duration(in.TimeoutSeconds)*time.Second, defaultTimeout))
 	r := result{Stdout: stdout.output(), Stderr: stderr.output(), Note: ptr.Deref(note.Load(), "")}
 	switch {
-	case errors.Is(err, errTimedOut):
+	case errors.Is(err, dynamiccontainers.ErrTimeLimit):
 		r.Reason = "TimedOut"
 	case err != nil:
 		return result{}, err
@@ -173,8 +171,8 @@ func (s *server) runIn(ctx context.Context, in containerInput, cmd dynamiccontai
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	pod, err := s.useWorkspace(ctx, in.Workspace)
 	if err != nil {
 		return nil, err
@@ -183,10 +181,7 @@ func (s *server) runIn(ctx context.Context, in containerInput, cmd dynamiccontai
 	cmd.Container = *container
 	cmd.StartTimeout = startTimeout
 	cmd.WaitDelay = waitDelay
-	cmd.Trace.Started = func(string) {
-		timer := time.AfterFunc(timeout, func() { cancel(errTimedOut) })
-		context.AfterFunc(ctx, func() { timer.Stop() })
-	}
+	cmd.TimeLimit = timeout
 	exit, err := s.client.Run(ctx, pod, cmd)
 	if _, ok := errors.AsType[*dynamiccontainers.ExitError](err); ok {
 		return exit, nil

@@ -17,6 +17,10 @@ limitations under the License.
 package plugin
 
 import (
+	"errors"
+	"strconv"
+	"time"
+
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 )
@@ -38,3 +42,28 @@ func (v hookedValue) Set(value string) error {
 	}
 	return v.Value.Set(value)
 }
+
+// gracePeriodValue is a duration that can also be a number of seconds, as in "kubectl delete".
+type gracePeriodValue time.Duration
+
+func (v *gracePeriodValue) Set(value string) error {
+	if _, err := strconv.Atoi(value); err == nil {
+		value += "s"
+	}
+	period, err := time.ParseDuration(value)
+	if err != nil || period < 0 {
+		return errors.New("must be a number of seconds or a duration, such as 5 or 500ms, and cannot be negative")
+	}
+	// The flag's zero means "at once", but the library's means the pod's grace period.
+	*v = gracePeriodValue(max(period, time.Nanosecond))
+	return nil
+}
+
+func (v *gracePeriodValue) String() string {
+	if *v == 0 {
+		return ""
+	}
+	return time.Duration(*v).String()
+}
+
+func (v *gracePeriodValue) Type() string { return "duration" }

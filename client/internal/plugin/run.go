@@ -54,8 +54,8 @@ var (
 		requires permission to create and get pods/attach. On a node without kubelet-hold, as in Kubernetes 1.38, it also requires
 		a command, and /bin/sh and basic utilities in the image. If the streams cannot be exact, the command does not start.
 
-		The exit code is the container's exit code, 125 if the container could not be run or was stopped from outside, 126 if
-		the command cannot be executed, and 127 if it was not found. If you interrupt this command, it removes the container,
+		The exit code is the container's exit code, 124 after --time-limit, 125 if the container could not be run or was stopped
+		from outside, 126 if the command cannot be executed, and 127 if it was not found. If you interrupt this command, it removes the container,
 		waits until the container has terminated, and exits with code 130. If this command is killed, the kubelet stops a
 		container whose output it does not log after 30 seconds. A later run or "kubectl dynamic prune" removes any expired
 		container.`))
@@ -70,6 +70,9 @@ var (
 		# Pass arguments to the ENTRYPOINT of the image
 		kubectl dynamic run web --image=curlimages/curl --command=false -- -s localhost:8080
 
+		# Stop a command after a minute, and kill it five seconds later
+		kubectl dynamic run web --image=python:3 --time-limit=1m --grace-period=5s -- python -m http.server
+
 		# Run a command with the device of the request first in the pod's claim gpus
 		kubectl dynamic run worker --image=cuda:13 --claim=gpus/first -- nvidia-smi
 
@@ -77,8 +80,12 @@ var (
 		kubectl dynamic run web report --image=python:3 --volume-mount=data:/data:ro --rm=false -- python /data/report.py`))
 )
 
-// failedExitCode follows the convention of "docker run".
-const failedExitCode = 125
+const (
+	// timeLimitExitCode follows the convention of timeout(1).
+	timeLimitExitCode = 124
+	// failedExitCode follows the convention of "docker run".
+	failedExitCode = 125
+)
 
 // waitDelay is how long an interrupted command waits for a reader that blocks.
 const waitDelay = 2 * time.Second
@@ -92,6 +99,8 @@ type RunOptions struct {
 	Remove  bool
 	Retain  bool
 	Streams dynamiccontainers.StreamMode
+
+	TimeLimit, GracePeriod time.Duration
 
 	Container *corev1.Container
 	// CanAttach returns false if the user is not allowed to attach.
@@ -129,7 +138,9 @@ func NewCmdRun(f cmdutil.Factory, streams genericiooptions.IOStreams) *cobra.Com
 	cmd.Flags().BoolVar(&o.Remove, "rm", o.Remove, i18n.T("If false, add an ordinary container, which has logs and counts for the phase of the pod, and leave it in the pod, even if it fails or this command is interrupted."))
 	cmd.Flags().BoolVar(&o.Retain, "retain", o.Retain, i18n.T("If true, let the node log the output, and retain the status and logs of the container after its removal."))
 	cmd.Flags().StringVar((*string)(&o.Streams), "streams", string(o.Streams), i18n.T(`How to get the output. "exact" attaches before the command starts, or fails. "logs" reads the container's logs. "auto" tries "exact" first. The default is "exact". On Kubernetes 1.38, it is "auto" if stdout is a terminal and no input is piped.`))
-	o.updateOptions.addFlags(cmd, "The length of time to wait for the container to start.")
+	cmd.Flags().DurationVar(&o.TimeLimit, "time-limit", o.TimeLimit, i18n.T("The length of time that the command can run. It then gets its stop signal, and the exit code is 124. Zero means no limit."))
+	cmd.Flags().Var((*gracePeriodValue)(&o.GracePeriod), "grace-period", i18n.T("The length of time between the stop signal and SIGKILL, as a duration or in seconds. It can only shorten the grace period of the pod, and needs kubelet-hold on the node."))
+	o.updateOptions.addFlags(cmd, "The length of time to wait for the container to start. To limit the command, use --time-limit.")
 	return cmd
 }
 
@@ -160,6 +171,12 @@ func (o *RunOptions) Complete(f cmdutil.Factory, cmd *cobra.Command, args []stri
 	}
 	if cmd.Flags().Changed("streams") && !slices.Contains([]string{"auto", "exact", "logs"}, string(o.Streams)) {
 		return cmdutil.UsageErrorf(cmd, "invalid --streams %q: must be auto, exact or logs", o.Streams)
+	}
+	if o.TimeLimit < 0 {
+		return errors.New("--time-limit cannot be negative; for no limit, use 0")
+	}
+	if o.TimeLimit > 0 && !o.Remove {
+		return errors.New("--time-limit stops the command by removing its container, so it cannot be used with --rm=false; to keep the logs, use --retain")
 	}
 	if o.TTY && !o.Stdin {
 		return errors.New("-i/--stdin is required for containers with -t/--tty=true")
@@ -231,6 +248,8 @@ func (o *RunOptions) Run(ctx context.Context) error {
 		// The flags are already escaped, and a file means the same as in a manifest.
 		ExpandReferences: true,
 		StartTimeout:     o.Timeout,
+		TimeLimit:        o.TimeLimit,
+		GracePeriod:      o.GracePeriod,
 		WaitDelay:        waitDelay,
 		Retain:           o.Retain,
 		Keep:             !o.Remove,
@@ -290,6 +309,9 @@ func (o *RunOptions) withExitCode(err error) error {
 			err = fmt.Errorf("%w; to pass %s to the image's ENTRYPOINT, use --command=false", err, command[0])
 		}
 		return uexec.CodeExitError{Err: err, Code: exit.Code}
+	}
+	if errors.Is(err, dynamiccontainers.ErrTimeLimit) {
+		return uexec.CodeExitError{Err: err, Code: timeLimitExitCode}
 	}
 	if errors.Is(err, dynamiccontainers.ErrNotExact) {
 		return fmt.Errorf("%w; the command has not started; with --streams=logs, run reads %s", err, stdio.LogsCaveat)
