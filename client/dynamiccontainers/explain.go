@@ -72,6 +72,18 @@ func explain(reason, message string) string {
 	return fmt.Sprintf("%s: %s", reason, printers.EscapeTerminal(message))
 }
 
+// phaseCause continues a sentence about the pod's terminal phase with its cause, such as an
+// eviction. It returns "" if the pod names none.
+func phaseCause(pod *v1.Pod) string {
+	if pod.Status.Reason != "" {
+		return " (" + explain(pod.Status.Reason, pod.Status.Message) + ")"
+	}
+	if c := findCondition(pod, v1.DisruptionTarget, v1.ConditionTrue); c != nil {
+		return " (" + explain(c.Reason, c.Message) + ")"
+	}
+	return ""
+}
+
 // pullHint continues the explanation for a container that may be waiting for its image. The status
 // does not show a pull.
 func pullHint(pod *v1.Pod, name string) string {

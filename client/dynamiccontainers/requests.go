@@ -61,13 +61,16 @@ func (c Client) patchSubresource(ctx context.Context, pod *v1.Pod, subresource s
 	if exceedsQuota(err) {
 		return nil, c.explainQuotaDenial(ctx, pod, err)
 	}
-	// The API server's errors do not identify a recreated pod or a disabled subresource. Get the pod
-	// to detect these cases.
+	// The API server's errors do not identify a recreated pod, a disabled subresource, or the cause
+	// of a terminal phase. Get the pod to detect these cases.
 	if apierrors.IsNotFound(err) || apierrors.IsConflict(err) || apierrors.IsInvalid(err) {
-		if _, getErr := c.get(ctx, pod); apierrors.IsNotFound(getErr) {
+		switch current, getErr := c.get(ctx, pod); {
+		case apierrors.IsNotFound(getErr):
 			return nil, getErr
-		} else if getErr == nil && apierrors.IsNotFound(err) {
+		case getErr == nil && apierrors.IsNotFound(err):
 			return nil, ErrNotServed
+		case getErr == nil && isTerminal(current) && phaseCause(current) != "":
+			return nil, fmt.Errorf("pod %s has terminated%s: %w", pod.Name, phaseCause(current), err)
 		}
 	}
 	return nil, err

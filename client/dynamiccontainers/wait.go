@@ -127,7 +127,7 @@ func (c Client) watchUntil(ctx context.Context, pod *v1.Pod, name string, milest
 func checkMilestone(pod *v1.Pod, name string, milestone Milestone) (bool, error) {
 	reached, err := milestone(pod, name)
 	if !reached && err == nil && isTerminal(pod) {
-		err = &Failure{Container: name, Explanation: fmt.Sprintf("the pod is in the terminal phase %s", pod.Status.Phase)}
+		err = &Failure{Container: name, Explanation: fmt.Sprintf("the pod is in the terminal phase %s%s", pod.Status.Phase, phaseCause(pod))}
 	}
 	return reached, err
 }
