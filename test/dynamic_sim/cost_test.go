@@ -44,7 +44,15 @@ const (
 )
 
 // maxCycleCost is the cost of adding a container to an idle pod and removing it again. Lower a
-// number when the kubelet needs less. docs/development/design.md says what each call is for.
+// number when the kubelet needs less. The runtime calls have these purposes:
+//
+//   - The kubelet runs the container, and deletes the oldest retained one.
+//   - UpdatePodSandboxResources reports the pod's new size after each update.
+//   - ImageStatus finds the image and its user, as for any container.
+//   - The lists are the relists after the start, the exit, the stop and the deletion.
+//   - PodSandboxStatus checks whether the container has died with its sandbox.
+//   - ContainerStatus inspects the container after its start and after its exit, and reads its
+//     preStop hook. Two more calls find the logs to delete, as for any container.
 var maxCycleCost = cost{
 	"CreateContainer":           1,
 	"StartContainer":            1,

@@ -46,6 +46,9 @@ func NewSelectiveEventedPLEG(runtimeService internalapi.RuntimeService, relister
 }
 
 // Subscribe lets a PLEG from NewSelectiveEventedPLEG open its stream. It does nothing if e is nil.
+//
+// If a subscribed kubelet is suspended, as in a debugger, containerd blocks after about 100 events
+// until the kubelet resumes.
 func (e *EventedPLEG) Subscribe() {
 	if e == nil {
 		return
