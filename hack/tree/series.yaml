@@ -597,9 +597,12 @@
   - pkg/kubelet/container/testing/
   - pkg/kubelet/kubelet_allocated.go
   - pkg/kubelet/kubelet_container_volumes.go
-  - pkg/kubelet/kubelet_dynamic.go
   - pkg/kubelet/kubelet_dynamic_helpers_test.go
+  - pkg/kubelet/kubelet_dynamic_sync.go
+  - pkg/kubelet/kubelet_dynamic_termination.go
+  - pkg/kubelet/kubelet_relists.go
   - pkg/kubelet/kubelet_removed_containers
+  - pkg/kubelet/kubelet_resize_conditions.go
   - pkg/kubelet/kubelet_temporary_containers.go
   - pkg/kubelet/pod_workers
   changes:

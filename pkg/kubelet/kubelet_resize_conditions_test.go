@@ -17,8 +17,6 @@ limitations under the License.
 package kubelet
 
 import (
-	"context"
-	"errors"
 	"slices"
 	"strings"
 	"testing"
@@ -29,50 +27,11 @@ import (
 	v1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/tools/record"
-	runtimeapi "k8s.io/cri-api/pkg/apis/runtime/v1"
-	"k8s.io/klog/v2"
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
 	"k8s.io/kubernetes/pkg/kubelet/events"
-	"k8s.io/kubernetes/pkg/kubelet/pleg"
 	kubetypes "k8s.io/kubernetes/pkg/kubelet/types"
 )
-
-func TestSyncWithoutNetworkPlugin(t *testing.T) {
-	for name, tc := range map[string]struct {
-		dynamic   bool
-		sandbox   runtimeapi.PodSandboxState
-		wantError bool
-	}{
-		"dynamic pod with a sandbox":    {dynamic: true, sandbox: runtimeapi.PodSandboxState_SANDBOX_READY},
-		"dynamic pod without a sandbox": {dynamic: true, sandbox: runtimeapi.PodSandboxState_SANDBOX_NOTREADY, wantError: true},
-		"other pod with a sandbox":      {sandbox: runtimeapi.PodSandboxState_SANDBOX_READY, wantError: true},
-	} {
-		t.Run(name, func(t *testing.T) {
-			tCtx, testKubelet := newDynamicKubelet(t, true)
-			kl := testKubelet.kubelet
-			kl.runtimeState.setNetworkState(errors.New("no CNI"))
-			pod := podOfContainers("main")
-			kl.podManager.SetPods([]*v1.Pod{pod})
-			podStatus := statusOfMain()
-			podStatus.SandboxStatuses = []*runtimeapi.PodSandboxStatus{{
-				Metadata: &runtimeapi.PodSandboxMetadata{}, State: tc.sandbox, Network: &runtimeapi.PodSandboxNetworkStatus{Ip: "10.0.0.1"},
-			}}
-			if tc.dynamic {
-				podStatus = asDynamic(pod, podStatus, nil)
-			}
-
-			_, _, err := kl.SyncPod(tCtx, kubetypes.SyncPodUpdate, pod, nil, podStatus)
-
-			if tc.wantError {
-				require.ErrorContains(t, err, NetworkNotReadyErrorMsg)
-			} else {
-				require.NoError(t, err)
-			}
-		})
-	}
-}
 
 func TestResizeCompletedEventOnlyForResizes(t *testing.T) {
 	const completed = `Normal ResizeCompleted Pod resize completed: {"containers":[{"name":"main","resources":{}}],"generation":1}`
@@ -177,66 +136,6 @@ func TestBackfillClearsStalePendingCondition(t *testing.T) {
 
 			isPending := slices.ContainsFunc(kl.statusManager.GetPodResizeConditions(pod.UID), func(c *v1.PodCondition) bool { return c.Type == v1.PodResizePending })
 			assert.Equal(t, tc.want, isPending)
-		})
-	}
-}
-
-func TestSyncPodReportsPodCgroupErrorAsFailedResize(t *testing.T) {
-	tCtx, testKubelet := newDynamicKubelet(t, true)
-	kl := testKubelet.kubelet
-	kl.dynamicRuntime = &fakeDynamicRuntime{podCgroupError: errors.New("the cgroup is read-only")}
-	pod := podOfContainers("main")
-	kl.podManager.SetPods([]*v1.Pod{pod})
-
-	_, _, err := kl.SyncPod(tCtx, kubetypes.SyncPodUpdate, pod, nil, asDynamic(pod, statusOfMain(), nil))
-
-	require.ErrorContains(t, err, kubecontainer.ErrResizePodInPlace.Error())
-	conditions := kl.statusManager.GetPodResizeConditions(pod.UID)
-	require.Len(t, conditions, 1)
-	require.Equal(t, v1.PodResizeInProgress, conditions[0].Type)
-	require.Equal(t, v1.PodReasonError, conditions[0].Reason)
-	require.Equal(t, "the cgroup is read-only", conditions[0].Message)
-}
-
-// detachingPodWorkers become dynamic with their first update, like real ones after an addition.
-type detachingPodWorkers struct {
-	PodWorkers
-	dynamic bool
-}
-
-func (w *detachingPodWorkers) UpdatePod(context.Context, UpdatePodOptions) { w.dynamic = true }
-func (w *detachingPodWorkers) IsDynamicPod(types.UID) bool                 { return w.dynamic }
-
-type relistCounter struct {
-	pleg.PodLifecycleEventGenerator
-	requests int
-}
-
-func (c *relistCounter) RequestRelist(klog.Logger, types.UID) { c.requests++ }
-
-func TestRelistAfterAllocation(t *testing.T) {
-	for name, tc := range map[string]struct {
-		dynamic, resizing bool
-		wantRelists       int
-	}{
-		"first addition":  {wantRelists: 1},
-		"later addition":  {dynamic: true},
-		"during a resize": {dynamic: true, resizing: true, wantRelists: 1},
-	} {
-		t.Run(name, func(t *testing.T) {
-			tCtx, testKubelet := newDynamicKubelet(t, true)
-			kl := testKubelet.kubelet
-			pod := podOfContainers("main")
-			kl.podManager.SetPods([]*v1.Pod{pod})
-			relists := &relistCounter{}
-			kl.pleg = relists
-			kl.podWorkers = &detachingPodWorkers{dynamic: tc.dynamic}
-			if tc.resizing {
-				kl.statusManager.SetPodResizeInProgressCondition(pod.UID, "", "", pod.Generation)
-			}
-
-			kl.syncPodNow(tCtx, pod)
-			assert.Equal(t, tc.wantRelists, relists.requests)
 		})
 	}
 }
