@@ -17,16 +17,11 @@ limitations under the License.
 package container
 
 import (
-	"slices"
-	"time"
-
 	v1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
 	utilfeature "k8s.io/apiserver/pkg/util/feature"
 	"k8s.io/component-helpers/podcontainers"
-	resourcehelper "k8s.io/component-helpers/resource"
 	"k8s.io/kubernetes/pkg/features"
-	"k8s.io/kubernetes/pkg/kubelet/operations"
 	kubetypes "k8s.io/kubernetes/pkg/kubelet/types"
 	"k8s.io/utils/ptr"
 )
@@ -72,41 +67,6 @@ type DynamicStatus struct {
 	// Abandoned holds the attached temporary containers that must stop, because they have no client.
 	// The kubelet sets it for each sync of a dynamic pod.
 	Abandoned sets.Set[string]
-}
-
-type (
-	// Operations tracks the operations on the containers of one pod.
-	Operations = operations.Tracker[*ContainerOperation]
-	// Operation is a tracked ContainerOperation.
-	Operation = operations.Operation[*ContainerOperation]
-)
-
-// ContainerOperation describes the start, stop or deletion of a container.
-type ContainerOperation struct {
-	// Action is StartContainer, KillContainer or RemoveContainer.
-	Action SyncAction
-	Name   string
-	// ContainerID is the runtime container to stop, or the newest one to delete. For a start, it is
-	// the previous attempt, if there is one.
-	ContainerID ContainerID
-
-	// Container is the spec of the container to start or stop. It is nil for a removed container.
-	Container *v1.Container
-	// Generation identifies an allocated container among those with the same name.
-	Generation int64
-	// Temporary is true if the container is temporary, or was until its removal.
-	Temporary bool
-	// SandboxID is the sandbox to start the container in.
-	SandboxID string
-	// Resources is what the container holds once it starts. It is nil for an ephemeral container.
-	Resources *v1.ResourceRequirements
-
-	// RetryDelay is the time until a start is retried if it cannot create its container. It is zero
-	// unless this is the first start of an added container.
-	RetryDelay time.Duration
-
-	// Result must not be read while the operation is in progress.
-	Result *SyncResult
 }
 
 // AllocatesPodSpec returns true if the kubelet allocates the pod's containers, images and volumes,
@@ -164,117 +124,4 @@ func (s *Status) IsRegular(spec *v1.PodSpec) bool {
 		return true
 	}
 	return IsRegularContainer(spec, s.Name)
-}
-
-// HasOperation returns true if the named container has an operation in progress.
-func (podStatus *PodStatus) HasOperation(name string) bool {
-	return podStatus.Operations.Get(name).InProgress()
-}
-
-// IsStarting returns true if the runtime container belongs to a start that is in progress, or whose
-// postStart hook was canceled. Such a container may be running, but must not be reported as such.
-func (podStatus *PodStatus) IsStarting(s *Status) bool {
-	op := podStatus.Operations.Get(s.Name)
-	if op == nil || op.Value.Action != StartContainer || s.State == ContainerStateExited {
-		return false
-	}
-	if op.InProgress() {
-		return true
-	}
-	if !op.IsCanceled() {
-		return false
-	}
-	// A canceled start can leave its container running without a completed hook.
-	lifecycle := op.Value.Container.Lifecycle
-	return lifecycle != nil && lifecycle.PostStart != nil
-}
-
-// MayBeRunning returns true if the runtime container is running, or if its state is unknown and the
-// kubelet has not stopped it yet.
-func (podStatus *PodStatus) MayBeRunning(s *Status) bool {
-	if s.State != ContainerStateUnknown {
-		return s.State == ContainerStateRunning
-	}
-	op := podStatus.Operations.Get(s.Name)
-	if op == nil || op.Value.ContainerID != s.ID {
-		return true
-	}
-	// A start or a deletion only follows a successful stop.
-	if op.Value.Action != KillContainer {
-		return false
-	}
-	return op.InProgress() || op.Value.Result.Error != nil
-}
-
-// TerminatingStatuses returns the removed containers that may be running.
-func (podStatus *PodStatus) TerminatingStatuses() []*Status {
-	return slices.DeleteFunc(slices.Clone(podStatus.RemovedContainerStatuses), func(s *Status) bool { return !podStatus.MayBeRunning(s) })
-}
-
-// RetainedStatuses returns the removed containers that have exited and keep their status, starting
-// with the most recent exit.
-func (podStatus *PodStatus) RetainedStatuses(allocatedPod *v1.Pod) []*Status {
-	retained := slices.DeleteFunc(podStatus.lastExits(allocatedPod), func(s *Status) bool {
-		return podcontainers.IsDiscarded(allocatedPod.Annotations, s.Name)
-	})
-	return retained[:min(len(retained), podcontainers.MaxRemovedContainerStatuses)]
-}
-
-// DiscardedStatuses returns the removed containers that have exited and that the user discards.
-//
-// The kubelet reports these containers until it has deleted them. The API server drops the
-// annotation of a container that has no status, and the kubelet would then retain the container.
-func (podStatus *PodStatus) DiscardedStatuses(allocatedPod *v1.Pod) []*Status {
-	return slices.DeleteFunc(podStatus.lastExits(allocatedPod), func(s *Status) bool {
-		return !podcontainers.IsDiscarded(allocatedPod.Annotations, s.Name)
-	})
-}
-
-// lastExits returns the last attempt of each removed container, starting with the most recent exit.
-// It omits a container that is running or never ran, or whose name has been reused.
-func (podStatus *PodStatus) lastExits(allocatedPod *v1.Pod) []*Status {
-	var exits []*Status
-	seen := sets.New[string]()
-	for _, s := range podStatus.RemovedContainerStatuses {
-		// The runtime reports a container that failed to start as started at the Unix epoch.
-		hasRun := s.State == ContainerStateExited && s.StartedAt.UnixNano() != 0
-		if hasRun && !seen.Has(s.Name) && GetContainerSpec(allocatedPod, s.Name) == nil {
-			exits = append(exits, s)
-		}
-		if hasRun || podStatus.MayBeRunning(s) {
-			seen.Insert(s.Name)
-		}
-	}
-	slices.SortStableFunc(exits, func(a, b *Status) int { return b.ExitTime().Compare(a.ExitTime()) })
-	return exits
-}
-
-// UnretainedStatuses returns the removed containers that are neither terminating nor retained.
-func (podStatus *PodStatus) UnretainedStatuses(allocatedPod *v1.Pod) []*Status {
-	retained := podStatus.RetainedStatuses(allocatedPod)
-	return slices.DeleteFunc(slices.Clone(podStatus.RemovedContainerStatuses), func(s *Status) bool {
-		return podStatus.MayBeRunning(s) || slices.Contains(retained, s)
-	})
-}
-
-// HasRemovedContainer returns true if the runtime has a removed container with that name.
-func (podStatus *PodStatus) HasRemovedContainer(name string) bool {
-	return slices.ContainsFunc(podStatus.RemovedContainerStatuses, func(s *Status) bool { return s.Name == name })
-}
-
-// ExitTime returns FinishedAt for sorting. If the clock was set back after the container exited,
-// ExitTime returns the zero time, so that containers that exit later sort after it.
-func (s *Status) ExitTime() time.Time {
-	if time.Until(s.FinishedAt) > time.Minute {
-		return time.Time{}
-	}
-	return s.FinishedAt
-}
-
-// PodRequests returns the requests in the pod's spec, including overhead.
-func PodRequests(pod *v1.Pod) v1.ResourceList {
-	return resourcehelper.PodRequests(pod, resourcehelper.PodResourcesOptions{
-		SkipPodLevelResources:                    !utilfeature.DefaultFeatureGate.Enabled(features.PodLevelResources),
-		UseDRANodeAllocatableResourceClaimStatus: utilfeature.DefaultFeatureGate.Enabled(features.DRANodeAllocatableResources),
-	})
 }
