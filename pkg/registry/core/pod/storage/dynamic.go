@@ -18,11 +18,9 @@ package storage
 
 import (
 	"context"
-	"slices"
 
 	"sigs.k8s.io/structured-merge-diff/v6/fieldpath"
 
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	genericapirequest "k8s.io/apiserver/pkg/endpoints/request"
@@ -30,7 +28,6 @@ import (
 	"k8s.io/apiserver/pkg/registry/rest"
 	"k8s.io/apiserver/pkg/util/dryrun"
 	api "k8s.io/kubernetes/pkg/apis/core"
-	"k8s.io/kubernetes/pkg/apis/core/pods"
 	registrypod "k8s.io/kubernetes/pkg/registry/core/pod"
 )
 
@@ -107,36 +104,6 @@ func (r *DynamicREST) Update(ctx context.Context, name string, objInfo rest.Upda
 		return update(ctx, untilCanceled{objInfo})
 	}
 	return updateInQueue(ctx, r.writes.newSlot(ctx, name, specWrite), untilCanceled{objInfo}, update)
-}
-
-// untilCanceled ends the work on an update whose request is canceled or has timed out. The handler
-// has then responded, but does not wait for the update.
-type untilCanceled struct {
-	rest.UpdatedObjectInfo
-}
-
-// UpdatedObject implements rest.UpdatedObjectInfo.
-func (u untilCanceled) UpdatedObject(ctx context.Context, oldObj runtime.Object) (newObj runtime.Object, err error) {
-	if ctx.Err() == nil {
-		newObj, err = u.UpdatedObjectInfo.UpdatedObject(ctx, oldObj)
-	}
-	if ctx.Err() != nil {
-		return nil, apierrors.NewTimeoutError(ctx.Err().Error(), 0)
-	}
-	return newObj, err
-}
-
-// keepFirstContainer preserves the pod's first container, which clients such as kubectl use as the
-// default. A strategic merge patch that does not specify an order prepends new containers, so the
-// function moves them to the end of the list. The order is left unchanged if the patch removes the
-// first container or moves another existing container ahead of it.
-func keepFirstContainer(pod, oldPod *api.Pod) {
-	spec := &pod.Spec
-	old := oldPod.Spec.Containers
-	existing := pods.DiffContainers(spec.Containers, old).Existing
-	if len(existing) > 0 && spec.Containers[existing[0]].Name == old[0].Name {
-		spec.Containers = slices.Concat(spec.Containers[existing[0]:], spec.Containers[:existing[0]])
-	}
 }
 
 // GetResetFieldsFilter implements rest.ResetFieldsFilterStrategy.

@@ -17,13 +17,9 @@ limitations under the License.
 package storage
 
 import (
-	"context"
 	"strings"
 	"testing"
 
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/apiserver/pkg/registry/rest"
 	api "k8s.io/kubernetes/pkg/apis/core"
 )
 
@@ -55,21 +51,5 @@ func TestKeepFirstContainer(t *testing.T) {
 				t.Errorf("want containers %q, got %q", tc.want, got)
 			}
 		})
-	}
-}
-
-func TestCanceledUpdateStops(t *testing.T) {
-	ctx, cancel := context.WithCancel(t.Context())
-	admissions := 0
-	objInfo := untilCanceled{rest.DefaultUpdatedObjectInfo(&api.Pod{}, func(_ context.Context, newObj, _ runtime.Object) (runtime.Object, error) {
-		admissions++
-		cancel()
-		return newObj, nil
-	})}
-	// The first attempt is canceled before validation, and the second before admission.
-	for range 2 {
-		if _, err := objInfo.UpdatedObject(ctx, &api.Pod{}); !apierrors.IsTimeout(err) || admissions != 1 {
-			t.Errorf("got error %v after %d admissions, want a timeout after one", err, admissions)
-		}
 	}
 }
