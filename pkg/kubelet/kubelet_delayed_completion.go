@@ -24,32 +24,17 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/klog/v2"
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
-	"k8s.io/kubernetes/pkg/kubelet/kuberuntime"
 	"k8s.io/kubernetes/pkg/kubelet/lifecycle"
 )
-
-// workloadFinishedAt returns when the last regular container of the workload exited.
-func workloadFinishedAt(pod *v1.Pod, podStatus *kubecontainer.PodStatus) (last time.Time) {
-	statuses := slices.DeleteFunc(slices.Clone(podStatus.RemovedContainerStatuses), func(s *kubecontainer.Status) bool { return s.Temporary })
-	for _, c := range workloadOf(pod).Spec.Containers {
-		statuses = append(statuses, podStatus.FindContainerStatusByName(c.Name))
-	}
-	for _, s := range statuses {
-		if s != nil && s.FinishedAt.After(last) {
-			last = s.FinishedAt
-		}
-	}
-	return last
-}
 
 // isDelayedByCommand returns true if the workload has completed, and a temporary container has
 // outlasted it. Without that container, the pod could already be terminal, so neither an eviction
 // nor the active deadline may change its result while the container uses its grace period.
 func isDelayedByCommand(logger klog.Logger, pod *v1.Pod, podStatus *kubecontainer.PodStatus) bool {
-	if !kuberuntime.HasWorkloadCompleted(logger, pod, podStatus) || kubecontainer.ShouldAllContainersRestart(pod, podStatus, nil) {
+	if !podStatus.HasWorkloadCompleted(logger, pod) || kubecontainer.ShouldAllContainersRestart(pod, podStatus, nil) {
 		return false
 	}
-	finishedAt := workloadFinishedAt(pod, podStatus)
+	finishedAt := podStatus.WorkloadFinishedAt(pod)
 	return slices.ContainsFunc(slices.Concat(podStatus.ContainerStatuses, podStatus.RemovedContainerStatuses), func(s *kubecontainer.Status) bool {
 		return s.Temporary && (s.State == kubecontainer.ContainerStateRunning || s.FinishedAt.After(finishedAt))
 	})
@@ -62,7 +47,7 @@ func (kl *Kubelet) podSyncHandlersFor(logger klog.Logger, pod *v1.Pod, podStatus
 		return kl.PodSyncHandlers
 	}
 	deadline := startTime.Add(time.Duration(*pod.Spec.ActiveDeadlineSeconds) * time.Second)
-	if !workloadFinishedAt(pod, podStatus).Before(deadline) {
+	if !podStatus.WorkloadFinishedAt(pod).Before(deadline) {
 		return kl.PodSyncHandlers
 	}
 	logger.V(4).Info("Ignoring the active deadline because the workload completed before it", "pod", klog.KObj(pod))

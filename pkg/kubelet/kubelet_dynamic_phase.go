@@ -57,12 +57,12 @@ func dynamicPodPhase(logger klog.Logger, pod *v1.Pod, podStatus *kubecontainer.P
 		return oldPodStatus.Phase
 	}
 
-	workload := workloadOf(pod)
-	isBusy := isWorkloadBusy(workload, podStatus)
+	workload := kubecontainer.WorkloadOf(pod)
+	isBusy := podStatus.IsWorkloadBusy(workload)
 	// The restart of a sidecar does not keep a pod from completing.
 	hasPendingRestarts := slices.ContainsFunc(workload.Spec.Containers, func(c v1.Container) bool { return podStatus.PendingRestarts.Has(c.Name) })
 	hasPendingStarts := s.Phase == v1.PodPending || hasPendingRestarts
-	isIdle := !isBusy && !isWorkloadRunning(workload, podStatus)
+	isIdle := !isBusy && !podStatus.IsWorkloadRunning(workload)
 	isStopped := podIsTerminal || (isIdle && !canStartContainers(pod, podStatus, oldPodStatus))
 	if isStopped {
 		// A container that still has to start or restart never will.

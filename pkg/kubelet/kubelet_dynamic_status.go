@@ -45,7 +45,7 @@ func (kl *Kubelet) convertAllocatedStatus(ctx context.Context, pod *v1.Pod, podS
 
 // setPodPhase is step 2. It computes the phase from statuses, which has only allocated containers.
 func (kl *Kubelet) setPodPhase(logger klog.Logger, pod *v1.Pod, podStatus *kubecontainer.PodStatus, statuses []v1.ContainerStatus, oldPodStatus, s *v1.PodStatus, podIsTerminal bool) {
-	s.Phase = getPhase(logger, workloadOf(pod), statuses, podIsTerminal, kubecontainer.HasAnyActiveRegularContainerStarted(&pod.Spec, podStatus))
+	s.Phase = getPhase(logger, kubecontainer.WorkloadOf(pod), statuses, podIsTerminal, kubecontainer.HasAnyActiveRegularContainerStarted(&pod.Spec, podStatus))
 	kl.updateDynamicPodPhase(logger, pod, podStatus, oldPodStatus, s, podIsTerminal)
 }
 

@@ -59,32 +59,6 @@ func (kl *Kubelet) withUpdateCondition(pod *v1.Pod, podStatus *kubecontainer.Pod
 	return &updated
 }
 
-// workloadOf returns the allocated pod with only the containers that decide its phase.
-func workloadOf(pod *v1.Pod) *v1.Pod {
-	if !kubecontainer.AllocatesPodSpec(pod) {
-		return pod
-	}
-	return podcontainers.WithoutTemporary(pod)
-}
-
-// isWorkloadBusy returns true if a container has an operation in progress or is terminating. It
-// ignores the temporary containers that are not in the workload, including removed ones.
-func isWorkloadBusy(workload *v1.Pod, podStatus *kubecontainer.PodStatus) bool {
-	for _, op := range podStatus.Operations.InProgress() {
-		if !op.Value.Temporary || podcontainers.Find(workload.Spec.Containers, op.Value.Name) != nil {
-			return true
-		}
-	}
-	return slices.ContainsFunc(podStatus.TerminatingStatuses(), func(s *kubecontainer.Status) bool { return !s.Temporary })
-}
-
-// isWorkloadRunning returns true if any type of container in the workload is running.
-func isWorkloadRunning(workload *v1.Pod, podStatus *kubecontainer.PodStatus) bool {
-	return slices.ContainsFunc(podStatus.GetRunningContainerStatuses(), func(s *kubecontainer.Status) bool {
-		return kubecontainer.GetContainerSpec(workload, s.Name) != nil
-	})
-}
-
 // watchAttachedContainers returns the attached temporary containers that have been abandoned, and
 // makes the pod sync again when another one is.
 func (kl *Kubelet) watchAttachedContainers(pod *v1.Pod, podStatus *kubecontainer.PodStatus) sets.Set[string] {

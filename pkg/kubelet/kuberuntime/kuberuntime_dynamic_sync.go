@@ -62,7 +62,7 @@ func (m *kubeGenericRuntimeManager) prepareSandboxStop(ctx context.Context, pod 
 	reinitializes := hasDied && shouldRestartOnFailure(pod)
 	for _, running := range runningPod.Containers {
 		isSidecar := podcontainers.Find(pod.Spec.InitContainers, running.Name) != nil
-		if !reinitializes && (isSidecar || isCommand(pod, podStatus, running.Name)) {
+		if !reinitializes && (isSidecar || podStatus.IsCommand(pod, running.Name)) {
 			continue
 		}
 		c := kubecontainer.GetContainerSpec(pod, running.Name)

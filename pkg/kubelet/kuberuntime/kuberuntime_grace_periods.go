@@ -58,7 +58,7 @@ func (m *kubeGenericRuntimeManager) shortenStopsOfRemovedContainers(logger klog.
 // A stop that has already begun has another cause, and keeps its grace period.
 func (m *kubeGenericRuntimeManager) shortenStopsOfTerminals(logger klog.Logger, pod *v1.Pod, podStatus *kubecontainer.PodStatus) {
 	terminals := slices.DeleteFunc(podStatus.GetRunningContainerStatuses(), func(s *kubecontainer.Status) bool {
-		return !s.TTY || !isCommand(pod, podStatus, s.Name)
+		return !s.TTY || !podStatus.IsCommand(pod, s.Name)
 	})
 	if len(terminals) == 0 || !onlyCommandsRemain(logger, pod, podStatus) {
 		return

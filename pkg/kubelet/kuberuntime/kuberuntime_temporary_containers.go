@@ -118,42 +118,15 @@ func (m *kubeGenericRuntimeManager) reportInterruption(ctx context.Context, podU
 	}
 }
 
-// isCommand returns true if the named container is temporary and not part of the pod's workload.
-// See podcontainers.WithoutTemporary.
-func isCommand(pod *v1.Pod, podStatus *kubecontainer.PodStatus, name string) bool {
-	if !podStatus.Dynamic || !podcontainers.IsTemporary(pod, name) {
-		return false
-	}
-	return podcontainers.Find(podcontainers.WithoutTemporary(pod).Spec.Containers, name) == nil
-}
-
 // startsWorkload returns true if any of the indexes into pod.Spec.Containers is not a command.
 func startsWorkload(pod *v1.Pod, podStatus *kubecontainer.PodStatus, indexes []int) bool {
-	return slices.ContainsFunc(indexes, func(i int) bool { return !isCommand(pod, podStatus, pod.Spec.Containers[i].Name) })
-}
-
-// HasWorkloadCompleted returns true if the pod is dynamic, and all regular containers of its
-// workload, including removed ones, have exited and will not restart.
-func HasWorkloadCompleted(logger klog.Logger, pod *v1.Pod, podStatus *kubecontainer.PodStatus) bool {
-	if !podStatus.Dynamic {
-		return false
-	}
-	for _, c := range podcontainers.WithoutTemporary(pod).Spec.Containers {
-		s := podStatus.FindContainerStatusByName(c.Name)
-		if s == nil || s.State != kubecontainer.ContainerStateExited {
-			return false
-		}
-		if podStatus.PendingRestarts.Has(c.Name) || kubecontainer.ShouldContainerBeRestarted(logger, &c, pod, podStatus) {
-			return false
-		}
-	}
-	return !slices.ContainsFunc(podStatus.TerminatingStatuses(), func(s *kubecontainer.Status) bool { return !s.Temporary })
+	return slices.ContainsFunc(indexes, func(i int) bool { return !podStatus.IsCommand(pod, pod.Spec.Containers[i].Name) })
 }
 
 // onlyCommandsRemain returns true if no regular container but a command could keep the sidecars
 // running. Stopping the sandbox then stops the commands before the sidecars.
 func onlyCommandsRemain(logger klog.Logger, pod *v1.Pod, podStatus *kubecontainer.PodStatus) bool {
-	return HasWorkloadCompleted(logger, pod, podStatus) && !slices.ContainsFunc(pod.Spec.Containers, func(c v1.Container) bool {
-		return podStatus.HasOperation(c.Name) && !isCommand(pod, podStatus, c.Name)
+	return podStatus.HasWorkloadCompleted(logger, pod) && !slices.ContainsFunc(pod.Spec.Containers, func(c v1.Container) bool {
+		return podStatus.HasOperation(c.Name) && !podStatus.IsCommand(pod, c.Name)
 	})
 }
