@@ -50,8 +50,10 @@ func (s podDynamicStrategy) GetResetFieldsFilter() map[fieldpath.APIVersion]fiel
 	return filters
 }
 
-// PrepareForUpdate resets the status, as the main resource does. Changes to immutable fields are
-// left in place for ValidateUpdate to reject.
+// PrepareForUpdate ignores the status in the request, as the main resource does. Unlike the main
+// resource, it then writes the status itself: it sets the DynamicallyUpdated condition, and reports
+// the containers, volumes and resources that the kubelet may hold until it has seen the update.
+// Changes to immutable fields are left in place for ValidateUpdate to reject.
 func (podDynamicStrategy) PrepareForUpdate(ctx context.Context, obj, old runtime.Object) {
 	newPod := obj.(*api.Pod)
 	oldPod := old.(*api.Pod)
