@@ -81,8 +81,7 @@ func TestDynamicEtcdLimit(t *testing.T) {
 	require.NoError(t, err)
 	require.True(t, apierrors.HasStatusCause(cycle(), "StorageNearQuota"))
 
-	// Additions resume after a compaction, although the file keeps its size. The attempts keep the
-	// reading fresh, so a stale one cannot be the reason.
+	// Additions resume after a compaction, although the file keeps its size.
 	_, err = etcd.Compact(t.Context(), status.Header.Revision, clientv3.WithCompactPhysical())
 	require.NoError(t, err)
 	waitFor(t, cycle)

@@ -49,7 +49,7 @@ const (
 	defaultLargeFileLimitPercent = 50
 
 	// etcdLimitRetryAfterSeconds is short, because client-go retries ten times before it returns the
-	// error. A retry must also arrive before the reading is stale.
+	// error.
 	etcdLimitRetryAfterSeconds = 2
 )
 
@@ -129,7 +129,7 @@ func (l *etcdLimit) check(logger klog.Logger, pod, oldPod *api.Pod) error {
 func whyUnenforceable(usage metrics.StorageMetrics, isFresh bool) string {
 	switch {
 	case !isFresh:
-		return "there is no recent reading of etcd's size, which is expected for the first addition after a pause"
+		return "etcd does not answer status requests, so there is no recent reading of its size"
 	case usage.Quota == 0:
 		return "etcd does not report its quota; upgrade it to 3.6 or later"
 	case usage.Quota < 0:

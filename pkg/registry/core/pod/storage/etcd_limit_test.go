@@ -38,16 +38,16 @@ import (
 
 // fakeEtcd is a storage monitor. Tests change its fields only while no refresh is running.
 type fakeEtcd struct {
-	usage       metrics.StorageMetrics
-	connectErr  error
-	hangs       bool
+	usage      metrics.StorageMetrics
+	connectErr error
+	// hanging is the number of requests in a row that go to a member that is down.
+	hanging     int32
 	connections atomic.Int32
 	requests    atomic.Int32
 }
 
 func (e *fakeEtcd) Monitor(ctx context.Context) (metrics.StorageMetrics, error) {
-	e.requests.Add(1)
-	if e.hangs {
+	if e.requests.Add(1)%(e.hanging+1) != 0 {
 		<-ctx.Done()
 		return metrics.StorageMetrics{}, ctx.Err()
 	}
@@ -70,6 +70,9 @@ func (e *fakeEtcd) newLimit(t *testing.T, percent int64) *etcdLimit {
 	t.Cleanup(usage.close)
 	return &etcdLimit{percent: percent, usage: usage}
 }
+
+// always is a value for fakeEtcd.hanging with which no request gets a response.
+const always = 1 << 30
 
 var nearQuota = metrics.StorageMetrics{Size: 800, SizeInUse: 800, Quota: 1000}
 
@@ -108,9 +111,7 @@ func TestEtcdLimitThresholds(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				etcd := &fakeEtcd{usage: metrics.StorageMetrics{Size: tc.file, SizeInUse: tc.inUse, Quota: tc.quota}}
-				limit := etcd.newLimit(t, tc.percent)
-				require.NoError(t, addContainer(limit), "there is no reading yet")
-				err := addContainer(limit)
+				err := addContainer(etcd.newLimit(t, tc.percent))
 				if tc.want == "" {
 					require.NoError(t, err)
 					return
@@ -137,7 +138,6 @@ func TestEtcdLimitAppliesOnlyToMoreContainers(t *testing.T) {
 		otherUpdates()
 		assert.Zero(t, etcd.connections.Load())
 
-		require.NoError(t, addContainer(limit))
 		require.Error(t, addContainer(limit))
 		require.Error(t, updateContainers(limit, "a", "c", "d"))
 		otherUpdates()
@@ -149,8 +149,7 @@ func TestEtcdLimitPrecedesAdmission(t *testing.T) {
 		denied := errors.New("denied")
 		validate := (&fakeEtcd{usage: nearQuota}).newLimit(t, 70).before(func(context.Context, runtime.Object, runtime.Object) error { return denied })
 		pod := &api.Pod{Spec: api.PodSpec{Containers: []api.Container{{Name: "a"}}}}
-		require.ErrorIs(t, validate(t.Context(), pod, &api.Pod{}), denied)
-		synctest.Wait()
+		require.ErrorIs(t, validate(t.Context(), pod, pod), denied)
 		assert.True(t, apierrors.IsTooManyRequests(validate(t.Context(), pod, &api.Pod{})))
 	})
 }
@@ -179,11 +178,9 @@ func TestEtcdUsageRefresh(t *testing.T) {
 		etcd.usage = nearQuota
 		require.Error(t, addFor(time.Second))
 
-		etcd.hangs = true
-		etcd.requests.Store(0)
+		etcd.hanging = always
 		require.Error(t, addFor(maxEtcdUsageAge/2))
 		require.NoError(t, addFor(maxEtcdUsageAge/2), "with a stale reading")
-		assert.LessOrEqual(t, etcd.requests.Load(), int32(maxEtcdUsageAge/(2*time.Second)), "while requests hang")
 
 		assert.EqualValues(t, 1, etcd.connections.Load())
 		limit.usage.close()
@@ -192,35 +189,83 @@ func TestEtcdUsageRefresh(t *testing.T) {
 	})
 }
 
-func TestEtcdLimitHoldsWhileMemberIsDown(t *testing.T) {
+func TestEtcdLimitHolds(t *testing.T) {
+	for name, tc := range map[string]struct {
+		hanging int32
+		pause   time.Duration
+	}{
+		"from the first addition":               {pause: 100 * time.Millisecond},
+		"after a pause":                         {pause: time.Hour},
+		"while a member is down":                {hanging: 8, pause: 100 * time.Millisecond},
+		"after a pause, while a member is down": {hanging: 8, pause: time.Hour},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				limit := (&fakeEtcd{usage: nearQuota, hanging: tc.hanging}).newLimit(t, 70)
+				for i := range 600 {
+					require.Error(t, addContainer(limit), "addition %d", i)
+					time.Sleep(tc.pause)
+				}
+			})
+		})
+	}
+}
+
+// The clock of synctest is simulated, so these durations do not depend on the machine.
+func TestSilentEtcdDelaysOnlyTheFirstAddition(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		etcd := &fakeEtcd{usage: nearQuota}
-		limit := etcd.newLimit(t, 70)
-		require.NoError(t, addContainer(limit), "there is no reading yet")
-		for i := range 600 {
-			time.Sleep(100 * time.Millisecond)
-			synctest.Wait()
-			// Three of four requests go to the member that is down.
-			etcd.hangs = etcd.requests.Load()%4 != 0
-			require.Error(t, addContainer(limit), "addition %d", i)
+		limit := (&fakeEtcd{hanging: always}).newLimit(t, 70)
+		var delay time.Duration
+		for range 60 {
+			start := time.Now()
+			require.NoError(t, addContainer(limit))
+			delay += time.Since(start)
+			time.Sleep(time.Second)
 		}
+		assert.Equal(t, 2*time.Second, delay)
 	})
 }
 
 func TestUnenforcedEtcdLimitIsLoggedOnce(t *testing.T) {
-	for reason, quota := range map[string]int64{"does not report its quota": 0, "quota is disabled": -1} {
-		synctest.Test(t, func(t *testing.T) {
-			logger := ktesting.NewLogger(t, ktesting.NewConfig(ktesting.BufferLogs(true)))
-			validate := (&fakeEtcd{usage: metrics.StorageMetrics{Quota: quota}}).newLimit(t, 70).before(nil)
-			pod := &api.Pod{Spec: api.PodSpec{Containers: []api.Container{{Name: "a"}}}}
-			for _, pause := range []time.Duration{0, time.Second, time.Hour, 0} {
-				time.Sleep(pause)
-				require.NoError(t, validate(klog.NewContext(t.Context(), logger), pod, &api.Pod{}))
-				synctest.Wait()
-			}
-			log := logger.GetSink().(ktesting.Underlier).GetBuffer().String()
-			assert.Equal(t, 1, strings.Count(log, reason), log)
-			assert.Equal(t, 1, strings.Count(log, "no recent reading"), log)
+	for name, tc := range map[string]struct {
+		quota   int64
+		hanging int32
+		want    string
+	}{
+		"the limit applies":     {quota: 1000},
+		"a member is down":      {quota: 1000, hanging: 8},
+		"no member answers":     {quota: 1000, hanging: always, want: "does not answer"},
+		"quota is not reported": {want: "does not report its quota"},
+		"quota is disabled":     {quota: -1, want: "quota is disabled"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				logger := ktesting.NewLogger(t, ktesting.NewConfig(ktesting.BufferLogs(true)))
+				validate := (&fakeEtcd{usage: metrics.StorageMetrics{Quota: tc.quota}, hanging: tc.hanging}).newLimit(t, 70).before(nil)
+				pod := &api.Pod{Spec: api.PodSpec{Containers: []api.Container{{Name: "a"}}}}
+				for _, pause := range []time.Duration{0, time.Second, time.Hour, 0} {
+					time.Sleep(pause)
+					require.NoError(t, validate(klog.NewContext(t.Context(), logger), pod, &api.Pod{}))
+					synctest.Wait()
+				}
+				log := logger.GetSink().(ktesting.Underlier).GetBuffer().String()
+				if tc.want == "" {
+					assert.Empty(t, log)
+					return
+				}
+				assert.Equal(t, 1, strings.Count(log, "Not limiting"), log)
+				assert.Contains(t, log, tc.want)
+			})
 		})
 	}
+}
+
+func TestDisabledEtcdLimitIsLogged(t *testing.T) {
+	defer klog.CaptureState().Restore()
+	logger := ktesting.NewLogger(t, ktesting.NewConfig(ktesting.BufferLogs(true)))
+	klog.SetLoggerWithOptions(logger, klog.ContextualLogger(true))
+
+	require.NoError(t, (&DynamicREST{}).LimitEtcdUsage(nil, 0))
+
+	assert.Contains(t, logger.GetSink().(ktesting.Underlier).GetBuffer().String(), "--dynamic-containers-etcd-limit-percent is 0")
 }

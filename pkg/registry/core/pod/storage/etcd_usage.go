@@ -26,13 +26,15 @@ import (
 )
 
 const (
-	// etcdUsageRefreshInterval is the shortest time between two status requests to etcd.
+	// etcdUsageRefreshInterval is the shortest time between two refreshes.
 	etcdUsageRefreshInterval = time.Second
 	// maxEtcdUsageAge is the age at which a reading is stale.
 	maxEtcdUsageAge = 10 * time.Second
-	// etcdStatusTimeout limits a status request. Each request goes to a random member, and waits if
-	// that member is down. Several requests must therefore fit into maxEtcdUsageAge.
+	// etcdStatusTimeout limits a refresh, and so the time for which an addition waits for a reading.
 	etcdStatusTimeout = 2 * time.Second
+	// etcdStatusHedgeDelay is the time after which a refresh sends another status request. Each
+	// request goes to a random member, and gets no response if that member is down.
+	etcdStatusHedgeDelay = 200 * time.Millisecond
 )
 
 // etcdUsage caches the size and the quota of etcd. Only calls of get cause requests, so a cluster
@@ -45,11 +47,15 @@ type etcdUsage struct {
 	// monitor belongs to the refresh in progress. It is nil until a refresh has connected to etcd.
 	monitor metrics.Monitor
 
-	lock         sync.Mutex
-	isRefreshing bool
-	attemptedAt  time.Time
-	reading      metrics.StorageMetrics
-	readAt       time.Time
+	lock sync.Mutex
+	// refreshDone is nil unless a refresh is in progress. It is closed at the refresh's timeout, or
+	// after the result has been stored.
+	refreshDone <-chan struct{}
+	// startedAt and finishedAt also count the refreshes that have failed.
+	startedAt  time.Time
+	finishedAt time.Time
+	reading    metrics.StorageMetrics
+	readAt     time.Time
 }
 
 func newEtcdUsage(newMonitor func() (metrics.Monitor, error)) *etcdUsage {
@@ -57,35 +63,52 @@ func newEtcdUsage(newMonitor func() (metrics.Monitor, error)) *etcdUsage {
 	return &etcdUsage{newMonitor: newMonitor, ctx: ctx, cancel: cancel}
 }
 
-// get returns the last reading, or false if that is stale. It never waits for etcd, and refreshes
-// the reading in the background for later calls.
+// get returns the last reading, or false if that is stale. It refreshes the reading in the
+// background, and waits for the result only if no refresh has finished recently. The first addition
+// after a pause is therefore limited too, and an etcd that does not answer delays few additions.
 func (u *etcdUsage) get() (metrics.StorageMetrics, bool) {
 	u.lock.Lock()
 	defer u.lock.Unlock()
-	isDue := !u.isRefreshing && time.Since(u.attemptedAt) >= etcdUsageRefreshInterval
-	if isDue && u.ctx.Err() == nil {
-		u.isRefreshing = true
-		u.attemptedAt = time.Now()
-		u.refreshes.Go(u.refresh)
+	u.refreshIfDue()
+	if done := u.refreshDone; done != nil && time.Since(u.finishedAt) >= maxEtcdUsageAge {
+		u.lock.Unlock()
+		<-done
+		u.lock.Lock()
 	}
 	return u.reading, time.Since(u.readAt) < maxEtcdUsageAge
 }
 
-func (u *etcdUsage) refresh() {
-	reading, err := u.read()
+// refreshIfDue must be called with the lock.
+func (u *etcdUsage) refreshIfDue() {
+	isDue := u.refreshDone == nil && time.Since(u.startedAt) >= etcdUsageRefreshInterval
+	if !isDue || u.ctx.Err() != nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(u.ctx, etcdStatusTimeout)
+	u.refreshDone = ctx.Done()
+	u.startedAt = time.Now()
+	u.refreshes.Go(func() {
+		defer cancel()
+		u.refresh(ctx)
+	})
+}
+
+func (u *etcdUsage) refresh(ctx context.Context) {
+	reading, err := u.read(ctx)
 
 	u.lock.Lock()
 	defer u.lock.Unlock()
-	u.isRefreshing = false
+	u.refreshDone = nil
+	u.finishedAt = time.Now()
 	if err != nil {
-		klog.FromContext(u.ctx).Error(err, "Failed to read the size of etcd, which limits the addition of containers")
+		klog.FromContext(ctx).Error(err, "Failed to read the size of etcd, which limits the addition of containers")
 		return
 	}
 	u.reading = reading
-	u.readAt = time.Now()
+	u.readAt = u.finishedAt
 }
 
-func (u *etcdUsage) read() (metrics.StorageMetrics, error) {
+func (u *etcdUsage) read(ctx context.Context) (metrics.StorageMetrics, error) {
 	if u.monitor == nil {
 		monitor, err := u.newMonitor()
 		if err != nil {
@@ -93,9 +116,29 @@ func (u *etcdUsage) read() (metrics.StorageMetrics, error) {
 		}
 		u.monitor = monitor
 	}
-	ctx, cancel := context.WithTimeout(u.ctx, etcdStatusTimeout)
+	return firstResponse(ctx, u.monitor)
+}
+
+// firstResponse sends a status request every etcdStatusHedgeDelay, until one of them returns or the
+// context is done. It cancels the others.
+func firstResponse(ctx context.Context, monitor metrics.Monitor) (reading metrics.StorageMetrics, err error) {
+	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	return u.monitor.Monitor(ctx)
+	var first sync.Once
+	var requests sync.WaitGroup
+	for {
+		requests.Go(func() {
+			response, responseErr := monitor.Monitor(ctx)
+			first.Do(func() { reading, err = response, responseErr })
+			cancel()
+		})
+		select {
+		case <-time.After(etcdStatusHedgeDelay):
+		case <-ctx.Done():
+			requests.Wait()
+			return reading, err
+		}
+	}
 }
 
 // close ends the refreshes and closes the connection. It can be called more than once.
