@@ -19,6 +19,7 @@ package kubelet
 import (
 	"context"
 	"crypto/rand"
+	"slices"
 	"testing"
 	"time"
 
@@ -33,8 +34,10 @@ import (
 	"k8s.io/component-base/metrics"
 	"k8s.io/component-base/metrics/legacyregistry"
 	internalapi "k8s.io/cri-api/pkg/apis"
+	runtimeapi "k8s.io/cri-api/pkg/apis/runtime/v1"
 	critest "k8s.io/cri-api/pkg/apis/testing"
 	"k8s.io/klog/v2"
+	kubelettypes "k8s.io/kubelet/pkg/types"
 	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
 	featurestesting "k8s.io/kubernetes/pkg/features/testing"
 	"k8s.io/kubernetes/pkg/kubelet/allocation"
@@ -48,6 +51,7 @@ import (
 	"k8s.io/kubernetes/pkg/kubelet/kubeletconfig"
 	"k8s.io/kubernetes/pkg/kubelet/lifecycle"
 	"k8s.io/kubernetes/pkg/kubelet/metrics/collectors"
+	"k8s.io/kubernetes/pkg/kubelet/pleg"
 	"k8s.io/kubernetes/pkg/kubelet/status"
 	"k8s.io/kubernetes/pkg/kubelet/util"
 	"k8s.io/kubernetes/pkg/volume/util/hostutil"
@@ -217,4 +221,35 @@ func TestCertificatesAreRequestedForAllocatedVolumes(t *testing.T) {
 		return len(signers) > 0
 	}, wait.ForeverTestTimeout, 10*time.Millisecond)
 	assert.Equal(t, []string{"example.com/allocated"}, signers)
+}
+
+// The first addition to a pod, or one after the others are gone, must not pay for its neighbors.
+func TestRelistOfDynamicPodInspectsOnlyChanges(t *testing.T) {
+	featurestesting.SetDynamicContainersDuringTest(t, true)
+	for isDynamic, wantInspections := range map[bool]int{true: 1, false: 4} {
+		tCtx := ktesting.Init(t)
+		kl := newMainKubelet(tCtx, cm.NewStubContainerManager())
+		kl.podWorkers = &detachingPodWorkers{dynamic: isDynamic}
+		runtime := kl.runtimeService.(*critest.FakeRuntimeService)
+		labels := map[string]string{kubelettypes.KubernetesPodUIDLabel: "uid"}
+		sandbox := &runtimeapi.PodSandboxConfig{Metadata: &runtimeapi.PodSandboxMetadata{Uid: "uid"}, Labels: labels}
+		sandboxID, err := runtime.RunPodSandbox(tCtx, sandbox, "")
+		require.NoError(t, err)
+		startAndRelist := func(names ...string) {
+			for _, name := range names {
+				config := &runtimeapi.ContainerConfig{Metadata: &runtimeapi.ContainerMetadata{Name: name}, Image: &runtimeapi.ImageSpec{}, Labels: labels}
+				id, err := runtime.CreateContainer(tCtx, sandboxID, config, sandbox)
+				require.NoError(t, err)
+				require.NoError(t, runtime.StartContainer(tCtx, id))
+			}
+			kl.pleg.(*pleg.GenericPLEG).Relist(tCtx)
+		}
+		startAndRelist("a", "b", "c")
+		before := len(runtime.GetCalls())
+
+		startAndRelist("added")
+
+		inspections := slices.DeleteFunc(runtime.GetCalls()[before:], func(call string) bool { return call != "ContainerStatus" })
+		assert.Len(t, inspections, wantInspections, "dynamic: %v", isDynamic)
+	}
 }
