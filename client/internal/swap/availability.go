@@ -31,6 +31,11 @@ import (
 	"k8s.io/kubectl/pkg/util/podutils"
 )
 
+// isSwap returns false for the request of another command, which lacks the flags of swap.
+func (r *Request) isSwap() bool {
+	return r.Method != ""
+}
+
 // isDisruptive returns true if the upgrade takes the pod out of service.
 func (u *upgrade) isDisruptive() bool {
 	if u.record != nil {
@@ -80,6 +85,9 @@ func (u *upgrade) concurrencyBlocker(unavailable []*v1.Pod) string {
 	}
 	if missing > 0 {
 		causes = append(causes, fmt.Sprintf("%d missing", missing))
+	}
+	if !u.request.isSwap() {
+		return fmt.Sprintf("pods are unavailable (%s)", strings.Join(causes, ", "))
 	}
 	return fmt.Sprintf("the unavailable pods (%s) have reached --max-concurrency=%d", strings.Join(causes, ", "), u.request.MaxConcurrency)
 }
@@ -136,8 +144,12 @@ func (u *upgrade) budgetError() error {
 		status := &budget.Status
 		isCurrent := status.ObservedGeneration >= budget.Generation && status.ExpectedPods > 0
 		if isCurrent && int(status.ExpectedPods)+u.rollout.missingPods() <= int(status.DesiredHealthy) {
-			return fmt.Errorf("PodDisruptionBudget %s can never allow a disruption of pod %s, because it requires %d of %d pods to be healthy; to upgrade anyway, use --ignore-budgets",
-				budget.Name, u.pod.Name, status.DesiredHealthy, status.ExpectedPods)
+			fix := "to proceed anyway, name one pod at a time"
+			if u.request.isSwap() {
+				fix = "to upgrade anyway, use --ignore-budgets"
+			}
+			return fmt.Errorf("PodDisruptionBudget %s can never allow a disruption of pod %s, because it requires %d of %d pods to be healthy; %s",
+				budget.Name, u.pod.Name, status.DesiredHealthy, status.ExpectedPods, fix)
 		}
 	}
 	return nil

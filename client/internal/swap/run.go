@@ -25,16 +25,11 @@ import (
 	"time"
 
 	v1 "k8s.io/api/core/v1"
-	discoveryv1 "k8s.io/api/discovery/v1"
-	policyv1 "k8s.io/api/policy/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/resourceversion"
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/client-go/kubernetes"
-	"k8s.io/client-go/rest"
-	"k8s.io/client-go/tools/cache"
 
 	"dynamic-containers/client/dynamiccontainers"
 	"dynamic-containers/client/internal/apiserver"
@@ -93,8 +88,8 @@ func (c *Cluster) Run(interrupt context.Context, request *Request, report func(S
 		// Kubernetes 1.38 cannot discard a status, and would keep the annotations forever.
 		request.Retain = true
 	}
-	w, err := c.watch(ctx)
-	if err != nil {
+	w := c.newWatch(ctx)
+	if err := w.startAll(); err != nil {
 		return err
 	}
 
@@ -115,8 +110,7 @@ func (c *Cluster) Run(interrupt context.Context, request *Request, report func(S
 			}
 			workloadTime = time.Now()
 		}
-		observed.pods = slices.DeleteFunc(w.pods(), func(pod *v1.Pod) bool { return !c.Selects(pod) })
-		observed.neighbors = slices.DeleteFunc(w.pods(), c.Selects)
+		w.observe(&observed)
 		for i, pod := range observed.pods {
 			if other := latest[pod.Name]; other != nil {
 				if order, _ := resourceversion.CompareResourceVersion(other.ResourceVersion, pod.ResourceVersion); order > 0 {
@@ -125,7 +119,6 @@ func (c *Cluster) Run(interrupt context.Context, request *Request, report func(S
 			}
 		}
 		observed.now, observed.interruption = serverTime.Add(time.Since(began)), context.Cause(interrupt)
-		observed.budgets, observed.services, observed.slices = w.budgets(), w.services(), w.slices()
 		var next *step
 		status, next = plan(request, status, &observed)
 		report(status)
@@ -177,37 +170,6 @@ func failedContainer(next *step) (name string, previous bool) {
 	}
 	last := status.LastTerminationState.Terminated
 	return current.Name, status.State.Running != nil && last != nil && isNew(last.ContainerID)
-}
-
-// watches lists the objects that the planner observes.
-type watches struct {
-	pods     func() []*v1.Pod
-	budgets  func() []*policyv1.PodDisruptionBudget
-	services func() []*v1.Service
-	slices   func() []*discoveryv1.EndpointSlice
-	// changed has a value after any of the objects has changed.
-	changed chan struct{}
-}
-
-// watch starts the watches, which end with the context.
-func (c *Cluster) watch(ctx context.Context) (_ *watches, err error) {
-	w := &watches{changed: make(chan struct{}, 1)}
-	core, all := c.Clientset.CoreV1().RESTClient(), metav1.ListOptions{}
-	managed := metav1.ListOptions{LabelSelector: discoveryv1.LabelManagedBy + "=endpointslice-controller.k8s.io"}
-	var budgetsErr, servicesErr, slicesErr error
-	w.budgets, budgetsErr = inform[*policyv1.PodDisruptionBudget](ctx, c.Clientset.PolicyV1().RESTClient(), "poddisruptionbudgets", c.Namespace, all, w.changed)
-	w.services, servicesErr = inform[*v1.Service](ctx, core, "services", c.Namespace, all, w.changed)
-	w.slices, slicesErr = inform[*discoveryv1.EndpointSlice](ctx, c.Clientset.DiscoveryV1().RESTClient(), "endpointslices", c.Namespace, managed, w.changed)
-	if err := errors.Join(budgetsErr, servicesErr, slicesErr); err != nil {
-		return nil, fmt.Errorf("swap needs permission to list and watch poddisruptionbudgets, services and endpointslices: %w", err)
-	}
-	selector := c.Selector
-	if len(w.budgets()) > 0 {
-		// Another command can be upgrading other pods of the same budget.
-		selector = all
-	}
-	w.pods, err = inform[*v1.Pod](ctx, core, "pods", c.Namespace, selector, w.changed)
-	return w, err
 }
 
 // perform makes the requests of a step. It returns the result, which is nil if the pod has changed,
@@ -316,37 +278,4 @@ func (c *Cluster) check(ctx context.Context, request *Request, r *result) (err e
 		r.isExempt = err == nil && dynamiccontainers.HasReadinessExemption(allocated, old.Name)
 	}
 	return nil
-}
-
-// inform caches the selected objects until the context is done, and returns a function that lists
-// them. It signals each change.
-func inform[T runtime.Object](ctx context.Context, client rest.Interface, resource, namespace string, selector metav1.ListOptions, changed chan<- struct{}) (func() []T, error) {
-	source := cache.NewFilteredListWatchFromClient(client, resource, namespace, func(options *metav1.ListOptions) {
-		options.LabelSelector, options.FieldSelector = selector.LabelSelector, selector.FieldSelector
-	})
-	// The informer would retry a missing permission forever.
-	if _, err := source.ListWithContext(ctx, metav1.ListOptions{Limit: 1}); err != nil {
-		return nil, err
-	}
-	watcher, err := source.WatchWithContext(ctx, metav1.ListOptions{})
-	if err != nil {
-		return nil, err
-	}
-	watcher.Stop()
-	signal := func(any) {
-		select {
-		case changed <- struct{}{}:
-		default:
-		}
-	}
-	handler := cache.ResourceEventHandlerFuncs{AddFunc: signal, UpdateFunc: func(_, object any) { signal(object) }, DeleteFunc: signal}
-	store, controller := cache.NewInformerWithOptions(cache.InformerOptions{ListerWatcher: source, ObjectType: *new(T), Handler: handler})
-	go controller.RunWithContext(ctx)
-	<-controller.HasSyncedChecker().Done()
-	return func() (objects []T) {
-		for _, object := range store.List() {
-			objects = append(objects, object.(T))
-		}
-		return objects
-	}, nil
 }
