@@ -22,6 +22,7 @@ import (
 	"time"
 
 	v1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 
@@ -210,4 +211,33 @@ func TestRemoveFailsIfTheNextContainerFails(t *testing.T) {
 	f.waitFor(pod, "crashing", dynamiccontainers.Exited)
 	f.expectPlugin(1, "was not updated.*swap --in-place", "remove", pod.Name, "main", "broken")
 	f.ExpectUntouched(pod, "main")
+}
+
+// This test takes half of the node's memory, so it does not run concurrently with others.
+func TestRemoveWaitsForADeferredSuccessor(t *testing.T) {
+	f := newFixture(t)
+	f.requireExemptions()
+	// Two such containers fit the node only if no other pod has a request, and the neighbor has one.
+	node, err := f.Client.CoreV1().Nodes().List(t.Context(), metav1.ListOptions{})
+	f.Must(err)
+	half := resource.NewQuantity(node.Items[0].Status.Allocatable.Memory().Value()/2, resource.BinarySI)
+	start := func(request resource.Quantity) *v1.Pod {
+		pod := framework.NewPod("main")
+		pod.Spec.NodeName = node.Items[0].Name
+		pod.Spec.Containers[0].Resources.Requests = v1.ResourceList{v1.ResourceMemory: request}
+		return f.Start(pod)
+	}
+	start(resource.MustParse("16Mi"))
+	pod := start(*half)
+	f.expectPlugin(0, "added", "add", pod.Name, "next", "--image="+framework.MissingImage, "--requests=memory="+half.String())
+	f.expectPlugin(1, "(?s)is deferred.*the removal of container main is complete, but.*(ErrImagePull|ImagePullBackOff)", "remove", pod.Name, "main")
+}
+
+func TestErrorNamesTheCauseOfATerminalPhase(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	pod := f.Start(framework.NewPod("main"))
+	f.kubectl("patch", "pod", pod.Name, "--patch={\"spec\":{\"activeDeadlineSeconds\":1}}")
+	f.Eventually("the pod to fail", func() bool { return f.Get(pod).Status.Phase == v1.PodFailed })
+	f.expectPlugin(125, "DeadlineExceeded: Pod was active", "run", pod.Name, imageFlag, "--", "true")
 }

@@ -34,7 +34,6 @@ import (
 	"k8s.io/kubectl/pkg/util/i18n"
 	"k8s.io/kubectl/pkg/util/podutils"
 	"k8s.io/kubectl/pkg/util/templates"
-	"k8s.io/utils/ptr"
 
 	"dynamic-containers/client/dynamiccontainers"
 )
@@ -49,7 +48,15 @@ var (
 		container later.
 
 		The container uses the pod's restart policy unless you use --restart. You cannot reuse the name of a removed
-		container while the pod retains its status. Use "kubectl dynamic list" to see which names are in use.`))
+		container while the pod retains its status. Use "kubectl dynamic list" to see which names are in use.
+
+		With --wait=exit, the exit code is the container's, or 125, 126 or 127 as for "kubectl dynamic run". The container keeps
+		running if this command is interrupted. To resume the wait, repeat the command.
+
+		With --all-pods or --selector, this command changes one running pod at a time, waits until the container is ready, and
+		stops at the first failure. The container must stay ready for ten seconds in the first pod. A pod that has the same
+		container is not changed. If the container can make a pod not ready, the command waits while another pod is unavailable,
+		or while a PodDisruptionBudget allows no disruption. New replicas follow their pod template.`))
 
 	addExample = templates.Examples(i18n.T(`
 		# Add a container named shell to the pod web
@@ -63,6 +70,12 @@ var (
 
 		# Add a container with its own Secret and scratch directory
 		kubectl dynamic add web worker --image=worker:1.2 --volume=secret:credentials:/run/credentials --volume=emptydir:/scratch
+
+		# Add a container to all pods of a deployment, one at a time
+		kubectl dynamic add deployment/shop shipper --all-pods --like=app --image=shipper:2
+
+		# Run a migration that outlasts this command, and exit with its code
+		kubectl dynamic add deployment/shop migrate --like=app --restart=Never --wait=exit -- ./manage.py migrate
 
 		# Add a container that is defined in a file, and wait until it is ready
 		kubectl dynamic add web -f container.yaml --wait=ready
@@ -78,20 +91,32 @@ var (
 // running although its command fails at once.
 const startGrace = time.Second
 
+// waitMode says what "add" waits for.
+type waitMode int
+
+const (
+	waitNever waitMode = iota
+	waitUntilStarted
+	waitUntilReady
+	waitUntilExit
+)
+
 // AddOptions holds the options for "kubectl dynamic add".
 type AddOptions struct {
 	updateOptions
 	containerFlags
-	// Wait waits for the container to start or, with UntilReady, to be ready.
-	Wait       bool
-	UntilReady bool
-	Restart    string
+	allPodsFlags
+	Wait    waitMode
+	Restart string
 
+	// Container lacks the fields that --like supplies.
 	Container *corev1.Container
 	// argsBeforeImage and argsBeforeWait count the arguments that precede --image and --wait.
 	argsBeforeImage, argsBeforeWait int
 	// isExemptByDefault is true if the container is exempt without --readiness-exempt.
 	isExemptByDefault bool
+	// hasWarned is true after the warnings about the first pod, which also apply to the others.
+	hasWarned bool
 }
 
 // NewAddOptions returns AddOptions with default values.
@@ -106,60 +131,78 @@ func NewCmdAdd(f cmdutil.Factory, streams genericiooptions.IOStreams) *cobra.Com
 
 func (o *AddOptions) newCommand(f cmdutil.Factory) *cobra.Command {
 	cmd := &cobra.Command{
-		Use:                   "add (POD | TYPE/NAME) (CONTAINER --image=IMAGE | [CONTAINER] -f FILE) [-- COMMAND [args...]]",
+		Use:                   "add (POD | TYPE/NAME [--all-pods] | -l SELECTOR) (CONTAINER (--image=IMAGE | --like=CONTAINER) | [CONTAINER] -f FILE) [-- COMMAND [args...]]",
 		DisableFlagsInUseLine: true,
 		Short:                 i18n.T("Add a container to a running pod"),
 		Long:                  addLong,
 		Example:               addExample,
 		ValidArgsFunction:     completion.PodResourceNameCompletionFunc(f),
 		Run: func(cmd *cobra.Command, args []string) {
+			if o.Wait == waitUntilExit {
+				// The exit code 1 would look like the container's.
+				checkRunErr(o.Complete(f, cmd, args))
+				checkRunErr(interruptible(cmd.Context(), o.Run))
+				return
+			}
 			cmdutil.CheckErr(o.Complete(f, cmd, args))
-			cmdutil.CheckErr(o.Run(cmd.Context()))
+			cmdutil.CheckErr(interruptible(cmd.Context(), o.Run))
 		},
 	}
 	cmd.SetFlagErrorFunc(explainFlagError)
 	o.containerFlags.addFlags(cmd)
 	o.containerFlags.addCommandFlag(cmd)
+	o.containerFlags.addLikeFlag(cmd, f)
+	o.allPodsFlags.addFlags(cmd)
 	beforeSet(cmd, "image", func(string) error {
 		o.argsBeforeImage = cmd.Flags().NArg()
 		return nil
 	})
 	cmd.Flags().BoolVar(&o.Client.ReadinessExempt, "readiness-exempt", o.Client.ReadinessExempt, i18n.T("If true, the container does not affect the readiness of the pod. The default is true if the container has neither a readiness probe nor ports."))
-	cmd.Flags().String("wait", "false", i18n.T(`Must be "true", "ready" or "false". Wait for the container to start (true) or to be ready (ready), and fail if the kubelet reports an error within the next second.`))
+	cmd.Flags().String("wait", "false", i18n.T(`Must be "true", "ready", "exit" or "false". Wait for the container to start (true) or to be ready (ready), and fail if the kubelet reports an error within the next second. With "exit", wait for a container that cannot restart, and return its exit code.`))
 	cmd.Flags().Lookup("wait").NoOptDefVal = "true"
 	beforeSet(cmd, "wait", func(value string) error {
 		o.argsBeforeWait = cmd.Flags().NArg()
 		return o.setWait(value)
 	})
 	cmd.Flags().StringVar(&o.Restart, "restart", o.Restart, i18n.T("The restart policy of the container: Always, OnFailure or Never. The default is that of the pod."))
-	o.updateOptions.addFlags(cmd, "The length of time to wait for a name that is being discarded, for an etcd that is near its quota and, when --wait is set, for the container to start or to be ready.")
+	o.updateOptions.addFlags(cmd, "The length of time to wait for a name that is being discarded, for an etcd that is near its quota and, when --wait is set, for the container. With --wait=exit, the default is no timeout.")
 	o.updateOptions.addOutputFlags(cmd)
 	return cmd
 }
 
 // setWait parses a value of --wait.
-func (o *AddOptions) setWait(value string) (err error) {
-	if o.UntilReady = strings.EqualFold(value, "ready"); o.UntilReady {
-		o.Wait = true
-	} else if o.Wait, err = strconv.ParseBool(value); err != nil {
-		return errors.New("must be true, ready or false")
+func (o *AddOptions) setWait(value string) error {
+	switch isSet, err := strconv.ParseBool(value); {
+	case strings.EqualFold(value, "ready"):
+		o.Wait = waitUntilReady
+	case strings.EqualFold(value, "exit"):
+		o.Wait = waitUntilExit
+	case err != nil:
+		return errors.New("must be true, ready, exit or false")
+	case isSet:
+		o.Wait = waitUntilStarted
+	default:
+		o.Wait = waitNever
 	}
 	return nil
 }
 
-// Complete parses the arguments and gets the pod.
+// Complete parses the arguments, and gets the pod or selects the pods.
 func (o *AddOptions) Complete(f cmdutil.Factory, cmd *cobra.Command, args []string) error {
-	names, command := splitCommand(cmd, args)
+	words, command := splitCommand(cmd, args)
+	target, names := o.splitTarget(words)
+	targets := len(words) - len(names)
 	// The value of --wait is optional, so a separate word would be the container's name.
-	if i := slices.Index(names, "ready"); i > 0 && i == o.argsBeforeWait && !o.UntilReady {
-		return cmdutil.UsageErrorf(cmd, `to wait until the container is ready, use --wait=ready; to name the container "ready", put that name before --wait`)
+	if i := o.argsBeforeWait; o.Wait == waitUntilStarted && i >= targets && i < len(words) && slices.Contains([]string{"ready", "exit"}, words[i]) {
+		return cmdutil.UsageErrorf(cmd, "to give --wait a value, use --wait=%[1]s; to name the container %[1]q, put that name before --wait", words[i])
 	}
-	if len(names) < 1 || len(names) > 2 {
-		return cmdutil.UsageErrorf(cmd, "expected a pod and a container name; put the command after --")
+	hasTarget := target != "" || o.Cluster.Selector.LabelSelector != ""
+	if !hasTarget || len(names) > 1 {
+		return cmdutil.UsageErrorf(cmd, "expected either a pod or --selector, and a container name; put the command after --")
 	}
 	// As with "docker run", a word after the image is probably meant as the command.
-	if len(names) == 2 && o.argsBeforeImage == 1 && cmd.ArgsLenAtDash() < 0 {
-		return cmdutil.UsageErrorf(cmd, "the container's name must precede --image; to run the command %[1]q, use: kubectl dynamic add %[2]s NAME --image=IMAGE -- %[1]s", names[1], names[0])
+	if len(names) == 1 && targets == 1 && o.argsBeforeImage == 1 && cmd.ArgsLenAtDash() < 0 {
+		return cmdutil.UsageErrorf(cmd, "the container's name must precede --image; to run the command %[1]q, use: kubectl dynamic add %[2]s NAME --image=IMAGE -- %[1]s", names[0], target)
 	}
 	if !slices.Contains([]string{"", "Always", "OnFailure", "Never"}, o.Restart) {
 		return cmdutil.UsageErrorf(cmd, "invalid --restart %q: must be Always, OnFailure or Never", o.Restart)
@@ -171,8 +214,8 @@ func (o *AddOptions) Complete(f cmdutil.Factory, cmd *cobra.Command, args []stri
 	if err := o.mountVolumes(o.Container, o.Volumes); err != nil {
 		return err
 	}
-	if len(names) == 2 {
-		o.Container.Name = names[1]
+	if len(names) == 1 {
+		o.Container.Name = names[0]
 	} else if o.Container.Name == "" {
 		return cmdutil.UsageErrorf(cmd, "a container name is required, after the pod or in the file")
 	}
@@ -186,15 +229,113 @@ func (o *AddOptions) Complete(f cmdutil.Factory, cmd *cobra.Command, args []stri
 	if err := o.completeOutput(cmd); err != nil {
 		return err
 	}
-	if o.Wait && o.DryRunStrategy != cmdutil.DryRunNone {
-		return errors.New("--wait cannot be used with --dry-run")
+	if err := o.completeWait(cmd); err != nil {
+		return err
 	}
-	return o.complete(f, names[0])
+	return o.completeTarget(f, target)
+}
+
+// completeWait checks --wait, and applies the defaults that depend on it.
+func (o *AddOptions) completeWait(cmd *cobra.Command) error {
+	isDryRun := o.DryRunStrategy != cmdutil.DryRunNone
+	switch {
+	case isDryRun && o.Wait != waitNever:
+		return errors.New("--wait cannot be used with --dry-run")
+	case isDryRun:
+	case o.Wait == waitUntilExit && !cmd.Flags().Changed("timeout"):
+		o.Timeout = 0
+	case o.AllPods && o.Wait == waitNever && cmd.Flags().Changed("wait"):
+		return errWaitIsImplied
+	case o.AllPods && o.Wait != waitUntilExit:
+		o.Wait = waitUntilReady
+	}
+	return nil
+}
+
+func (o *AddOptions) completeTarget(f cmdutil.Factory, target string) (err error) {
+	if err := o.completeClient(f); err != nil {
+		return err
+	}
+	if o.AllPods {
+		_, err := o.selectPods(f, &o.Cluster, target)
+		return err
+	}
+	// A repeated command must resume its wait, and not run the task in another replica.
+	if name := o.Container.Name; o.Wait == waitUntilExit {
+		target, err = o.podThatHas(f, target, "container "+name, func(pod *corev1.Pod) bool { return hasContainer(pod, name) })
+		if err != nil {
+			return err
+		}
+	}
+	return o.completePod(f, target, "; to change all of its pods, use --all-pods")
 }
 
 // Run adds the container.
 func (o *AddOptions) Run(ctx context.Context) error {
-	effects := o.Client.EffectsOfAdding(o.Pod, o.Container)
+	if !o.AllPods {
+		_, err := o.addTo(ctx, o.Pod)
+		return err
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	name, isDisruptive := o.Container.Name, !o.Client.ReadinessExempt || o.upstreamVersion() != ""
+	if isDisruptive && o.Wait == waitUntilExit {
+		return errors.New("a container that has exited would keep every pod not ready; with --wait=exit, --all-pods and --selector need an exempt container, which Kubernetes 1.38 lacks")
+	}
+	s, err := o.newSequence(ctx, &o.Cluster, podChange{
+		container:     name,
+		mustStayReady: o.Wait == waitUntilReady,
+		isInSpec:      func(pod *corev1.Pod) bool { return hasContainer(pod, name) },
+		isDisruptive:  func(*corev1.Pod) bool { return isDisruptive },
+		apply:         o.addTo,
+	})
+	if err != nil {
+		return err
+	}
+	return s.run(ctx)
+}
+
+// addTo adds the container to one pod, waits for it, and prints the result.
+func (o *AddOptions) addTo(ctx context.Context, pod *corev1.Pod) (*corev1.Pod, error) {
+	o.Pod = pod
+	container, err := o.inherit(o.Container, pod)
+	if err != nil {
+		return nil, err
+	}
+	if o.Wait == waitUntilExit && o.Client.EffectsOfAdding(pod, container).Restart {
+		return nil, errors.New("--wait=exit needs a container that cannot restart; use --restart=Never, and no restartPolicyRules")
+	}
+	var volumes []string
+	for _, volume := range o.newVolumes {
+		volumes = append(volumes, volume.Name)
+	}
+	result := "added" + withVolumes(volumes)
+	if isRepeatable := o.AllPods || o.Wait == waitUntilExit; isRepeatable && hasContainer(pod, container.Name) {
+		result, err = "unchanged", o.compareWithExisting(ctx, container)
+	} else {
+		pod, err = o.add(ctx, container)
+	}
+	if err != nil {
+		return nil, err
+	}
+
+	switch o.Wait {
+	case waitUntilStarted, waitUntilReady:
+		if pod, err = o.waitForStart(ctx, pod); err != nil {
+			return nil, fmt.Errorf("%w%s", err, removalAdvice(err, pod, container.Name))
+		}
+	case waitUntilExit:
+		if pod, err = o.waitForExit(ctx, pod); err != nil {
+			return nil, err
+		}
+		result = "completed"
+	}
+	return pod, o.print(pod, "container %s %s", container.Name, result)
+}
+
+// add adds the container to o.Pod.
+func (o *AddOptions) add(ctx context.Context, container *corev1.Container) (*corev1.Pod, error) {
+	effects := o.Client.EffectsOfAdding(o.Pod, container)
 	if policy := o.Pod.Spec.RestartPolicy; policy == corev1.RestartPolicyNever || policy == corev1.RestartPolicyOnFailure {
 		// The container can outlive the others, and the pod is then neither Ready nor complete.
 		effects.Unready = true
@@ -203,32 +344,47 @@ func (o *AddOptions) Run(ctx context.Context) error {
 	if o.isExemptByDefault && o.upstreamVersion() != "" {
 		effects.Unready = true
 	}
-	if err := o.validate(ctx, o.Pod, effects, o.Container); err != nil {
-		return err
+	if err := o.validate(ctx, o.Pod, effects, container); err != nil {
+		return nil, err
 	}
 	// The library would wait too, but without --timeout and without progress.
 	if o.DryRunStrategy != cmdutil.DryRunClient {
-		if _, err := o.wait(ctx, o.Pod, o.Container.Name, dynamiccontainers.Discarded); err != nil {
-			return fmt.Errorf("the name %s is in use until its removed container is discarded: %w", o.Container.Name, err)
+		if _, err := o.wait(ctx, o.Pod, container.Name, dynamiccontainers.Discarded); err != nil {
+			return nil, fmt.Errorf("the name %s is in use until its removed container is discarded: %w", container.Name, err)
 		}
 	}
 	o.reportThrottling()
 	o.Client.ThrottleTimeout = o.Timeout
-	pod, err := o.replace(ctx, nil, *o.Container)
+	pod, err := o.replace(ctx, nil, *container)
 	if err != nil {
-		return err
+		return nil, o.withDefinitionHint(err, o.Pod, container)
 	}
-	o.warnAboutEffects()
-	if o.Wait {
-		if pod, err = o.waitForStart(ctx, pod); err != nil {
-			return fmt.Errorf("%w%s", err, removalAdvice(err, pod, o.Container.Name))
+	if !o.hasWarned {
+		o.warnAboutEffects()
+		o.hasWarned = true
+	}
+	return pod, nil
+}
+
+// compareWithExisting returns an error unless the container that o.Pod has under that name is what
+// an addition would have stored.
+func (o *AddOptions) compareWithExisting(ctx context.Context, container *corev1.Container) error {
+	existing := dynamiccontainers.FindContainer(o.Pod.Spec.Containers, container.Name)
+	fields, err := differingFields(o.Pod, o.newVolumes, existing, container)
+	if len(fields) > 0 && o.DryRunStrategy != cmdutil.DryRunClient {
+		// Admission may have made the difference, as a LimitRange or a registry mirror does. A dry run
+		// cannot be the only test, because a quota or a completed pod can reject it.
+		trial, client := container.DeepCopy(), o.Client
+		trial.Name, client.DryRun = dynamiccontainers.GenerateName(o.Pod, "compare-"), true
+		if admitted, dryRunErr := client.Replace(ctx, o.Pod, []string{container.Name}, *trial); dryRunErr == nil {
+			fields, err = differingFields(o.Pod, admitted.Spec.Volumes, existing, dynamiccontainers.FindContainer(admitted.Spec.Containers, trial.Name))
 		}
 	}
-	var volumes []string
-	for _, volume := range o.newVolumes {
-		volumes = append(volumes, volume.Name)
+	if len(fields) > 0 {
+		return fmt.Errorf("container %s already exists in pod %s, and differs in %s; use another name, or replace it with \"kubectl dynamic swap\"",
+			container.Name, o.Pod.Name, strings.Join(fields, ", "))
 	}
-	return o.print(pod, "container %s added%s", o.Container.Name, withVolumes(volumes))
+	return err
 }
 
 // warnAboutEffects warns if the addition can affect the pod's Job, or else if it can take the pod
@@ -249,39 +405,4 @@ func (o *AddOptions) warnAboutEffects() {
 	default:
 		o.warn(effect+"to end that, remove the container, and add it under a new name with --readiness-exempt", o.Pod.Name, o.Container.Name)
 	}
-}
-
-// waitForStart waits for the container to start or to be ready, and fails if its command fails
-// within startGrace.
-func (o *AddOptions) waitForStart(ctx context.Context, pod *corev1.Pod) (*corev1.Pod, error) {
-	name := o.Container.Name
-	milestone := dynamiccontainers.Started
-	if o.UntilReady {
-		milestone = dynamiccontainers.Ready
-	}
-	pod, err := o.wait(ctx, pod, name, milestone)
-	if err != nil {
-		if errors.Is(err, errTimeout) {
-			err = fmt.Errorf("%w%s", err, timeoutAdvice)
-		}
-		if status := dynamiccontainers.FindStatus(pod, name); status != nil && status.State.Running != nil {
-			err = fmt.Errorf("%w; the container is running, but not ready; to see the results of its probes, run: kubectl describe pod %s -n %s", err, pod.Name, pod.Namespace)
-		}
-		return pod, err
-	}
-	ctx, cancel := context.WithTimeout(ctx, startGrace)
-	defer cancel()
-	if pod, err = o.Client.Wait(ctx, pod, name, dynamiccontainers.Exited); errors.Is(err, context.DeadlineExceeded) {
-		return pod, nil
-	} else if err != nil {
-		return pod, err
-	}
-	if exit := dynamiccontainers.LastExit(dynamiccontainers.FindStatus(pod, name)); exit.ExitCode != 0 || o.UntilReady {
-		return pod, fmt.Errorf("container %s was added, but exited with code %d (%s); to see why, run: kubectl logs %s -c %s -n %s",
-			name, exit.ExitCode, exit.Reason, pod.Name, name, pod.Namespace)
-	}
-	if ptr.Deref(o.Container.RestartPolicy, corev1.ContainerRestartPolicy(pod.Spec.RestartPolicy)) == corev1.ContainerRestartPolicyAlways {
-		o.warn("container %s has exited, and the kubelet restarts it; to run a command once, use \"kubectl dynamic run\"", name)
-	}
-	return pod, nil
 }

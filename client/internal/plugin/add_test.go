@@ -77,7 +77,7 @@ func TestAddWaitFailsIfCommandFailsAtOnce(t *testing.T) {
 				node := newFakeNode(t, pod, tc.statuses...)
 				node.interval = startGrace / 2
 				streams, _, _, errOut := genericiooptions.NewTestIOStreams()
-				o := &AddOptions{updateOptions: node.options(streams), Wait: true, Container: &corev1.Container{Name: "new", Image: "new:1"}}
+				o := &AddOptions{updateOptions: node.options(streams), Wait: waitUntilStarted, Container: &corev1.Container{Name: "new", Image: "new:1"}}
 				err := o.Run(t.Context())
 				if !matchesError(err, tc.wantErr) || !strings.Contains(errOut.String(), tc.wantErrOut) {
 					t.Errorf("got error %v and stderr %q, want %q and %q", err, errOut, tc.wantErr, tc.wantErrOut)
@@ -105,19 +105,21 @@ func TestAddDoesNotTakeACommandForAName(t *testing.T) {
 
 func TestAddWaitFlag(t *testing.T) {
 	for args, want := range map[string]struct {
-		wait, untilReady bool
-		err              string
+		wait waitMode
+		err  string
 	}{
 		"web w":                     {},
-		"web w --wait":              {wait: true},
-		"web w --wait=true":         {wait: true},
+		"web w --wait":              {wait: waitUntilStarted},
+		"web w --wait=true":         {wait: waitUntilStarted},
 		"web w --wait=false":        {},
-		"web w --wait=ready":        {wait: true, untilReady: true},
-		"web w --wait=ready --wait": {wait: true},
-		"web ready --wait":          {wait: true},
-		"web w --wait=soon":         {err: "must be true, ready or false"},
-		"web --wait ready":          {wait: true, err: "use --wait=ready"},
-		"web w --wait ready":        {wait: true, err: "use --wait=ready"},
+		"web w --wait=ready":        {wait: waitUntilReady},
+		"web w --wait=exit":         {wait: waitUntilExit},
+		"-l a=b --wait exit":        {wait: waitUntilStarted, err: "use --wait=exit"},
+		"web w --wait=ready --wait": {wait: waitUntilStarted},
+		"web ready --wait":          {wait: waitUntilStarted},
+		"web w --wait=soon":         {err: "must be true, ready, exit or false"},
+		"web --wait ready":          {wait: waitUntilStarted, err: "use --wait=ready"},
+		"web w --wait ready":        {wait: waitUntilStarted, err: "use --wait=ready"},
 	} {
 		o := NewAddOptions(genericiooptions.NewTestIOStreamsDiscard())
 		cmd := o.newCommand(nil)
@@ -126,8 +128,8 @@ func TestAddWaitFlag(t *testing.T) {
 			// Without --image, Complete ends before it needs a cluster.
 			err = o.Complete(nil, cmd, cmd.Flags().Args())
 		}
-		if o.Wait != want.wait || o.UntilReady != want.untilReady || !matchesError(err, cmp.Or(want.err, "--image is required")) {
-			t.Errorf("%s: got wait=%t, untilReady=%t and error %v, want %+v", args, o.Wait, o.UntilReady, err, want)
+		if o.Wait != want.wait || !matchesError(err, cmp.Or(want.err, "--image is required")) {
+			t.Errorf("%s: got wait=%d and error %v, want %+v", args, o.Wait, err, want)
 		}
 	}
 }
@@ -149,7 +151,7 @@ func TestAddWaitsUntilReady(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				node := newFakeNode(t, newPod("main"), tc.statuses...)
 				node.interval = startGrace / 2
-				o := &AddOptions{updateOptions: node.options(genericiooptions.NewTestIOStreamsDiscard()), Wait: true, UntilReady: true, Container: &corev1.Container{Name: "new", Image: "new:1"}}
+				o := &AddOptions{updateOptions: node.options(genericiooptions.NewTestIOStreamsDiscard()), Wait: waitUntilReady, Container: &corev1.Container{Name: "new", Image: "new:1"}}
 				if err := o.Run(t.Context()); !matchesError(err, tc.wantErr) {
 					t.Errorf("got error %v, want %q", err, tc.wantErr)
 				}

@@ -40,6 +40,7 @@ import (
 // containerFlags holds the flags that define a container.
 type containerFlags struct {
 	Filename     string
+	Like         string
 	Image        string
 	Env          []string
 	Ports        []int32
@@ -103,7 +104,7 @@ func (f *containerFlags) container(stdin io.Reader, command []string) (*corev1.C
 	if err := f.applyTo(container, command); err != nil {
 		return nil, err
 	}
-	if container.Image == "" {
+	if container.Image == "" && f.Like == "" {
 		return nil, errors.New("--image is required")
 	}
 	return container, nil
@@ -153,17 +154,7 @@ func (f *containerFlags) applyTo(container *corev1.Container, command []string) 
 	container.Env = slices.DeleteFunc(container.Env, func(old corev1.EnvVar) bool { return slices.Contains(removed, old.Name) })
 	for _, variable := range env {
 		variable.Value = dynamiccontainers.EscapeReferences(variable.Value)
-		// An override keeps its place, because a variable can reference only earlier variables.
-		overridden := false
-		for i := range container.Env {
-			if container.Env[i].Name == variable.Name {
-				container.Env[i] = variable
-				overridden = true
-			}
-		}
-		if !overridden {
-			container.Env = append(container.Env, variable)
-		}
+		setVariable(container, variable)
 	}
 
 	for _, port := range f.Ports {
@@ -190,6 +181,21 @@ func (f *containerFlags) applyTo(container *corev1.Container, command []string) 
 		return err
 	}
 	return setResources(&container.Resources.Limits, f.Limits, "--limits")
+}
+
+// setVariable adds or overrides a variable. An override keeps its place, because a variable can
+// reference only earlier variables.
+func setVariable(container *corev1.Container, variable corev1.EnvVar) {
+	overridden := false
+	for i := range container.Env {
+		if container.Env[i].Name == variable.Name {
+			container.Env[i] = variable
+			overridden = true
+		}
+	}
+	if !overridden {
+		container.Env = append(container.Env, variable)
+	}
 }
 
 func setResources(list *corev1.ResourceList, quantities map[string]string, flag string) error {

@@ -31,6 +31,16 @@ func beforeSet(cmd *cobra.Command, name string, hook func(value string) error) {
 	flag.Value = hookedValue{Value: flag.Value, hook: hook}
 }
 
+// rejectEmptyValue keeps an unset shell variable from counting as the absence of the flag.
+func rejectEmptyValue(cmd *cobra.Command, name, expected string) {
+	beforeSet(cmd, name, func(value string) error {
+		if value == "" {
+			return errors.New("specify " + expected)
+		}
+		return nil
+	})
+}
+
 type hookedValue struct {
 	pflag.Value
 	hook func(value string) error

@@ -50,21 +50,27 @@ func withHint(err error, pod *corev1.Pod) error {
 	case err.Error() != status.Error():
 		// The library has added its own explanation, such as a timeout.
 		return err
-	case apierrors.IsInvalid(err) && status.ErrStatus.Details != nil:
-		// kubectl prints the causes of such an error, unless another error wraps it.
-		hinted.ErrStatus.Details = status.ErrStatus.Details.DeepCopy()
-		for i, cause := range status.ErrStatus.Details.Causes {
-			text, hint := cause.Field+": "+cause.Message, hintFor(cause)
-			hinted.ErrStatus.Details.Causes[i].Message += hint
-			hinted.ErrStatus.Message = strings.Replace(hinted.ErrStatus.Message, text, text+hint, 1)
-		}
-		if hinted.ErrStatus.Message == status.ErrStatus.Message {
-			return err
-		}
+	case apierrors.IsInvalid(err):
+		return withCauseHints(status, hintFor)
 	default:
 		return err
 	}
 	return &hinted
+}
+
+// withCauseHints appends a hint to each cause. kubectl prints the causes of an Invalid error, unless
+// another error wraps it.
+func withCauseHints(status *apierrors.StatusError, hintFor func(metav1.StatusCause) string) error {
+	if status.ErrStatus.Details == nil {
+		return status
+	}
+	hinted := &apierrors.StatusError{ErrStatus: *status.ErrStatus.DeepCopy()}
+	for i, cause := range status.ErrStatus.Details.Causes {
+		text, hint := cause.Field+": "+cause.Message, hintFor(cause)
+		hinted.ErrStatus.Details.Causes[i].Message += hint
+		hinted.ErrStatus.Message = strings.Replace(hinted.ErrStatus.Message, text, text+hint, 1)
+	}
+	return hinted
 }
 
 // hintFor returns the suffix that names the flag for fixing an invalid field, or "".
@@ -78,6 +84,11 @@ func hintFor(cause metav1.StatusCause) string {
 		return "; to free the name of a removed container, use kubectl dynamic remove --discard"
 	}
 	return ""
+}
+
+// logsAdvice continues the error for a container that has exited.
+func logsAdvice(pod *corev1.Pod, name string) string {
+	return fmt.Sprintf("; to see why, run: kubectl logs %s -c %s -n %s", pod.Name, name, pod.Namespace)
 }
 
 // removalAdvice returns a line with the command that removes the container, or "" if that command

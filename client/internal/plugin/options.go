@@ -57,6 +57,8 @@ type updateOptions struct {
 
 	// newVolumes are the volumes that Client adds.
 	newVolumes []corev1.Volume
+	// hasPrinted is true after the first pod was printed.
+	hasPrinted bool
 }
 
 func newUpdateOptions(streams genericiooptions.IOStreams, timeout time.Duration) updateOptions {
@@ -120,6 +122,11 @@ func (o *updateOptions) complete(f cmdutil.Factory, podName string) error {
 	if err := o.completeClient(f); err != nil {
 		return err
 	}
+	return o.completePod(f, podName, "")
+}
+
+// completePod gets the pod. For a workload, it chooses one, and prints its name and the advice.
+func (o *updateOptions) completePod(f cmdutil.Factory, podName, advice string) error {
 	namespace, _, err := f.ToRawKubeConfigLoader().Namespace()
 	if err != nil {
 		return err
@@ -130,7 +137,7 @@ func (o *updateOptions) complete(f cmdutil.Factory, podName string) error {
 		if o.Quiet {
 			errOut = io.Discard
 		}
-		pod, err := getPod(f, podName, errOut)
+		pod, err := getPod(f, podName, advice, errOut)
 		if err != nil {
 			return err
 		}

@@ -51,5 +51,9 @@ func (o *updateOptions) print(pod *corev1.Pod, format string, args ...any) error
 	if err != nil {
 		return err
 	}
+	if o.hasPrinted && *o.PrintFlags.OutputFormat == "yaml" {
+		fmt.Fprintln(o.Out, "---") //nolint:errcheck
+	}
+	o.hasPrinted = true
 	return printer.PrintObj(pod, o.Out)
 }

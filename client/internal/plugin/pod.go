@@ -19,6 +19,7 @@ package plugin
 import (
 	"fmt"
 	"io"
+	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -33,8 +34,8 @@ import (
 const getPodTimeout = 20 * time.Second
 
 // getPod returns the named pod, or one of the pods of a workload that is specified as TYPE/NAME. In
-// the latter case, it prints the pod's name to errOut.
-func getPod(f cmdutil.Factory, name string, errOut io.Writer) (*corev1.Pod, error) {
+// the latter case, it prints the pod's name and the advice to errOut.
+func getPod(f cmdutil.Factory, name, advice string, errOut io.Writer) (*corev1.Pod, error) {
 	namespace, _, err := f.ToRawKubeConfigLoader().Namespace()
 	if err != nil {
 		return nil, err
@@ -49,7 +50,7 @@ func getPod(f cmdutil.Factory, name string, errOut io.Writer) (*corev1.Pod, erro
 	}
 	pod, err := polymorphichelpers.AttachablePodForObjectFn(f, object, getPodTimeout)
 	if _, isPod := object.(*corev1.Pod); err == nil && !isPod {
-		fmt.Fprintf(errOut, "using pod/%s of %s\n", pod.Name, name) //nolint:errcheck
+		fmt.Fprintf(errOut, "using pod/%s of %s%s\n", pod.Name, name, advice) //nolint:errcheck
 	}
 	return pod, err
 }
@@ -62,4 +63,13 @@ func isTerminating(pod *corev1.Pod) bool {
 // hasContainer returns true if the pod spec has a regular container with the given name.
 func hasContainer(pod *corev1.Pod, name string) bool {
 	return dynamiccontainers.FindContainer(pod.Spec.Containers, name) != nil
+}
+
+// containerNames lists the names for a message.
+func containerNames(containers []corev1.Container) string {
+	var names []string
+	for _, container := range containers {
+		names = append(names, container.Name)
+	}
+	return strings.Join(names, ", ")
 }

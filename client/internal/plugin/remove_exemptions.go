@@ -33,16 +33,6 @@ import (
 // exemptions that have ended.
 func (o *RemoveOptions) removeAndEndExemptions(ctx context.Context, names []string) (pod *corev1.Pod, err error) {
 	ended := dynamiccontainers.ExemptionsToEnd(o.Pod, names...)
-	if o.Wait {
-		// "add" returns before its container is ready. Until then, the removed ones keep the pod Ready.
-		for _, name := range ended {
-			if err := o.waitForSuccessor(ctx, name); err != nil {
-				return nil, fmt.Errorf("pod %s was not updated, because it would not be ready until container %s is ready: %w; "+
-					"if that container cannot run together with %s, use \"kubectl dynamic swap --in-place\"; to proceed anyway, use --wait=false",
-					o.Pod.Name, name, err, containerList(names))
-			}
-		}
-	}
 	if o.DryRunStrategy == cmdutil.DryRunClient {
 		if pod, err = o.replace(ctx, names); err != nil {
 			return nil, err
@@ -59,34 +49,53 @@ func (o *RemoveOptions) removeAndEndExemptions(ctx context.Context, names []stri
 	return pod, nil
 }
 
-// waitForSuccessor waits until the container has been ready for startGrace. It does not wait for a
-// deferred container, which can need the capacity that only the removal releases.
-func (o *RemoveOptions) waitForSuccessor(ctx context.Context, name string) error {
-	pod, err := o.wait(ctx, o.Pod, name, func(pod *corev1.Pod, name string) (bool, error) {
-		if isDeferred(pod, name) {
-			return true, nil
-		}
-		return dynamiccontainers.Ready(pod, name)
-	})
-	if err != nil {
-		return err
+// waitForSuccessors waits for the containers whose exemptions the removal ends. "add" returns before
+// its container is ready, and until then, the removed ones keep the pod Ready. A deferred container
+// can need the capacity that only the removal releases, so waitForSuccessors returns those instead.
+func (o *RemoveOptions) waitForSuccessors(ctx context.Context, removed []string) (deferred []string, err error) {
+	if !o.Wait {
+		return nil, nil
 	}
-	if isDeferred(pod, name) {
-		o.warn("container %s is deferred until the node has capacity, and pod %s is not ready until that container is ready", name, pod.Name)
-		return nil
+	for _, name := range dynamiccontainers.ExemptionsToEnd(o.Pod, removed...) {
+		pod, err := o.wait(ctx, o.Pod, name, func(pod *corev1.Pod, name string) (bool, error) {
+			if isDeferred(pod, name) {
+				return true, nil
+			}
+			return dynamiccontainers.Ready(pod, name)
+		})
+		if err == nil && isDeferred(pod, name) {
+			o.warn("container %s is deferred until the node has capacity, and pod %s is not ready until that container is ready", name, pod.Name)
+			deferred = append(deferred, name)
+		} else if err == nil {
+			_, err = o.waitUntilStable(ctx, pod, name)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("pod %s was not updated, because it would not be ready until container %s is ready: %w; "+
+				"if that container cannot run together with %s, use \"kubectl dynamic swap --in-place\"; to proceed anyway, use --wait=false",
+				o.Pod.Name, name, err, containerList(removed))
+		}
+	}
+	return deferred, nil
+}
+
+// waitUntilStable waits until the container has been ready for startGrace.
+func (o *RemoveOptions) waitUntilStable(ctx context.Context, pod *corev1.Pod, name string) (*corev1.Pod, error) {
+	pod, err := o.wait(ctx, pod, name, dynamiccontainers.Ready)
+	if err != nil {
+		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, startGrace)
 	defer cancel()
-	_, err = o.Client.Wait(ctx, pod, name, func(pod *corev1.Pod, name string) (bool, error) {
+	pod, err = o.Client.Wait(ctx, pod, name, func(pod *corev1.Pod, name string) (bool, error) {
 		if isReady, _ := dynamiccontainers.Ready(pod, name); !isReady {
 			return false, errors.New("the container did not stay ready")
 		}
 		return false, nil
 	})
 	if errors.Is(err, context.DeadlineExceeded) {
-		return nil
+		return pod, nil
 	}
-	return err
+	return nil, err
 }
 
 // isDeferred returns true if the kubelet lacks the capacity to allocate the container.

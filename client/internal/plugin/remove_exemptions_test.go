@@ -151,16 +151,19 @@ func TestRemoveWaitsForTheNextContainer(t *testing.T) {
 		// The kubelet reports one of the statuses for each watch, and then repeats the last one.
 		statuses                            []corev1.ContainerStatus
 		pendingReason, wantCounted, wantErr string
+		// afterRemoval is the status of a deferred container after the removal.
+		afterRemoval corev1.ContainerStatus
 	}{
-		"becomes ready":     {statuses: []corev1.ContainerStatus{ready}, wantCounted: "starting"},
-		"has a late Secret": {statuses: []corev1.ContainerStatus{lateSecret, ready}, wantCounted: "starting"},
-		"is deferred":       {statuses: []corev1.ContainerStatus{unallocated}, pendingReason: corev1.PodReasonDeferred, wantCounted: "starting"},
-		"is infeasible":     {statuses: []corev1.ContainerStatus{unallocated}, pendingReason: corev1.PodReasonInfeasible, wantCounted: "main", wantErr: rejected},
-		"cannot start":      {statuses: []corev1.ContainerStatus{failing("ErrImagePull", "")}, wantCounted: "main", wantErr: "use --wait=false"},
-		"is never ready":    {statuses: []corev1.ContainerStatus{running}, wantCounted: "main", wantErr: rejected},
-		"crashes":           {statuses: []corev1.ContainerStatus{exited(1)}, wantCounted: "main", wantErr: `before it was ready; if that container cannot run together with container main, use "kubectl dynamic swap --in-place"`},
-		"is ready briefly":  {statuses: []corev1.ContainerStatus{ready, exited(1)}, wantCounted: "main", wantErr: "did not stay ready"},
-		"is too slow":       {statuses: []corev1.ContainerStatus{unallocated}, wantCounted: "main", wantErr: rejected},
+		"becomes ready":           {statuses: []corev1.ContainerStatus{ready}, wantCounted: "starting"},
+		"has a late Secret":       {statuses: []corev1.ContainerStatus{lateSecret, ready}, wantCounted: "starting"},
+		"is deferred":             {statuses: []corev1.ContainerStatus{unallocated}, pendingReason: corev1.PodReasonDeferred, afterRemoval: ready, wantCounted: "starting"},
+		"fails after the removal": {statuses: []corev1.ContainerStatus{unallocated}, pendingReason: corev1.PodReasonDeferred, afterRemoval: exited(1), wantCounted: "starting", wantErr: "the removal of container main is complete, but"},
+		"is infeasible":           {statuses: []corev1.ContainerStatus{unallocated}, pendingReason: corev1.PodReasonInfeasible, wantCounted: "main", wantErr: rejected},
+		"cannot start":            {statuses: []corev1.ContainerStatus{failing("ErrImagePull", "")}, wantCounted: "main", wantErr: "use --wait=false"},
+		"is never ready":          {statuses: []corev1.ContainerStatus{running}, wantCounted: "main", wantErr: rejected},
+		"crashes":                 {statuses: []corev1.ContainerStatus{exited(1)}, wantCounted: "main", wantErr: `before it was ready; if that container cannot run together with container main, use "kubectl dynamic swap --in-place"`},
+		"is ready briefly":        {statuses: []corev1.ContainerStatus{ready, exited(1)}, wantCounted: "main", wantErr: "did not stay ready"},
+		"is too slow":             {statuses: []corev1.ContainerStatus{unallocated}, wantCounted: "main", wantErr: rejected},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -181,6 +184,10 @@ func TestRemoveWaitsForTheNextContainer(t *testing.T) {
 							}
 						} else {
 							pod.Status.ContainerStatuses[0].State = exited(0).State
+							if tc.pendingReason != "" {
+								pod.Status.ContainerStatuses[1] = tc.afterRemoval
+								pod.Status.ContainerStatuses[1].Name = "starting"
+							}
 						}
 						if err := node.Tracker().Update(action.GetResource(), pod, pod.Namespace); err != nil {
 							t.Error(err)

@@ -67,6 +67,9 @@ var (
 		# Start an interactive shell with a memory limit
 		kubectl dynamic run web -it --image=busybox --limits=memory=64Mi -- sh
 
+		# Run a command with the image, variables, mounts and security context of the container app
+		kubectl dynamic run deployment/shop --like=app -- ./manage.py check
+
 		# Pass arguments to the ENTRYPOINT of the image
 		kubectl dynamic run web --image=curlimages/curl --command=false -- -s localhost:8080
 
@@ -116,7 +119,7 @@ func NewRunOptions(streams genericiooptions.IOStreams) *RunOptions {
 func NewCmdRun(f cmdutil.Factory, streams genericiooptions.IOStreams) *cobra.Command {
 	o := NewRunOptions(streams)
 	cmd := &cobra.Command{
-		Use:                   "run (POD | TYPE/NAME) [CONTAINER] (--image=IMAGE | -f FILE) [-i] [-t] [-- COMMAND [args...]]",
+		Use:                   "run (POD | TYPE/NAME) [CONTAINER] (--image=IMAGE | --like=CONTAINER | -f FILE) [-i] [-t] [-- COMMAND [args...]]",
 		DisableFlagsInUseLine: true,
 		Short:                 i18n.T("Run a command in a new container in a running pod"),
 		Long:                  runLong,
@@ -132,6 +135,7 @@ func NewCmdRun(f cmdutil.Factory, streams genericiooptions.IOStreams) *cobra.Com
 	})
 	o.containerFlags.addFlags(cmd)
 	o.containerFlags.addCommandFlag(cmd)
+	o.containerFlags.addLikeFlag(cmd, f)
 	cmd.Flags().BoolVarP(&o.Stdin, "stdin", "i", o.Stdin, i18n.T("Pass stdin to the container."))
 	cmd.Flags().BoolVarP(&o.TTY, "tty", "t", o.TTY, i18n.T("Stdin is a TTY."))
 	cmd.Flags().BoolVarP(&o.Quiet, "quiet", "q", o.Quiet, i18n.T("Only print the container's output and errors."))
@@ -202,6 +206,9 @@ func (o *RunOptions) Complete(f cmdutil.Factory, cmd *cobra.Command, args []stri
 		return err
 	}
 	if err := o.complete(f, names[0]); err != nil {
+		return err
+	}
+	if o.Container, err = o.inherit(o.Container, o.Pod); err != nil {
 		return err
 	}
 	if o.Streams == "" {
@@ -327,5 +334,5 @@ func (o *RunOptions) withExitCode(err error) error {
 		return uexec.CodeExitError{Err: err, Code: start.ShellCode()}
 	}
 	// kubectl formats an error of the API server only if nothing wraps it.
-	return withHint(start.Err, o.Pod)
+	return o.withDefinitionHint(withHint(start.Err, o.Pod), o.Pod, o.Container)
 }

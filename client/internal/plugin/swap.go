@@ -217,9 +217,8 @@ type swapPrinter struct {
 	o      *SwapOptions
 	status swap.Status
 	shown  map[types.UID]swap.Progress
-	// started has the pods whose upgrade has begun, and results counts those that are done.
+	// started has the pods whose upgrade has begun.
 	started sets.Set[types.UID]
-	results int
 	err     error
 }
 
@@ -232,8 +231,7 @@ func (s *swapPrinter) update(status swap.Status) {
 		last := s.shown[p.Pod.UID]
 		if p.State == swap.Upgraded || p.State == swap.Unchanged {
 			if last.State != p.State {
-				s.err = errors.Join(s.err, s.o.printResult(&p, s.results))
-				s.results++
+				s.err = errors.Join(s.err, s.o.printResult(&p))
 			}
 			s.shown[p.Pod.UID] = p
 			continue
@@ -269,10 +267,7 @@ func (o *SwapOptions) showLogs(ctx context.Context, pod *corev1.Pod, container s
 	}
 }
 
-func (o *SwapOptions) printResult(p *swap.Progress, printed int) error {
-	if printed > 0 && *o.PrintFlags.OutputFormat == "yaml" {
-		fmt.Fprintln(o.Out, "---") //nolint:errcheck
-	}
+func (o *SwapOptions) printResult(p *swap.Progress) error {
 	pod := p.Pod
 	if p.Preview != nil {
 		pod = p.Preview

@@ -188,7 +188,7 @@ func printVolumes(pod *corev1.Pod, statuses []dynamiccontainers.VolumeStatus, ou
 		}
 	}
 	for _, status := range statuses {
-		if strings.HasPrefix(status.Name, "kube-api-access-") {
+		if strings.HasPrefix(status.Name, tokenVolumePrefix) {
 			continue
 		}
 		var source string

@@ -31,11 +31,8 @@ var errTimeout = errors.New("timed out")
 
 // wait waits up to --timeout for the milestone, and reports progress if the wait is long.
 func (o *updateOptions) wait(ctx context.Context, pod *corev1.Pod, name string, milestone dynamiccontainers.Milestone) (*corev1.Pod, error) {
-	if o.Timeout > 0 {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeoutCause(ctx, o.Timeout, fmt.Errorf("%w after %v", errTimeout, o.Timeout))
-		defer cancel()
-	}
+	ctx, cancel := o.withTimeout(ctx)
+	defer cancel()
 	progress := newProgress(o.ErrOut)
 	defer progress.stop()
 	return o.Client.Wait(ctx, pod, name, func(pod *corev1.Pod, name string) (bool, error) {
@@ -48,6 +45,14 @@ func (o *updateOptions) wait(ctx context.Context, pod *corev1.Pod, name string, 
 		progress.report(name, explanation)
 		return reached, err
 	})
+}
+
+// withTimeout returns the context for one wait.
+func (o *updateOptions) withTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
+	if o.Timeout == 0 {
+		return context.WithCancel(ctx)
+	}
+	return context.WithTimeoutCause(ctx, o.Timeout, fmt.Errorf("%w after %v", errTimeout, o.Timeout))
 }
 
 // explainWait returns why a command is waiting for the container, or "" if the pod does not say.

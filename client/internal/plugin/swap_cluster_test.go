@@ -33,8 +33,9 @@ func TestTemplateWarningNamesOnlyAChangedImage(t *testing.T) {
 		var errOut strings.Builder
 		o := &SwapOptions{Image: image, Request: swap.Request{Method: swap.Overlap, Old: "a", New: "b"}}
 		o.ErrOut = &errOut
-		if err := o.selectPodsOf(workload, "deployment/web"); err != nil || !strings.HasSuffix(errOut.String(), want) {
-			t.Errorf("--image=%s: got %q and error %v, want %q", image, errOut.String(), err, want)
+		o.warnAboutTemplate(workload, "deployment/web")
+		if !strings.HasSuffix(errOut.String(), want) {
+			t.Errorf("--image=%s: got %q, want %q", image, errOut.String(), want)
 		}
 	}
 }

@@ -34,41 +34,31 @@ import (
 	"dynamic-containers/client/internal/swap"
 )
 
-// completeCluster creates the client, and selects the pods of the selector or of the target.
-func (o *SwapOptions) completeCluster(f cmdutil.Factory, target string) (err error) {
-	if err := o.completeClient(f); err != nil {
-		return err
-	}
-	c := &o.Cluster
-	c.Clientset, c.Client, c.Now, c.Offline = o.Clientset, o.Client, o.Clock.Now, o.DryRunStrategy == cmdutil.DryRunClient
-	c.Validate = o.validate
-	c.ShowLogs = o.showLogs
+// selectPods makes the cluster select the pods of its label selector or, without one, of the target.
+// It returns the target, or nil for a selector or a custom resource.
+func (o *updateOptions) selectPods(f cmdutil.Factory, c *swap.Cluster, target string) (workload runtime.Object, err error) {
+	c.Clientset, c.Client, c.Now = o.Clientset, o.Client, o.Clock.Now
 	c.Workload = func() (swap.Workload, error) { return swap.Workload{}, nil }
-	if o.Request.Method == swap.Overlap {
-		o.warnIfExemptionsAreIgnored()
-	}
 	if c.Namespace, _, err = f.ToRawKubeConfigLoader().Namespace(); err != nil {
-		return err
+		return nil, err
 	}
-	var workload runtime.Object
 	if c.Selector.LabelSelector == "" {
-		if workload, err = o.completeWorkload(f, target); err != nil {
-			return err
+		if workload, err = selectWorkload(f, c, target); err != nil {
+			return nil, err
 		}
 	}
 	selector, err := labels.Parse(c.Selector.LabelSelector)
 	if err != nil {
-		return err
+		return nil, fmt.Errorf("invalid --selector: %w", err)
 	}
 	belongs, err := membership(context.Background(), o.Clientset, workload, selector)
 	c.Selects = func(pod *corev1.Pod) bool { return selector.Matches(labels.Set(pod.Labels)) && belongs(pod) }
-	return err
+	return workload, err
 }
 
-// completeWorkload sets the selector of the target. It returns the target, or nil for a custom
+// selectWorkload sets the selector of the target. It returns the target, or nil for a custom
 // resource.
-func (o *SwapOptions) completeWorkload(f cmdutil.Factory, target string) (runtime.Object, error) {
-	c := &o.Cluster
+func selectWorkload(f cmdutil.Factory, c *swap.Cluster, target string) (runtime.Object, error) {
 	infos, err := f.NewBuilder().Unstructured().NamespaceParam(c.Namespace).ResourceNames("pods", target).Do().Infos()
 	if err != nil {
 		return nil, err
@@ -82,7 +72,10 @@ func (o *SwapOptions) completeWorkload(f cmdutil.Factory, target string) (runtim
 
 	helper := resource.NewHelper(info.Client, info.Mapping)
 	if err == nil {
-		err = o.selectPodsOf(typed, target)
+		var selector labels.Selector
+		if _, selector, err = polymorphichelpers.SelectorsForObject(typed); err == nil {
+			c.Selector.LabelSelector = selector.String()
+		}
 	} else {
 		// A custom resource has its selector and its replicas in its scale subresource.
 		var scale runtime.Object
@@ -112,25 +105,36 @@ func number(object runtime.Object, path string) int {
 	return int(value)
 }
 
-// selectPodsOf selects the pods of a built-in workload or a Service.
-func (o *SwapOptions) selectPodsOf(workload runtime.Object, name string) error {
-	_, selector, err := polymorphichelpers.SelectorsForObject(workload)
-	if err != nil {
-		return err
+// podThatHas returns the name of the one pod of the target for which has is true. It returns the
+// target itself if no pod matches. what names the containers for the error about several pods.
+func (o *updateOptions) podThatHas(f cmdutil.Factory, target, what string, has func(*corev1.Pod) bool) (string, error) {
+	if !strings.Contains(target, "/") {
+		return target, nil
 	}
-	o.Cluster.Selector.LabelSelector = selector.String()
-	// The function only reads the template. It fails for a Service, which has none.
-	_, _ = polymorphichelpers.UpdatePodSpecForObjectFn(workload, func(template *corev1.PodSpec) error {
-		for _, c := range append(template.InitContainers, template.Containers...) {
-			switch {
-			case c.Name != o.Request.Old:
-			case o.Image != "" && o.Image != c.Image:
-				o.warn("the pod template of %s is not changed, so new pods still get container %s with image %s", name, c.Name, c.Image)
-			case o.Request.Method != swap.Restart:
-				o.warn("the pod template of %s is not changed, so new pods still get container %s instead of %s", name, c.Name, o.Request.New)
-			}
+	var c swap.Cluster
+	workload, err := o.selectPods(f, &c, target)
+	if err != nil {
+		return "", err
+	}
+	if pod, isPod := workload.(*corev1.Pod); isPod {
+		return pod.Name, nil
+	}
+	pods, err := o.Clientset.CoreV1().Pods(c.Namespace).List(context.Background(), c.Selector)
+	if err != nil {
+		return "", err
+	}
+	var names []string
+	for _, pod := range pods.Items {
+		if c.Selects(&pod) && has(&pod) {
+			names = append(names, pod.Name)
 		}
-		return nil
-	})
-	return nil
+	}
+	switch len(names) {
+	case 0:
+		return target, nil
+	case 1:
+		fmt.Fprintf(o.ErrOut, "using pod/%s of %s\n", names[0], target) //nolint:errcheck
+		return names[0], nil
+	}
+	return "", fmt.Errorf("%d pods of %s have %s (%s); name one of them, or use --all-pods", len(names), target, what, strings.Join(names, ", "))
 }

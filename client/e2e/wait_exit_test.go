@@ -1,0 +1,117 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package e2e
+
+import (
+	"bytes"
+	"context"
+	"net/http"
+	"net/http/httputil"
+	"os"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"dynamic-containers/client/dynamiccontainers"
+	"dynamic-containers/client/e2e/framework"
+)
+
+// migration counts its runs, and exits with 3 after the test has created a file.
+const migration = "echo run >>/dev/shm/runs; until [ -e /dev/shm/done ]; do sleep 0.1; done; exit 3"
+
+func TestAddWaitsForTheExit(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	pod := f.Start(framework.NewPod("main"))
+	add := func(name string, command ...string) []string {
+		return append([]string{"add", pod.Name, name, imageFlag, "--wait=exit", "--restart=Never", "--"}, command...)
+	}
+	f.expectPlugin(125, "use --restart=Never", "add", pod.Name, "w", imageFlag, "--wait=exit", "--", "true")
+	f.expectContainers(pod, "main")
+	f.expectPlugin(0, "container good completed", add("good", "true")...)
+	f.expectPlugin(7, "exited with code 7.*kubectl logs", add("bad", "sh", "-c", "exit 7")...)
+	f.expectPlugin(7, "has run before", add("bad", "sh", "-c", "exit 7")...)
+	f.expectPlugin(125, "differs in command", add("bad", "true")...)
+	f.expectPlugin(127, "/missing", add("missing", "/missing")...)
+}
+
+func TestRepeatedAddResumesTheWait(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	pods := f.deploy(2, framework.NewPod("main"), nil)
+	// Use the pod that the plugin would not choose.
+	pod := &pods[0]
+	if _, stderr, _ := f.plugin("", "list", "deployment/web"); strings.Contains(stderr, pod.Name) {
+		pod = &pods[1]
+	}
+	add := func(target string, flags ...string) []string {
+		return slices.Concat([]string{"add", target, "w", imageFlag, "--wait=exit", "--restart=Never"}, flags, []string{"--", "sh", "-c", migration})
+	}
+	var stderr bytes.Buffer
+	command := f.Command("kubectl-dynamic", add(pod.Name)...)
+	command.Stderr = &stderr
+	f.Must(command.Start())
+	f.waitFor(pod, "w", dynamiccontainers.Started)
+	f.Must(command.Process.Signal(os.Interrupt))
+	f.expectExit(command, &stderr, 130)
+
+	f.expectPlugin(125, "timed out.*to resume the wait, repeat this command", add("deployment/web", "--timeout=1s")...)
+	f.kubectl("exec", pod.Name, "-c", "main", "--", "touch", "/dev/shm/done")
+	f.expectPlugin(3, "exited with code 3", add("deployment/web")...)
+	f.expectRuns(pod, "run\n")
+	f.expectReplicasWith("w", 1)
+}
+
+// The gateway fails as an API server that restarts: it cuts the watch, is unavailable, and then
+// denies requests until it has loaded its roles.
+func TestWaitForTheExitSurvivesAnOutage(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	pod := f.Start(framework.NewPod("main"))
+	uptime, crash := context.WithCancel(t.Context())
+	defer crash()
+	var failures atomic.Int32
+	var isWatching, isBack atomic.Bool
+	server := f.startGateway(func(w http.ResponseWriter, r *http.Request, server *httputil.ReverseProxy) {
+		switch {
+		case isBack.Load():
+			server.ServeHTTP(w, r)
+		case uptime.Err() == nil:
+			ctx, cancel := context.WithCancel(r.Context())
+			defer cancel()
+			defer context.AfterFunc(uptime, cancel)()
+			isWatching.Store(r.URL.Query().Has("watch"))
+			server.ServeHTTP(w, r.WithContext(ctx))
+		case failures.Add(1) < 3:
+			unavailable(w, r, server)
+		default:
+			http.Error(w, `User "u" cannot watch resource "pods"`, http.StatusForbidden)
+		}
+	})
+	var stderr bytes.Buffer
+	command := f.Command("kubectl-dynamic", "add", pod.Name, "w", "--server="+server, imageFlag, "--wait=exit", "--restart=Never", "--", "sh", "-c", migration)
+	command.Stderr = &stderr
+	f.Must(command.Start())
+	f.waitFor(pod, "w", dynamiccontainers.Started)
+	f.Eventually("the watch", isWatching.Load)
+	crash()
+	f.kubectl("exec", pod.Name, "-c", "main", "--", "touch", "/dev/shm/done")
+	f.Eventually("failed requests", func() bool { return failures.Load() > 4 })
+	isBack.Store(true)
+	f.expectExit(command, &stderr, 3)
+}
