@@ -226,30 +226,38 @@ func TestCertificatesAreRequestedForAllocatedVolumes(t *testing.T) {
 // The first addition to a pod, or one after the others are gone, must not pay for its neighbors.
 func TestRelistOfDynamicPodInspectsOnlyChanges(t *testing.T) {
 	featurestesting.SetDynamicContainersDuringTest(t, true)
-	for isDynamic, wantInspections := range map[bool]int{true: 1, false: 4} {
-		tCtx := ktesting.Init(t)
-		kl := newMainKubelet(tCtx, cm.NewStubContainerManager())
-		kl.podWorkers = &detachingPodWorkers{dynamic: isDynamic}
-		runtime := kl.runtimeService.(*critest.FakeRuntimeService)
-		labels := map[string]string{kubelettypes.KubernetesPodUIDLabel: "uid"}
-		sandbox := &runtimeapi.PodSandboxConfig{Metadata: &runtimeapi.PodSandboxMetadata{Uid: "uid"}, Labels: labels}
-		sandboxID, err := runtime.RunPodSandbox(tCtx, sandbox, "")
-		require.NoError(t, err)
-		startAndRelist := func(names ...string) {
-			for _, name := range names {
-				config := &runtimeapi.ContainerConfig{Metadata: &runtimeapi.ContainerMetadata{Name: name}, Image: &runtimeapi.ImageSpec{}, Labels: labels}
-				id, err := runtime.CreateContainer(tCtx, sandboxID, config, sandbox)
-				require.NoError(t, err)
-				require.NoError(t, runtime.StartContainer(tCtx, id))
+	for name, tc := range map[string]struct {
+		isDynamic       bool
+		wantInspections int
+	}{
+		"dynamic pod": {isDynamic: true, wantInspections: 1},
+		"other pod":   {wantInspections: 4},
+	} {
+		t.Run(name, func(t *testing.T) {
+			tCtx := ktesting.Init(t)
+			kl := newMainKubelet(tCtx, cm.NewStubContainerManager())
+			kl.podWorkers = &detachingPodWorkers{dynamic: tc.isDynamic}
+			runtime := kl.runtimeService.(*critest.FakeRuntimeService)
+			labels := map[string]string{kubelettypes.KubernetesPodUIDLabel: "uid"}
+			sandbox := &runtimeapi.PodSandboxConfig{Metadata: &runtimeapi.PodSandboxMetadata{Uid: "uid"}, Labels: labels}
+			sandboxID, err := runtime.RunPodSandbox(tCtx, sandbox, "")
+			require.NoError(t, err)
+			startAndRelist := func(names ...string) {
+				for _, name := range names {
+					config := &runtimeapi.ContainerConfig{Metadata: &runtimeapi.ContainerMetadata{Name: name}, Image: &runtimeapi.ImageSpec{}, Labels: labels}
+					id, err := runtime.CreateContainer(tCtx, sandboxID, config, sandbox)
+					require.NoError(t, err)
+					require.NoError(t, runtime.StartContainer(tCtx, id))
+				}
+				kl.pleg.(*pleg.GenericPLEG).Relist(tCtx)
 			}
-			kl.pleg.(*pleg.GenericPLEG).Relist(tCtx)
-		}
-		startAndRelist("a", "b", "c")
-		before := len(runtime.GetCalls())
+			startAndRelist("a", "b", "c")
+			before := len(runtime.GetCalls())
 
-		startAndRelist("added")
+			startAndRelist("added")
 
-		inspections := slices.DeleteFunc(runtime.GetCalls()[before:], func(call string) bool { return call != "ContainerStatus" })
-		assert.Len(t, inspections, wantInspections, "dynamic: %v", isDynamic)
+			inspections := slices.DeleteFunc(runtime.GetCalls()[before:], func(call string) bool { return call != "ContainerStatus" })
+			assert.Len(t, inspections, tc.wantInspections)
+		})
 	}
 }
