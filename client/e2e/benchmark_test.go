@@ -214,10 +214,15 @@ func forEachPodSize(b *testing.B, benchmark func(*testing.B, benchmarkPod)) {
 			pod := f.Start(framework.NewPod(names...))
 			benchmark(b, benchmarkPod{pod, f, dynamiccontainers.NewForConfigOrDie(f.Config)})
 			// The kubelet would stop the containers during the next benchmark.
-			f.Must(f.Pods.Delete(b.Context(), pod.Name, metav1.DeleteOptions{}))
-			f.Eventually("the deletion of the pod", func() bool { return len(f.List("")) == 0 })
+			f.deleteAllPods()
 		})
 	}
+}
+
+// deleteAllPods returns after the kubelet has stopped the pods of the namespace.
+func (f *fixture) deleteAllPods() {
+	f.Must(f.Pods.DeleteCollection(f.T.Context(), metav1.DeleteOptions{}, metav1.ListOptions{}))
+	f.Eventually("the deletion of the pods", func() bool { return len(f.List("")) == 0 })
 }
 
 func (p benchmarkPod) runWithPlugin(command []string, stdout io.Writer) error {

@@ -91,6 +91,7 @@ cluster=$("${CLUSTER}" status -o json)
 if [[ ${1:-} == clients ]]; then
   mkdir -p "${OUT}"
   CLIENT_KUBECONFIG=$(jq --raw-output .kubeconfig <<<"${cluster}") GO_OUT=${GO_OUT} GOWORK=$(go::workspace) \
+    CLIENT_RUNTIME_ENDPOINT=$(jq --raw-output .runtimeEndpoint <<<"${cluster}") \
     run go test -C "${REPO_ROOT}" -vet=off -p=1 -timeout=1h -run='^$' -bench=. -benchtime=9x \
     ./{client,integrations}/e2e "${@:2}" > >(tee "${OUT}/clients.txt")
   exit

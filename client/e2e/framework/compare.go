@@ -35,18 +35,35 @@ func Timed(operation func()) Way {
 	}
 }
 
-// Compare reports the median times of a way and of its plain equivalent, and their ratio. The two
-// take turns, so that a change in the speed of the machine affects both.
+// Peer is another way to get the same result. Its name is the prefix of its metrics.
+type Peer struct {
+	Name string
+	Way  Way
+}
+
+// Compare reports the median times of a way and of its plain equivalent, and their ratio.
 func Compare(b *testing.B, way, plain Way) {
-	var times, plainTimes []time.Duration
+	CompareWithPeers(b, way, Peer{Name: "plain", Way: plain})
+}
+
+// CompareWithPeers reports the median time of a way. For each peer, it reports the peer's median
+// time, and the ratio of the way to that peer. All of them alternate, so that a change in the speed
+// of the machine affects each.
+func CompareWithPeers(b *testing.B, way Way, peers ...Peer) {
+	var times []time.Duration
+	peerTimes := make([][]time.Duration, len(peers))
 	for b.Loop() {
 		times = append(times, afterPause(way, times))
-		plainTimes = append(plainTimes, afterPause(plain, times))
+		for i, peer := range peers {
+			peerTimes[i] = append(peerTimes[i], afterPause(peer.Way, times))
+		}
 	}
 	b.ReportMetric(0, "ns/op")
 	b.ReportMetric(medianMilliseconds(times), "ms")
-	b.ReportMetric(medianMilliseconds(plainTimes), "plain-ms")
-	b.ReportMetric(medianMilliseconds(times)/medianMilliseconds(plainTimes), "ratio")
+	for i, peer := range peers {
+		b.ReportMetric(medianMilliseconds(peerTimes[i]), peer.Name+"-ms")
+		b.ReportMetric(medianMilliseconds(times)/medianMilliseconds(peerTimes[i]), peer.Name+"-ratio")
+	}
 }
 
 // afterPause first lets the node finish what the previous sample has left, such as deleting its
