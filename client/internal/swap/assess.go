@@ -127,7 +127,7 @@ func (u *upgrade) conclude() {
 	case p.State == Returning && last.SkipReason != "":
 		p.skipReason = last.SkipReason
 		u.enter(Skipped, p.skipReason)
-	case p.State == Verifying && p.upgraded != "":
+	case p.State.canRollBack() && p.upgraded != "":
 		image := ptr.Deref(find(u.pod, p.upgraded), v1.Container{}).Image
 		u.enter(Upgraded, u.describe(last.Old.Name, p.upgraded, image))
 		u.assessDone()
@@ -149,6 +149,8 @@ func (u *upgrade) assessRecord() {
 		u.enter(Waiting, "")
 		u.rollout.halt(fmt.Errorf("another command is upgrading container %s in pod %s; if that command was killed, run it again, or retry in %v to roll its upgrade back",
 			name, u.pod.Name, u.record.Expiry.Sub(u.now).Truncate(time.Second)+time.Second))
+	case u.record.State.canRollBack() && u.isFinishedTask(u.record.current(u.pod)):
+		u.enter(Waiting, fmt.Sprintf("an interrupted upgrade of container %s is first completed; the checks follow afterward", name))
 	default:
 		u.enter(Waiting, fmt.Sprintf("an interrupted upgrade of container %s is first rolled back to image %s; the checks follow afterward", name, u.record.restoredImage()))
 	}
@@ -222,6 +224,10 @@ func (u *upgrade) upgradeError(old, existing *v1.Container) error {
 		}
 		return u.noContainerError(fmt.Sprintf(", and container %s is not the requested one", existing.Name))
 	}
+	// applicability has its own error for an init container.
+	if hasCompleted(u.pod, old) && dynamiccontainers.FindContainer(u.pod.Spec.InitContainers, old.Name) == nil {
+		return completedError(old)
+	}
 	if pending := dynamiccontainers.PendingUpdate(u.pod); pending != nil {
 		return fmt.Errorf("the pod has a pending update: %s: %s", pending.Reason, pending.Message)
 	}
@@ -261,7 +267,7 @@ func (u *upgrade) confirm(c *v1.Container) {
 	// The result depends on the time.
 	p.assessed = ""
 	switch {
-	case u.request.DryRun || u.hasProvenItself(&status):
+	case u.request.DryRun || u.hasProvenItself(&status) || u.isFinishedTask(c):
 		u.enter(Unchanged, fmt.Sprintf("container %s unchanged", c.Name))
 		p.upgraded = c.Name
 		p.attempts = map[string]string{c.Name: status.ContainerID}

@@ -225,25 +225,6 @@ func firstMatch(pod *v1.Pod, attempts map[string]string, matches func(v1.Contain
 	return ""
 }
 
-// hasWorkEnded returns true if another container that was ready has completed, as in a Job. The pod
-// can then never be Ready again, and its sidecar may exit too.
-func (u *upgrade) hasWorkEnded() bool {
-	current := u.record.current(u.pod)
-	return slices.ContainsFunc(u.watched(), func(name string) bool {
-		c := find(u.pod, name)
-		return c != nil && c != current && hasCompleted(u.pod, c)
-	})
-}
-
-// hasCompleted returns true if the container has succeeded and is not restarted.
-func hasCompleted(pod *v1.Pod, c *v1.Container) bool {
-	if restartPolicy(pod, c) == v1.ContainerRestartPolicyAlways {
-		return false
-	}
-	exit := statusOf(pod, c.Name).State.Terminated
-	return exit != nil && exit.ExitCode == 0
-}
-
 // overlapTime returns how long the new container of an Overlap must be ready before the old one is
 // removed. Without a readiness probe, a container is ready even if it is about to crash.
 func overlapTime(c *v1.Container) time.Duration {

@@ -71,6 +71,9 @@ func (u *upgrade) withdraw(e *update) *v1.Pod {
 	if u.record.Method == Overlap {
 		e.remove(u.record.current(u.pod))
 	}
+	if hasCompleted(u.pod, old) {
+		return e.returnToService("")
+	}
 	return e.returnToService(fmt.Sprintf("; container %s keeps running", old.Name))
 }
 
@@ -162,7 +165,10 @@ func (u *upgrade) restoreObstacle(restored *v1.Container) string {
 // awaitReturn deletes the record after the pod is back in service.
 func (u *upgrade) awaitReturn() *v1.Pod {
 	u.progress.Message = "waiting for the pod to be Ready"
-	if u.isBackInService() || u.hasTimedOut(0) {
+	// A completed container can keep the pod from ever being Ready again.
+	old := find(u.pod, u.record.Old.Name)
+	isOldDone := old != nil && hasCompleted(u.pod, old)
+	if u.isBackInService() || isOldDone || u.hasTimedOut(0) {
 		return u.edit().deleteRecord()
 	}
 	return nil
@@ -185,6 +191,9 @@ func (u *upgrade) cleanUp() *v1.Pod {
 	// into the pod. That must not revert a container that this command leaves alone.
 	isOwnPlaceholder := func(c v1.Container) bool { return isPlaceholder(c) && u.record.hasAdded(c) }
 	if !isNamed(u.record.Old.Name, u.request.Old) && !slices.ContainsFunc(u.pod.Spec.Containers, isOwnPlaceholder) {
+		return u.edit().clear()
+	}
+	if u.record.State.canRollBack() && u.isFinishedTask(u.record.current(u.pod)) {
 		return u.edit().clear()
 	}
 	if u.record.State.canRollBack() && podutils.IsPodReady(u.pod) {

@@ -228,8 +228,8 @@ func (u *upgrade) advance() *v1.Pod {
 	}
 }
 
-// checkOthers ends the upgrade if another client has interfered, if the pod's work has ended, or if
-// another container has restarted (U1).
+// checkOthers ends the upgrade if another client has interfered, if the work of the pod or of the
+// new container has ended, or if another container has restarted (U1).
 func (u *upgrade) checkOthers() *v1.Pod {
 	r, current := u.record, u.record.current(u.pod)
 	switch {
@@ -245,6 +245,8 @@ func (u *upgrade) checkOthers() *v1.Pod {
 		return u.edit().clear()
 	case hasCompleted(u.pod, current) && u.hasWorkEnded():
 		return u.edit().clear()
+	case u.isFinishedTask(current):
+		return u.finish(current)
 	}
 	if name := firstRestarted(u.pod, r.Attempts); name != "" {
 		return u.fail(notReadyError(u.pod, name))
@@ -261,6 +263,8 @@ func (u *upgrade) prepare() *v1.Pod {
 		return u.withdraw(u.edit())
 	case old == nil:
 		return u.skip(fmt.Sprintf("another client removed container %s", u.record.Old.Name))
+	case hasCompleted(u.pod, old):
+		return u.skip(completedError(old).Error())
 	case p.rejection != nil:
 		return u.skip(p.rejection.Error())
 	case dynamiccontainers.PendingUpdate(u.pod) != nil:
@@ -437,8 +441,13 @@ func (u *upgrade) verify() *v1.Pod {
 	if !p.goal.hasReached(duration, u.now) {
 		return nil
 	}
-	p.upgraded = current.Name
-	p.attempts = u.record.Attempts
+	return u.finish(current)
+}
+
+// finish returns the last update of a successful upgrade.
+func (u *upgrade) finish(current *v1.Container) *v1.Pod {
+	u.progress.upgraded = current.Name
+	u.progress.attempts = u.record.Attempts
 	return u.edit().clear()
 }
 

@@ -29,12 +29,21 @@ import (
 
 // warnings returns the harm that the upgrade of the old container can cause.
 func (u *upgrade) warnings(old *v1.Container) []string {
+	warnings := []string{u.taskWarning(old)}
 	// In an Overlap, one of the two containers always runs.
-	if u.request.Method == Overlap {
-		return nil
+	if u.request.Method != Overlap {
+		warnings = append(warnings, u.serviceWarning(old), u.livenessWarning(old), u.startupWarning(old))
 	}
-	warnings := []string{u.serviceWarning(old), u.livenessWarning(old), u.startupWarning(old)}
 	return slices.DeleteFunc(warnings, func(warning string) bool { return warning == "" })
+}
+
+// taskWarning says what a failure does if the new container may be a task, or returns "".
+func (u *upgrade) taskWarning(old *v1.Container) string {
+	if !canComplete(u.pod, u.request.define(u.request.New, old)) {
+		return ""
+	}
+	return fmt.Sprintf("container %s is not restarted after it completes, so it may be a task; a rollback runs container %s again from its beginning",
+		u.request.New, u.request.Old)
 }
 
 // serviceWarning says what the clients of the pod can notice (U7), or returns "".
