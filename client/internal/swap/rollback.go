@@ -21,6 +21,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/distribution/reference"
+
 	v1 "k8s.io/api/core/v1"
 	"k8s.io/kubectl/pkg/util/podutils"
 
@@ -223,16 +225,20 @@ func rollbackDigest(c *v1.Container, status *v1.ContainerStatus) string {
 	if c.ImagePullPolicy != v1.PullAlways || strings.Contains(c.Image, "@") {
 		return ""
 	}
-	// An image ID without a repository digest cannot be pulled. The node can also know the image from
-	// another repository, and names the repository in full.
-	idRepository, digest, hasDigest := strings.Cut(status.ImageID, "@")
-	repository := c.Image
-	if i := strings.LastIndex(repository, ":"); i > strings.LastIndex(repository, "/") {
-		repository = repository[:i]
-	}
-	repository = strings.TrimPrefix(repository, "docker.io/")
-	if !hasDigest || !strings.HasSuffix("/"+idRepository, "/"+repository) {
+	image, err := reference.ParseNormalizedNamed(c.Image)
+	if err != nil {
 		return ""
 	}
-	return digest
+	// An image ID without a repository digest cannot be pulled. cri-dockerd adds the prefix.
+	id, err := reference.ParseNormalizedNamed(strings.TrimPrefix(status.ImageID, "docker-pullable://"))
+	pulled, hasDigest := id.(reference.Canonical)
+	if err != nil || !hasDigest {
+		return ""
+	}
+	// The node can know the image from another repository. CRI-O can resolve a short name in any
+	// registry.
+	if !strings.HasSuffix("/"+pulled.Name(), "/"+reference.FamiliarName(image)) {
+		return ""
+	}
+	return pulled.Digest().String()
 }
