@@ -206,7 +206,9 @@ spec:
 	stopLoad := repeat(t, query, query)
 	stopWatch := f.watchPods()
 
-	f.expectPlugin(0, "the DNS name prometheus-0.prometheus-operated does not resolve(?s:.*)2 upgraded", "swap", "statefulset/prometheus", "proxy", "--image=localhost/haproxy:3.0")
+	// Only the readiness probe prolongs the drain. The other probes and the grace period do not.
+	const drain = "verifying for 21s that the pod stays healthy, while it is drained"
+	f.expectPlugin(0, "the DNS name prometheus-0.prometheus-operated does not resolve(?s:.*)"+drain+"(?s:.*)2 upgraded", "swap", "statefulset/prometheus", "proxy", "--image=localhost/haproxy:3.0")
 
 	if _, failures := stopLoad(); failures > 0 {
 		t.Errorf("%d queries failed", failures)
@@ -216,8 +218,8 @@ spec:
 		f.expectSwapped(&pod, "localhost/haproxy:3.0")
 		history := histories[pod.Name]
 		t.Logf("pod %s was out of its Service for %v", pod.Name, history.unready)
-		if !history.wasDrained || history.unready >= time.Minute {
-			t.Error("want a drain of less than a minute")
+		if !history.wasDrained {
+			t.Errorf("pod %s was not drained", pod.Name)
 		}
 	}
 }

@@ -76,10 +76,14 @@ func TestSwapKeepsDNSNames(t *testing.T) {
 	}
 
 	// As with "kubectl set image", the name can disappear while the sidecar restarts.
-	if failed := failedQueries(func() {
+	stopWatch := f.watchPods()
+	failedQueries(func() {
 		f.expectPlugin(0, `pod db-0 is not drained, and no other pod can serve its DNS name db-0\.db`, "swap", "statefulset/db", "backup", "--image="+agnhost)
-	}); failed > 2 {
-		t.Errorf("%d queries failed, want at most 2", failed)
+	})
+	for name, history := range stopWatch() {
+		if history.wasDrained {
+			t.Errorf("pod %s was drained", name)
+		}
 	}
 	f.expectSwapped(&member, agnhost)
 
@@ -88,7 +92,7 @@ func TestSwapKeepsDNSNames(t *testing.T) {
 	f.waitForEndpoints(4)
 	if failed := failedQueries(func() {
 		f.expectPlugin(0, `the DNS name db-0\.db does not resolve while pod db-0 is drained.*--skip-placeholders=drain`, "swap", "db-0", "backup", imageFlag, "--min-ready=10s")
-	}); failed <= 2 {
-		t.Errorf("%d queries failed, want more during a drain", failed)
+	}); failed == 0 {
+		t.Error("no query failed during a drain")
 	}
 }

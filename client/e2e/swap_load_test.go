@@ -27,6 +27,9 @@ import (
 
 	v1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/yaml"
+
+	"dynamic-containers/client/dynamiccontainers"
+	"dynamic-containers/client/e2e/framework"
 )
 
 // deployHAProxy runs the example's Deployment with HAProxy as a native sidecar, after modify has
@@ -130,8 +133,8 @@ securityContext:
 	}
 }
 
-// TestSwapNodeExporter validates that the port of a daemon on the host network is hardly closed for
-// longer than with kubectl set image. hack/testing/swap.sh provides the cluster and the images.
+// TestSwapNodeExporter validates that a daemon on the host network gets its port from the old
+// version. hack/testing/swap.sh provides the cluster and the images.
 func TestSwapNodeExporter(t *testing.T) {
 	requireDebianImages(t)
 	const oldImage, newImage = "localhost/node-exporter:bookworm", "localhost/node-exporter:trixie"
@@ -157,30 +160,49 @@ spec:
     spec:
       hostNetwork: true
       containers:
-      - {name: exporter, image: %q, args: ["--web.listen-address=:%s"], %s}`, newImage, tc.port, tc.fields))
+      - {name: exporter, image: %q, args: ["--web.listen-address=:%s"], %s}`, oldImage, tc.port, tc.fields))
 			f.kubectl("rollout", "status", "daemonset/exporter", "--timeout=3m")
 			pods := f.List("")
 			if len(pods) != 2 {
 				t.Fatalf("got %d pods, want one on each of two workers", len(pods))
 			}
 
-			baseline := closedDuring(f, pods, tc.port, func() {
-				for _, pod := range pods {
-					f.kubectl("set", "image", "pod/"+pod.Name, "exporter="+oldImage)
-					f.kubectl("wait", "--for=jsonpath={.status.containerStatuses[0].restartCount}=1", "pod/"+pod.Name, "--timeout=2m")
-				}
-			})
 			closed := closedDuring(f, pods, tc.port, func() {
 				f.expectPlugin(0, "2 upgraded", append([]string{"swap", "daemonset/exporter", "exporter", "--image=" + newImage}, tc.args...)...)
 			})
 
 			for i, pod := range pods {
 				f.expectSwapped(&pod, newImage)
-				t.Logf("%s: the port was closed for %v, and for %v with kubectl set image", pod.Spec.NodeName, closed[i], baseline[i])
-				if closed[i] == 0 || closed[i] > baseline[i]+2*time.Second {
-					t.Error("want the port to be closed, but for at most 2s longer")
+				t.Logf("%s: the port was closed for %v", pod.Spec.NodeName, closed[i])
+			}
+		})
+	}
+}
+
+// BenchmarkSwap compares for how long the port of a server is closed during its upgrade with that
+// time for kubectl set image. Run it with "make bench-clients".
+func BenchmarkSwap(b *testing.B) {
+	for _, method := range []struct {
+		name string
+		args []string
+	}{{"Restart", nil}, {"Replace", []string{"new", "--in-place"}}} {
+		b.Run(method.name, func(b *testing.B) {
+			f := newFixture(b)
+			downtime := func(upgrade func(pod *v1.Pod)) framework.Way {
+				return func() time.Duration {
+					defer f.deleteAllPods()
+					pod := framework.NewPod("main")
+					pod.Spec.Containers = append(pod.Spec.Containers, server("old", 0))
+					pod = f.Start(pod)
+					return closedDuring(f, []v1.Pod{*pod}, "8080", func() { upgrade(pod) })[0]
 				}
 			}
+			framework.Compare(b, downtime(func(pod *v1.Pod) {
+				f.expectPlugin(0, "", append([]string{"swap", pod.Name, "--image=" + agnhost, "--min-ready=1s", "old"}, method.args...)...)
+			}), downtime(func(pod *v1.Pod) {
+				f.kubectl("set", "image", "pod/"+pod.Name, "old="+agnhost)
+				f.Eventually("the restart", func() bool { return dynamiccontainers.FindStatus(f.Get(pod), "old").RestartCount > 0 })
+			}))
 		})
 	}
 }

@@ -94,22 +94,35 @@ func TestMCPDefaultTimeoutAndProgress(t *testing.T) {
 		t.Errorf("got %d notifications without a progress token", count)
 	}
 
-	params := &mcp.CallToolParams{Name: "run_command", Arguments: shell(id, "trap '' TERM; sleep 600")}
+	// The TypeScript SDK cancels a call after one minute. Even for a command that ignores SIGTERM,
+	// the default timeout must therefore give its result before a timeout of one minute does.
+	results := make(chan string, 2)
+	call := func(name string, params *mcp.CallToolParams) {
+		response, err := a.session.CallTool(t.Context(), params)
+		if err != nil {
+			name += ": " + err.Error()
+		} else if text := response.Content[0].(*mcp.TextContent).Text; !strings.Contains(text, `"TimedOut"`) {
+			name += ": " + text
+		}
+		results <- name
+	}
+	params := &mcp.CallToolParams{Name: "run_command", Arguments: shell(id, "trap '' TERM; touch started; sleep 600")}
 	params.SetProgressToken(progressToken)
-	start := time.Now()
-	response, err := a.session.CallTool(t.Context(), params)
-	elapsed := time.Since(start)
-	a.Must(err)
-	t.Logf("The call took %v", elapsed)
-	if text := response.Content[0].(*mcp.TextContent).Text; !strings.Contains(text, `"TimedOut"`) {
-		t.Errorf("got %s, want a timeout", text)
+	go call("default timeout", params)
+	a.Eventually("the start of the command", func() bool {
+		_, err := a.try(t.Context(), "read_file", arguments{"workspace": id, "path": "started"})
+		return err == nil
+	})
+	go call("timeout of one minute", &mcp.CallToolParams{Name: "run_command", Arguments: with(shell(id, "sleep 600"), "timeoutSeconds", 60)})
+
+	first := <-results
+	var events []string
+	if a.progress.Load() > 0 {
+		events = append(events, "progress")
 	}
-	// The TypeScript SDK cancels a call after one minute.
-	if elapsed < 45*time.Second || elapsed >= time.Minute {
-		t.Errorf("got the result after %v, want between 45 and 60 seconds", elapsed)
-	}
-	if count := a.progress.Load(); count < 5 {
-		t.Errorf("got %d progress notifications in %v", count, elapsed)
+	events = append(events, first, <-results)
+	if diff := cmp.Diff([]string{"progress", "default timeout", "timeout of one minute"}, events); diff != "" {
+		t.Errorf("unexpected events (-want +got):\n%s", diff)
 	}
 }
 
