@@ -205,7 +205,9 @@ func (u *upgrade) selectionError(old, existing *v1.Container) error {
 }
 
 // mayFixPendingPod returns true if the old container keeps the pod Pending, for example because its
-// image is gone. Until a pod is Running, only the images of its containers can change.
+// image is gone. Until a pod is Running, only the images of its containers can change. That update
+// uses the main resource, and has no pull placeholder. The dry runs then cannot check admission,
+// and a failed pull can show only after the timeout.
 func (u *upgrade) mayFixPendingPod(old *v1.Container) bool {
 	if u.request.Method != Restart || old == nil || u.pod.Status.Phase != v1.PodPending {
 		return false

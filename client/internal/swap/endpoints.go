@@ -99,7 +99,8 @@ func (index *endpoints) isNeeded(pod *v1.Pod) bool {
 }
 
 // dnsName returns the name that resolves only while the pod is Ready, or "". A pod has at most one,
-// because only the Service that is named as its subdomain lists its hostname.
+// because only the Service that is named as its subdomain lists its hostname. If that Service has a
+// cluster IP, the name is not found, and no warning mentions it.
 func (index *endpoints) dnsName(pod *v1.Pod) string {
 	for _, own := range index.byPod[pod.UID] {
 		if own.dnsName != "" {

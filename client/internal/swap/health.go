@@ -105,7 +105,8 @@ func explainWaiting(status *v1.ContainerStatus) string {
 	return strings.TrimSuffix(status.State.Waiting.Reason+": "+status.State.Waiting.Message, ": ")
 }
 
-// readyTimeout returns how long the new container can take to become ready, or 0 for no limit.
+// readyTimeout returns how long the new container can take to become ready, or 0 for no limit. The
+// limit is best effort, because the time begins only after the old container has terminated.
 func (u *upgrade) readyTimeout(c *v1.Container) time.Duration {
 	_, timeout := dependentLiveness(u.pod, c)
 	return cmp.Or(u.request.ReadyTimeout, timeout)

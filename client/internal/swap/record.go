@@ -33,7 +33,8 @@ import (
 )
 
 const (
-	// recordAnnotation holds a record as JSON.
+	// recordAnnotation holds a record as JSON. The library reads it too, so that no other removal
+	// deletes a volume that the rollback needs.
 	recordAnnotation = swaprecord.Annotation
 	// recordVariable holds a copy of the record while the pod has neither container.
 	recordVariable = "DYNAMIC_CONTAINER_SWAP_RECORD"

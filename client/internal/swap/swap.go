@@ -169,7 +169,8 @@ func (s State) isReverting() bool {
 	return slices.Contains([]State{RollbackDraining, RollbackStopping, Restoring, Returning}, s)
 }
 
-// Progress is what one run knows about a pod. It holds nothing that a later run needs.
+// Progress is what one run knows about a pod. It holds nothing that a later run needs. The timers
+// are only here, so a resumed run repeats its current state from the beginning.
 type Progress struct {
 	Pod   *v1.Pod
 	State State

@@ -260,7 +260,8 @@ func (e *update) save(state State) *v1.Pod {
 	e.record.Expiry = e.now.Add(lease).UTC().Truncate(time.Second)
 	data, _ := json.Marshal(e.record) // API types always have an encoding.
 	metav1.SetMetaDataAnnotation(&e.pod.ObjectMeta, recordAnnotation, string(data))
-	// If the pod has neither container, prune must leave the only way to restore one.
+	// prune removes the placeholders of a killed command, and leaves the new container unverified. If
+	// the pod has neither container, prune must leave the only way to restore one.
 	mayExpire := findPlaceholder(e.pod, stop) == nil
 	for _, c := range e.pod.Spec.Containers {
 		key := dynamiccontainers.ExpiryAnnotationPrefix + c.Name
