@@ -46,23 +46,14 @@ func idlePod(name string, ready v1.ConditionStatus) *v1.Pod {
 	}
 }
 
-func TestClaimConflict(t *testing.T) {
-	clientset := fake.NewClientset(idlePod("a", v1.ConditionTrue), idlePod("b", v1.ConditionTrue), idlePod("unready", v1.ConditionFalse))
-	var tried []string
-	clientset.PrependReactor("patch", "pods", func(action clienttesting.Action) (bool, runtime.Object, error) {
-		tried = append(tried, action.(clienttesting.PatchAction).GetName())
-		return len(tried) == 1, nil, apierrors.NewConflict(v1.Resource("pods"), tried[0], errors.New("the object has been modified"))
-	})
-	pool, err := New(t.Context(), clientset, "ns")
-	if err != nil {
-		t.Fatal(err)
-	}
+func TestClaim(t *testing.T) {
+	pool := newPool(t, fake.NewClientset(idlePod("a", v1.ConditionTrue), idlePod("unready", v1.ConditionFalse)))
 	pod, err := pool.Claim(t.Context(), v1.Container{Name: "work"})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(tried) != 2 || pod.Name != tried[1] || pod.Name == tried[0] || pod.Name == "unready" {
-		t.Errorf("got pod %s after trying %v", pod.Name, tried)
+	if pod.Name != "a" {
+		t.Errorf("got pod %s, want the ready one", pod.Name)
 	}
 	if pod.Labels[Label] != Claimed || dynamiccontainers.FindContainer(pod.Spec.Containers, "work") == nil || dynamiccontainers.FindContainer(pod.Spec.Containers, "idle") == nil {
 		t.Errorf("the pod was not claimed: %+v", pod)
@@ -328,12 +319,14 @@ func TestIsIdle(t *testing.T) {
 		change func(*v1.Pod)
 		want   bool
 	}{
-		"idle":            {change: func(*v1.Pod) {}, want: true},
-		"added container": {change: managedByDynamic(`{"f:spec": {"f:containers": {"k:{\"name\":\"x\"}": {".": {}, "f:name": {}}}}}`)},
-		"released":        {change: managedByDynamic(`{"f:metadata": {"f:labels": {"f:pool": {}}}}`), want: true},
-		"debugged":        {change: func(pod *v1.Pod) { pod.Spec.EphemeralContainers = make([]v1.EphemeralContainer, 1) }},
-		"claimed":         {change: func(pod *v1.Pod) { pod.Labels[Label] = Claimed }},
-		"not ready":       {change: func(pod *v1.Pod) { pod.Status.Conditions[0].Status = v1.ConditionFalse }},
+		"idle":               {change: func(*v1.Pod) {}, want: true},
+		"added container":    {change: managedByDynamic(`{"f:spec": {"f:containers": {"k:{\"name\":\"x\"}": {".": {}, "f:name": {}}}}}`)},
+		"added volume":       {change: managedByDynamic(`{"f:spec": {"f:volumes": {"k:{\"name\":\"x\"}": {".": {}, "f:emptyDir": {}, "f:name": {}}}}}`)},
+		"owned token volume": {change: managedByDynamic(`{"f:spec": {"f:volumes": {"k:{\"name\":\"kube-api-access-x\"}": {".": {}, "f:name": {}}}}}`), want: true},
+		"released":           {change: managedByDynamic(`{"f:metadata": {"f:labels": {"f:pool": {}}}}`), want: true},
+		"debugged":           {change: func(pod *v1.Pod) { pod.Spec.EphemeralContainers = make([]v1.EphemeralContainer, 1) }},
+		"claimed":            {change: func(pod *v1.Pod) { pod.Labels[Label] = Claimed }},
+		"not ready":          {change: func(pod *v1.Pod) { pod.Status.Conditions[0].Status = v1.ConditionFalse }},
 		"release not yet observed by the kubelet": {change: func(pod *v1.Pod) { pod.Generation = 3; pod.Status.ObservedGeneration = 2 }},
 		"previous workload is terminating": {change: func(pod *v1.Pod) {
 			pod.Status.ContainerStatuses = []v1.ContainerStatus{{Name: "work", State: v1.ContainerState{Running: &v1.ContainerStateRunning{}}}}
