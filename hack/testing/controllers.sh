@@ -16,7 +16,8 @@
 
 # Tests 'kubectl dynamic' and the sample policies with unmodified Kueue, LeaderWorkerSet and
 # agent-sandbox, on a temporary local cluster with create-equivalent admission. The cluster runs in
-# a network namespace that has no route out.
+# a network namespace that has no route out. Also runs the recipe for a sandbox service in
+# docs/tasks/recipes.md.
 #
 # Usage: hack/testing/controllers.sh [go test flag...]
 
@@ -35,6 +36,7 @@ if [[ -z ${IN_NETWORK_NAMESPACE:-} ]]; then
   controllers::build "${NAMES[@]}"
   # Download the modules of the tests while there is a route out.
   GOWORK=$(go::workspace) go list -C "${REPO_ROOT}" -deps -test ./{client,integrations}/... >/dev/null
+  go list -C "${REPO_ROOT}" -deps -test ./hack/testing/docs >/dev/null
   IN_NETWORK_NAMESPACE=true exec unshare --net "$0" "$@"
 fi
 ip link set lo up
@@ -44,4 +46,8 @@ for name in "${NAMES[@]}"; do
   cluster::ctr images import "${CONTROLLERS_OUT}/${name}.tar" >/dev/null
 done
 controllers::install "${NAMES[@]}"
-CONTROLLERS=true CLIENT_KUBECONFIG=${KUBECONFIG} "${REPO_ROOT}/hack/testing/client.sh" -run=TestController "$@"
+export CONTROLLERS=true
+CLIENT_KUBECONFIG=${KUBECONFIG} "${REPO_ROOT}/hack/testing/client.sh" -run=TestController "$@"
+log::step "running the recipe for a sandbox service"
+DOCS_KUBECONFIG=${KUBECONFIG} go test -C "${REPO_ROOT}" -count=1 -vet=off -v -run=TestCommands/sandbox-service \
+  ./hack/testing/docs

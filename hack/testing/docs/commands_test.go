@@ -134,6 +134,9 @@ func TestCommands(t *testing.T) {
 				continue
 			}
 			t.Run(name, func(t *testing.T) {
+				if strings.Contains(script, "agents.x-k8s.io") && os.Getenv("CONTROLLERS") == "" {
+					t.Skip("requires agent-sandbox; run make test-controllers")
+				}
 				outputs := strings.Split(run(t, root, script), blockEnd)
 				for i, want := range expected {
 					if want != "" && !matchesOutput(want, outputs[i]) {
