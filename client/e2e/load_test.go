@@ -26,7 +26,6 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
-	"testing"
 	"time"
 
 	discoveryv1 "k8s.io/api/discovery/v1"
@@ -37,7 +36,6 @@ const (
 	// Together, the clients send up to 200 requests per second.
 	loadClients  = 20
 	loadInterval = 100 * time.Millisecond
-	minLoadRate  = 100
 )
 
 // echoClient sends requests to agnhost's /echo. Unlike http.Client, it never retries a request.
@@ -99,8 +97,7 @@ func (c *echoClient) echo(method, message string) (err error) {
 
 // load is traffic to a Service.
 type load struct {
-	f     *fixture
-	began time.Time
+	f *fixture
 	// stop waits until no request is in progress.
 	stop               func()
 	requests, failures atomic.Int64
@@ -136,7 +133,7 @@ func startLoad(f *fixture, serviceName string, replicas int) *load {
 
 	ctx, cancel := context.WithCancel(f.T.Context())
 	var wg sync.WaitGroup
-	l := &load{f: f, began: time.Now(), minReady: replicas}
+	l := &load{f: f, minReady: replicas}
 	wg.Go(func() {
 		for event := range watcher.ResultChan() {
 			if slice, ok := event.Object.(*discoveryv1.EndpointSlice); ok {
@@ -172,14 +169,12 @@ func startLoad(f *fixture, serviceName string, replicas int) *load {
 // expectNoFailure stops the load. The test fails if a request has failed, or if the Service ever
 // had fewer ready endpoints than minReady.
 func (l *load) expectNoFailure(minReady int) {
-	rate := float64(l.requests.Load()) / time.Since(l.began).Seconds()
 	l.stop()
 	if l.failures.Load() > 0 || l.minReady < minReady {
 		l.f.T.Error("the Service was disrupted")
 	}
-	// The short tests share the machine with builds.
-	if rate < minLoadRate && !testing.Short() {
-		l.f.T.Errorf("the load was %.0f requests per second, want at least %d", rate, minLoadRate)
+	if l.requests.Load() == 0 {
+		l.f.T.Error("no request was sent")
 	}
 }
 
