@@ -94,3 +94,16 @@ func TestAllPods(t *testing.T) {
 		f.expectReplicasWith("crash", 1)
 	}
 }
+
+// The selector of the Deployment web also matches the older pod, which kubectl would prefer.
+func TestCommandsUseOnlyPodsOfTheWorkload(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	f.apply(`{apiVersion: apps/v1, kind: Deployment, metadata: {name: canary}, spec: {selector: {matchLabels: {app: web, track: canary}},
+  template: {metadata: {labels: {app: web, track: canary}}, spec: ` + sleepers + `}}}`)
+	f.kubectl("rollout", "status", "deployment/canary", slowNodeFlag)
+	f.deploy(1, framework.NewPod("main"), nil)
+	f.expectPlugin(0, "^web-", "run", "deployment/web", "--like=main", slowNodeFlag, "--", "hostname")
+	f.expectPlugin(1, `pod web-\S+ has no container "sidecar"`, "remove", "deployment/web", "sidecar")
+	f.expectReplicasWith("sidecar", 1)
+}

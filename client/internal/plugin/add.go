@@ -252,7 +252,7 @@ func (o *AddOptions) completeWait(cmd *cobra.Command) error {
 	return nil
 }
 
-func (o *AddOptions) completeTarget(f cmdutil.Factory, target string) (err error) {
+func (o *AddOptions) completeTarget(f cmdutil.Factory, target string) error {
 	if err := o.completeClient(f); err != nil {
 		return err
 	}
@@ -260,14 +260,11 @@ func (o *AddOptions) completeTarget(f cmdutil.Factory, target string) (err error
 		_, err := o.selectPods(f, &o.Cluster, target)
 		return err
 	}
-	// A repeated command must resume its wait, and not run the task in another replica.
 	if name := o.Container.Name; o.Wait == waitUntilExit {
-		target, err = o.podThatHas(f, target, "container "+name, func(pod *corev1.Pod) bool { return hasContainer(pod, name) })
-		if err != nil {
-			return err
-		}
+		// A repeated command must resume its wait, and not run the task in another replica.
+		return o.completePod(f, target, podChoice{what: "container " + name, has: func(pod *corev1.Pod) bool { return hasContainer(pod, name) }})
 	}
-	return o.completePod(f, target, "; to change all of its pods, use --all-pods")
+	return o.completePod(f, target, podChoice{advice: "; to change all of its pods, use --all-pods"})
 }
 
 // Run adds the container.

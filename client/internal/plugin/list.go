@@ -138,7 +138,9 @@ func (o *ListOptions) Complete(f cmdutil.Factory, cmd *cobra.Command, args []str
 		return err
 	}
 	if o.Namespace, _, err = f.ToRawKubeConfigLoader().Namespace(); err == nil && len(args) == 1 {
-		o.Pod, err = getPod(f, args[0], "", o.ErrOut)
+		single := updateOptions{IOStreams: o.IOStreams}
+		err = single.complete(f, args[0])
+		o.Pod = single.Pod
 	}
 	return err
 }

@@ -19,8 +19,6 @@ package plugin
 import (
 	"context"
 	"errors"
-	"io"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -115,36 +113,6 @@ func streamingConfig(f cmdutil.Factory) (*rest.Config, error) {
 		return nil, err
 	}
 	return transport.ForStreams(config), nil
-}
-
-// complete creates the client and gets the pod.
-func (o *updateOptions) complete(f cmdutil.Factory, podName string) error {
-	if err := o.completeClient(f); err != nil {
-		return err
-	}
-	return o.completePod(f, podName, "")
-}
-
-// completePod gets the pod. For a workload, it chooses one, and prints its name and the advice.
-func (o *updateOptions) completePod(f cmdutil.Factory, podName, advice string) error {
-	namespace, _, err := f.ToRawKubeConfigLoader().Namespace()
-	if err != nil {
-		return err
-	}
-	// Resolving a type needs discovery, which is slow.
-	if strings.Contains(podName, "/") {
-		errOut := o.ErrOut
-		if o.Quiet {
-			errOut = io.Discard
-		}
-		pod, err := getPod(f, podName, advice, errOut)
-		if err != nil {
-			return err
-		}
-		podName = pod.Name
-	}
-	o.Pod, err = o.Clientset.CoreV1().Pods(namespace).Get(context.Background(), podName, metav1.GetOptions{})
-	return err
 }
 
 // isAllowed returns false if the API server says that the user cannot use the pod's subresource.

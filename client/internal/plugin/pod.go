@@ -17,43 +17,13 @@ limitations under the License.
 package plugin
 
 import (
-	"fmt"
-	"io"
+	"cmp"
 	"strings"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	cmdutil "k8s.io/kubectl/pkg/cmd/util"
-	"k8s.io/kubectl/pkg/polymorphichelpers"
-	"k8s.io/kubectl/pkg/scheme"
 
 	"dynamic-containers/client/dynamiccontainers"
 )
-
-// getPodTimeout is how long to wait for a workload that is specified as TYPE/NAME to have a pod.
-const getPodTimeout = 20 * time.Second
-
-// getPod returns the named pod, or one of the pods of a workload that is specified as TYPE/NAME. In
-// the latter case, it prints the pod's name and the advice to errOut.
-func getPod(f cmdutil.Factory, name, advice string, errOut io.Writer) (*corev1.Pod, error) {
-	namespace, _, err := f.ToRawKubeConfigLoader().Namespace()
-	if err != nil {
-		return nil, err
-	}
-	object, err := f.NewBuilder().
-		WithScheme(scheme.Scheme, scheme.Scheme.PrioritizedVersionsAllGroups()...).
-		NamespaceParam(namespace).DefaultNamespace().
-		ResourceNames("pods", name).
-		Do().Object()
-	if err != nil {
-		return nil, err
-	}
-	pod, err := polymorphichelpers.AttachablePodForObjectFn(f, object, getPodTimeout)
-	if _, isPod := object.(*corev1.Pod); err == nil && !isPod {
-		fmt.Fprintf(errOut, "using pod/%s of %s%s\n", pod.Name, name, advice) //nolint:errcheck
-	}
-	return pod, err
-}
 
 // isTerminating returns true if the pod's containers can never be changed again.
 func isTerminating(pod *corev1.Pod) bool {
@@ -72,4 +42,13 @@ func containerNames(containers []corev1.Container) string {
 		names = append(names, container.Name)
 	}
 	return strings.Join(names, ", ")
+}
+
+// podNames lists the names for a message.
+func podNames(pods []*corev1.Pod) string {
+	var names []string
+	for _, pod := range pods {
+		names = append(names, pod.Name)
+	}
+	return cmp.Or(strings.Join(names, ", "), none)
 }

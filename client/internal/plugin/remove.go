@@ -126,7 +126,7 @@ func (o *RemoveOptions) Complete(f cmdutil.Factory, cmd *cobra.Command, args []s
 		o.Wait = false
 	}
 	err := o.completeTarget(f, target)
-	if o.IgnoreNotFound && apierrors.IsNotFound(err) {
+	if o.IgnoreNotFound && (apierrors.IsNotFound(err) || errors.Is(err, errNoPods)) {
 		o.Pod, o.AllPods = nil, false
 		return nil
 	}
@@ -141,13 +141,9 @@ func (o *RemoveOptions) completeTarget(f cmdutil.Factory, target string) error {
 		_, err := o.selectPods(f, &o.Cluster, target)
 		return err
 	}
-	target, err := o.podThatHas(f, target, containerList(o.Names), func(pod *corev1.Pod) bool {
+	return o.completePod(f, target, podChoice{what: containerList(o.Names), has: func(pod *corev1.Pod) bool {
 		return !isTerminating(pod) && (o.needsUpdate(pod) || o.isRemoving(pod))
-	})
-	if err != nil {
-		return err
-	}
-	return o.completePod(f, target, "")
+	}})
 }
 
 // needsUpdate returns true if the pod has one of the containers, or a status to discard.

@@ -104,37 +104,3 @@ func number(object runtime.Object, path string) int {
 	value, _, _ := unstructured.NestedInt64(object.(*unstructured.Unstructured).Object, strings.Split(path, ".")...)
 	return int(value)
 }
-
-// podThatHas returns the name of the one pod of the target for which has is true. It returns the
-// target itself if no pod matches. what names the containers for the error about several pods.
-func (o *updateOptions) podThatHas(f cmdutil.Factory, target, what string, has func(*corev1.Pod) bool) (string, error) {
-	if !strings.Contains(target, "/") {
-		return target, nil
-	}
-	var c swap.Cluster
-	workload, err := o.selectPods(f, &c, target)
-	if err != nil {
-		return "", err
-	}
-	if pod, isPod := workload.(*corev1.Pod); isPod {
-		return pod.Name, nil
-	}
-	pods, err := o.Clientset.CoreV1().Pods(c.Namespace).List(context.Background(), c.Selector)
-	if err != nil {
-		return "", err
-	}
-	var names []string
-	for _, pod := range pods.Items {
-		if c.Selects(&pod) && has(&pod) {
-			names = append(names, pod.Name)
-		}
-	}
-	switch len(names) {
-	case 0:
-		return target, nil
-	case 1:
-		fmt.Fprintf(o.ErrOut, "using pod/%s of %s\n", names[0], target) //nolint:errcheck
-		return names[0], nil
-	}
-	return "", fmt.Errorf("%d pods of %s have %s (%s); name one of them, or use --all-pods", len(names), target, what, strings.Join(names, ", "))
-}
