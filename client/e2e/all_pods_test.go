@@ -44,7 +44,7 @@ func TestAllPodsUnderLoad(t *testing.T) {
 	f := newFixture(t)
 	pod := framework.NewPod()
 	pod.Spec.Containers = []v1.Container{{Name: "main", Image: agnhost, Args: []string{"netexec"}, ReadinessProbe: &v1.Probe{
-		TCPSocket: &v1.TCPSocketAction{Port: intstr.FromInt32(8080)}, PeriodSeconds: 1, TimeoutSeconds: 30,
+		TCPSocket: &v1.TCPSocketAction{Port: intstr.FromInt32(8080)}, PeriodSeconds: 1, TimeoutSeconds: 10,
 	}}}
 	f.deploy(3, pod, nil)
 	f.kubectl("expose", "deployment/web", "--port=8080", "--type=NodePort")
@@ -52,7 +52,7 @@ func TestAllPodsUnderLoad(t *testing.T) {
 	load := startLoad(f, "web", 3)
 
 	// The container is ready only after a while, and its pod is not Ready until then.
-	definition := "readinessProbe: {exec: {command: ['true']}, initialDelaySeconds: 2, periodSeconds: 1, timeoutSeconds: 30}"
+	definition := "readinessProbe: {exec: {command: ['true']}, initialDelaySeconds: 2, periodSeconds: 1, timeoutSeconds: 10}"
 	add := append([]string{"add", "deployment/web", "exporter", "--all-pods", "-f", "-", imageFlag, slowNodeFlag}, sleeperArgs...)
 	if stdout, stderr, exitCode := f.plugin(definition, add...); exitCode != 0 {
 		t.Fatalf("got exit code %d:\n%s%s", exitCode, stdout, stderr)

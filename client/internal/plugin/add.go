@@ -54,8 +54,8 @@ var (
 		running if this command is interrupted. To resume the wait, repeat the command.
 
 		With --all-pods or --selector, this command changes one running pod at a time, waits until the container is ready, and
-		stops at the first failure. The container must stay ready for ten seconds in the first pod. A pod that has the same
-		container is not changed. If the container can make a pod not ready, the command waits while another pod is unavailable,
+		stops at the first failure. The first pod must stay healthy for ten seconds, or for as long as its readiness
+		probes need to fail. A pod that has the same container is not changed. If the container can make a pod not ready, the command waits while another pod is unavailable,
 		or while a PodDisruptionBudget allows no disruption. New replicas follow their pod template.`))
 
 	addExample = templates.Examples(i18n.T(`

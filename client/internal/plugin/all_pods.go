@@ -19,24 +19,18 @@ package plugin
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
-	"strings"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/util/resourceversion"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/sets"
 	cmdutil "k8s.io/kubectl/pkg/cmd/util"
 	"k8s.io/kubectl/pkg/util/podutils"
 
 	"dynamic-containers/client/dynamiccontainers"
 	"dynamic-containers/client/internal/swap"
 )
-
-// canaryTime is how long an added container must stay ready in one pod before a second pod gets it.
-// It equals the shortest verification of "swap".
-const canaryTime = 10 * time.Second
 
 // podChange is what "add" or "remove" does to each pod.
 type podChange struct {
@@ -58,10 +52,12 @@ type sequence struct {
 	change podChange
 	watch  *swap.Watch
 
-	// waiting has the pods that are not done, beginning with the current one.
+	// waiting has the pods that the sequence has not begun to change.
 	waiting []*corev1.Pod
-	// done has the other pods, as they were when they were done.
+	// done has the changed pods, as they were when they were done.
 	done []*corev1.Pod
+	// hasCanaryPassed is true after one of those has stayed healthy for long enough.
+	hasCanaryPassed bool
 }
 
 // newSequence selects the pods. Its watch ends with the context.
@@ -71,13 +67,7 @@ func (o *updateOptions) newSequence(ctx context.Context, cluster *swap.Cluster, 
 		return nil, err
 	}
 	s := &sequence{o: o, change: change, watch: watch}
-	for _, pod := range watch.Pods() {
-		if dynamiccontainers.AcceptsUpdates(pod) {
-			s.waiting = append(s.waiting, pod)
-		} else if !isTerminating(pod) {
-			o.warn("pod %s is skipped, because it is not running; repeat this command after it has started", pod.Name)
-		}
-	}
+	s.waiting = slices.DeleteFunc(watch.Pods(), func(pod *corev1.Pod) bool { return !dynamiccontainers.AcceptsUpdates(pod) })
 	if len(s.waiting) == 0 {
 		return nil, fmt.Errorf("%w in namespace %s match %s%s", errNoPods, cluster.Namespace, cluster.Selector.LabelSelector, cluster.Selector.FieldSelector)
 	}
@@ -90,39 +80,30 @@ func (o *updateOptions) newSequence(ctx context.Context, cluster *swap.Cluster, 
 	return s, nil
 }
 
-var errNoPods = errors.New("no running pods")
-
 // run changes the pods, and stops at the first failure.
 func (s *sequence) run(ctx context.Context) error {
 	s.o.warn("only running pods are changed; new replicas follow their pod template")
-	hasCanaryPassed := false
-	for ; len(s.waiting) > 0; s.waiting = s.waiting[1:] {
-		var period time.Duration
-		if !hasCanaryPassed && len(s.done) > 0 && !s.change.isInSpec(s.waiting[0]) {
-			hasCanaryPassed, period = true, canaryTime
-		}
-		if err := s.verify(ctx, period); err != nil {
+	for len(s.waiting) > 0 {
+		pod := s.waiting[0]
+		if err := s.verifyBefore(ctx, pod); err != nil {
 			return s.withSummary(err)
 		}
-		if err := s.changeNext(ctx); err != nil {
-			name := s.waiting[0].Name
-			s.waiting = s.waiting[1:]
-			return s.withSummary(fmt.Errorf("pod %s: %w", name, err))
+		s.waiting = s.waiting[1:]
+		if err := s.changePod(ctx, pod); err != nil {
+			return s.withSummary(fmt.Errorf("pod %s: %w", pod.Name, err))
 		}
 	}
 	if err := s.verify(ctx, startGrace); err != nil {
 		return s.withSummary(err)
 	}
-	return nil
+	return s.incomplete()
 }
 
 func (s *sequence) isDryRun() bool {
 	return s.o.DryRunStrategy != cmdutil.DryRunNone
 }
 
-// changeNext changes the first waiting pod.
-func (s *sequence) changeNext(ctx context.Context) error {
-	pod := s.waiting[0]
+func (s *sequence) changePod(ctx context.Context, pod *corev1.Pod) error {
 	// 1. Wait until the pod may leave its Services.
 	if !s.isDryRun() && !s.change.isInSpec(pod) && s.change.isDisruptive(pod) {
 		if err := s.waitForAvailability(ctx, pod); err != nil {
@@ -158,6 +139,20 @@ func (s *sequence) changeNext(ctx context.Context) error {
 	return nil
 }
 
+// incomplete returns an error if a pod lacks the change because it was not running when the command
+// began. During a rollout, that can be true of every pod.
+func (s *sequence) incomplete() error {
+	done := sets.New[types.UID]()
+	for _, pod := range s.done {
+		done.Insert(pod.UID)
+	}
+	missed := slices.DeleteFunc(s.watch.Pods(), func(pod *corev1.Pod) bool { return done.Has(pod.UID) || isTerminating(pod) || s.change.isInSpec(pod) })
+	if len(missed) == 0 {
+		return nil
+	}
+	return fmt.Errorf("pods that were not running when this command began lack the change (%s); after they have started, repeat the command", podNames(missed))
+}
+
 func (s *sequence) waitForAvailability(ctx context.Context, pod *corev1.Pod) error {
 	ctx, cancel := s.o.withTimeout(ctx)
 	defer cancel()
@@ -166,67 +161,7 @@ func (s *sequence) waitForAvailability(ctx context.Context, pod *corev1.Pod) err
 	return s.watch.WaitForAvailability(ctx, pod, func(cause string) { progress.set(fmt.Sprintf("pod/%s: waiting, because %s", pod.Name, cause)) })
 }
 
-// verify returns an error if a pod that is done has become unhealthy. If a container must stay
-// ready, verify keeps watching for the period.
-func (s *sequence) verify(ctx context.Context, period time.Duration) error {
-	if s.isDryRun() {
-		return nil
-	}
-	if !s.change.mustStayReady {
-		period = 0
-	}
-	if period == canaryTime {
-		fmt.Fprintf(s.o.ErrOut, "waiting %v to see that container %s stays ready\n", period, s.change.container) //nolint:errcheck
-	}
-	for end := time.Now().Add(period); ; {
-		for i, pod := range s.done {
-			if err := s.change.regression(pod, s.watch.Current(pod)); err != nil {
-				s.done = slices.Delete(s.done, i, i+1)
-				return fmt.Errorf("pod %s: %w", pod.Name, err)
-			}
-		}
-		if !time.Now().Before(end) {
-			return nil
-		}
-		select {
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		case <-s.watch.Changed():
-		case <-time.After(time.Until(end)):
-		}
-	}
-}
-
-// regression returns an error if the pod is less healthy than when it was done. current is nil if
-// the pod was deleted, which scaling also does.
-func (c podChange) regression(done, current *corev1.Pod) error {
-	if current == nil || current.DeletionTimestamp != nil || current.Status.Phase == corev1.PodSucceeded {
-		return nil
-	}
-	// The watch can lag behind the requests of the change.
-	if order, _ := resourceversion.CompareResourceVersion(current.ResourceVersion, done.ResourceVersion); order < 0 {
-		return nil
-	}
-	if c.mustStayReady {
-		before, status := dynamiccontainers.FindStatus(done, c.container), dynamiccontainers.FindStatus(current, c.container)
-		if status == nil || before == nil || !status.Ready || status.ContainerID != before.ContainerID {
-			return fmt.Errorf("container %s did not stay ready%s%s", c.container, logsAdvice(current, c.container), removalAdvice(nil, current, c.container))
-		}
-	}
-	if podutils.IsPodReady(done) && !podutils.IsPodReady(current) {
-		return errors.New("the pod did not stay ready after the update")
-	}
-	return nil
-}
-
 // withSummary appends the state of the other pods to the error of one.
 func (s *sequence) withSummary(err error) error {
-	list := func(pods []*corev1.Pod) string {
-		var names []string
-		for _, pod := range pods {
-			names = append(names, pod.Name)
-		}
-		return cmp.Or(strings.Join(names, ", "), none)
-	}
-	return fmt.Errorf("%w\nDone: %s\nNot started: %s", err, list(s.done), list(s.waiting))
+	return fmt.Errorf("%w\nDone: %s\nNot started: %s", err, podNames(s.done), podNames(s.waiting))
 }

@@ -212,7 +212,7 @@ func TestAllPodsSkipsPodsThatAreRight(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFakeFleet(t, 3)
 		f.update("p001", func(pod *corev1.Pod) { pod.Status.Phase = corev1.PodPending })
-		f.expect(f.add("new:1", true), "", "p000", "p002")
+		f.expect(f.add("new:1", true), "lack the change (p001)", "p000", "p002")
 		f.update("p001", func(pod *corev1.Pod) { pod.Status.Phase = corev1.PodRunning })
 		f.expect(f.add("new:1", true), "", "p001")
 		f.expect(f.remove("typo"), `none of the 3 running pods has container "typo"`)
@@ -222,7 +222,7 @@ func TestAllPodsSkipsPodsThatAreRight(t *testing.T) {
 }
 
 func TestCrashDoesNotReachTheSecondPod(t *testing.T) {
-	for _, lifetime := range []time.Duration{time.Millisecond, canaryTime - time.Second} {
+	for _, lifetime := range []time.Duration{time.Millisecond, minCanaryTime - time.Second} {
 		synctest.Test(t, func(t *testing.T) {
 			f := newFakeFleet(t, 3)
 			f.lifetime = func(string) time.Duration { return lifetime }
@@ -231,6 +231,28 @@ func TestCrashDoesNotReachTheSecondPod(t *testing.T) {
 			f.expect(f.add("new:1", true), "pod p000: ")
 		})
 	}
+}
+
+func TestDeletedCanaryProvesNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFakeFleet(t, 3)
+		f.lifetime = func(string) time.Duration { return minCanaryTime - time.Second }
+		time.AfterFunc(5*time.Second, func() { f.update("p000", func(pod *corev1.Pod) { pod.DeletionTimestamp = new(metav1.Now()) }) })
+		f.expect(f.add("new:1", true), "pod p001: container new did not stay ready", "p000", "p001")
+	})
+}
+
+// The application depends on the removed container, but its probe fails only after 30 seconds.
+func TestHarmfulRemovalDoesNotReachTheSecondPod(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFakeFleet(t, 2)
+		f.expect(f.add("new:1", true), "", "p000", "p001")
+		f.update("p000", func(pod *corev1.Pod) {
+			pod.Spec.Containers[0].ReadinessProbe = &corev1.Probe{PeriodSeconds: 10, FailureThreshold: 3, TimeoutSeconds: 1}
+		})
+		time.AfterFunc(30*time.Second, func() { f.update("p000", func(pod *corev1.Pod) { setReady(pod, false) }) })
+		f.expect(f.remove("new"), "pod p000: the pod did not stay ready", "p000")
+	})
 }
 
 func TestAllPodsStopsIfAnEarlierPodFails(t *testing.T) {
@@ -252,7 +274,7 @@ func TestAllPodsProtectsAvailability(t *testing.T) {
 			f.update("p002", func(pod *corev1.Pod) { setReady(pod, false); pod.Status.Phase = corev1.PodPending })
 			f.expect(f.add("new:1", false), "timed out after 1m0s while waiting, because pods are unavailable (p002)")
 			// An exempt container cannot make a pod not Ready.
-			f.expect(f.add("new:1", true), "", "p000", "p001")
+			f.expect(f.add("new:1", true), "lack the change (p002)", "p000", "p001")
 		})
 	})
 	t.Run("budget", func(t *testing.T) {

@@ -19,6 +19,7 @@ package plugin
 import (
 	"errors"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -34,7 +35,7 @@ func beforeSet(cmd *cobra.Command, name string, hook func(value string) error) {
 // rejectEmptyValue keeps an unset shell variable from counting as the absence of the flag.
 func rejectEmptyValue(cmd *cobra.Command, name, expected string) {
 	beforeSet(cmd, name, func(value string) error {
-		if value == "" {
+		if strings.TrimSpace(value) == "" {
 			return errors.New("specify " + expected)
 		}
 		return nil

@@ -53,8 +53,8 @@ var (
 		they were added with --rm=false.
 
 		For a workload, this command changes the one pod that has the containers, and fails if several pods have them. With
-		--all-pods or --selector, it changes one running pod at a time, and stops at the first failure. New replicas follow their
-		pod template.`))
+		--all-pods or --selector, it changes one running pod at a time, and stops at the first failure. The first pod must stay ready for
+		ten seconds, or for as long as its readiness probes need to fail. New replicas follow their pod template.`))
 
 	removeExample = templates.Examples(i18n.T(`
 		# Remove the container shell from the pod web

@@ -74,3 +74,12 @@ func disruptionBlocker(observed *observation, pod *v1.Pod) (string, error) {
 	u.record = nil
 	return u.blocker(), u.budgetError()
 }
+
+// ReadinessTime returns how long the pod can stay Ready although one of its containers has broken.
+func ReadinessTime(pod *v1.Pod) time.Duration {
+	var names []string
+	for _, c := range slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers) {
+		names = append(names, c.Name)
+	}
+	return readinessTime(pod, pod.Spec.Containers[0].Name, names)
+}
