@@ -135,7 +135,9 @@ func (c Client) firstAttempt(ctx context.Context, pod *v1.Pod, cmd *Command, pla
 	if risk := FindDeletionRisk(pod, c.EffectsOfAdding(pod, a.container)); risk != nil && !cmd.AllowPodDeletion {
 		return nil, fmt.Errorf("pod %s was not updated: %w", pod.Name, risk)
 	}
-	a.dropCopiedHook()
+	if source := DropCopiedHook(pod, a.container); source != "" {
+		a.warn(fmt.Errorf("the command runs without its preStop hook, because container %s has the same hook", source))
+	}
 	pod, pruned, err := c.Prune(ctx, pod, c.Now())
 	if err != nil {
 		a.warn(fmt.Errorf("failed to remove expired containers: %w", err))

@@ -18,25 +18,24 @@ package dynamiccontainers
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 
 	v1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
 )
 
-// dropCopiedHook drops a preStop hook that was copied from one of the pod's own containers. All
-// containers share the network, so that hook would act on the application, for example drain it.
-func (a *attempt) dropCopiedHook() {
-	source := ownerOfSameHook(a.pod, a.container)
-	if source == "" {
-		return
+// DropCopiedHook drops a preStop hook that was copied from one of the pod's own containers, and
+// returns that container's name, or "". All containers share the network, so the hook would act on
+// the application, and for example drain it. Run calls this function.
+func DropCopiedHook(pod *v1.Pod, c *v1.Container) (source string) {
+	if source = ownerOfSameHook(pod, c); source == "" {
+		return ""
 	}
-	a.container.Lifecycle.PreStop = nil
-	if *a.container.Lifecycle == (v1.Lifecycle{}) {
-		a.container.Lifecycle = nil
+	c.Lifecycle.PreStop = nil
+	if *c.Lifecycle == (v1.Lifecycle{}) {
+		c.Lifecycle = nil
 	}
-	a.warn(fmt.Errorf("the command runs without its preStop hook, because container %s has the same hook, and stopping the command must not affect that container", source))
+	return source
 }
 
 // ownerOfSameHook returns the name of a container that is not temporary and has the preStop hook of

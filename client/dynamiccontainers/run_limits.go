@@ -41,5 +41,7 @@ func (a *attempt) warnIfGracePeriodIsIgnored() {
 		a.warn(fmt.Errorf("the pod's grace period of %v applies, because a command can only shorten it", ofPod))
 	case a.plan.holder != stdio.Program:
 		a.warn(fmt.Errorf("the pod's grace period of %v applies, because kubelet-hold does not run the command", ofPod))
+	case preStopHook(a.container) != nil:
+		a.warn(fmt.Errorf("the command's grace period begins after its preStop hook, which can take the pod's grace period of %v", ofPod))
 	}
 }

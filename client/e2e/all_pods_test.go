@@ -80,6 +80,7 @@ func TestAllPods(t *testing.T) {
 	f.expectPlugin(0, "using pod/.*use --all-pods", add("shipper")...)
 	f.expectPlugin(0, "^pod/\\S+ container shipper unchanged\n(pod/\\S+ container shipper added.*\n){2}(?s:.*)new replicas follow", add("shipper", "--all-pods")...)
 	f.expectPlugin(1, "already exists.*differs in env;", add("shipper", "--all-pods", "--env=A=b")...)
+	f.expectPlugin(1, "differs in its exemption", add("shipper", "--all-pods", "--readiness-exempt=false")...)
 
 	f.expectPlugin(1, "3 pods of deployment/web have container shipper.*--all-pods", "remove", "deployment/web", "shipper")
 	f.expectReplicasWith("shipper", 3)

@@ -23,6 +23,7 @@ import (
 
 	v1 "k8s.io/api/core/v1"
 
+	"dynamic-containers/client/dynamiccontainers"
 	"dynamic-containers/client/e2e/framework"
 )
 
@@ -40,6 +41,14 @@ func TestRunDropsOnlyACopiedHook(t *testing.T) {
 		if exitCode != 124 || strings.Contains(stderr, "container main has the same hook") != wantWarning {
 			t.Errorf("%s: got exit code %d:\n%s", file, exitCode, stderr)
 		}
+	}
+	const copied = "lifecycle: {preStop: {exec: {command: [touch, /dev/shm/drained]}}}"
+	_, stderr, _ := f.plugin(copied, "add", pod.Name, "task", "-f", "-", imageFlag, "--restart=Never", "--wait=exit", "--", "true")
+	if task := dynamiccontainers.FindContainer(f.Get(pod).Spec.Containers, "task"); task == nil || task.Lifecycle != nil {
+		t.Errorf("got the task %v:\n%s", task, stderr)
+	}
+	if _, stderr, _ := f.plugin(copied, "add", pod.Name, "w", "-f", "-", imageFlag, "--dry-run=server"); !strings.Contains(stderr, "same preStop hook as container main") {
+		t.Errorf("add has not warned about the hook:\n%s", stderr)
 	}
 	if got := f.kubectl("exec", pod.Name, "-c", "main", "--", "ls", "/dev/shm"); strings.Contains(got, "drained") || !strings.Contains(got, "own") {
 		t.Errorf("the hooks have created %q, want only own", got)

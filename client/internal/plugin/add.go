@@ -34,6 +34,7 @@ import (
 	"k8s.io/kubectl/pkg/util/i18n"
 	"k8s.io/kubectl/pkg/util/podutils"
 	"k8s.io/kubectl/pkg/util/templates"
+	uexec "k8s.io/utils/exec"
 
 	"dynamic-containers/client/dynamiccontainers"
 )
@@ -51,7 +52,7 @@ var (
 		container while the pod retains its status. Use "kubectl dynamic list" to see which names are in use.
 
 		With --wait=exit, the exit code is the container's, or 125, 126 or 127 as for "kubectl dynamic run". The container keeps
-		running if this command is interrupted. To resume the wait, repeat the command.
+		running if this command is interrupted. To resume the wait, repeat the command with the name of the pod.
 
 		With --all-pods or --selector, this command changes one running pod at a time, waits until the container is ready, and
 		stops at the first failure. The first pod must stay healthy for ten seconds, or for as long as its readiness
@@ -148,7 +149,12 @@ func (o *AddOptions) newCommand(f cmdutil.Factory) *cobra.Command {
 			cmdutil.CheckErr(interruptible(cmd.Context(), o.Run))
 		},
 	}
-	cmd.SetFlagErrorFunc(explainFlagError)
+	cmd.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
+		if o.Wait == waitUntilExit {
+			return uexec.CodeExitError{Err: explainFlagError(cmd, err), Code: failedExitCode}
+		}
+		return explainFlagError(cmd, err)
+	})
 	o.containerFlags.addFlags(cmd)
 	o.containerFlags.addCommandFlag(cmd)
 	o.containerFlags.addLikeFlag(cmd, f)
@@ -157,7 +163,7 @@ func (o *AddOptions) newCommand(f cmdutil.Factory) *cobra.Command {
 		o.argsBeforeImage = cmd.Flags().NArg()
 		return nil
 	})
-	cmd.Flags().BoolVar(&o.Client.ReadinessExempt, "readiness-exempt", o.Client.ReadinessExempt, i18n.T("If true, the container does not affect the readiness of the pod. The default is true if the container has neither a readiness probe nor ports."))
+	cmd.Flags().BoolVar(&o.Client.ReadinessExempt, "readiness-exempt", o.Client.ReadinessExempt, i18n.T("If true, the container does not affect the readiness of the pod. The default is true with --wait=exit, or if the container has neither a readiness probe nor ports."))
 	cmd.Flags().String("wait", "false", i18n.T(`Must be "true", "ready", "exit" or "false". Wait for the container to start (true) or to be ready (ready), and fail if the kubelet reports an error within the next second. With "exit", wait for a container that cannot restart, and return its exit code.`))
 	cmd.Flags().Lookup("wait").NoOptDefVal = "true"
 	beforeSet(cmd, "wait", func(value string) error {
@@ -223,7 +229,8 @@ func (o *AddOptions) Complete(f cmdutil.Factory, cmd *cobra.Command, args []stri
 		o.Container.RestartPolicy = new(corev1.ContainerRestartPolicy(o.Restart))
 	}
 	if !cmd.Flags().Changed("readiness-exempt") {
-		o.isExemptByDefault = !servesTraffic(o.Container)
+		// A task that has exited would keep the pod out of its Services.
+		o.isExemptByDefault = !servesTraffic(o.Container) || o.Wait == waitUntilExit
 		o.Client.ReadinessExempt = o.isExemptByDefault
 	}
 	if err := o.completeOutput(cmd); err != nil {
@@ -302,6 +309,7 @@ func (o *AddOptions) addTo(ctx context.Context, pod *corev1.Pod) (*corev1.Pod, e
 	if o.Wait == waitUntilExit && o.Client.EffectsOfAdding(pod, container).Restart {
 		return nil, errors.New("--wait=exit needs a container that cannot restart; use --restart=Never, and no restartPolicyRules")
 	}
+	container = o.withoutCopiedHook(container)
 	var volumes []string
 	for _, volume := range o.newVolumes {
 		volumes = append(volumes, volume.Name)
@@ -377,11 +385,31 @@ func (o *AddOptions) compareWithExisting(ctx context.Context, container *corev1.
 			fields, err = differingFields(o.Pod, admitted.Spec.Volumes, existing, dynamiccontainers.FindContainer(admitted.Spec.Containers, trial.Name))
 		}
 	}
+	// The default does not count, because a container of the template cannot be exempt.
+	if !o.isExemptByDefault && o.Client.ReadinessExempt != dynamiccontainers.HasReadinessExemption(o.Pod, container.Name) {
+		fields = append(fields, "its exemption from readiness")
+	}
 	if len(fields) > 0 {
-		return fmt.Errorf("container %s already exists in pod %s, and differs in %s; use another name, or replace it with \"kubectl dynamic swap\"",
+		return fmt.Errorf("container %s already exists in pod %s, and differs in %s; use another name, or first remove it with \"kubectl dynamic remove --discard\"",
 			container.Name, o.Pod.Name, strings.Join(fields, ", "))
 	}
 	return err
+}
+
+// withoutCopiedHook drops the application's preStop hook from a task, as "run" does. A container
+// that keeps running can need the same hook, such as a delay, so it only causes a warning.
+func (o *AddOptions) withoutCopiedHook(container *corev1.Container) *corev1.Container {
+	without := container.DeepCopy()
+	source := dynamiccontainers.DropCopiedHook(o.Pod, without)
+	switch {
+	case source == "" || source == container.Name:
+	case o.Wait == waitUntilExit:
+		o.warn("the task runs without its preStop hook, because container %s has the same hook", source)
+		return without
+	case !o.hasWarned:
+		o.warn("container %s has the same preStop hook as container %s; if that hook drains the application, so does the removal of %[1]s", container.Name, source)
+	}
+	return container
 }
 
 // warnAboutEffects warns if the addition can affect the pod's Job, or else if it can take the pod

@@ -78,7 +78,8 @@ func (o *AddOptions) waitForExit(ctx context.Context, pod *corev1.Pod) (*corev1.
 	}
 	pod, err := o.wait(ctx, pod, name, dynamiccontainers.Exited)
 	if errors.Is(err, errTimeout) || (err != nil && ctx.Err() != nil) {
-		return nil, fmt.Errorf("%w; the container stays in pod %s; to resume the wait, repeat this command", err, pod.Name)
+		// For a workload, the command would run the task again if this pod is deleted meanwhile.
+		return nil, fmt.Errorf("%w; the container keeps running; to resume the wait, repeat this command for pod/%s", err, pod.Name)
 	}
 	if err != nil {
 		code := cmp.Or((&dynamiccontainers.StartError{Err: err}).ShellCode(), failedExitCode)

@@ -46,7 +46,7 @@ func withHint(err error, pod *corev1.Pod) error {
 	case apierrors.IsForbidden(err) && strings.Contains(status.ErrStatus.Message, "exceeded quota: "):
 		hinted.ErrStatus.Message += "; lower the requests and limits, or first release quota with kubectl dynamic remove"
 	case apierrors.IsAlreadyExists(err):
-		hinted.ErrStatus.Message += fmt.Sprintf(" in pod %s; use another name", pod.Name)
+		hinted.ErrStatus.Message += fmt.Sprintf(" in pod %s; use another name, as the argument after the pod", pod.Name)
 	case err.Error() != status.Error():
 		// The library has added its own explanation, such as a timeout.
 		return err
@@ -97,5 +97,5 @@ func removalAdvice(err error, pod *corev1.Pod, name string) string {
 	if dynamiccontainers.IsRejected(err) || isTerminating(pod) {
 		return ""
 	}
-	return fmt.Sprintf("\nTo remove container %s, run: kubectl dynamic remove %s %s -n %s", name, pod.Name, name, pod.Namespace)
+	return fmt.Sprintf("\nTo remove container %s, run: kubectl dynamic remove %s %s -n %s --discard", name, pod.Name, name, pod.Namespace)
 }

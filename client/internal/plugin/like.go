@@ -18,6 +18,7 @@ package plugin
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -61,7 +62,14 @@ func (f *containerFlags) inherit(own *corev1.Container, pod *corev1.Pod) (*corev
 		c.Image, c.ImagePullPolicy = source.Image, cmp.Or(c.ImagePullPolicy, source.ImagePullPolicy)
 	}
 	c.WorkingDir = cmp.Or(c.WorkingDir, source.WorkingDir)
-	c.SecurityContext = cmp.Or(c.SecurityContext, source.SecurityContext)
+	// Decoding sets only the fields that the file has, so the other restrictions remain.
+	c.SecurityContext = source.SecurityContext
+	if own.SecurityContext != nil {
+		data, _ := json.Marshal(own.SecurityContext) // API types always have an encoding.
+		if err := json.Unmarshal(data, &c.SecurityContext); err != nil {
+			return nil, err
+		}
+	}
 	c.EnvFrom = append(source.EnvFrom, c.EnvFrom...)
 
 	c.Env = slices.DeleteFunc(source.Env, func(variable corev1.EnvVar) bool {

@@ -78,3 +78,12 @@ func TestInherit(t *testing.T) {
 		})
 	}
 }
+
+func TestFileOverridesSingleFieldsOfTheSecurityContext(t *testing.T) {
+	pod := newPod()
+	pod.Spec.Containers = []corev1.Container{*containerFromYAML(t, `{name: app, securityContext: {runAsUser: 7, runAsNonRoot: true}}`)}
+	got, err := (&containerFlags{Like: "app"}).inherit(containerFromYAML(t, `{image: i, securityContext: {runAsUser: 8}}`), pod)
+	if diff := cmp.Diff(containerFromYAML(t, `{image: i, securityContext: {runAsUser: 8, runAsNonRoot: true}}`), got); diff != "" {
+		t.Errorf("got error %v, and an unexpected container (-want +got):\n%s", err, diff)
+	}
+}

@@ -143,7 +143,7 @@ func NewCmdRun(f cmdutil.Factory, streams genericiooptions.IOStreams) *cobra.Com
 	cmd.Flags().BoolVar(&o.Retain, "retain", o.Retain, i18n.T("If true, let the node log the output, and retain the status and logs of the container after its removal."))
 	cmd.Flags().StringVar((*string)(&o.Streams), "streams", string(o.Streams), i18n.T(`How to get the output. "exact" attaches before the command starts, or fails. "logs" reads the container's logs. "auto" tries "exact" first. The default is "exact". On Kubernetes 1.38, it is "auto" if stdout is a terminal and no input is piped.`))
 	cmd.Flags().DurationVar(&o.TimeLimit, "time-limit", o.TimeLimit, i18n.T("The length of time that the command can run. It then gets its stop signal, and the exit code is 124. Zero means no limit."))
-	cmd.Flags().Var((*gracePeriodValue)(&o.GracePeriod), "grace-period", i18n.T("The length of time between the stop signal and SIGKILL, as a duration or in seconds. It can only shorten the grace period of the pod, and needs kubelet-hold on the node."))
+	cmd.Flags().Var((*gracePeriodValue)(&o.GracePeriod), "grace-period", i18n.T("The length of time between the stop signal and SIGKILL, as a duration or in seconds. It can only shorten the grace period of the pod, and needs kubelet-hold on the node. Any signal to process 1 of the container, except SIGHUP, counts as the stop signal."))
 	o.updateOptions.addFlags(cmd, "The length of time to wait for the container to start. To limit the command, use --time-limit.")
 	return cmd
 }
@@ -251,7 +251,7 @@ func (o *RunOptions) Run(ctx context.Context) error {
 		Stdout:    o.Out,
 		Stderr:    o.ErrOut,
 		Streams:   o.Streams,
-		Trace:     o.trace(progress),
+		Trace:     o.trace(ctx, progress),
 		// The flags are already escaped, and a file means the same as in a manifest.
 		ExpandReferences: true,
 		StartTimeout:     o.Timeout,
@@ -285,11 +285,15 @@ func (o *RunOptions) Run(ctx context.Context) error {
 }
 
 // trace prints the progress and the warnings of the command.
-func (o *RunOptions) trace(progress *progress) dynamiccontainers.Trace {
+func (o *RunOptions) trace(ctx context.Context, progress *progress) dynamiccontainers.Trace {
 	trace := dynamiccontainers.Trace{
 		Started: func(string) { progress.set("") },
 		Terminating: func(name string) {
-			progress.restart(fmt.Sprintf("warning: waiting for container %s to terminate; interrupt again to stop waiting", name))
+			advice := "to kill it sooner, use --grace-period"
+			if ctx.Err() != nil {
+				advice = "interrupt again to stop waiting"
+			}
+			progress.restart(fmt.Sprintf("warning: waiting for container %s to terminate; %s", name, advice))
 		},
 		Warning: func(err error) {
 			progress.set("")
