@@ -190,15 +190,25 @@ func (p *Pool) claimPod(ctx context.Context, pod *v1.Pod, container v1.Container
 			return current, nil
 		case apierrors.IsNotFound(patchErr):
 			return nil, dynamiccontainers.ErrNotServed
+		case mayStillCommit(patchErr) && ctx.Err() != nil:
+			return nil, fmt.Errorf("pod %s may have been claimed: %w", pod.Name, patchErr)
+		case mayStillCommit(patchErr):
+			// Repeat the update. Its precondition lets at most one of the two succeed.
+			time.Sleep(100 * time.Millisecond)
+			continue
 		case !apierrors.IsConflict(patchErr):
-			// After a connection error, the get request has shown that the API server is reachable again.
-			return nil, &skipError{err: patchErr, isTransient: !errors.As(patchErr, new(apierrors.APIStatus))}
+			return nil, &skipError{err: patchErr}
 		case !isIdle(current):
 			return nil, &skipError{err: patchErr, isTransient: true}
 		}
 		// Only the cache was stale. Stay with this pod, which a process with a current cache chooses too.
 		pod = current
 	}
+}
+
+// mayStillCommit returns true if the API server can still be working on the failed request.
+func mayStillCommit(err error) bool {
+	return apierrors.IsTimeout(err) || !errors.As(err, new(apierrors.APIStatus))
 }
 
 func claimPatch(pod *v1.Pod, container v1.Container, volumes []v1.Volume) ([]byte, error) {

@@ -136,6 +136,23 @@ func TestClaimWithLostResponse(t *testing.T) {
 	}
 }
 
+// An update that has timed out can still be stored, so Claim must not try another pod.
+func TestClaimRepeatsAnUpdateThatTimedOut(t *testing.T) {
+	clientset := fake.NewClientset(idlePod("a", v1.ConditionTrue), idlePod("b", v1.ConditionTrue))
+	var patched []string
+	clientset.PrependReactor("patch", "pods", func(action clienttesting.Action) (bool, runtime.Object, error) {
+		patched = append(patched, action.(clienttesting.PatchAction).GetName())
+		return len(patched) == 1, nil, apierrors.NewTimeoutError("request did not complete", 0)
+	})
+	pool, err := New(t.Context(), clientset, "ns")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := pool.Claim(t.Context(), v1.Container{Name: "work"}); err != nil || len(patched) != 2 || patched[0] != patched[1] {
+		t.Errorf("got the error %v after updates of %v", err, patched)
+	}
+}
+
 func TestClaimAfterRestart(t *testing.T) {
 	clientset := fake.NewClientset(idlePod("a", v1.ConditionTrue), idlePod("b", v1.ConditionTrue))
 	var claimed []string
