@@ -53,7 +53,8 @@ type Command struct {
 	// whole call, use its context.
 	StartTimeout time.Duration
 	// TimeLimit limits the time from the command's start. Run then stops the command as after a
-	// cancellation, and the error wraps ErrTimeLimit. Zero means no limit. It cannot be used with Keep.
+	// cancellation, and the error wraps ErrTimeLimit. Zero means no limit. It cannot be used with
+	// Keep.
 	TimeLimit time.Duration
 	// GracePeriod shortens the time between the stop signal and SIGKILL. Zero means the pod's grace
 	// period. That period also applies, with a warning, unless kubelet-hold runs the command.

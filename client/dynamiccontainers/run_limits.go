@@ -31,8 +31,8 @@ func (a *attempt) timeLimit() <-chan time.Time {
 	return time.After(a.cmd.TimeLimit)
 }
 
-// warnIfGracePeriodIsIgnored warns if Command.GracePeriod has no effect. The API has no grace period
-// for a single container.
+// warnIfGracePeriodIsIgnored warns if Command.GracePeriod has no effect. The API has no grace
+// period for a single container.
 func (a *attempt) warnIfGracePeriodIsIgnored() {
 	own, ofPod := a.cmd.GracePeriod, seconds(a.pod.Spec.TerminationGracePeriodSeconds)
 	switch {

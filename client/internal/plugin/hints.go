@@ -58,8 +58,8 @@ func withHint(err error, pod *corev1.Pod) error {
 	return &hinted
 }
 
-// withCauseHints appends a hint to each cause. kubectl prints the causes of an Invalid error, unless
-// another error wraps it.
+// withCauseHints appends a hint to each cause. kubectl prints the causes of an Invalid error,
+// unless another error wraps it.
 func withCauseHints(status *apierrors.StatusError, hintFor func(metav1.StatusCause) string) error {
 	if status.ErrStatus.Details == nil {
 		return status

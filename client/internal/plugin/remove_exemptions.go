@@ -49,9 +49,10 @@ func (o *RemoveOptions) removeAndEndExemptions(ctx context.Context, names []stri
 	return pod, nil
 }
 
-// waitForSuccessors waits for the containers whose exemptions the removal ends. "add" returns before
-// its container is ready, and until then, the removed ones keep the pod Ready. A deferred container
-// can need the capacity that only the removal releases, so waitForSuccessors returns those instead.
+// waitForSuccessors waits for the containers whose exemptions the removal ends. "add" returns
+// before its container is ready, and until then, the removed ones keep the pod Ready. A deferred
+// container can need the capacity that only the removal releases, so waitForSuccessors returns
+// those instead.
 func (o *RemoveOptions) waitForSuccessors(ctx context.Context, removed []string) (deferred []string, err error) {
 	if !o.Wait {
 		return nil, nil

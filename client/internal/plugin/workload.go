@@ -34,8 +34,8 @@ import (
 	"dynamic-containers/client/internal/swap"
 )
 
-// selectPods makes the cluster select the pods of its label selector or, without one, of the target.
-// It returns the target, or nil for a selector or a custom resource.
+// selectPods makes the cluster select the pods of its label selector or, without one, of the
+// target. It returns the target, or nil for a selector or a custom resource.
 func (o *updateOptions) selectPods(f cmdutil.Factory, c *swap.Cluster, target string) (workload runtime.Object, err error) {
 	c.Clientset, c.Client, c.Now = o.Clientset, o.Client, o.Clock.Now
 	c.Workload = func() (swap.Workload, error) { return swap.Workload{}, nil }
