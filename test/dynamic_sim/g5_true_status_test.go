@@ -114,6 +114,8 @@ func (k *checker) checkSucceeded(p *podHistory) {
 		c := &p.pod.Spec.Containers[i]
 		switch s := p.specs[specID(c)]; {
 		case !decidesPhase(p.pod, c):
+		case p.allocated() != nil && !decidesPhase(p.allocated(), c):
+			// The container is temporary, and the pod completed before the removal of its workload.
 		case s == nil && p.deferred.Has(specID(c)) && p.deletedAt.IsZero():
 			k.report(p.name, "G5/SucceededWithDeferred", "the pod succeeded, but %s is Deferred and never ran", c.Name)
 		case s == nil || s.last() == nil:
