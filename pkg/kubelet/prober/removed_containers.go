@@ -23,6 +23,7 @@ import (
 
 	v1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/component-helpers/podcontainers"
 	"k8s.io/klog/v2"
 	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
@@ -73,6 +74,10 @@ func (m *manager) startMissingWorkers(ctx context.Context, pod *v1.Pod) {
 // a failure and exit, and the failure would trigger a pod sync that starts the worker again, in an
 // endless loop.
 func (m *manager) needsWorker(pod *v1.Pod, container *v1.Container, probe *v1.Probe) bool {
+	// A plain pod keeps that loop, whose syncs also decide when its other containers restart.
+	if !podcontainers.IsDynamicallyUpdated(pod) {
+		return true
+	}
 	// Shortly after the kubelet starts, a worker delays its first probe. After a node reboot, the
 	// container may be running again by then.
 	if time.Since(m.start) < time.Duration(probe.PeriodSeconds)*time.Second {

@@ -90,10 +90,12 @@ func TestCompletedContainerIsNotProbed(t *testing.T) {
 		restartPolicy v1.RestartPolicy
 		state         v1.ContainerState
 		hasRebooted   bool
+		isPlain       bool
 		isProbed      bool
 	}{
 		"completed":                    {restartPolicy: v1.RestartPolicyNever, state: v1.ContainerState{Terminated: &v1.ContainerStateTerminated{}}},
 		"may run again after a reboot": {restartPolicy: v1.RestartPolicyNever, state: v1.ContainerState{Terminated: &v1.ContainerStateTerminated{}}, hasRebooted: true, isProbed: true},
+		"completed in a plain pod":     {restartPolicy: v1.RestartPolicyNever, state: v1.ContainerState{Terminated: &v1.ContainerStateTerminated{}}, isPlain: true, isProbed: true},
 		"will be restarted":            {restartPolicy: v1.RestartPolicyAlways, state: v1.ContainerState{Terminated: &v1.ContainerStateTerminated{}}, isProbed: true},
 		"running":                      {restartPolicy: v1.RestartPolicyNever, state: v1.ContainerState{Running: &v1.ContainerStateRunning{}}, isProbed: true},
 	} {
@@ -104,6 +106,9 @@ func TestCompletedContainerIsNotProbed(t *testing.T) {
 			defer cleanup(t, m)
 			pod := probedPod()
 			pod.Spec.RestartPolicy = tc.restartPolicy
+			if !tc.isPlain {
+				pod.Status.Conditions = []v1.PodCondition{{Type: v1.DynamicallyUpdated}}
+			}
 			m.start = time.Now()
 			if !tc.hasRebooted {
 				m.start = m.start.Add(-time.Hour)
@@ -128,6 +133,7 @@ func TestProbeWithLongPeriod(t *testing.T) {
 	pod.Spec.RestartPolicy = v1.RestartPolicyNever
 	pod.Spec.Containers = []v1.Container{{Name: "w", ReadinessProbe: testProbe("true"), LivenessProbe: testProbe("true")}}
 	pod.Spec.Containers[0].LivenessProbe.PeriodSeconds = math.MaxInt32
+	pod.Status.Conditions = []v1.PodCondition{{Type: v1.DynamicallyUpdated}}
 
 	synctest.Test(t, func(t *testing.T) {
 		m := newTestManager()
