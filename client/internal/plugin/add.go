@@ -199,7 +199,9 @@ func (o *AddOptions) Complete(f cmdutil.Factory, cmd *cobra.Command, args []stri
 	target, names := o.splitTarget(words)
 	targets := len(words) - len(names)
 	// The value of --wait is optional, so a separate word would be the container's name.
-	if i := o.argsBeforeWait; o.Wait == waitUntilStarted && i >= targets && i < len(words) && slices.Contains([]string{"ready", "exit"}, words[i]) {
+	i := o.argsBeforeWait
+	nameFollowsWait := o.Wait == waitUntilStarted && i >= targets && i < len(words)
+	if nameFollowsWait && slices.Contains([]string{"ready", "exit"}, words[i]) {
 		return cmdutil.UsageErrorf(cmd, "to give --wait a value, use --wait=%[1]s; to name the container %[1]q, put that name before --wait", words[i])
 	}
 	hasTarget := target != "" || o.Cluster.Selector.LabelSelector != ""
@@ -207,7 +209,8 @@ func (o *AddOptions) Complete(f cmdutil.Factory, cmd *cobra.Command, args []stri
 		return cmdutil.UsageErrorf(cmd, "expected either a pod or --selector, and a container name; put the command after --")
 	}
 	// As with "docker run", a word after the image is probably meant as the command.
-	if len(names) == 1 && targets == 1 && o.argsBeforeImage == 1 && cmd.ArgsLenAtDash() < 0 {
+	nameFollowsImage := len(names) == 1 && targets == 1 && o.argsBeforeImage == 1
+	if nameFollowsImage && cmd.ArgsLenAtDash() < 0 {
 		return cmdutil.UsageErrorf(cmd, "the container's name must precede --image; to run the command %[1]q, use: kubectl dynamic add %[2]s NAME --image=IMAGE -- %[1]s", names[0], target)
 	}
 	if !slices.Contains([]string{"", "Always", "OnFailure", "Never"}, o.Restart) {

@@ -92,7 +92,8 @@ func (c podChange) regression(done, current *corev1.Pod) error {
 		if status != nil && status.State.Terminated != nil && status.State.Terminated.ExitCode == 0 {
 			return fmt.Errorf("container %s has completed; for a task, use --restart=Never and --wait=exit%s", c.container, removalAdvice(nil, current, c.container))
 		}
-		if status == nil || before == nil || !status.Ready || status.ContainerID != before.ContainerID {
+		isSameAttempt := status != nil && before != nil && status.ContainerID == before.ContainerID
+		if !isSameAttempt || !status.Ready {
 			return fmt.Errorf("container %s did not stay ready%s%s", c.container, logsAdvice(current, c.container), removalAdvice(nil, current, c.container))
 		}
 	}

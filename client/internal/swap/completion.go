@@ -48,7 +48,7 @@ func completedError(old *v1.Container) error {
 
 // isFinishedTask returns true if the new container, which can be nil, has completed, and if that is
 // a success. A rollback would then run the old task after the new one. The completion is a failure
-// if it keeps the pod out of its Services for good (U6).
+// if it keeps the pod out of its Services permanently (U6).
 func (u *upgrade) isFinishedTask(c *v1.Container) bool {
 	if c == nil || !hasCompleted(u.pod, c) {
 		return false
