@@ -86,5 +86,25 @@ func (m *kubeGenericRuntimeManager) pendingRestarts(logger klog.Logger, pod *v1.
 			pending.Insert(s.Name)
 		}
 	}
+	for _, s := range reported.ContainerStatuses {
+		if m.hasLostStoppedAttempt(logger, pod, podStatus, &s) {
+			pending.Insert(s.Name)
+		}
+	}
 	return pending
+}
+
+// hasLostStoppedAttempt returns true if a container still waits for its restart, but the stopped
+// attempt has been deleted, for example by RestartAllContainers or by garbage collection. Only the
+// reported status then names that attempt, and getPhase would take its exit as final.
+func (m *kubeGenericRuntimeManager) hasLostStoppedAttempt(logger klog.Logger, pod *v1.Pod, podStatus *kubecontainer.PodStatus, reported *v1.ContainerStatus) bool {
+	stopped := reported.LastTerminationState.Terminated
+	if reported.State.Waiting == nil || stopped == nil || stopped.ContainerID == "" {
+		return false
+	}
+	// The next attempt can exist, but is not reported until it has started.
+	if s := podStatus.FindContainerStatusByName(reported.Name); s != nil && s.State != kubecontainer.ContainerStateCreated {
+		return false
+	}
+	return m.readStopCheckpoint(logger, pod, reported.Name, kubecontainer.ParseContainerID(logger, stopped.ContainerID)).Restart
 }
