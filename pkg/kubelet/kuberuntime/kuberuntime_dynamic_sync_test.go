@@ -210,3 +210,38 @@ func TestSandboxStopCheckpointsRestarts(t *testing.T) {
 	}
 	assert.Equal(t, []string{"a"}, m.pendingRestarts(tCtx.Logger(), pod, status, &pod.Status).UnsortedList())
 }
+
+func TestPendingRestartOutlastsStoppedAttempt(t *testing.T) {
+	featurestesting.SetDynamicContainersDuringTest(t, true)
+	waiting := v1.ContainerState{Waiting: &v1.ContainerStateWaiting{Reason: "ImagePullBackOff"}}
+	for name, tc := range map[string]struct {
+		state       v1.ContainerState
+		lastID      string
+		nextAttempt kubecontainer.State
+		want        bool
+	}{
+		"waits for its image":           {state: waiting, lastID: "containerd://stopped", want: true},
+		"next attempt is created":       {state: waiting, lastID: "containerd://stopped", nextAttempt: kubecontainer.ContainerStateCreated, want: true},
+		"next attempt has exited":       {state: waiting, lastID: "containerd://stopped", nextAttempt: kubecontainer.ContainerStateExited},
+		"next attempt was lost":         {state: v1.ContainerState{Running: &v1.ContainerStateRunning{}}, lastID: "containerd://stopped"},
+		"last attempt exited by itself": {state: waiting, lastID: "containerd://other"},
+		"last attempt is unknown":       {state: waiting},
+	} {
+		t.Run(name, func(t *testing.T) {
+			logger := ktesting.Init(t).Logger()
+			m := &kubeGenericRuntimeManager{runtimeHelper: &fakeStopHelper{dir: t.TempDir()}}
+			pod := makeTestPod("pod", "ns", "uid", []v1.Container{{Name: "a"}})
+			status := &kubecontainer.PodStatus{}
+			m.checkpointRestart(logger, pod, status, "a", kubecontainer.ContainerID{ID: "stopped"})
+			if tc.nextAttempt != "" {
+				status.ContainerStatuses = []*kubecontainer.Status{{Name: "a", ID: kubecontainer.ContainerID{ID: "next"}, State: tc.nextAttempt}}
+			}
+			reported := &v1.PodStatus{ContainerStatuses: []v1.ContainerStatus{{
+				Name: "a", State: tc.state,
+				LastTerminationState: v1.ContainerState{Terminated: &v1.ContainerStateTerminated{ContainerID: tc.lastID}},
+			}}}
+
+			assert.Equal(t, tc.want, m.pendingRestarts(logger, pod, status, reported).Has("a"))
+		})
+	}
+}
