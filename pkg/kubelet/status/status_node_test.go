@@ -98,15 +98,15 @@ func startTestNode(t *testing.T) *testNode {
 }
 
 // addPods adds running pods, waits until the node is idle, and resets the counts of requests.
-func (n *testNode) addPods(marked bool, names ...string) {
+func (n *testNode) addPods(hasCondition bool, names ...string) {
 	for _, name := range names {
 		pod := &v1.Pod{
 			ObjectMeta: metav1.ObjectMeta{Name: name, UID: types.UID(name), Annotations: map[string]string{}},
 			Spec:       v1.PodSpec{RestartPolicy: v1.RestartPolicyAlways, Containers: []v1.Container{{Name: "main"}}},
 			Status:     v1.PodStatus{Phase: v1.PodRunning, ContainerStatuses: []v1.ContainerStatus{{Name: "main", State: runningState}}},
 		}
-		if marked {
-			mark(pod)
+		if hasCondition {
+			setCondition(pod)
 		}
 		n.lock.Lock()
 		n.local[name], n.api[name] = pod, pod.DeepCopy()
@@ -121,7 +121,7 @@ func (n *testNode) addPods(marked bool, names ...string) {
 
 var runningState = v1.ContainerState{Running: &v1.ContainerStateRunning{}}
 
-func mark(pod *v1.Pod) {
+func setCondition(pod *v1.Pod) {
 	pod.Status.Conditions = []v1.PodCondition{{Type: v1.DynamicallyUpdated, Status: v1.ConditionTrue}}
 }
 

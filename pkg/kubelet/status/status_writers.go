@@ -35,16 +35,16 @@ import (
 )
 
 const (
-	// maxStatusWriters limits the concurrent status updates of marked pods.
+	// maxStatusWriters limits the concurrent status updates of all writers.
 	maxStatusWriters = 4
 	// updatesPerCycle is the number of status updates for an addition and a removal. The writers'
 	// rate limit allows one such cycle for each request that kubeAPIQPS allows.
 	updatesPerCycle = 2
 )
 
-// statusWriters sends the statuses of marked pods, which have the condition DynamicallyUpdated. The
-// writers share neither the sync thread nor the rate limit with other pods, so that frequent
-// additions and removals cannot delay the status of another pod.
+// statusWriters sends the statuses of pods that have the condition DynamicallyUpdated. The writers
+// share neither the sync thread nor the rate limit with other pods, so that frequent additions and
+// removals cannot delay the status of another pod.
 //
 // The sync thread still decides when a pod needs an update, and then hands the pod over to a new
 // goroutine. That goroutine waits for a slot and a token, and only then reads the newest status.
@@ -80,8 +80,8 @@ func WithStatusWriters(m Manager, client clientset.Interface, kubeAPIQPS, kubeAP
 	return m
 }
 
-// isMarked returns true if the feature gate is enabled and the pod has been updated dynamically.
-func isMarked(pod *v1.Pod) bool {
+// needsWriter returns true if the feature gate is enabled and the pod has been updated dynamically.
+func needsWriter(pod *v1.Pod) bool {
 	return kubecontainer.AllocatesPodSpec(pod) && podcontainers.IsDynamicallyUpdated(pod)
 }
 
@@ -95,7 +95,7 @@ func (m *manager) handOver(ctx context.Context, uid types.UID, status versionedP
 	if m.writers.pods.Has(uid) {
 		return true
 	}
-	if !status.isMarked {
+	if !status.needsWriter {
 		return false
 	}
 	m.writers.pods.Insert(uid)

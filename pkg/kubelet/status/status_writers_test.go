@@ -83,7 +83,7 @@ func (n *testNode) cycle(podName, name string, operationTime time.Duration) time
 // TestStatusesUnderChurn starts cycles at random times in random pods of a full node.
 func TestStatusesUnderChurn(t *testing.T) {
 	const (
-		markedPods    = 109
+		updatedPods   = 109
 		duration      = 30 * time.Second
 		operationTime = 50 * time.Millisecond
 	)
@@ -98,8 +98,8 @@ func TestStatusesUnderChurn(t *testing.T) {
 		t.Run(fmt.Sprint(tc.cyclesPerSecond), func(t *testing.T) {
 			testOnNode(t, func(t *testing.T, n *testNode) {
 				var pods []string
-				for i := range markedPods {
-					pods = append(pods, fmt.Sprint("marked", i))
+				for i := range updatedPods {
+					pods = append(pods, fmt.Sprint("updated", i))
 				}
 				n.addPods(true, pods...)
 				n.addPods(false, "ordinary")
@@ -148,9 +148,9 @@ func TestBusyNodeWritesTwoStatusesPerCycle(t *testing.T) {
 	})
 }
 
-func TestOnlyMarkedPodsHaveWriters(t *testing.T) {
-	markStatic := func(pod *v1.Pod) {
-		mark(pod)
+func TestOnlyDynamicallyUpdatedPodsHaveWriters(t *testing.T) {
+	setConditionOfStaticPod := func(pod *v1.Pod) {
+		setCondition(pod)
 		pod.Annotations[kubetypes.ConfigSourceAnnotationKey] = kubetypes.FileSource
 	}
 	for name, tc := range map[string]struct {
@@ -158,10 +158,10 @@ func TestOnlyMarkedPodsHaveWriters(t *testing.T) {
 		change     func(*v1.Pod)
 		wantWriter bool
 	}{
-		"marked":        {enabled: true, change: mark, wantWriter: true},
-		"not marked":    {enabled: true, change: noChange},
-		"static":        {enabled: true, change: markStatic},
-		"gate disabled": {change: mark},
+		"condition":     {enabled: true, change: setCondition, wantWriter: true},
+		"no condition":  {enabled: true, change: noChange},
+		"static":        {enabled: true, change: setConditionOfStaticPod},
+		"gate disabled": {change: setCondition},
 	} {
 		t.Run(name, func(t *testing.T) {
 			featurestesting.SetDynamicContainersDuringTest(t, tc.enabled)
@@ -180,13 +180,14 @@ func TestOnlyMarkedPodsHaveWriters(t *testing.T) {
 	}
 }
 
-// The pod is marked while the sync thread sends its status, and changes again while a writer does.
+// The pod gets the condition while the sync thread sends its status, and changes again while a
+// writer does.
 func TestHandover(t *testing.T) {
 	testOnNode(t, func(t *testing.T, n *testNode) {
 		n.addPods(false, "pod")
 		n.change("pod", noChange)
 		time.Sleep(updateLatency / 2)
-		n.change("pod", mark)
+		n.change("pod", setCondition)
 		time.Sleep(updateLatency)
 		n.change("pod", noChange)
 		// A stale copy of the pod must not return it to the sync thread.
