@@ -196,7 +196,10 @@ func (o *AddOptions) setWait(value string) error {
 // Complete parses the arguments, and gets the pod or selects the pods.
 func (o *AddOptions) Complete(f cmdutil.Factory, cmd *cobra.Command, args []string) error {
 	words, command := splitCommand(cmd, args)
-	target, names := o.splitTarget(words)
+	target, names, err := o.splitTarget(cmd, words)
+	if err != nil {
+		return err
+	}
 	targets := len(words) - len(names)
 	// The value of --wait is optional, so a separate word would be the container's name.
 	i := o.argsBeforeWait
@@ -216,7 +219,6 @@ func (o *AddOptions) Complete(f cmdutil.Factory, cmd *cobra.Command, args []stri
 	if !slices.Contains([]string{"", "Always", "OnFailure", "Never"}, o.Restart) {
 		return cmdutil.UsageErrorf(cmd, "invalid --restart %q: must be Always, OnFailure or Never", o.Restart)
 	}
-	var err error
 	if o.Container, err = o.containerFlags.container(o.In, command); err != nil {
 		return err
 	}

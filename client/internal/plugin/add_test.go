@@ -176,3 +176,23 @@ func TestDefaultExemptionDoesNotHideADeletionRisk(t *testing.T) {
 		}
 	}
 }
+
+func TestSelectorImpliesAllPods(t *testing.T) {
+	// Without --image, Complete ends before it needs a cluster.
+	for args, wantErr := range map[string]string{
+		"-l a=b w":                  "--image is required",
+		"-l a=b w --all-pods":       "--image is required",
+		"-l a=b w --all-pods=false": "--all-pods=false cannot be used with --selector",
+		"web w --all-pods=false":    "--image is required",
+	} {
+		o := NewAddOptions(genericiooptions.NewTestIOStreamsDiscard())
+		cmd := o.newCommand(nil)
+		err := cmd.ParseFlags(strings.Fields(args))
+		if err == nil {
+			err = o.Complete(nil, cmd, cmd.Flags().Args())
+		}
+		if !matchesError(err, wantErr) {
+			t.Errorf("%s: got the error %v, want %q", args, err, wantErr)
+		}
+	}
+}

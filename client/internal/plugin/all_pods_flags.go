@@ -44,13 +44,16 @@ func (f *allPodsFlags) addFlags(cmd *cobra.Command) {
 
 // splitTarget returns the argument that names the pod or the workload, and the remaining arguments.
 // With a selector, no argument names a target.
-func (f *allPodsFlags) splitTarget(args []string) (target string, rest []string) {
+func (f *allPodsFlags) splitTarget(cmd *cobra.Command, args []string) (target string, rest []string, _ error) {
 	if f.Cluster.Selector.LabelSelector != "" {
+		if cmd.Flags().Changed("all-pods") && !f.AllPods {
+			return "", nil, cmdutil.UsageErrorf(cmd, "--all-pods=false cannot be used with --selector, which changes all matching pods; name a pod instead")
+		}
 		f.AllPods = true
-		return "", args
+		return "", args, nil
 	}
 	if len(args) == 0 {
-		return "", nil
+		return "", nil, nil
 	}
-	return args[0], args[1:]
+	return args[0], args[1:], nil
 }

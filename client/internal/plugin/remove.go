@@ -109,8 +109,12 @@ func NewCmdRemove(f cmdutil.Factory, streams genericiooptions.IOStreams) *cobra.
 
 // Complete parses the arguments, and gets the pod or selects the pods.
 func (o *RemoveOptions) Complete(f cmdutil.Factory, cmd *cobra.Command, args []string) error {
-	var target string
-	if target, o.Names = o.splitTarget(args); len(o.Names) == 0 {
+	target, names, err := o.splitTarget(cmd, args)
+	if err != nil {
+		return err
+	}
+	o.Names = names
+	if len(o.Names) == 0 {
 		return cmdutil.UsageErrorf(cmd, "either a pod or --selector, and at least one container name are required")
 	}
 	if i := slices.IndexFunc(o.Names, func(name string) bool { return strings.Contains(name, "/") }); i >= 0 {
@@ -125,7 +129,7 @@ func (o *RemoveOptions) Complete(f cmdutil.Factory, cmd *cobra.Command, args []s
 	if o.DryRunStrategy != cmdutil.DryRunNone {
 		o.Wait = false
 	}
-	err := o.completeTarget(f, target)
+	err = o.completeTarget(f, target)
 	if o.IgnoreNotFound && (apierrors.IsNotFound(err) || errors.Is(err, errNoPods)) {
 		o.Pod, o.AllPods = nil, false
 		return nil
