@@ -23,7 +23,6 @@ import (
 
 	v1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
-	"k8s.io/component-helpers/podcontainers"
 	"k8s.io/klog/v2"
 	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
@@ -58,6 +57,9 @@ func (m *manager) stopRemovedContainers(logger klog.Logger, pod *v1.Pod) {
 // startMissingWorkers starts a worker for each probe that needs one. Only some of a container's
 // workers can be missing if it runs again after they exited, or if it reuses the name of a
 // terminating container. The caller must hold m.workerLock.
+//
+// A plain pod keeps the loop of AddPod instead, because the results of its workers cause the syncs
+// that decide when its containers restart.
 func (m *manager) startMissingWorkers(ctx context.Context, pod *v1.Pod) {
 	for _, c := range append(pod.Spec.Containers, getRestartableInitContainers(pod)...) {
 		for probeType, probe := range map[probeType]*v1.Probe{startup: c.StartupProbe, readiness: c.ReadinessProbe, liveness: c.LivenessProbe} {
@@ -74,10 +76,6 @@ func (m *manager) startMissingWorkers(ctx context.Context, pod *v1.Pod) {
 // a failure and exit, and the failure would trigger a pod sync that starts the worker again, in an
 // endless loop.
 func (m *manager) needsWorker(pod *v1.Pod, container *v1.Container, probe *v1.Probe) bool {
-	// A plain pod keeps that loop, whose syncs also decide when its other containers restart.
-	if !podcontainers.IsDynamicallyUpdated(pod) {
-		return true
-	}
 	// Shortly after the kubelet starts, a worker delays its first probe. After a node reboot, the
 	// container may be running again by then.
 	if time.Since(m.start) < time.Duration(probe.PeriodSeconds)*time.Second {

@@ -39,6 +39,7 @@ func probedPod() *v1.Pod {
 	probe := testProbe("true")
 	pod := getTestPod()
 	pod.Spec.RestartPolicy = v1.RestartPolicyAlways
+	pod.Status.Conditions = []v1.PodCondition{{Type: v1.DynamicallyUpdated}}
 	pod.Spec.InitContainers = []v1.Container{{Name: "sidecar", RestartPolicy: new(v1.ContainerRestartPolicyAlways), ReadinessProbe: probe}}
 	pod.Spec.Containers = []v1.Container{
 		{Name: "main", ReadinessProbe: probe},
@@ -106,8 +107,8 @@ func TestCompletedContainerIsNotProbed(t *testing.T) {
 			defer cleanup(t, m)
 			pod := probedPod()
 			pod.Spec.RestartPolicy = tc.restartPolicy
-			if !tc.isPlain {
-				pod.Status.Conditions = []v1.PodCondition{{Type: v1.DynamicallyUpdated}}
+			if tc.isPlain {
+				pod.Status.Conditions = nil
 			}
 			m.start = time.Now()
 			if !tc.hasRebooted {
