@@ -40,6 +40,7 @@ func (m *manager) GetDynamicAllocation(pod *v1.Pod) (*v1.Pod, map[string]int64, 
 	info, _ := m.allocated.GetPodResourceInfo(pod.UID)
 	if info.Dynamic {
 		pod, _ = m.podCache.updatePodFromAllocation(pod, info)
+		pod = withDiscardsOf(pod, m.latestPod(pod))
 	}
 	return pod, info.ContainerGenerations, info.Dynamic
 }
