@@ -236,7 +236,13 @@ func (k *checker) checkCharge(p *podHistory) {
 			}
 		}
 	}
-	check("G9/AllocatedUncharged", "the kubelet has allocated", totalAmounts(p.allocated()))
+	allocated := totalAmounts(p.allocated())
+	// As guarantees.md lists, quota can miss an allocated limit until the pod is dynamic. During a
+	// removal, triage cannot confirm that gap, because the unpatched kubelet has no removals.
+	if p.hasPlainStatus && len(podcontainers.Statuses(p.pod, podcontainers.Removing)) > 0 {
+		allocated[limitsCPU], allocated[limitsMemory] = 0, 0
+	}
+	check("G9/AllocatedUncharged", "the kubelet has allocated", allocated)
 	if !p.inPlainResize {
 		check("G9/RunningUncharged", "the running containers have", p.runningAmounts(cgroup))
 	}
