@@ -146,8 +146,8 @@ func (w *world) serve(ctx context.Context, c *call, effect func() error) (err er
 	c.w = w
 	c.ctx = ctx
 	c.began = time.Now()
-	if a := w.checker.attempts[c.container]; a != nil && c.isStop() {
-		a.hasStopCall = true
+	if a := w.checker.attempts[c.container]; a != nil && c.isStop() && a.stopCalledAt.IsZero() {
+		a.stopCalledAt = c.began
 	}
 	if err := c.err(); err != nil {
 		return err

@@ -179,9 +179,9 @@ type attempt struct {
 	startFailed bool
 	// stopBeganAt is the time of the first preStop or StopContainer call.
 	stopBeganAt time.Time
-	// hasStopCall is true after any such call, even one that came after the exit, or while the runtime
-	// was down. The kubelet cannot tell the latter from a call whose response was lost.
-	hasStopCall bool
+	// stopCalledAt also counts a call that came after the exit, or while the runtime was down. The
+	// kubelet cannot tell the latter from a call whose response was lost.
+	stopCalledAt time.Time
 	// clients counts the attach requests in flight. idleSince is the end of the last request or
 	// postStart hook, or the start of the kubelet.
 	clients   int

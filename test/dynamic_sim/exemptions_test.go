@@ -32,6 +32,7 @@ type exemption string
 var exemptions = []exemption{
 	readyAfterKubeletRestart, unconfirmedResize, exitBeforeStop, failedInspection,
 	interruptedEviction, pendingWhileReinitializing, forceDeletion, sidecarRestart, resizeBeforeStatus,
+	lostStop,
 }
 
 // allows returns true unless the trace disables the exemption.

@@ -37,6 +37,9 @@ const (
 	maxStopDelay = 10 * time.Second
 	// The restart of an unhealthy or updated sidecar does not wait for the regular containers.
 	sidecarRestart exemption = "sidecar-restart"
+	// If the runtime is down when the kubelet stops a regular container, the kubelet does not retry
+	// within the grace period. A sidecar waits for that period, and then stops first.
+	lostStop exemption = "lost-stop"
 )
 
 // checkConcurrency checks G6.
@@ -100,19 +103,23 @@ func (k *checker) checkSidecarOrder(p *podHistory, a *attempt) {
 		if other == nil || s.kind != podutil.Containers {
 			continue
 		}
-		if other.stopBeganAt.IsZero() || time.Until(p.endOfGracePeriod(other)) > graceRounding {
+		began := other.stopBeganAt
+		if began.IsZero() && k.allows(lostStop) {
+			began = other.stopCalledAt
+		}
+		if began.IsZero() || time.Until(p.endOfGracePeriod(other, began)) > graceRounding {
 			k.report(p.name, "Lifecycle/SidecarStoppedFirst", "%s got its stop signal before %s has exited or used its grace period", a.id, other.id)
 		}
 	}
 }
 
-// endOfGracePeriod returns the end of the grace period of an attempt whose stop has begun.
-func (p *podHistory) endOfGracePeriod(a *attempt) time.Time {
+// endOfGracePeriod returns the end of the grace period of an attempt whose stop began at that time.
+func (p *podHistory) endOfGracePeriod(a *attempt, began time.Time) time.Time {
 	grace := p.gracePeriod()
 	if seconds := p.pod.DeletionGracePeriodSeconds; seconds != nil {
 		grace = min(grace, time.Duration(*seconds)*time.Second)
 	}
-	end := a.stopBeganAt.Add(grace)
+	end := began.Add(grace)
 	if !a.killAt.IsZero() && a.killAt.Before(end) {
 		return a.killAt
 	}

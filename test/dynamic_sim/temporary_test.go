@@ -174,7 +174,7 @@ func (k *checker) checkTerminationReason(p *podHistory, a *attempt, reason strin
 	if !a.sigtermAt.IsZero() && !isInterrupted {
 		k.report(p.name, "Temporary/InterruptionHidden", "%s got its stop signal, but has the reason %s", a.id, reason)
 	}
-	if !a.hasStopCall && isInterrupted {
+	if a.stopCalledAt.IsZero() && isInterrupted {
 		k.report(p.name, "Temporary/InterruptedWithoutStop", "%s was never stopped, but has the reason %s", a.id, reason)
 	}
 }
