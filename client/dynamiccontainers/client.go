@@ -91,16 +91,17 @@ type Client struct {
 	ThrottleTimeout time.Duration
 
 	volumes []v1.Volume
-	// NewForConfig sets these fields, which Run needs for attaching and for expiries.
-	config *rest.Config
-	rest   rest.Interface
-	clock  *transport.ServerClock
+	// NewForConfig sets these fields, which Run needs for attaching, expiries and its cleanup.
+	config   *rest.Config
+	rest     rest.Interface
+	clock    *transport.ServerClock
+	discards *discardBatcher
 }
 
 // NewForConfig returns a client for the cluster. Unless the configuration sets QPS, the client does
 // not limit its rate. The configuration's Timeout does not apply to watches and streams.
 func NewForConfig(config *rest.Config) (Client, error) {
-	c := Client{config: transport.ForStreams(config), clock: &transport.ServerClock{}}
+	c := Client{config: transport.ForStreams(config), clock: &transport.ServerClock{}, discards: &discardBatcher{}}
 	config = rest.CopyConfig(c.config)
 	// Each command needs several requests, so the default of 5 per second would delay it.
 	config.QPS = cmp.Or(config.QPS, -1)
