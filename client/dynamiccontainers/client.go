@@ -100,6 +100,9 @@ type Client struct {
 
 // NewForConfig returns a client for the cluster. Unless the configuration sets QPS, the client does
 // not limit its rate. The configuration's Timeout does not apply to watches and streams.
+//
+// Concurrent calls of Run on the client and its copies can share a request, so create a separate
+// client for each identity.
 func NewForConfig(config *rest.Config) (Client, error) {
 	c := Client{config: transport.ForStreams(config), clock: &transport.ServerClock{}, discards: &discardBatcher{}}
 	config = rest.CopyConfig(c.config)

@@ -76,20 +76,28 @@ func TestConcurrentCommandsShareTheirDiscard(t *testing.T) {
 		interval  time.Duration
 		latency   map[string]time.Duration
 		protected string
+		// mounted is the container with a volume of its own.
+		mounted string
 		// wantRequests is sorted. wantLast is the time after which b and c are done.
 		wantRequests []string
 		wantLast     time.Duration
 	}{
-		"one at a time":       {interval: 2 * time.Second, wantRequests: []string{"a", "b", "c"}, wantLast: 5 * time.Second},
-		"overlapping":         {interval: time.Millisecond, wantRequests: []string{"a", "b+c"}, wantLast: 2 * time.Second},
-		"first request hangs": {interval: time.Millisecond, latency: map[string]time.Duration{"a": 20 * time.Second}, wantRequests: []string{"a", "b+c"}, wantLast: time.Millisecond + maxBatchDelay + time.Second},
+		"one at a time":              {interval: 2 * time.Second, wantRequests: []string{"a", "b", "c"}, wantLast: 5 * time.Second},
+		"overlapping":                {interval: time.Millisecond, wantRequests: []string{"a", "b+c"}, wantLast: 2 * time.Second},
+		"first request hangs":        {interval: time.Millisecond, latency: map[string]time.Duration{"a": 20 * time.Second}, wantRequests: []string{"a", "b+c"}, wantLast: time.Millisecond + maxBatchDelay + time.Second},
+		"shared request hangs":       {interval: time.Millisecond, latency: map[string]time.Duration{"b+c": 20 * time.Second}, wantRequests: []string{"a", "b", "b+c", "c"}, wantLast: 2*time.Millisecond + maxBatchWait + time.Second},
+		"one container has a volume": {interval: time.Millisecond, mounted: "c", wantRequests: []string{"a", "b", "c"}, wantLast: 2 * time.Second},
 		// After its own discard is denied, b also tries a plain removal.
 		"one container is protected": {interval: time.Millisecond, protected: "b", wantRequests: []string{"a", "b", "b", "b+c", "c"}, wantLast: 4 * time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				cluster := newFakeCluster(running)
-				pod, err := cluster.client.Add(t.Context(), cluster.pod, v1.Container{Name: "a"}, v1.Container{Name: "b"}, v1.Container{Name: "c"})
+				containers := []v1.Container{{Name: "a"}, {Name: "b"}, {Name: "c"}}
+				if c := FindContainer(containers, tc.mounted); c != nil {
+					c.VolumeMounts = []v1.VolumeMount{{Name: ContainerVolumePrefix + "data"}}
+				}
+				pod, err := cluster.client.Add(t.Context(), cluster.pod, containers...)
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -113,6 +121,9 @@ func TestConcurrentCommandsShareTheirDiscard(t *testing.T) {
 				others.Wait()
 				took := time.Since(began)
 				first.Wait()
+				// A shared request can outlast its members.
+				time.Sleep(time.Minute)
+				synctest.Wait()
 
 				if got := slices.Sorted(slices.Values(pods.requests)); !slices.Equal(got, tc.wantRequests) || took != tc.wantLast {
 					t.Errorf("got the requests %q in %v, want %q in %v", got, took, tc.wantRequests, tc.wantLast)
