@@ -237,8 +237,8 @@ func differsAfterFailedProbe(create step, name string) bool {
 	})
 }
 
-// mayHaveLostProbes returns true if the container has a startup probe, and may have completed in one
-// of the steps. See lost-probes.yaml.
+// mayHaveLostProbes returns true if the container has a startup probe, and may have completed in
+// one of the steps. See lost-probes.yaml.
 func mayHaveLostProbes(create step, steps []step, name string) bool {
 	canLoseProbes := slices.ContainsFunc(create.Containers, func(c containerSpec) bool {
 		canComplete := cmp.Or(v1.RestartPolicy(c.Restart), create.Restart) != v1.RestartPolicyAlways

@@ -1,5 +1,5 @@
-# If the runtime is down when a pod is deleted, a sidecar can stop first. The violation is not always
-# inherited, because a plain pod and a dynamic pod wait for the runtime at different moments.
+# If the runtime is down when a pod is deleted, a sidecar can stop first. The violation is not
+# always inherited, because a plain pod and a dynamic pod wait for the runtime at different moments.
 violation: Lifecycle/SidecarStoppedFirst
 seed: 1799076301217
 upstream: true
