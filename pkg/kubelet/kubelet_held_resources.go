@@ -131,11 +131,10 @@ func (kl *Kubelet) reportHeldLimits(logger klog.Logger, pod *v1.Pod, s *v1.PodSt
 	raise(v1.ResourceMemory, cm.MemoryLimitsFromConfig)
 }
 
-// reportUnappliedLimits raises the limits in the status of a terminating dynamic pod to those of
-// its allocation. Only SyncPod grows the pod cgroup, so the cgroup can have missed the last
-// addition. If a restarted kubelet does not resume an eviction, it can still start that container.
+// reportUnappliedLimits raises the limits in the status to those of the allocation, if quota could
+// otherwise miss them.
 func (kl *Kubelet) reportUnappliedLimits(pod *v1.Pod, podStatus *kubecontainer.PodStatus, s *v1.PodStatus) {
-	if !podStatus.Dynamic || s.Resources == nil || !kl.podWorkers.IsPodTerminationRequested(pod.UID) {
+	if s.Resources == nil || !kl.mayHaveUnappliedLimits(pod, podStatus) {
 		return
 	}
 	for name, allocated := range getEffectiveAllocatedResources(pod).Limits {
@@ -144,6 +143,19 @@ func (kl *Kubelet) reportUnappliedLimits(pod *v1.Pod, podStatus *kubecontainer.P
 			s.Resources.Limits[name] = allocated
 		}
 	}
+}
+
+// mayHaveUnappliedLimits returns true if both the pod cgroup and the spec can have lower limits
+// than the allocation.
+func (kl *Kubelet) mayHaveUnappliedLimits(pod *v1.Pod, podStatus *kubecontainer.PodStatus) bool {
+	if podStatus.Dynamic {
+		// Only SyncPod grows the pod cgroup, so the cgroup can have missed the last addition. If a
+		// restarted kubelet does not resume an eviction, it can still start that container.
+		return kl.podWorkers.IsPodTerminationRequested(pod.UID)
+	}
+	// Until the pod is dynamic, its cgroup does not grow for the resize of a completed container.
+	isUpdatePending := kl.statusManager.IsPodResizeDeferred(pod.UID) || kl.statusManager.IsPodResizeInfeasible(pod.UID)
+	return podcontainers.IsDynamicallyUpdated(pod) && isUpdatePending
 }
 
 // withHeldRequests returns a pod whose requests are the larger of the allocated and held requests.

@@ -179,7 +179,8 @@ type apiClient struct {
 	w *world
 	// connection is done after the kubelet has crashed.
 	connection context.Context
-	// isForWriters is true for the client of the status writers, which serve the marked pods.
+	// isForWriters is true for the client of the status writers, which serve the dynamically
+	// updated pods.
 	isForWriters bool
 }
 

@@ -160,13 +160,13 @@ func (k *checker) isCharged(p *podHistory) bool {
 // observeCharge updates the history of the pod's charge after a write. old is the pod itself after
 // its creation.
 func (k *checker) observeCharge(p *podHistory, old *v1.Pod) {
-	p.isMarked = p.isMarked || podcontainers.IsDynamicallyUpdated(p.pod)
+	p.isDynamicallyUpdated = p.isDynamicallyUpdated || podcontainers.IsDynamicallyUpdated(p.pod)
 	p.largestSpec = p.largestSpec.atLeast(totalAmounts(p.pod))
 	if quotacore.QuotaV1Pod(p.pod, clock.RealClock{}) {
 		p.lastCharge = quotaCharge(p.pod)
 	}
 	isReported := old.Status.ObservedGeneration == old.Generation && !resourcehelper.IsPodResizeDeferred(old)
-	if k.subresource == "resize" && !p.isMarked && !isReported {
+	if k.subresource == "resize" && !p.isDynamicallyUpdated && !isReported {
 		p.overtakingResize = p.pod.Generation
 	}
 	if old.Status.ObservedGeneration == 0 && p.pod.Generation != old.Generation && k.allows(resizeBeforeStatus) {
@@ -183,7 +183,7 @@ func (p *podHistory) observeStatusGaps() {
 		clear(p.lacksLimit[:])
 		p.inPlainResize = false
 		p.hasPlainStatus = false
-		p.hasUnmarkedStatus = false
+		p.hasStatusBeforeUpdate = false
 	}
 	reported := amountsOf(p.pod.Status.Resources)
 	statuses := slices.Concat(p.pod.Status.InitContainerStatuses, p.pod.Status.ContainerStatuses)
@@ -199,8 +199,8 @@ func (p *podHistory) observeStatusGaps() {
 	if !p.isDynamic() {
 		p.hasPlainStatus = true
 	}
-	if !p.isMarked {
-		p.hasUnmarkedStatus = true
+	if !p.isDynamicallyUpdated {
+		p.hasStatusBeforeUpdate = true
 	}
 	_, resizing := podutil.GetPodCondition(&p.pod.Status, v1.PodResizeInProgress)
 	// If a plain pod gets its first pod-level resources while it initializes, no condition shows that.
@@ -215,11 +215,11 @@ func (p *podHistory) observeStatusGaps() {
 // checkCharge checks that the pod is charged for what it can use. It runs after every write to the
 // pod, allocation, start, resize and change of the pod cgroup.
 func (k *checker) checkCharge(p *podHistory) {
-	if p.isDynamic() && !p.isMarked {
-		k.report(p.name, "G9/NotMarked", "the pod is dynamic, but lacks the condition %s", v1.DynamicallyUpdated)
+	if p.isDynamic() && !p.isDynamicallyUpdated {
+		k.report(p.name, "G9/NotDynamicallyUpdated", "the pod is dynamic, but lacks the condition %s", v1.DynamicallyUpdated)
 	}
 	// Kubernetes 1.37 has its own gaps for resizes, which are exceptions of G9.
-	if !k.isCharged(p) || !p.isMarked || p.pod.Status.ObservedGeneration < p.overtakingResize {
+	if !k.isCharged(p) || !p.isDynamicallyUpdated || p.pod.Status.ObservedGeneration < p.overtakingResize {
 		return
 	}
 	cgroup := limitsOfPodCgroup(k.w.cgroups[p.pod.UID])
@@ -236,17 +236,11 @@ func (k *checker) checkCharge(p *podHistory) {
 			}
 		}
 	}
-	allocated := totalAmounts(p.allocated())
-	// As guarantees.md lists, quota can miss an allocated limit until the pod is dynamic. During a
-	// removal, triage cannot confirm that gap, because the unpatched kubelet has no removals.
-	if p.hasPlainStatus && len(podcontainers.Statuses(p.pod, podcontainers.Removing)) > 0 {
-		allocated[limitsCPU], allocated[limitsMemory] = 0, 0
-	}
-	check("G9/AllocatedUncharged", "the kubelet has allocated", allocated)
+	check("G9/AllocatedUncharged", "the kubelet has allocated", totalAmounts(p.allocated()))
 	if !p.inPlainResize {
 		check("G9/RunningUncharged", "the running containers have", p.runningAmounts(cgroup))
 	}
-	if !p.hasUnmarkedStatus {
+	if !p.hasStatusBeforeUpdate {
 		check("G9/CgroupUncharged", "the pod cgroup has", amounts{limitsMemory: cgroup.memoryLimit * mebibyte})
 	}
 }
@@ -280,7 +274,7 @@ func (k *checker) expectCharge(p *podHistory) {
 	}
 }
 
-// expectSettledCharge checks a marked pod whose containers and cgroup match its spec.
+// expectSettledCharge checks a dynamically updated pod whose containers and cgroup match its spec.
 func (k *checker) expectSettledCharge(p *podHistory) {
 	created := &v1.Pod{Spec: p.pod.Spec}
 	if got, want := quotaCharge(p.pod), quotaCharge(created); got != want {

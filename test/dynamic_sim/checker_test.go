@@ -85,17 +85,17 @@ type podHistory struct {
 	specs       map[string]*specHistory
 	volumes     []*volumeHistory
 
-	// isMarked is true once the pod has had the condition DynamicallyUpdated.
-	isMarked bool
+	// isDynamicallyUpdated is true once the pod has had the condition DynamicallyUpdated.
+	isDynamicallyUpdated bool
 	// paid is how much of the pod's spec quota must have admitted.
 	paid amounts
 	// largestSpec has the largest totals of the pod's specs.
 	largestSpec amounts
 	// lastCharge is the pod's charge after the last write at which quota counted the pod.
 	lastCharge amounts
-	// overtakingResize is the last generation that pods/resize wrote before the pod was marked, and
-	// before the kubelet had reported the allocation of an earlier resize. Before the first status,
-	// any update counts.
+	// overtakingResize is the last generation that pods/resize wrote before the pod was dynamically
+	// updated, and before the kubelet had reported the allocation of an earlier resize. Before the
+	// first status, any update counts.
 	overtakingResize int64
 	// lacksLimit is true for each limit that a status has lacked, from the last current status on.
 	lacksLimit [len(amounts{})]bool
@@ -103,8 +103,8 @@ type podHistory struct {
 	inPlainResize bool
 	// hasPlainStatus is true while the status is from before the pod was dynamic.
 	hasPlainStatus bool
-	// hasUnmarkedStatus is true while the status is from before the pod was marked.
-	hasUnmarkedStatus bool
+	// hasStatusBeforeUpdate is true while the status is from before the pod was dynamically updated.
+	hasStatusBeforeUpdate bool
 	// dynamicAt is when the kubelet first allocated an addition or a removal.
 	dynamicAt     time.Time
 	deletedAt     time.Time
@@ -489,7 +489,7 @@ func (k *checker) podChanged(name string, pod *v1.Pod) {
 		p.versions = []*v1.Pod{pod}
 		k.pods[name] = p
 		if k.w.trace.AsDynamic {
-			p.isMarked = true
+			p.isDynamicallyUpdated = true
 			p.dynamicAt = time.Now()
 		}
 	}

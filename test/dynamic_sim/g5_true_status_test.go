@@ -212,7 +212,7 @@ func (k *checker) expectPodState(p *podHistory, specs []*specHistory) {
 	if cgroup := k.w.cgroups[p.pod.UID]; cgroup != nil && claimsResized {
 		if current, desired := limitsOfPodCgroup(cgroup), limitsOfPodCgroup(newPodCgroup(p.allocated())); current != desired {
 			k.expect(p, "G5/PodCgroupMismatch", fmt.Sprintf("the pod cgroup to change from %v to %v", current, desired), promptBound)
-		} else if p.isMarked && !slices.ContainsFunc(specs, hasUnconfirmedResize) {
+		} else if p.isDynamicallyUpdated && !slices.ContainsFunc(specs, hasUnconfirmedResize) {
 			k.expectSettledCharge(p)
 		}
 	}

@@ -206,8 +206,9 @@ func (k *checker) awaitsStart(p *podHistory, s *specHistory) bool {
 // a container may restart regardless of its policy. The kubelet cannot tell whether the container
 // exited just before the stop.
 func (k *checker) awaitsRestart(p *podHistory, s *specHistory) bool {
-	// The kubelet can treat a marked pod as dynamic, even if it has never allocated the addition.
-	if !p.isMarked || s.removed {
+	// The kubelet can treat a dynamically updated pod as dynamic, even if it has never allocated
+	// the addition.
+	if !p.isDynamicallyUpdated || s.removed {
 		return false
 	}
 	last := s.last()

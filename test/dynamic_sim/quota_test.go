@@ -239,7 +239,7 @@ func (q *namespaceQuota) isExceededBy(total amounts) bool {
 	return total[requestsMemory] > q.hard[requestsMemory] || total[limitsMemory] > q.hard[limitsMemory]
 }
 
-// specGrowth returns what an update of a marked pod must pay.
+// specGrowth returns what an update of a dynamically updated pod must pay.
 func specGrowth(old, pod *v1.Pod) amounts {
 	return totalAmounts(pod).above(totalAmounts(old))
 }
@@ -251,7 +251,7 @@ func plainCharge(pod *v1.Pod) amounts {
 
 // observePayment updates p.paid and k.unreleased after a write to an existing pod.
 func (k *checker) observePayment(p *podHistory, old *v1.Pod) {
-	if p.isMarked {
+	if p.isDynamicallyUpdated {
 		p.paid = p.paid.plus(specGrowth(old, p.pod)).atMost(totalAmounts(p.pod))
 		return
 	}
@@ -265,7 +265,7 @@ func (k *checker) observePayment(p *podHistory, old *v1.Pod) {
 }
 
 // checkSpecsFit checks that the specs fit the quota, apart from what a pod has gained from the gaps
-// of Kubernetes 1.37 before it was marked.
+// of Kubernetes 1.37 before it was dynamically updated.
 func (k *checker) checkSpecsFit(p *podHistory) {
 	if k.w.quota == nil {
 		return
@@ -293,7 +293,7 @@ func (k *checker) maxUsage() amounts {
 	return total
 }
 
-// checkDenial checks an update of a marked pod that quota has denied.
+// checkDenial checks an update of a dynamically updated pod that quota has denied.
 func (k *checker) checkDenial(name string, growth amounts, err error) {
 	// The denial has no reason of its own.
 	if !strings.Contains(err.Error(), "exceeded quota") {

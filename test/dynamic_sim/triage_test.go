@@ -68,7 +68,7 @@ func (s *simulator) isInherited(t trace, v violation) bool {
 		return false
 	}
 	plain := t.withoutFeature()
-	// The rules of G9 apply only to marked pods.
+	// The rules of G9 apply only to dynamically updated pods.
 	plain.AsDynamic = slices.Contains(listedQuotaGaps, v.Rule)
 	for i := range runsPerTrace {
 		upstream := s.upstream.run(plain, options{Baseline: true, Jitter: i})

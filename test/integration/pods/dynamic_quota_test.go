@@ -185,14 +185,14 @@ func TestDynamicQuotaOfRacingUpdate(t *testing.T) {
 	// Each pod requests 20m, and each update adds 30m.
 	const addition, resize = "w", "a"
 	for name, tc := range map[string]struct {
-		subresource, container       string
-		isMarked, hasResourceVersion bool
-		hard, wantUsed               string
+		subresource, container                   string
+		isDynamicallyUpdated, hasResourceVersion bool
+		hard, wantUsed                           string
 	}{
 		"retried-addition":         {subresource: "dynamic", container: addition, hard: "50m", wantUsed: "50m"},
-		"retried-resize":           {subresource: "resize", container: resize, isMarked: true, hard: "50m", wantUsed: "50m"},
+		"retried-resize":           {subresource: "resize", container: resize, isDynamicallyUpdated: true, hard: "50m", wantUsed: "50m"},
 		"conflicting-addition":     {subresource: "dynamic", container: addition, hasResourceVersion: true, hard: "50m", wantUsed: "20m"},
-		"conflicting-resize":       {subresource: "resize", container: resize, isMarked: true, hasResourceVersion: true, hard: "50m", wantUsed: "20m"},
+		"conflicting-resize":       {subresource: "resize", container: resize, isDynamicallyUpdated: true, hasResourceVersion: true, hard: "50m", wantUsed: "20m"},
 		"retried-plain-resize":     {subresource: "resize", container: resize, hard: "1", wantUsed: "110m"},
 		"conflicting-plain-resize": {subresource: "resize", container: resize, hasResourceVersion: true, hard: "1", wantUsed: "50m"},
 	} {
@@ -200,7 +200,7 @@ func TestDynamicQuotaOfRacingUpdate(t *testing.T) {
 			ns := framework.CreateNamespaceOrDie(client, name, t)
 			quota := newCPUQuota(t, client, ns.Name, tc.hard)
 			pod := createPodWithCPU(t, client, ns.Name, "0", "20m")
-			if tc.isMarked {
+			if tc.isDynamicallyUpdated {
 				var err error
 				pod, err = patchPod(t, client, pod, cpuPatch("first", "0"), metav1.PatchOptions{}, "dynamic")
 				require.NoError(t, err)

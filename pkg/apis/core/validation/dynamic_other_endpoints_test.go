@@ -80,9 +80,9 @@ func TestAdviceNamesRemovedContainers(t *testing.T) {
 // An ephemeral container must not reuse the name of a removed container that may still be running.
 func TestAddedEphemeralContainerNames(t *testing.T) {
 	for name, tc := range map[string]struct {
-		isMarked bool
-		name     string
-		want     []string
+		isDynamicallyUpdated bool
+		name                 string
+		want                 []string
 	}{
 		"an unused name":                      {true, "debugger", nil},
 		"the name of a removed container":     {true, "gone", []string{"spec.ephemeralContainers[0].name"}},
@@ -90,7 +90,7 @@ func TestAddedEphemeralContainerNames(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			featurestesting.SetDynamicContainersDuringTest(t, true)
-			oldPod := runningPod(dynamicallyUpdated(tc.isMarked))
+			oldPod := runningPod(dynamicallyUpdated(tc.isDynamicallyUpdated))
 			oldPod.Status.ContainerStatuses = append(oldPod.Status.ContainerStatuses, core.ContainerStatus{Name: "gone"})
 			newPod := oldPod.DeepCopy()
 			ctr := debugger("")
@@ -114,15 +114,15 @@ func TestAddedEphemeralContainerNames(t *testing.T) {
 
 // A removed container that never reported its resources must not block resizing other containers.
 func TestResizeWhileRemovedContainerRuns(t *testing.T) {
-	for name, isMarked := range map[string]bool{"marked pod": true, "plain pod": false} {
+	for name, isDynamicallyUpdated := range map[string]bool{"dynamically updated pod": true, "plain pod": false} {
 		t.Run(name, func(t *testing.T) {
 			featurestesting.SetDynamicContainersDuringTest(t, true)
-			oldPod := runningPod(dynamicallyUpdated(isMarked), change("main", requests("cpu=1")), withTerminatingContainer)
+			oldPod := runningPod(dynamicallyUpdated(isDynamicallyUpdated), change("main", requests("cpu=1")), withTerminatingContainer)
 			oldPod.Status.QOSClass = core.PodQOSBurstable
 			newPod := oldPod.DeepCopy()
 			change("main", requests("cpu=2"))(newPod)
 			errs := ValidatePodResize(newPod, oldPod, PodValidationOptions{})
-			if isValid := len(errs) == 0; isValid != isMarked {
+			if isValid := len(errs) == 0; isValid != isDynamicallyUpdated {
 				t.Errorf("unexpected errors: %v", errs)
 			}
 		})

@@ -57,9 +57,9 @@ func TestValidatePodStatusUpdateOfRemovedContainers(t *testing.T) {
 		opts       options
 		old, new   statuses
 		conditions []core.PodCondition
-		// wantMarked and wantPlain are the expected error prefixes with and without the condition
+		// wantUpdated and wantPlain are the expected error prefixes with and without the condition
 		// DynamicallyUpdated.
-		wantMarked, wantPlain []string
+		wantUpdated, wantPlain []string
 	}{
 		"a removed container restarts under its own restart policy": {
 			opts:      withOrWithoutRules,
@@ -85,11 +85,11 @@ func TestValidatePodStatusUpdateOfRemovedContainers(t *testing.T) {
 			wantPlain: firstIsForbidden,
 		},
 		"a container that is in the spec may not be restarted": {
-			opts:       withOrWithoutRules,
-			old:        statuses{terminated("main")},
-			new:        statuses{running("main")},
-			wantMarked: firstIsForbidden,
-			wantPlain:  firstIsForbidden,
+			opts:        withOrWithoutRules,
+			old:         statuses{terminated("main")},
+			new:         statuses{running("main")},
+			wantUpdated: firstIsForbidden,
+			wantPlain:   firstIsForbidden,
 		},
 		"all containers restart because of the rule of a removed container": {
 			opts:      restartAll,
@@ -105,19 +105,19 @@ func TestValidatePodStatusUpdateOfRemovedContainers(t *testing.T) {
 			wantPlain:  firstIsForbidden,
 		},
 		"no container was removed": {
-			opts:       restartAll,
-			old:        statuses{terminated("main"), running("side")},
-			new:        statuses{running("main"), running("side")},
-			wantMarked: firstIsForbidden,
-			wantPlain:  firstIsForbidden,
+			opts:        restartAll,
+			old:         statuses{terminated("main"), running("side")},
+			new:         statuses{running("main"), running("side")},
+			wantUpdated: firstIsForbidden,
+			wantPlain:   firstIsForbidden,
 		},
 	} {
 		for optsName, opts := range tc.opts {
-			for isMarked, want := range map[bool][]string{true: tc.wantMarked, false: tc.wantPlain} {
-				t.Run(fmt.Sprintf("%s%s, marked %v", name, optsName, isMarked), func(t *testing.T) {
+			for isDynamicallyUpdated, want := range map[bool][]string{true: tc.wantUpdated, false: tc.wantPlain} {
+				t.Run(fmt.Sprintf("%s%s, dynamically updated %v", name, optsName, isDynamicallyUpdated), func(t *testing.T) {
 					// Only the condition decides.
-					featurestesting.SetDynamicContainersDuringTest(t, !isMarked)
-					oldPod := runningPod(podtest.SetRestartPolicy(core.RestartPolicyNever), dynamicallyUpdated(isMarked))
+					featurestesting.SetDynamicContainersDuringTest(t, !isDynamicallyUpdated)
+					oldPod := runningPod(podtest.SetRestartPolicy(core.RestartPolicyNever), dynamicallyUpdated(isDynamicallyUpdated))
 					oldPod.Status.Conditions = append(oldPod.Status.Conditions, tc.conditions...)
 					newPod := oldPod.DeepCopy()
 					oldPod.Status.ContainerStatuses = tc.old

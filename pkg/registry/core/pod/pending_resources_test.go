@@ -53,18 +53,18 @@ func TestPendingResources(t *testing.T) {
 
 	// Generation 2 has 5 CPUs, and generation 3 lowers the last container to 1.
 	for name, tc := range map[string]struct {
-		strategy   rest.RESTUpdateStrategy
-		containers []api.Container
-		isMarked   bool
-		infeasible bool
-		want       string
+		strategy             rest.RESTUpdateStrategy
+		containers           []api.Container
+		isDynamicallyUpdated bool
+		infeasible           bool
+		want                 string
 	}{
-		"addition and pods/dynamic":  {DynamicStrategy, added, true, false, "5"},
-		"addition and pods/resize":   {ResizeStrategy, added, true, false, "5"},
-		"resize and pods/dynamic":    {DynamicStrategy, resized, false, false, "5"},
-		"resize and pods/resize":     {ResizeStrategy, resized, false, false, "1"},
-		"marked pod and pods/resize": {ResizeStrategy, resized, true, false, "5"},
-		"infeasible addition":        {DynamicStrategy, added, true, true, "1"},
+		"addition and pods/dynamic":               {DynamicStrategy, added, true, false, "5"},
+		"addition and pods/resize":                {ResizeStrategy, added, true, false, "5"},
+		"resize and pods/dynamic":                 {DynamicStrategy, resized, false, false, "5"},
+		"resize and pods/resize":                  {ResizeStrategy, resized, false, false, "1"},
+		"dynamically updated pod and pods/resize": {ResizeStrategy, resized, true, false, "5"},
+		"infeasible addition":                     {DynamicStrategy, added, true, true, "1"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			old := &api.Pod{Spec: api.PodSpec{Containers: tc.containers}, Status: status(1)}
@@ -72,7 +72,7 @@ func TestPendingResources(t *testing.T) {
 			if tc.infeasible {
 				old.Status.Conditions = []api.PodCondition{{Type: api.PodResizePending, Reason: v1.PodReasonInfeasible, ObservedGeneration: 2}}
 			}
-			if tc.isMarked {
+			if tc.isDynamicallyUpdated {
 				prependCondition(old, api.PodCondition{Type: api.DynamicallyUpdated})
 			}
 			pod := old.DeepCopy()

@@ -1,5 +1,5 @@
-# The first removal is infeasible, so the Pod never becomes dynamic, and quota misses the raised
-# limit of the completed c6. The limit of the Pod cgroup must still be charged.
+# The first removal is infeasible, so the Pod never becomes dynamic. Neither the spec nor the Pod
+# cgroup has both the limit of c5 and the raised limit of the completed c6.
 violation: G9/AllocatedUncharged
 seed: 77235501362
 steps:

@@ -236,9 +236,9 @@ func TestPeakResources(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			for isMarked, want := range map[bool]string{true: tc.want, false: cmp.Or(tc.wantUpstream, settled)} {
+			for isDynamicallyUpdated, want := range map[bool]string{true: tc.want, false: cmp.Or(tc.wantUpstream, settled)} {
 				// Only the condition decides.
-				featurestesting.SetDynamicContainersDuringTest(t, !isMarked)
+				featurestesting.SetDynamicContainersDuringTest(t, !isDynamicallyUpdated)
 				pod := &corev1.Pod{
 					Spec: corev1.PodSpec{Containers: []corev1.Container{{Name: "a", Resources: *resources("255m", "32Mi")}}},
 					Status: corev1.PodStatus{
@@ -248,14 +248,14 @@ func TestPeakResources(t *testing.T) {
 					},
 				}
 				tc.change(pod)
-				if isMarked {
+				if isDynamicallyUpdated {
 					pod.Status.Conditions = append(pod.Status.Conditions, corev1.PodCondition{Type: corev1.DynamicallyUpdated})
 				}
 				usage, err := PodUsageFunc(pod, clock.RealClock{})
 				used := func(name corev1.ResourceName) *resource.Quantity { return usage.Name(name, resource.DecimalSI) }
 				got := fmt.Sprintf("requests %v %v, limits %v %v", used("requests.cpu"), used("requests.memory"), used("limits.cpu"), used("limits.memory"))
 				if err != nil || got != want {
-					t.Errorf("marked=%t: got %s and error %v, want %s", isMarked, got, err, want)
+					t.Errorf("dynamicallyUpdated=%t: got %s and error %v, want %s", isDynamicallyUpdated, got, err, want)
 				}
 			}
 		})

@@ -1,4 +1,5 @@
-# Kubernetes 1.37 has this gap too, but guarantees.md does not allow it in a marked pod.
+# Kubernetes 1.37 has this gap too, but guarantees.md does not allow it in a dynamically updated
+# pod.
 violation: G9/CgroupUncharged
 seed: 1
 asDynamic: true
