@@ -196,7 +196,22 @@ func (k *checker) expectRestart(p *podHistory, a *attempt) {
 	if k.mayWaitForOrder(p, a.spec) || (isOnlyResize && k.mayDelayResize(p, a)) {
 		return
 	}
+	// Use the rule of a plain pod, so that triage can compare the result with the unpatched kubelet.
+	if p.mayHaveLostProbes(a) && !a.isStale(p.allocated(), a.spec.Container) {
+		k.expectEventually(p, "Progress/UpdateLate", "the restart of "+a.id)
+		return
+	}
 	k.expectOf(p, a.spec, "G2/StopLate", "the restart of "+a.id, 2*probePeriod+p.stopDelay())
+}
+
+// mayHaveLostProbes returns true if an original container with a startup probe runs again after it
+// completed, and the kubelet has seen no failed liveness probe. See lost-probes.yaml.
+func (p *podHistory) mayHaveLostProbes(a *attempt) bool {
+	s := a.spec
+	if !s.isOriginal() || s.StartupProbe == nil || a.livenessIsCached {
+		return false
+	}
+	return slices.ContainsFunc(s.attempts, func(earlier *attempt) bool { return earlier != a && !p.restarts(s, earlier.exitCode) })
 }
 
 // lostRestart returns true if the kubelet stopped the container for an update, and nothing could

@@ -179,11 +179,7 @@ func (g *generator) neighborStep(create step, isLast bool) step {
 	}
 	s := step{Op: oneOf(g, ops...), Pod: create.Pod}
 	// Repeated restarts of one container show its backoff.
-	name := oneOf(g, originals[0], oneOf(g, originals...))
-	if s.Op == "failProbe" && mayHaveLostProbes(create, g.trace.Steps, name) {
-		s.Op = "exit"
-	}
-	switch s.Op {
+	switch name := oneOf(g, originals[0], oneOf(g, originals...)); s.Op {
 	case "failProbe":
 		s.Names = []string{name}
 		s.Call = oneOf(g, liveness, liveness, liveness, readiness)
@@ -234,19 +230,6 @@ func differsInDelayedRestart(create step, name string) bool {
 func differsAfterFailedProbe(create step, name string) bool {
 	return create.Restart == v1.RestartPolicyNever && slices.ContainsFunc(create.Containers, func(c containerSpec) bool {
 		return c.Name == name && c.RuleOnAnyFailure
-	})
-}
-
-// mayHaveLostProbes returns true if the container has a startup probe, and may have completed in
-// one of the steps. See lost-probes.yaml.
-func mayHaveLostProbes(create step, steps []step, name string) bool {
-	canLoseProbes := slices.ContainsFunc(create.Containers, func(c containerSpec) bool {
-		canComplete := cmp.Or(v1.RestartPolicy(c.Restart), create.Restart) != v1.RestartPolicyAlways
-		return c.Name == name && canComplete && slices.Contains(c.Probes, startup)
-	})
-	return canLoseProbes && slices.ContainsFunc(steps, func(s step) bool {
-		endsSandbox := slices.Contains([]string{"killSandbox", "stopSandbox", "reboot"}, s.Op)
-		return endsSandbox || (s.Op == "exit" && slices.Contains(s.Names, name))
 	})
 }
 

@@ -17,7 +17,6 @@ limitations under the License.
 package prober
 
 import (
-	"context"
 	"slices"
 	"time"
 
@@ -52,41 +51,6 @@ func (m *manager) stopRemovedContainers(logger klog.Logger, pod *v1.Pod) {
 		// a new container with the same name.
 		delete(m.workers, key)
 	}
-}
-
-// startMissingWorkers starts a worker for each probe that needs one. Only some of a container's
-// workers can be missing if it runs again after they exited, or if it reuses the name of a
-// terminating container. The caller must hold m.workerLock.
-//
-// A plain pod keeps the loop of AddPod instead, because the results of its workers cause the syncs
-// that decide when its containers restart.
-func (m *manager) startMissingWorkers(ctx context.Context, pod *v1.Pod) {
-	for _, c := range append(pod.Spec.Containers, getRestartableInitContainers(pod)...) {
-		for probeType, probe := range map[probeType]*v1.Probe{startup: c.StartupProbe, readiness: c.ReadinessProbe, liveness: c.LivenessProbe} {
-			key := probeKey{pod.UID, c.Name, probeType}
-			if m.workers[key] == nil && probe != nil && m.needsWorker(pod, &c, probe) {
-				m.workers[key] = newWorker(m, probeType, pod, c)
-				go m.workers[key].run(ctx)
-			}
-		}
-	}
-}
-
-// needsWorker returns false if the container has exited and will not restart. A worker would report
-// a failure and exit, and the failure would trigger a pod sync that starts the worker again, in an
-// endless loop.
-func (m *manager) needsWorker(pod *v1.Pod, container *v1.Container, probe *v1.Probe) bool {
-	// Shortly after the kubelet starts, a worker delays its first probe. After a node reboot, the
-	// container may be running again by then.
-	if time.Since(m.start) < time.Duration(probe.PeriodSeconds)*time.Second {
-		return true
-	}
-	podStatus, _ := m.statusManager.GetPodStatus(pod.UID)
-	status, ok := podutil.GetContainerStatus(podStatus.ContainerStatuses, container.Name)
-	if !ok || status.State.Terminated == nil {
-		return true
-	}
-	return podutil.ContainerShouldRestart(*container, pod.Spec, status.State.Terminated.ExitCode)
 }
 
 // delayFirstProbe sleeps. If the worker is stopped in the meantime, it removes the worker and

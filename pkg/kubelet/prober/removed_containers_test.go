@@ -56,6 +56,7 @@ func TestProbesOfRemovedContainersStop(t *testing.T) {
 	featurestesting.SetDynamicContainersDuringTest(t, true)
 	tCtx := ktesting.Init(t)
 	m := newTestManager()
+	WithAllocations(m, addedContainers{"w": 2})
 	defer cleanup(t, m)
 	pod := probedPod()
 	other := pod.DeepCopy()
@@ -83,47 +84,6 @@ func TestProbesOfRemovedContainersStop(t *testing.T) {
 	m.AddPod(tCtx, pod)
 	if err := expectProbes(m, rest); err != nil {
 		t.Errorf("after the removed container terminated: %v", err)
-	}
-}
-
-func TestCompletedContainerIsNotProbed(t *testing.T) {
-	for name, tc := range map[string]struct {
-		restartPolicy v1.RestartPolicy
-		state         v1.ContainerState
-		hasRebooted   bool
-		isPlain       bool
-		isProbed      bool
-	}{
-		"completed":                    {restartPolicy: v1.RestartPolicyNever, state: v1.ContainerState{Terminated: &v1.ContainerStateTerminated{}}},
-		"may run again after a reboot": {restartPolicy: v1.RestartPolicyNever, state: v1.ContainerState{Terminated: &v1.ContainerStateTerminated{}}, hasRebooted: true, isProbed: true},
-		"completed in a plain pod":     {restartPolicy: v1.RestartPolicyNever, state: v1.ContainerState{Terminated: &v1.ContainerStateTerminated{}}, isPlain: true, isProbed: true},
-		"will be restarted":            {restartPolicy: v1.RestartPolicyAlways, state: v1.ContainerState{Terminated: &v1.ContainerStateTerminated{}}, isProbed: true},
-		"running":                      {restartPolicy: v1.RestartPolicyNever, state: v1.ContainerState{Running: &v1.ContainerStateRunning{}}, isProbed: true},
-	} {
-		t.Run(name, func(t *testing.T) {
-			featurestesting.SetDynamicContainersDuringTest(t, true)
-			tCtx := ktesting.Init(t)
-			m := newTestManager()
-			defer cleanup(t, m)
-			pod := probedPod()
-			pod.Spec.RestartPolicy = tc.restartPolicy
-			if tc.isPlain {
-				pod.Status.Conditions = nil
-			}
-			m.start = time.Now()
-			if !tc.hasRebooted {
-				m.start = m.start.Add(-time.Hour)
-			}
-			m.statusManager.SetPodStatus(tCtx.Logger(), pod, statusOf(tc.state))
-			m.AddPod(tCtx, pod)
-			want := []probeKey{{testPodUID, "sidecar", readiness}, {testPodUID, "main", readiness}}
-			if tc.isProbed {
-				want = append(want, probeKey{testPodUID, "w", readiness}, probeKey{testPodUID, "w", liveness}, probeKey{testPodUID, "w", startup})
-			}
-			if err := expectProbes(m, want); err != nil {
-				t.Error(err)
-			}
-		})
 	}
 }
 
