@@ -38,7 +38,7 @@ const namePrefix = "run-"
 // The container is temporary, so it affects neither the pod's readiness nor its outcome. Before Run
 // returns, it removes the container and discards its status. If the container can still be running,
 // Run also waits until it has terminated. If your process is killed, the kubelet stops a command
-// with exact streams, and any other expires.
+// whose output the node does not log, and any other expires.
 //
 // The node does not log exact streams. If it logs the output, and that passes a quarter of the
 // pod's ephemeral-storage limit, Run warns once, because the kubelet evicts a pod above its limit.
