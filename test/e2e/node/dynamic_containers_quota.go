@@ -83,11 +83,11 @@ var _ = SIGDescribe("Dynamic Containers with a ResourceQuota", framework.WithFea
 		var pods []*v1.Pod
 		for i := range 3 {
 			pods = append(pods, dynamicPod())
-			pods[i].Spec.Containers = []v1.Container{containerWithMemory("main", "1Mi", "16Mi")}
+			pods[i].Spec.Containers = []v1.Container{containerWithMemory("main", "1Mi", "64Mi")}
 			pods[i].Spec.Containers[0].Resources.Requests = cpuAndMemory("10m", "1Mi")
 		}
 		pods = e2epod.NewPodClient(f).CreateBatch(ctx, pods)
-		createQuota(ctx, f, "memory", v1.ResourceList{v1.ResourceLimitsMemory: resource.MustParse("48Mi")})
+		createQuota(ctx, f, "memory", v1.ResourceList{v1.ResourceLimitsMemory: resource.MustParse("192Mi")})
 		createQuota(ctx, f, "cpu", v1.ResourceList{v1.ResourceRequestsCPU: resource.MustParse("100")})
 		config := f.ClientConfig()
 		// A rate limit would keep the requests from forming batches in admission.
