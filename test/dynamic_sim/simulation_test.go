@@ -163,7 +163,7 @@ func search(t *testing.T) map[string]*finding {
 				trace := generate(seed)
 				r := s.run(trace, options{})
 				for _, v := range r.Violations {
-					record(seed, v, s.isInherited(trace, v))
+					record(seed, v, s.isInherited(trace, r, v))
 				}
 				mu.Lock()
 				operations += r.Operations

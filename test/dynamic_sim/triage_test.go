@@ -63,11 +63,12 @@ func (p *podHistory) mayBeInherited(rule, message string) bool {
 }
 
 // isInherited returns true if the same pod violates the same rule on the unpatched kubelet.
-func (s *simulator) isInherited(t trace, v violation) bool {
+// r is the result that has the violation.
+func (s *simulator) isInherited(t trace, r result, v violation) bool {
 	if !v.MayBeInherited || *upstreamBinary == "" {
 		return false
 	}
-	plain := t.withoutFeature()
+	plain := t.withoutFeature(r.Rejected)
 	// The rules of G9 apply only to dynamically updated pods.
 	plain.AsDynamic = slices.Contains(listedQuotaGaps, v.Rule)
 	for i := range runsPerTrace {
@@ -82,19 +83,24 @@ func (s *simulator) isInherited(t trace, v violation) bool {
 // counts returns true if a run of the trace has a violation of the rule and the kind that is not
 // inherited.
 func (s *simulator) counts(t trace, rule, kind string) bool {
-	return slices.ContainsFunc(s.run(t, options{StopAt: rule}).Violations, func(v violation) bool {
-		return v.Rule == rule && v.Kind == kind && !s.isInherited(t, v)
+	r := s.run(t, options{StopAt: rule})
+	return slices.ContainsFunc(r.Violations, func(v violation) bool {
+		return v.Rule == rule && v.Kind == kind && !s.isInherited(t, r, v)
 	})
 }
 
 // withoutFeature returns the trace for the unpatched kubelet. Of an update through pods/dynamic,
 // only the resize remains.
-func (t trace) withoutFeature() trace {
+func (t trace) withoutFeature(rejected []int) trace {
 	plain := t.clone()
 	plain.GateDisabled = true
 	// The baseline of a neighbor trace omits the additions and removals, but not their pauses.
 	if t.Neighbors {
 		return plain
+	}
+	// A rejected step had no effect, but the API server might accept its resize alone.
+	for _, i := range slices.Backward(rejected) {
+		plain.Steps = slices.Delete(plain.Steps, i, i+1)
 	}
 	plain.Steps = slices.DeleteFunc(plain.Steps, func(s step) bool { return slices.Contains([]string{"fill", "revert", "discard"}, s.Op) })
 	for i, s := range plain.Steps {

@@ -102,7 +102,10 @@ type result struct {
 	Violations []violation
 	// Operations counts the user operations that the API server accepted.
 	Operations int
-	Timeline   []event
+	// Rejected has the indexes of the steps that the API server rejected, unless the trace is a
+	// comparison.
+	Rejected []int
+	Timeline []event
 	// Outcomes has the outcome of each step and of the final deletion, if the trace is differential.
 	Outcomes []outcome
 	// Neighbors has the observations after each compared step of a neighbor trace, by the name
@@ -206,7 +209,7 @@ func (w *world) run() result {
 	defer w.meter.close()
 	w.checker.checkPeriodically()
 
-	for _, s := range w.trace.Steps {
+	for i, s := range w.trace.Steps {
 		if w.isDone() {
 			break
 		}
@@ -221,7 +224,9 @@ func (w *world) run() result {
 		case w.trace.Differential:
 			w.runComparedStep(func() { w.apply(s) })
 		default:
-			w.apply(s)
+			if rejected := w.apply(s); rejected {
+				w.result.Rejected = append(w.result.Rejected, i)
+			}
 		}
 	}
 	if w.trace.Differential {
@@ -248,24 +253,25 @@ func (w *world) deletePods() {
 	}
 }
 
-func (w *world) apply(s step) {
+// apply runs a step, and returns true if the API server rejected it.
+func (w *world) apply(s step) (rejected bool) {
 	w.checker.observeAllocations()
 	if s.Pod != "" && s.Op != "create" && w.checker.pods[s.Pod] == nil {
 		w.log("", "skipped", "%v: the pod was never created", s)
-		return
+		return false
 	}
 	if w.hasG1Exceptions() && s.Op == "resize" && podutil.IsPodTerminal(w.checker.pods[s.Pod].pod) {
 		w.log(s.Pod, "skipped", "%v: KEP-5972 forbids allocations in a terminal pod", s)
-		return
+		return false
 	}
 	if w.hasG1Exceptions() && s.Op == "setImage" && w.checker.pods[s.Pod].resizePending() != nil {
 		w.log(s.Pod, "skipped", "%v: with KEP-5972, an image update waits for the pending resize", s)
-		return
+		return false
 	}
 	if event := nodeEvents[s.Op]; event != nil {
 		w.log(s.Pod, "node", "%v", s)
 		event(w, s)
-		return
+		return false
 	}
 	w.log(s.Pod, "user", "%v", s)
 	err := userOperations[s.Op](w, s)
@@ -277,9 +283,11 @@ func (w *world) apply(s step) {
 		w.log(s.Pod, "skipped", "%v", err)
 	case err != nil:
 		w.log(s.Pod, "api", "rejected: %v", err)
+		return true
 	default:
 		w.result.Operations++
 	}
+	return false
 }
 
 // waitFor waits until the condition is true, or until every deadline must have passed.
