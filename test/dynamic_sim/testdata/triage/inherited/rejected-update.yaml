@@ -1,6 +1,7 @@
-# The status of an evicted plain pod omits the requests from before a stuck resize. The swap is
-# rejected, because the pod is Pending. If the unpatched kubelet got its resize, c2 would restart
-# with less memory, and the violation would not occur there.
+# The status of an evicted pod omits the requests from before a stuck resize. The revert makes the
+# pod dynamically updated, so G9 applies, but not dynamic. The swap is rejected, because the pod is
+# Pending. If the unpatched kubelet got the swap's resize, c2 would restart with less memory, and
+# the violation would not occur there.
 violation: G9/RunningUnchargedByScheduler
 seed: 1799518800374
 steps:
