@@ -34,7 +34,7 @@ if [[ $# != 0 && $1 != -* ]]; then
   exit
 fi
 status=0
-gotest::run integration ./test/integration/pods "$@" || status=$?
+gotest::run integration ./test/integration/{backports,pods} "$@" || status=$?
 # Skip upstream's tests in these packages, which take many minutes.
 GOFLAGS+=" -run=DynamicContainers|RemovedContainers" gotest::run integration-controllers \
   ./test/integration/endpointslice ./test/integration/job "$@" || status=$?
