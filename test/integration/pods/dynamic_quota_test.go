@@ -134,6 +134,36 @@ func startQuota(t *testing.T, client clientset.Interface, namespace, hard string
 	return newCPUQuota(t, client, namespace, hard).waitForUsed
 }
 
+// Under a quota for memory limits, only a pod-level memory limit replaces that of an added container.
+func TestDynamicQuotaWithPodLevelResources(t *testing.T) {
+	client, _ := startDynamicServer(t, true)
+	ns := framework.CreateNamespaceOrDie(client, "pod-level", t)
+	defer framework.DeleteNamespaceOrDie(client, ns, t)
+	startQuotaController(t, client, informers.NewSharedInformerFactory(client, 0))
+	quota := newQuota(t, client, ns.Name, v1.ResourceLimitsMemory, "1Gi")
+	pod := createPodWithStatus(t, client, ns.Name, dynamicNode, func(pod *v1.Pod) {
+		for i := range pod.Spec.Containers {
+			pod.Spec.Containers[i].Resources.Limits = v1.ResourceList{v1.ResourceMemory: resource.MustParse("100Mi")}
+		}
+	}, withReportedResources)
+	quota.waitForUsed("200Mi")
+	addWith := func(podResources string) error {
+		_, err := patchPod(t, client, pod, `{"spec":{"resources":`+podResources+`,"containers":[{"name":"w","image":"image"}]}}`, dryRun, "dynamic")
+		return err
+	}
+	const denial = "must specify limits.memory for: w"
+	waitFor(t, func() error {
+		if err := addWith("null"); err == nil || !strings.Contains(err.Error(), denial) {
+			return fmt.Errorf("the quota is not enforced yet: got the error %v", err)
+		}
+		return nil
+	})
+
+	require.ErrorContains(t, addWith(`{"requests":{"cpu":"1m"}}`), denial)
+	require.ErrorContains(t, addWith(`{"requests":{"memory":"300Mi"}}`), denial)
+	require.NoError(t, addWith(`{"limits":{"memory":"300Mi"}}`))
+}
+
 // The quota controller releases a removed container's quota as soon as the container terminates,
 // without waiting for a full resync.
 func TestDynamicQuotaIsReleased(t *testing.T) {

@@ -67,27 +67,44 @@ func addedOrResized(containers, oldContainers []corev1.Container) (changed []cor
 	return changed
 }
 
-// ConstrainedPart implements resourcequota.UpdateEvaluator. For pods/dynamic, it returns a copy
-// of the pod with only the added and resized containers, so that a quota created after the pod does
-// not deny the update because an existing container lacks a request. For other requests, it returns
-// the object unchanged.
-func (p *podEvaluator) ConstrainedPart(a admission.Attributes) runtime.Object {
+// RequestConstraints implements resourcequota.UpdateEvaluator. For pods/dynamic, it checks only the
+// added and resized containers, so that a quota created after the pod does not deny the update
+// because an existing container lacks a request.
+func (p *podEvaluator) RequestConstraints(required []corev1.ResourceName, a admission.Attributes) error {
 	if a.GetSubresource() != api.PodSubresourceDynamic {
-		return a.GetObject()
+		return p.Constraints(required, a.GetObject())
 	}
-	pod, err := toExternalPodOrError(a.GetObject())
+	pod, newErr := toExternalPodOrError(a.GetObject())
 	oldPod, oldErr := toExternalPodOrError(a.GetOldObject())
-	if err != nil || oldErr != nil {
-		return a.GetObject()
+	if err := errors.Join(newErr, oldErr); err != nil {
+		return err
 	}
+	changed := *pod
 	// As on the main resource, the whole pod must satisfy a quota whose scope it enters.
-	if IsTerminating(oldPod) != IsTerminating(pod) {
-		return a.GetObject()
+	if IsTerminating(oldPod) == IsTerminating(pod) {
+		changed.Spec.Containers = addedOrResized(pod.Spec.Containers, oldPod.Spec.Containers)
+		changed.Spec.InitContainers = addedOrResized(pod.Spec.InitContainers, oldPod.Spec.InitContainers)
 	}
-	part := *pod
-	part.Spec.Containers = addedOrResized(pod.Spec.Containers, oldPod.Spec.Containers)
-	part.Spec.InitContainers = addedOrResized(pod.Spec.InitContainers, oldPod.Spec.InitContainers)
-	return &part
+	if err := p.Constraints(required, &changed); err != nil {
+		return err
+	}
+
+	// Constraints requires nothing of a pod that has any pod-level value, but a pod-level CPU request
+	// does not limit the memory of an added container.
+	var added corev1.Pod
+	for _, i := range podcontainers.Diff(pod.Spec.Containers, oldPod.Spec.Containers).Added {
+		added.Spec.Containers = append(added.Spec.Containers, pod.Spec.Containers[i])
+	}
+	return p.Constraints(quota.Difference(required, podLevelValues(pod)), &added)
+}
+
+// podLevelValues returns the quota's names for the requests and limits in spec.resources.
+func podLevelValues(pod *corev1.Pod) []corev1.ResourceName {
+	if pod.Spec.Resources == nil {
+		return nil
+	}
+	// A limit of zero limits nothing.
+	return quota.ResourceNames(podComputeUsageHelper(pod.Spec.Resources.Requests, quota.RemoveZeros(pod.Spec.Resources.Limits)))
 }
 
 // UpdateUsage implements resourcequota.UpdateEvaluator. An update of a dynamically updated pod pays

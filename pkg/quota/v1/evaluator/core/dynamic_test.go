@@ -111,7 +111,7 @@ func TestConstraintsOfDynamicUpdates(t *testing.T) {
 			updated := pod(old, tc.added)
 			updated.Spec.ActiveDeadlineSeconds = tc.deadline
 			attr := podadmissiontesting.DynamicUpdate(updated, pod(old), nil)
-			err := evaluator.Constraints([]corev1.ResourceName{corev1.ResourceRequestsCPU}, evaluator.(resourcequota.UpdateEvaluator).ConstrainedPart(attr))
+			err := evaluator.(resourcequota.UpdateEvaluator).RequestConstraints([]corev1.ResourceName{corev1.ResourceRequestsCPU}, attr)
 			if tc.want == "" && err != nil || tc.want != "" && (err == nil || err.Error() != tc.want) {
 				t.Errorf("got error %v, want %q", err, tc.want)
 			}
