@@ -32,7 +32,7 @@ export GOGC=${COMPILER_GOGC}
 
 QUICK=(overlay tools client ownership preflight shellcheck workflows boilerplate links headings prose platforms
   upstream-{pkg-names,test-featuregates,non-mutating-validation,prerelease-lifecycle-tags,fieldname-docs}
-  lint-python lint-selection lint-changes)
+  releases lint-python lint-selection lint-changes)
 SLOW=(upstream-{import-aliases,import-boss,testing-import,test-code}
   lint client-platforms codegen alerts fork repository vulnerabilities)
 
@@ -92,6 +92,8 @@ verify::client() {
 }
 
 verify::preflight() { hack/lib/preflight_test.sh; }
+
+verify::releases() { hack/verify/releases_test.sh; }
 
 verify::ownership() {
   hack/lib/cluster/host_test.sh ownership
@@ -284,14 +286,15 @@ verify::repository() {
 }
 
 # verify::vulnerabilities lists the reachable vulnerabilities of the release binaries and the
-# client, and fails if one has a fixed version. It uses the latest database, so it can start failing
-# without any change. govulncheck skips the Kubernetes modules, which have no version in the
-# composed tree.
+# client, and the advisories for Kubernetes itself. It fails if one has a fix that we lack. It uses
+# the latest database, so it can start failing without any change.
 verify::vulnerabilities() {
   local database found fixable
   hack/build.sh govulncheck
   database=$(GOFLAGS='' go -C / mod download -json golang.org/x/vulndb@latest | jq --raw-output .Dir)
   log::step "vulnerability database version: ${database##*@}"
+  hack/verify/advisories_test.sh
+  hack/verify/advisories.sh "${database}/data/osv"
   scan() {
     "${GO_OUT}/govulncheck" -C "$1" -db="file://${database}/data/osv" -format=json "${@:2}"
   }

@@ -19,6 +19,12 @@ jobs:
     - id: list
       run: echo "suites=$(hack/testing/slow.sh --list | jq -Rnc '[inputs]')" >>"$GITHUB_OUTPUT"
 
+  upstream-releases:
+    runs-on: ubuntu-24.04
+    steps:
+    - uses: actions/checkout@v7
+    - run: hack/verify/releases.sh https://github.com/kubernetes/kubernetes.git
+
   suite:
     needs: list
     runs-on: ubuntu-24.04

@@ -59,6 +59,7 @@ func newCommand() *cobra.Command {
 	add("verify", "Check the overlay and print the line budget", w.verify)
 	add("series", "Export the overlay as a series of commits on top of upstream", w.series)
 	add("rebase", "Rebase the patches onto the upstream release that go.mod pins", w.rebase)
+	add("advisories", "List the advisories whose fixes the overlay backports", w.printAdvisories)
 	root.AddCommand(&cobra.Command{
 		Use:   "fork DIR",
 		Short: "Export upstream and the series as a standalone repository",

@@ -43,7 +43,11 @@ func (w *workspace) report(t *tree, patches []*rebased) error {
 	if err != nil {
 		return err
 	}
-	var todo []string
+	parts, err := readParts(w.root)
+	if err != nil {
+		return err
+	}
+	todo := obsoleteBackports(parts, t.release)
 	for outcome, patches := range byOutcome {
 		if len(patches) == 0 {
 			continue

@@ -37,6 +37,8 @@ type part struct {
 	Message string              `json:"message"`
 	Files   []string            `json:"files"`
 	Changes map[string][]string `json:"changes"`
+	// Backport is nil unless the commit is a security fix from a later upstream release.
+	Backport *backport `json:"backport"`
 }
 
 // series is the overlay split into a sequence of commits.
@@ -46,17 +48,27 @@ type series struct {
 	owners map[string]int
 }
 
-// readSeries reads seriesFile and assigns each overlay file to a commit. The error has one line for
-// each unassigned file and for each entry that matches nothing.
-func readSeries(root string, o *overlay) (*series, error) {
+// readParts returns the commits in seriesFile.
+func readParts(root string) ([]part, error) {
 	data, err := os.ReadFile(filepath.Join(root, seriesFile))
 	if err != nil {
 		return nil, err
 	}
-	s := &series{owners: map[string]int{}}
-	if err := yaml.UnmarshalStrict(data, &s.parts); err != nil {
+	var parts []part
+	if err := yaml.UnmarshalStrict(data, &parts); err != nil {
 		return nil, fmt.Errorf("%s: %w", seriesFile, err)
 	}
+	return parts, nil
+}
+
+// readSeries reads seriesFile and assigns each overlay file to a commit. The error has one line for
+// each unassigned file and for each entry that matches nothing.
+func readSeries(root string, o *overlay) (*series, error) {
+	parts, err := readParts(root)
+	if err != nil {
+		return nil, err
+	}
+	s := &series{parts: parts, owners: map[string]int{}}
 	var errs []error
 	reject := func(format string, args ...any) {
 		errs = append(errs, fmt.Errorf(seriesFile+": "+format, args...))
@@ -90,6 +102,9 @@ func readSeries(root string, o *overlay) (*series, error) {
 		reject("%q matches no file", prefix)
 	}
 	for _, p := range s.parts {
+		if p.Backport != nil && !p.Backport.isValid() {
+			reject("a backport needs an advisory, and a release such as v1.37.4, but has %q and %q", p.Backport.Advisory, p.Backport.Release)
+		}
 		for _, path := range slices.Sorted(maps.Keys(p.Changes)) {
 			for _, piece := range p.Changes[path] {
 				if patch := o.patches[path]; patch == nil || !slices.ContainsFunc(patch.changes(), func(change string) bool { return strings.Contains(change, piece) }) {

@@ -8,10 +8,45 @@
 #   files     Path prefixes of the commit's files in this repository. The longest match wins.
 #   changes   Changes to split out of patches that belong to other commits. Each key is an
 #             upstream file, and each value is a list of substrings that identify the changes.
+#   backport  For a security fix that upstream has released: the advisory, and that release.
+#             'make verify-all' counts the advisory as fixed. A rebase onto that release or a later
+#             one fails until you have dropped the commit.
 #
 # Keep each commit to one concept, and below about 1,500 lines of code or 2,500 lines with tests.
 # A new file joins the commit that lists its directory. If the file belongs to another concept, or
 # if 'make verify-series' fails, list the file in another commit.
+
+- message: |
+    client-go: do not change a JSONPath while evaluating it
+
+    A range replaced the nodes of the parsed template, and kept its state in the JSONPath. All
+    requests for a custom resource share the template of a printer column, so they raced in the API
+    server. Only the first evaluation of such a template was correct.
+
+    This fix for CVE-2026-124275 was written from a description of the behavior.
+
+    Upstream: fixed in v1.37.4
+  backport: {advisory: CVE-2026-124275, release: v1.37.4}
+  files:
+  - staging/src/k8s.io/client-go/util/jsonpath/
+  - test/integration/backports/
+
+- message: |
+    garbage collector: do not request paths that an owner reference chooses
+
+    The name of an owner is not validated, and the metadata client joined it to the path. A user
+    could thus direct the garbage collector to a proxy subresource, and from there, with a redirect,
+    obtain its token. Validate path segments as the dynamic client does, and follow no redirect.
+
+    This fix for CVE-2026-126533 was written from a description of the behavior.
+
+    Upstream: fixed in v1.37.4
+  backport: {advisory: CVE-2026-126533, release: v1.37.4}
+  files:
+  - cmd/kube-controller-manager/app/core.go.patch
+  - pkg/controller/garbagecollector/metadata_client
+  - staging/src/k8s.io/client-go/metadata/
+  - test/integration/backports/owner_references_test.go
 
 - message: |
     kubelet: fix panic when a pod update drops containers
