@@ -34,9 +34,9 @@ import (
 	"k8s.io/kubernetes/test/utils/ktesting"
 )
 
-// releasedData has a directory for each release, with the files that its kubelet wrote. Containers
-// outlive an upgrade of the kubelet, so every later release must read these files. Never edit or
-// regenerate them.
+// releasedData has a directory for each release in which a format has grown, with the files that its
+// kubelet wrote. Containers outlive an upgrade of the kubelet, so every later release must read
+// these files. Never edit or regenerate them.
 const releasedData = "testdata/stored"
 
 // releasedContainer returns a runtime container with the labels and annotations in the file.

@@ -28,8 +28,8 @@ import (
 )
 
 // releasedStateDir has the checkpoints that PodCheckpointState wrote for releasedAllocation in the
-// release dynamic.1. The release dynamic.2 writes the same bytes. Never regenerate them: nodes have
-// such files when they are upgraded.
+// release dynamic.1. The releases dynamic.2 and dynamic.3 write the same bytes. Never regenerate
+// them: nodes have such files when they are upgraded.
 const releasedStateDir = "testdata/dynamic.1"
 
 const releasedPodUID types.UID = "5e0f6c1a-7d1b-4c55-9a43-0b6f2f1d8e27"
