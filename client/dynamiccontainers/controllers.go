@@ -37,11 +37,7 @@ type Effects struct {
 
 // EffectsOfAdding returns the effects of adding the container to the pod.
 func (c Client) EffectsOfAdding(pod *v1.Pod, container *v1.Container) Effects {
-	policy := string(pod.Spec.RestartPolicy)
-	if container.RestartPolicy != nil {
-		policy = string(*container.RestartPolicy)
-	}
-	return Effects{Restart: policy != string(v1.RestartPolicyNever) || len(container.RestartPolicyRules) > 0, Unready: !c.ReadinessExempt}
+	return Effects{Restart: mayRestart(pod, container), Unready: !c.ReadinessExempt}
 }
 
 // EffectsOfRemoving returns the effects of removing the named containers from the pod.

@@ -24,7 +24,6 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/util/retry"
-	"k8s.io/utils/ptr"
 )
 
 // RemoveAndEndExemptions is like Remove or, if discard is true, like Discard. A pod that has only
@@ -82,21 +81,6 @@ func ExemptionsToEnd(pod *v1.Pod, removed ...string) []string {
 		return tasks
 	}
 	return services
-}
-
-// HasCompleted returns true if the container has exited, and the kubelet will not restart it. It
-// assumes that any of the container's restartPolicyRules can cause a restart.
-func HasCompleted(pod *v1.Pod, c *v1.Container) bool {
-	status := FindStatus(pod, c.Name)
-	if status == nil || status.State.Terminated == nil || len(c.RestartPolicyRules) > 0 {
-		return false
-	}
-	policy := restartPolicyOf(pod, c)
-	return policy == v1.ContainerRestartPolicyNever || (policy == v1.ContainerRestartPolicyOnFailure && status.State.Terminated.ExitCode == 0)
-}
-
-func restartPolicyOf(pod *v1.Pod, c *v1.Container) v1.ContainerRestartPolicy {
-	return ptr.Deref(c.RestartPolicy, v1.ContainerRestartPolicy(pod.Spec.RestartPolicy))
 }
 
 // MayEndExemptions returns true if the removal, alone or together with a concurrent one, can

@@ -112,7 +112,7 @@ func activeDeadline(pod *v1.Pod) (time.Time, bool) {
 // canComplete returns true if the pod terminates after its containers have exited.
 func canComplete(pod *v1.Pod) bool {
 	return !slices.ContainsFunc(pod.Spec.Containers, func(c v1.Container) bool {
-		return ptr.Deref(c.RestartPolicy, v1.ContainerRestartPolicy(pod.Spec.RestartPolicy)) == v1.ContainerRestartPolicyAlways
+		return restartPolicyOf(pod, &c) == v1.ContainerRestartPolicyAlways
 	})
 }
 

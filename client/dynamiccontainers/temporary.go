@@ -21,7 +21,6 @@ import (
 	"time"
 
 	v1 "k8s.io/api/core/v1"
-	"k8s.io/utils/ptr"
 )
 
 // The kubelet interprets these values of the variable. See docs/reference/api.md.
@@ -54,27 +53,4 @@ func isAbandoned(pod *v1.Pod, name string, now time.Time) bool {
 		return false
 	}
 	return now.Sub(status.State.Terminated.FinishedAt.Time) > abandonedAfter
-}
-
-// hasWorkloadCompleted returns true if the containers that are not temporary have exited on their
-// own, and will not restart. The phase shows that only after the kubelet has stopped the others.
-func hasWorkloadCompleted(pod *v1.Pod) bool {
-	if pod.DeletionTimestamp != nil || pod.Status.Reason != "" {
-		return false
-	}
-	for _, c := range pod.Spec.Containers {
-		if slices.ContainsFunc(c.Env, func(variable v1.EnvVar) bool { return variable.Name == temporaryVariable }) {
-			continue
-		}
-		status := FindStatus(pod, c.Name)
-		if status == nil || status.State.Terminated == nil {
-			return false
-		}
-		policy := ptr.Deref(c.RestartPolicy, v1.ContainerRestartPolicy(pod.Spec.RestartPolicy))
-		hasFailed := status.State.Terminated.ExitCode != 0
-		if policy == v1.ContainerRestartPolicyAlways || (policy == v1.ContainerRestartPolicyOnFailure && hasFailed) {
-			return false
-		}
-	}
-	return true
 }

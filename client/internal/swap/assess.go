@@ -227,7 +227,7 @@ func (u *upgrade) upgradeError(old, existing *v1.Container) error {
 		return u.noContainerError(fmt.Sprintf(", and container %s is not the requested one", existing.Name))
 	}
 	// applicability has its own error for an init container.
-	if hasCompleted(u.pod, old) && dynamiccontainers.FindContainer(u.pod.Spec.InitContainers, old.Name) == nil {
+	if hasSucceeded(u.pod, old) && dynamiccontainers.FindContainer(u.pod.Spec.InitContainers, old.Name) == nil {
 		return completedError(old)
 	}
 	if pending := dynamiccontainers.PendingUpdate(u.pod); pending != nil {

@@ -25,19 +25,9 @@ import (
 	"dynamic-containers/client/dynamiccontainers"
 )
 
-// canComplete returns true if the kubelet does not restart the container after exit code 0.
-func canComplete(pod *v1.Pod, c *v1.Container) bool {
-	restartsAfterSuccess := func(rule v1.ContainerRestartRule) bool {
-		codes := rule.ExitCodes
-		return codes != nil && slices.Contains(codes.Values, 0) == (codes.Operator == v1.ContainerRestartRuleOnExitCodesOpIn)
-	}
-	return restartPolicy(pod, c) != v1.ContainerRestartPolicyAlways && !slices.ContainsFunc(c.RestartPolicyRules, restartsAfterSuccess)
-}
-
-// hasCompleted returns true if the container has succeeded and is not restarted.
-func hasCompleted(pod *v1.Pod, c *v1.Container) bool {
-	exit := statusOf(pod, c.Name).State.Terminated
-	return exit != nil && exit.ExitCode == 0 && canComplete(pod, c)
+// hasSucceeded returns true if the container has completed with exit code 0.
+func hasSucceeded(pod *v1.Pod, c *v1.Container) bool {
+	return dynamiccontainers.HasCompleted(pod, c) && statusOf(pod, c.Name).State.Terminated.ExitCode == 0
 }
 
 // completedError rejects the upgrade of a container that has completed. The new container would
@@ -50,7 +40,7 @@ func completedError(old *v1.Container) error {
 // a success. A rollback would then run the old task after the new one. The completion is a failure
 // if it keeps the pod out of its Services permanently (U6).
 func (u *upgrade) isFinishedTask(c *v1.Container) bool {
-	if c == nil || !hasCompleted(u.pod, c) {
+	if c == nil || !hasSucceeded(u.pod, c) {
 		return false
 	}
 	return !u.rollout.endpoints.hasEndpoint(u.pod) || dynamiccontainers.HasReadinessExemption(u.pod, c.Name)
@@ -62,6 +52,6 @@ func (u *upgrade) hasWorkEnded() bool {
 	current := u.record.current(u.pod)
 	return slices.ContainsFunc(u.watched(), func(name string) bool {
 		c := find(u.pod, name)
-		return c != nil && c != current && hasCompleted(u.pod, c)
+		return c != nil && c != current && hasSucceeded(u.pod, c)
 	})
 }

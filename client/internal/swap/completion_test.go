@@ -69,7 +69,7 @@ func (j *judge) expectTask(status Status, wantState State, wantMessage, name str
 		j.t.Errorf("got the state %s and the error %v, want %s", p.State, status.Err, wantState)
 	}
 	tasks := proxiesOf(n.pod)
-	if len(tasks) != 1 || tasks[0].Name != name || !hasCompleted(n.pod, &tasks[0]) || len(placeholdersOf(n.pod))+len(leftovers(n.pod)) > 0 {
+	if len(tasks) != 1 || tasks[0].Name != name || !hasSucceeded(n.pod, &tasks[0]) || len(placeholdersOf(n.pod))+len(leftovers(n.pod)) > 0 {
 		j.t.Errorf("got the containers %v and the annotations %v, want only the completed task %s", describeContainers(n.pod), leftovers(n.pod), name)
 	}
 }

@@ -216,7 +216,7 @@ func firstUnready(pod *v1.Pod, attempts map[string]string) string {
 func firstMatch(pod *v1.Pod, attempts map[string]string, matches func(v1.ContainerStatus) bool) string {
 	for _, name := range slices.Sorted(maps.Keys(attempts)) {
 		c := find(pod, name)
-		if c == nil || c.Name != name || hasCompleted(pod, c) {
+		if c == nil || c.Name != name || hasSucceeded(pod, c) {
 			continue
 		}
 		if matches(statusOf(pod, name)) {

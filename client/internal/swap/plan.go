@@ -189,7 +189,7 @@ func (r *rollout) selectPods(last Status) {
 // sidecars.
 func isComplete(pod *v1.Pod) bool {
 	return pod.Status.Phase == v1.PodFailed || pod.Status.Phase == v1.PodSucceeded ||
-		!slices.ContainsFunc(pod.Spec.Containers, func(c v1.Container) bool { return !hasCompleted(pod, &c) })
+		!slices.ContainsFunc(pod.Spec.Containers, func(c v1.Container) bool { return !hasSucceeded(pod, &c) })
 }
 
 func (r *rollout) noteFailures() {

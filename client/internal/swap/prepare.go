@@ -86,7 +86,7 @@ func (u *upgrade) prepare() *v1.Pod {
 		return u.withdraw(u.edit())
 	case old == nil:
 		return u.skip(fmt.Sprintf("another client removed container %s", u.record.Old.Name))
-	case hasCompleted(u.pod, old):
+	case hasSucceeded(u.pod, old):
 		return u.skip(completedError(old).Error())
 	case p.rejection != nil:
 		return u.skip(p.rejection.Error())

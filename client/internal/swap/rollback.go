@@ -73,7 +73,7 @@ func (u *upgrade) withdraw(e *update) *v1.Pod {
 	if u.record.Method == Overlap {
 		e.remove(u.record.current(u.pod))
 	}
-	if hasCompleted(u.pod, old) {
+	if hasSucceeded(u.pod, old) {
 		return e.returnToService("")
 	}
 	return e.returnToService(fmt.Sprintf("; container %s keeps running", old.Name))
@@ -137,7 +137,7 @@ func (u *upgrade) awaitRestore() *v1.Pod {
 	p.goal.observe(isReady, u.now)
 	note := fmt.Sprintf("; rolled back to container %s with image %s", restored.Name, restored.Image)
 	switch {
-	case !u.record.OldReady || hasCompleted(u.pod, restored) || p.goal.hasReached(statusDelay, u.now):
+	case !u.record.OldReady || hasSucceeded(u.pod, restored) || p.goal.hasReached(statusDelay, u.now):
 		return u.edit().returnToService(note)
 	case !isReady && u.hasTimedOut(0):
 		return u.edit().returnToService(note + ", which is not ready" + u.restoreObstacle(restored))
@@ -169,7 +169,7 @@ func (u *upgrade) awaitReturn() *v1.Pod {
 	u.progress.Message = "waiting for the pod to be Ready"
 	// A completed container can keep the pod from ever being Ready again.
 	old := find(u.pod, u.record.Old.Name)
-	isOldDone := old != nil && hasCompleted(u.pod, old)
+	isOldDone := old != nil && hasSucceeded(u.pod, old)
 	if u.isBackInService() || isOldDone || u.hasTimedOut(0) {
 		return u.edit().deleteRecord()
 	}

@@ -169,7 +169,7 @@ func (u *upgrade) checkOthers() *v1.Pod {
 	case !isNamed(current.Name, u.request.New):
 		// A restored container also has the marker, so the record can be a copy from before a rollback.
 		return u.edit().clear()
-	case hasCompleted(u.pod, current) && u.hasWorkEnded():
+	case hasSucceeded(u.pod, current) && u.hasWorkEnded():
 		return u.edit().clear()
 	case u.isFinishedTask(current):
 		return u.finish(current)

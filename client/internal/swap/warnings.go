@@ -39,7 +39,7 @@ func (u *upgrade) warnings(old *v1.Container) []string {
 
 // taskWarning says what a failure does if the new container may be a task, or returns "".
 func (u *upgrade) taskWarning(old *v1.Container) string {
-	if !canComplete(u.pod, u.request.define(u.request.New, old)) {
+	if dynamiccontainers.RestartsAfter(u.pod, u.request.define(u.request.New, old), 0) {
 		return ""
 	}
 	return fmt.Sprintf("container %s is not restarted after it completes, so it may be a task; a rollback runs container %s again from its beginning",
