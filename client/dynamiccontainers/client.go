@@ -19,6 +19,8 @@ limitations under the License.
 // Kubernetes 1.38.
 //
 //   - To run a command once and get its output and exit code, call [Client.Run].
+//   - To run a task that outlasts your process, call [PrepareTask] and [Client.Add], and then
+//     [Client.Wait] with [TaskSucceeded].
 //   - To manage a container that keeps running, call [Client.Add], [Client.Wait] and
 //     [Client.Remove].
 //   - In a controller that reconciles, call [Client.Apply], which is idempotent.

@@ -20,22 +20,20 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
 
 	v1 "k8s.io/api/core/v1"
 	"k8s.io/client-go/tools/remotecommand"
-	"k8s.io/utils/ptr"
 )
 
 // Command is the input of Run. Only Container is required.
 type Command struct {
 	// Container needs an image. Its name defaults to a generated one, and its restart policy to Never.
 	// Its Command and Args override the image's ENTRYPOINT and CMD as in any container. Run sets
-	// Stdin, StdinOnce and TTY, and drops the liveness and startup probes, which would stop the
-	// command. With a warning, it also drops a preStop hook that one of the pod's own containers has.
+	// Stdin, StdinOnce and TTY, and drops the probes, which could stop the command. With a warning,
+	// it also drops a preStop hook that one of the pod's own containers has.
 	Container v1.Container
 
 	// Stdin, Stdout and Stderr are the command's streams. Each can be nil. If all are, Run does not
@@ -188,7 +186,7 @@ func (cmd *Command) hasStreams() bool {
 	return cmd.Stdin != nil || cmd.Stdout != nil || cmd.Stderr != nil
 }
 
-// container validates the command, and returns the container to add to the pod.
+// container validates the command, and returns its container, which still needs PrepareTask.
 func (cmd *Command) container(pod *v1.Pod) (*v1.Container, error) {
 	if cmd.Terminal != nil && cmd.Stdin == nil {
 		return nil, errors.New("a Terminal needs Stdin")
@@ -203,12 +201,9 @@ func (cmd *Command) container(pod *v1.Pod) (*v1.Container, error) {
 	if c.Name == "" {
 		c.Name = GenerateName(pod, namePrefix)
 	}
-	c.RestartPolicy = new(ptr.Deref(c.RestartPolicy, v1.ContainerRestartPolicyNever))
 	c.Stdin = cmd.Stdin != nil
 	c.StdinOnce = c.Stdin
 	c.TTY = cmd.Terminal != nil
-	c.LivenessProbe, c.StartupProbe = nil, nil
-	c.Env = slices.DeleteFunc(c.Env, func(variable v1.EnvVar) bool { return variable.Name == temporaryVariable })
 	for _, value := range expandedValues(c) {
 		// JSON would silently replace an invalid byte.
 		if !utf8.ValidString(*value) || strings.ContainsRune(*value, 0) {

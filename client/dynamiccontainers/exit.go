@@ -63,11 +63,15 @@ func Exited(pod *v1.Pod, name string) (bool, error) {
 	if c := findCondition(pod, v1.AllContainersRestarting, v1.ConditionTrue); c != nil && ranAt(c.LastTransitionTime.Time) {
 		return fail("the kubelet restarts all containers of the pod")
 	}
-	if FindContainer(pod.Spec.Containers, name) == nil {
+	container := FindContainer(pod.Spec.Containers, name)
+	if container == nil {
 		return fail("the container was removed from the pod")
 	}
 	if exited && LastExit(status).Reason == reasonInterrupted {
 		return false, &Failure{Container: name, Explanation: "the kubelet stopped the container" + interruptionCause(pod), reason: reasonInterrupted}
+	}
+	if exited && status.State.Running != nil && !mayRestart(pod, container) {
+		return fail("the kubelet stopped the container, and has started it again")
 	}
 
 	// Some evictions set no condition, and the kubelet stops the sandbox after the containers.

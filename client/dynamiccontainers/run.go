@@ -132,11 +132,15 @@ func (c Client) firstAttempt(ctx context.Context, pod *v1.Pod, cmd *Command, pla
 	if err != nil {
 		return nil, err
 	}
+	hookSource := PrepareTask(pod, a.container)
+	if cmd.Keep {
+		*a.container = withTemporaryMode(*a.container, "")
+	}
 	if risk := FindDeletionRisk(pod, c.EffectsOfAdding(pod, a.container)); risk != nil && !cmd.AllowPodDeletion {
 		return nil, fmt.Errorf("pod %s was not updated: %w", pod.Name, risk)
 	}
-	if source := DropCopiedHook(pod, a.container); source != "" {
-		a.warn(fmt.Errorf("the command runs without its preStop hook, because container %s has the same hook", source))
+	if hookSource != "" {
+		a.warn(fmt.Errorf("the command runs without its preStop hook, because container %s has the same hook", hookSource))
 	}
 	pod, pruned, err := c.Prune(ctx, pod, c.Now())
 	if err != nil {

@@ -26,7 +26,7 @@ import (
 
 // DropCopiedHook drops a preStop hook that was copied from one of the pod's own containers, and
 // returns that container's name, or "". All containers share the network, so the hook would act on
-// the application, and for example drain it. Run calls this function.
+// the application, and for example drain it. PrepareTask calls this function.
 func DropCopiedHook(pod *v1.Pod, c *v1.Container) (source string) {
 	if source = ownerOfSameHook(pod, c); source == "" {
 		return ""

@@ -36,8 +36,12 @@ const (
 // abandonedAfter is how long the caller of an attached command has to see its exit.
 const abandonedAfter = 30 * time.Second
 
+// withTemporaryMode replaces the container's mode. An empty mode makes it an ordinary container.
 func withTemporaryMode(container v1.Container, mode string) v1.Container {
-	container.Env = append(slices.Clip(container.Env), v1.EnvVar{Name: temporaryVariable, Value: mode})
+	container.Env = slices.DeleteFunc(slices.Clone(container.Env), func(variable v1.EnvVar) bool { return variable.Name == temporaryVariable })
+	if mode != "" {
+		container.Env = append(container.Env, v1.EnvVar{Name: temporaryVariable, Value: mode})
+	}
 	return container
 }
 

@@ -43,7 +43,7 @@ func TestRunDropsOnlyACopiedHook(t *testing.T) {
 		}
 	}
 	const copied = "lifecycle: {preStop: {exec: {command: [touch, /dev/shm/drained]}}}"
-	_, stderr, _ := f.plugin(copied, "add", pod.Name, "task", "-f", "-", imageFlag, "--restart=Never", "--wait=exit", "--", "true")
+	_, stderr, _ := f.plugin(copied, "add", pod.Name, "task", "-f", "-", imageFlag, "--wait=exit", "--", "true")
 	if task := dynamiccontainers.FindContainer(f.Get(pod).Spec.Containers, "task"); task == nil || task.Lifecycle != nil {
 		t.Errorf("got the task %v:\n%s", task, stderr)
 	}

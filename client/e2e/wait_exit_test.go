@@ -22,7 +22,6 @@ import (
 	"net/http"
 	"net/http/httputil"
 	"os"
-	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -39,18 +38,50 @@ func TestAddWaitsForTheExit(t *testing.T) {
 	f := newFixture(t)
 	pod := f.Start(framework.NewPod("main"))
 	add := func(name string, command ...string) []string {
-		return append([]string{"add", pod.Name, name, imageFlag, "--wait=exit", "--restart=Never", "--"}, command...)
+		return append([]string{"add", pod.Name, name, imageFlag, "--wait=exit", "--"}, command...)
 	}
-	f.expectPlugin(125, "use --restart=Never", "add", pod.Name, "w", imageFlag, "--wait=exit", "--", "true")
+	f.expectPlugin(125, "implies --restart=Never", "add", pod.Name, "w", imageFlag, "--wait=exit", "--restart=Always", "--", "true")
+	f.expectPlugin(125, "container main already exists.*use another name\n$", add("main", "true")...)
 	f.expectContainers(pod, "main")
 	f.expectPlugin(0, "container good completed", add("good", "true")...)
 	f.expectPlugin(7, "exited with code 7.*kubectl logs", add("bad", "sh", "-c", "exit 7")...)
-	f.expectPlugin(7, "has run before", add("bad", "sh", "-c", "exit 7")...)
-	f.expectPlugin(125, "differs in command", add("bad", "true")...)
-	f.expectPlugin(127, "/missing", add("missing", "/missing")...)
+	f.expectPlugin(127, "/missing.*the task was removed\n", add("missing", "/missing")...)
+	f.expectContainers(pod, "main", "good", "bad")
 }
 
-func TestRepeatedAddResumesTheWait(t *testing.T) {
+func TestWaitChangesNothing(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	pod := f.Start(framework.NewPod("main"))
+	for _, tc := range []struct {
+		name, wantOutput string
+		definition       []string
+		wantExitCode     int
+	}{
+		{"good", "container good completed", []string{imageFlag, "--", "true"}, 0},
+		{"bad", "exited with code 7", []string{imageFlag, "--", "sh", "-c", "exit 7"}, 7},
+		{"missing", "/missing", []string{imageFlag, "--", "/missing"}, 127},
+		{"no-image", "the task is still in the pod", []string{"--image=" + framework.MissingImage}, 125},
+	} {
+		f.expectPlugin(0, "added", append([]string{"add", pod.Name, tc.name, "--restart=Never"}, tc.definition...)...)
+		generation := f.Get(pod).Generation
+		for range 2 {
+			f.expectPlugin(tc.wantExitCode, tc.wantOutput, "wait", pod.Name, tc.name)
+		}
+		if f.Get(pod).Generation != generation {
+			t.Errorf("the wait for %s has updated the pod", tc.name)
+		}
+	}
+	f.expectPlugin(125, "can restart", "wait", pod.Name, "main")
+	f.expectPlugin(125, "valid names: main, good", "wait", pod.Name, "typo")
+	f.expectPlugin(125, "not found", "wait", "typo", "good")
+	f.expectPlugin(125, "expected a pod and a container name", "wait", pod.Name)
+	f.expectPlugin(125, "unknown flag", "wait", pod.Name, "good", "--for=exit")
+	f.expectPlugin(0, "removed", "remove", pod.Name, "good")
+	f.expectPlugin(125, "was removed from pod", "wait", pod.Name, "good")
+}
+
+func TestWaitResumesAnInterruptedAdd(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
 	pods := f.deploy(2, framework.NewPod("main"), nil)
@@ -59,9 +90,10 @@ func TestRepeatedAddResumesTheWait(t *testing.T) {
 	if _, stderr, _ := f.plugin("", "list", "deployment/web"); strings.Contains(stderr, pod.Name) {
 		pod = &pods[1]
 	}
-	add := func(target string, flags ...string) []string {
-		return slices.Concat([]string{"add", target, "w", imageFlag, "--wait=exit", "--restart=Never"}, flags, []string{"--", "sh", "-c", migration})
+	add := func(target string) []string {
+		return []string{"add", target, "w", imageFlag, "--wait=exit", "--", "sh", "-c", migration}
 	}
+	f.expectPlugin(125, "no running pod of deployment/web has", "wait", "deployment/web", "w")
 	var stderr bytes.Buffer
 	command := f.Command("kubectl-dynamic", add(pod.Name)...)
 	command.Stderr = &stderr
@@ -69,10 +101,15 @@ func TestRepeatedAddResumesTheWait(t *testing.T) {
 	f.waitFor(pod, "w", dynamiccontainers.Started)
 	f.Must(command.Process.Signal(os.Interrupt))
 	f.expectExit(command, &stderr, 130)
+	advice := "kubectl dynamic wait " + pod.Name + " w"
+	if !strings.Contains(stderr.String(), advice) {
+		t.Errorf("the interrupted command does not advise %q:\n%s", advice, &stderr)
+	}
 
-	f.expectPlugin(125, "timed out.*to resume the wait, repeat this command", add("deployment/web", "--timeout=1s")...)
+	f.expectPlugin(125, "already exists.*\n.*"+advice, add("deployment/web")...)
+	f.expectPlugin(125, "timed out.*\n.*"+advice, "wait", "deployment/web", "w", "--timeout=1s")
 	f.kubectl("exec", pod.Name, "-c", "main", "--", "touch", "/dev/shm/done")
-	f.expectPlugin(3, "exited with code 3", add("deployment/web")...)
+	f.expectPlugin(3, "exited with code 3", "wait", "deployment/web", "w")
 	f.expectRuns(pod, "run\n")
 	f.expectReplicasWith("w", 1)
 }
@@ -104,7 +141,7 @@ func TestWaitForTheExitSurvivesAnOutage(t *testing.T) {
 		}
 	})
 	var stderr bytes.Buffer
-	command := f.Command("kubectl-dynamic", "add", pod.Name, "w", "--server="+server, imageFlag, "--wait=exit", "--restart=Never", "--", "sh", "-c", migration)
+	command := f.Command("kubectl-dynamic", "add", pod.Name, "w", "--server="+server, imageFlag, "--wait=exit", "--", "sh", "-c", migration)
 	command.Stderr = &stderr
 	f.Must(command.Start())
 	f.waitFor(pod, "w", dynamiccontainers.Started)

@@ -114,14 +114,9 @@ func run(workload v1.Container, volumes []v1.Volume, reuse, compare bool) error 
 
 // waitForSuccess waits for the workload to exit, and returns an error if the exit code is nonzero.
 func waitForSuccess(ctx context.Context, pods corev1client.PodsGetter, pod *v1.Pod, workload string) error {
-	pod, err := dynamiccontainers.Client{Pods: pods}.Wait(ctx, pod, workload, dynamiccontainers.Exited)
-	if err != nil {
-		return err
-	}
-	if code := dynamiccontainers.LastExit(dynamiccontainers.FindStatus(pod, workload)).ExitCode; code != 0 {
-		return fmt.Errorf("pod/%s: the workload exited with code %d", pod.Name, code)
-	}
-	return nil
+	succeeded := dynamiccontainers.TaskSucceeded(dynamiccontainers.FindContainer(pod.Spec.Containers, workload))
+	_, err := dynamiccontainers.Client{Pods: pods}.Wait(ctx, pod, workload, succeeded)
+	return err
 }
 
 // startInNewPod measures the startup latency without a pool. It runs the workload as the only

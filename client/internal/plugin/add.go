@@ -51,8 +51,11 @@ var (
 		The container uses the pod's restart policy unless you use --restart. You cannot reuse the name of a removed
 		container while the pod retains its status. Use "kubectl dynamic list" to see which names are in use.
 
-		With --wait=exit, the exit code is the container's, or 125, 126 or 127 as for "kubectl dynamic run". The container keeps
-		running if this command is interrupted. To resume the wait, repeat the command with the name of the pod.
+		With --wait=exit, the container is a task. A task never restarts, has no probes, and does not affect the phase of the
+		pod. The exit code is the task's, or 125, 126 or 127 as for "kubectl dynamic run". If the name exists in the pod, or in any
+		pod of the workload, the command fails. With --all-pods, it skips the pods in which the task has succeeded, but fails if it
+		has started none. A task that cannot start, as after a failed image pull, is removed. After a timeout or an interrupt, the
+		task stays in the pod, and "kubectl dynamic wait" resumes the wait.
 
 		With --all-pods or --selector, this command changes one running pod at a time, waits until the container is ready, and
 		stops at the first failure. The first pod must stay healthy for ten seconds, or for as long as its readiness
@@ -76,7 +79,7 @@ var (
 		kubectl dynamic add deployment/shop shipper --all-pods --like=app --image=shipper:2
 
 		# Run a migration that outlasts this command, and exit with its code
-		kubectl dynamic add deployment/shop migrate --like=app --restart=Never --wait=exit -- ./manage.py migrate
+		kubectl dynamic add deployment/shop migrate --like=app --wait=exit -- ./manage.py migrate
 
 		# Add a container that is defined in a file, and wait until it is ready
 		kubectl dynamic add web -f container.yaml --wait=ready
@@ -87,10 +90,6 @@ var (
 		# Print the resulting pod without updating it
 		kubectl dynamic add web worker -f container.yaml --dry-run=server -o yaml`))
 )
-
-// startGrace is how long --wait watches a started container. The kubelet can report a container as
-// running although its command fails at once.
-const startGrace = time.Second
 
 // waitMode says what "add" waits for.
 type waitMode int
@@ -164,13 +163,13 @@ func (o *AddOptions) newCommand(f cmdutil.Factory) *cobra.Command {
 		return nil
 	})
 	cmd.Flags().BoolVar(&o.Client.ReadinessExempt, "readiness-exempt", o.Client.ReadinessExempt, i18n.T("If true, the container does not affect the readiness of the pod. The default is true with --wait=exit, or if the container has neither a readiness probe nor ports."))
-	cmd.Flags().String("wait", "false", i18n.T(`Must be "true", "ready", "exit" or "false". Wait for the container to start (true) or to be ready (ready), and fail if the kubelet reports an error within the next second. With "exit", wait for a container that cannot restart, and return its exit code.`))
+	cmd.Flags().String("wait", "false", i18n.T(`Must be "true", "ready", "exit" or "false". Wait for the container to start (true) or to be ready (ready), and fail if the kubelet reports an error within the next second. With "exit", run the container once as a task, and return its exit code.`))
 	cmd.Flags().Lookup("wait").NoOptDefVal = "true"
 	beforeSet(cmd, "wait", func(value string) error {
 		o.argsBeforeWait = cmd.Flags().NArg()
 		return o.setWait(value)
 	})
-	cmd.Flags().StringVar(&o.Restart, "restart", o.Restart, i18n.T("The restart policy of the container: Always, OnFailure or Never. The default is that of the pod."))
+	cmd.Flags().StringVar(&o.Restart, "restart", o.Restart, i18n.T("The restart policy of the container: Always, OnFailure or Never. The default is that of the pod, or Never with --wait=exit."))
 	o.updateOptions.addFlags(cmd, "The length of time to wait for a name that is being discarded, for an etcd that is near its quota and, when --wait is set, for the container. With --wait=exit, the default is no timeout.")
 	o.updateOptions.addOutputFlags(cmd)
 	return cmd
@@ -233,38 +232,27 @@ func (o *AddOptions) Complete(f cmdutil.Factory, cmd *cobra.Command, args []stri
 	if o.Restart != "" {
 		o.Container.RestartPolicy = new(corev1.ContainerRestartPolicy(o.Restart))
 	}
-	if !cmd.Flags().Changed("readiness-exempt") {
-		// A task that has exited would keep the pod out of its Services.
-		o.isExemptByDefault = !servesTraffic(o.Container) || o.Wait == waitUntilExit
-		o.Client.ReadinessExempt = o.isExemptByDefault
-	}
 	if err := o.completeOutput(cmd); err != nil {
 		return err
 	}
-	if err := o.completeWait(cmd); err != nil {
-		return err
-	}
-	return o.completeTarget(f, target)
-}
-
-// completeWait checks --wait, and applies the defaults that depend on it.
-func (o *AddOptions) completeWait(cmd *cobra.Command) error {
-	isDryRun := o.DryRunStrategy != cmdutil.DryRunNone
-	switch {
-	case isDryRun && o.Wait != waitNever:
+	if o.DryRunStrategy != cmdutil.DryRunNone && o.Wait != waitNever {
 		return errors.New("--wait cannot be used with --dry-run")
-	case isDryRun:
-	case o.Wait == waitUntilExit && !cmd.Flags().Changed("timeout"):
-		o.Timeout = 0
-	case o.AllPods && o.Wait == waitNever && cmd.Flags().Changed("wait"):
-		return errWaitIsImplied
-	case o.AllPods && o.Wait != waitUntilExit:
-		o.Wait = waitUntilReady
 	}
-	return nil
+	if o.Wait == waitUntilExit {
+		return o.completeTask(f, cmd, target)
+	}
+	return o.completeContainer(f, cmd, target)
 }
 
-func (o *AddOptions) completeTarget(f cmdutil.Factory, target string) error {
+// defaultExemption sets the exemption from readiness, unless --readiness-exempt does.
+func (o *AddOptions) defaultExemption(cmd *cobra.Command, isExempt bool) {
+	if !cmd.Flags().Changed("readiness-exempt") {
+		o.isExemptByDefault, o.Client.ReadinessExempt = isExempt, isExempt
+	}
+}
+
+// completeTarget creates the client, and gets the pod or selects the pods.
+func (o *AddOptions) completeTarget(f cmdutil.Factory, target string, choice podChoice) error {
 	if err := o.completeClient(f); err != nil {
 		return err
 	}
@@ -272,81 +260,29 @@ func (o *AddOptions) completeTarget(f cmdutil.Factory, target string) error {
 		_, err := o.selectPods(f, &o.Cluster, target)
 		return err
 	}
-	if name := o.Container.Name; o.Wait == waitUntilExit {
-		// A repeated command must resume its wait, and not run the task in another replica.
-		return o.completePod(f, target, podChoice{what: "container " + name, has: func(pod *corev1.Pod) bool { return hasContainer(pod, name) }})
-	}
-	return o.completePod(f, target, podChoice{advice: "; to change all of its pods, use --all-pods"})
+	return o.completePod(f, target, choice)
 }
 
 // Run adds the container.
-func (o *AddOptions) Run(ctx context.Context) error {
-	if !o.AllPods {
-		_, err := o.addTo(ctx, o.Pod)
-		return err
+func (o *AddOptions) Run(ctx context.Context) (err error) {
+	switch isTask := o.Wait == waitUntilExit; {
+	case isTask && o.AllPods:
+		err = o.runTaskInAllPods(ctx)
+	case isTask:
+		_, err = o.runTask(ctx, o.Pod)
+	case o.AllPods:
+		err = o.addToAllPods(ctx)
+	default:
+		_, err = o.addToPod(ctx, o.Pod)
 	}
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	name, isDisruptive := o.Container.Name, !o.Client.ReadinessExempt || o.upstreamVersion() != ""
-	if isDisruptive && o.Wait == waitUntilExit {
-		return errors.New("a container that has exited would keep every pod not ready; with --wait=exit, --all-pods and --selector need an exempt container, which Kubernetes 1.38 lacks")
-	}
-	s, err := o.newSequence(ctx, &o.Cluster, podChange{
-		container:     name,
-		mustStayReady: o.Wait == waitUntilReady,
-		isInSpec:      func(pod *corev1.Pod) bool { return hasContainer(pod, name) },
-		isDisruptive:  func(*corev1.Pod) bool { return isDisruptive },
-		apply:         o.addTo,
-	})
-	if err != nil {
-		return err
-	}
-	return s.run(ctx)
+	return err
 }
 
-// addTo adds the container to one pod, waits for it, and prints the result.
-func (o *AddOptions) addTo(ctx context.Context, pod *corev1.Pod) (*corev1.Pod, error) {
-	o.Pod = pod
-	container, err := o.inherit(o.Container, pod)
-	if err != nil {
-		return nil, err
-	}
-	if o.Wait == waitUntilExit && o.Client.EffectsOfAdding(pod, container).Restart {
-		return nil, errors.New("--wait=exit needs a container that cannot restart; use --restart=Never, and no restartPolicyRules")
-	}
-	container = o.withoutCopiedHook(container)
-	var volumes []string
-	for _, volume := range o.newVolumes {
-		volumes = append(volumes, volume.Name)
-	}
-	result := "added" + withVolumes(volumes)
-	if isRepeatable := o.AllPods || o.Wait == waitUntilExit; isRepeatable && hasContainer(pod, container.Name) {
-		result, err = "unchanged", o.compareWithExisting(ctx, container)
-	} else {
-		pod, err = o.add(ctx, container)
-	}
-	if err != nil {
-		return nil, err
-	}
-
-	switch o.Wait {
-	case waitUntilStarted, waitUntilReady:
-		if pod, err = o.waitForStart(ctx, pod); err != nil {
-			return nil, fmt.Errorf("%w%s", err, removalAdvice(err, pod, container.Name))
-		}
-	case waitUntilExit:
-		if pod, err = o.waitForExit(ctx, pod); err != nil {
-			return nil, err
-		}
-		result = "completed"
-	}
-	return pod, o.print(pod, "container %s %s", container.Name, result)
-}
-
-// add adds the container to o.Pod.
+// add adds the container to o.Pod. Every mode makes its update with this function.
 func (o *AddOptions) add(ctx context.Context, container *corev1.Container) (*corev1.Pod, error) {
 	effects := o.Client.EffectsOfAdding(o.Pod, container)
-	if policy := o.Pod.Spec.RestartPolicy; policy == corev1.RestartPolicyNever || policy == corev1.RestartPolicyOnFailure {
+	policy := o.Pod.Spec.RestartPolicy
+	if (policy == corev1.RestartPolicyNever || policy == corev1.RestartPolicyOnFailure) && o.countsForPhase(container) {
 		// The container can outlive the others, and the pod is then neither Ready nor complete.
 		effects.Unready = true
 	}
@@ -366,11 +302,13 @@ func (o *AddOptions) add(ctx context.Context, container *corev1.Container) (*cor
 	o.reportThrottling()
 	o.Client.ThrottleTimeout = o.Timeout
 	pod, err := o.replace(ctx, nil, *container)
-	if err != nil {
+	if err != nil && o.Wait == waitUntilExit && !dynamiccontainers.IsRejected(err) {
+		return nil, fmt.Errorf("%w; the task may have been added%s", err, waitAdvice(o.Pod, container.Name))
+	} else if err != nil {
 		return nil, o.withDefinitionHint(err, o.Pod, container)
 	}
 	if !o.hasWarned {
-		o.warnAboutEffects()
+		o.warnAboutEffects(container)
 		o.hasWarned = true
 	}
 	return pod, nil
@@ -401,31 +339,15 @@ func (o *AddOptions) compareWithExisting(ctx context.Context, container *corev1.
 	return err
 }
 
-// withoutCopiedHook drops the application's preStop hook from a task, as "run" does. A container
-// that keeps running can need the same hook, such as a delay, so it only causes a warning.
-func (o *AddOptions) withoutCopiedHook(container *corev1.Container) *corev1.Container {
-	without := container.DeepCopy()
-	source := dynamiccontainers.DropCopiedHook(o.Pod, without)
-	switch {
-	case source == "" || source == container.Name:
-	case o.Wait == waitUntilExit:
-		o.warn("the task runs without its preStop hook, because container %s has the same hook", source)
-		return without
-	case !o.hasWarned:
-		o.warn("container %s has the same preStop hook as container %s; if that hook drains the application, so does the removal of %[1]s", container.Name, source)
-	}
-	return container
-}
-
 // warnAboutEffects warns if the addition can affect the pod's Job, or else if it can take the pod
 // out of its Services.
-func (o *AddOptions) warnAboutEffects() {
+func (o *AddOptions) warnAboutEffects(container *corev1.Container) {
 	if o.Client.ReadinessExempt && !o.isExemptByDefault {
 		o.warnIfExemptionsAreIgnored()
 	}
 	const effect = "pod %s is not ready whenever container %s is not ready; "
 	switch {
-	case affectsJob(o.Pod, o.Container):
+	case o.affectsJob(container):
 		o.warnAboutJob(o.Container.Name)
 	case o.isExemptByDefault:
 		o.warnIfExemptionsAreIgnored()

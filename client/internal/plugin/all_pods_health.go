@@ -90,7 +90,7 @@ func (c podChange) regression(done, current *corev1.Pod) error {
 	if c.mustStayReady {
 		before, status := dynamiccontainers.FindStatus(done, c.container), dynamiccontainers.FindStatus(current, c.container)
 		if status != nil && status.State.Terminated != nil && status.State.Terminated.ExitCode == 0 {
-			return fmt.Errorf("container %s has completed; for a task, use --restart=Never and --wait=exit%s", c.container, removalAdvice(nil, current, c.container))
+			return fmt.Errorf("container %s has exited with code 0; for a task, use --wait=exit%s", c.container, removalAdvice(nil, current, c.container))
 		}
 		isSameAttempt := status != nil && before != nil && status.ContainerID == before.ContainerID
 		if !isSameAttempt || !status.Ready {

@@ -45,6 +45,7 @@ func NewCmdDynamic(f cmdutil.Factory, streams genericiooptions.IOStreams) *cobra
 	cmd.AddCommand(
 		NewCmdRun(f, streams),
 		NewCmdAdd(f, streams),
+		NewCmdWait(f, streams),
 		NewCmdRemove(f, streams),
 		NewCmdSwap(f, streams),
 		NewCmdPrune(f, streams),

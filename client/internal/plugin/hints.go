@@ -91,6 +91,12 @@ func logsAdvice(pod *corev1.Pod, name string) string {
 	return fmt.Sprintf("; to see why, run: kubectl logs %s -c %s -n %s", pod.Name, name, pod.Namespace)
 }
 
+// waitAdvice returns a line with the command that waits for the task. The command names the pod,
+// because a workload can replace that pod meanwhile.
+func waitAdvice(pod *corev1.Pod, name string) string {
+	return fmt.Sprintf("\nTo wait for container %s, run: kubectl dynamic wait %s %s -n %s", name, pod.Name, name, pod.Namespace)
+}
+
 // removalAdvice returns a line with the command that removes the container, or "" if that command
 // cannot succeed. err is the last error.
 func removalAdvice(err error, pod *corev1.Pod, name string) string {

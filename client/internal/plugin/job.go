@@ -22,9 +22,15 @@ import (
 	"dynamic-containers/client/dynamiccontainers"
 )
 
+// countsForPhase returns true if the added container can fail its pod, or keep it running.
+// Kubernetes 1.38 has no temporary containers.
+func (o *updateOptions) countsForPhase(added *corev1.Container) bool {
+	return !dynamiccontainers.IsTemporary(added) || o.upstreamVersion() != ""
+}
+
 // affectsJob returns true if the added container counts for the result of the pod's Job.
-func affectsJob(pod *corev1.Pod, added *corev1.Container) bool {
-	return dynamiccontainers.JobOf(pod) != "" && !dynamiccontainers.IsTemporary(added)
+func (o *updateOptions) affectsJob(added *corev1.Container) bool {
+	return dynamiccontainers.JobOf(o.Pod) != "" && o.countsForPhase(added)
 }
 
 // warnAboutJob warns about a container that affects the pod's Job. name is "" if it is generated.
@@ -39,7 +45,7 @@ func (o *updateOptions) warnAboutJob(name string) {
 
 // warnIfJobIsAffected warns if --rm=false adds an ordinary container to the pod of a Job.
 func (o *RunOptions) warnIfJobIsAffected() {
-	if !o.Remove && !o.Quiet && affectsJob(o.Pod, o.Container) {
+	if !o.Remove && !o.Quiet && o.affectsJob(o.Container) {
 		o.warnAboutJob(o.Container.Name)
 	}
 }

@@ -27,7 +27,23 @@ import (
 
 // isTerminating returns true if the pod's containers can never be changed again.
 func isTerminating(pod *corev1.Pod) bool {
-	return pod.DeletionTimestamp != nil || pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodFailed
+	return pod.DeletionTimestamp != nil || isTerminal(pod)
+}
+
+// isTerminal returns true if no container of the pod runs, or will run.
+func isTerminal(pod *corev1.Pod) bool {
+	return pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodFailed
+}
+
+// isBeingRemoved returns true if the named container is terminating after its removal.
+func isBeingRemoved(pod *corev1.Pod, name string) bool {
+	status := dynamiccontainers.FindStatus(pod, name)
+	return status != nil && dynamiccontainers.StateOf(pod, status) == dynamiccontainers.StateRemoving
+}
+
+// canRestart returns true if the kubelet can restart the container after an exit.
+func canRestart(pod *corev1.Pod, container *corev1.Container) bool {
+	return dynamiccontainers.Client{}.EffectsOfAdding(pod, container).Restart
 }
 
 // hasContainer returns true if the pod spec has a regular container with the given name.

@@ -36,6 +36,8 @@ var errNoPods = errors.New("no running pods")
 
 // podChoice says which pod of a workload a command needs. The zero value accepts any pod.
 type podChoice struct {
+	// check can reject the pods of the workload before one is chosen.
+	check func([]*corev1.Pod) error
 	// has returns true for a pod that the command must prefer. At most one pod may match.
 	has func(*corev1.Pod) bool
 	// what names the containers that has looks for.
@@ -90,6 +92,11 @@ func (o *updateOptions) completePod(f cmdutil.Factory, target string, choice pod
 
 // choose returns the one pod that matches, or else the pod that "kubectl exec" would choose.
 func (c podChoice) choose(pods []*corev1.Pod, workload string) (*corev1.Pod, error) {
+	if c.check != nil {
+		if err := c.check(pods); err != nil {
+			return nil, err
+		}
+	}
 	matching := slices.DeleteFunc(slices.Clone(pods), func(pod *corev1.Pod) bool { return c.has == nil || !c.has(pod) })
 	switch {
 	case len(pods) == 0:

@@ -159,9 +159,7 @@ func (o *RemoveOptions) needsUpdate(pod *corev1.Pod) bool {
 
 // isRemoving returns true if one of the containers is terminating after an earlier removal.
 func (o *RemoveOptions) isRemoving(pod *corev1.Pod) bool {
-	return slices.ContainsFunc(pod.Status.ContainerStatuses, func(status corev1.ContainerStatus) bool {
-		return slices.Contains(o.Names, status.Name) && dynamiccontainers.StateOf(pod, &status) == dynamiccontainers.StateRemoving
-	})
+	return slices.ContainsFunc(o.Names, func(name string) bool { return isBeingRemoved(pod, name) })
 }
 
 // Run removes the containers.
