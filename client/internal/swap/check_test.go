@@ -348,30 +348,6 @@ func TestDependentLiveness(t *testing.T) {
 	}
 }
 
-func TestRollbackDigest(t *testing.T) {
-	sum := "sha256:" + strings.Repeat("a", 64)
-	for _, tc := range []struct {
-		image, imageID string
-		policy         v1.PullPolicy
-		want           string
-	}{
-		{"nginx:1", "docker.io/library/nginx@" + sum, v1.PullAlways, sum},
-		{"docker.io/nginx", "docker.io/library/nginx@" + sum, v1.PullAlways, sum},
-		{"proxy:1", "quay.io/proxy@" + sum, v1.PullAlways, sum},
-		{"proxy:1", "", v1.PullAlways, ""},
-		{"host:5000/proxy", "host:5000/proxy@" + sum, v1.PullAlways, sum},
-		{"proxy:1", "docker-pullable://proxy@" + sum, v1.PullAlways, sum},
-		{"proxy:1", "proxy@" + sum, v1.PullIfNotPresent, ""},
-		{"proxy:1", sum, v1.PullAlways, ""},
-		{"proxy:1", "host/other-proxy@" + sum, v1.PullAlways, ""},
-		{"proxy@sha256:" + strings.Repeat("b", 64), "proxy@" + sum, v1.PullAlways, ""},
-	} {
-		if got := rollbackDigest(&v1.Container{Image: tc.image, ImagePullPolicy: tc.policy}, &v1.ContainerStatus{ImageID: tc.imageID}); got != tc.want {
-			t.Errorf("%+v: got %q", tc, got)
-		}
-	}
-}
-
 func TestBudgetThatNeverAllowsADisruption(t *testing.T) {
 	j := newTestJudge(t, scenario{method: Restart, replicas: 2, minAvailable: 2})
 	if err := j.run().Err; err == nil || !strings.Contains(err.Error(), "--ignore-budgets") || j.seconds > warmUpSeconds+3 {

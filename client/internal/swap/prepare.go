@@ -23,6 +23,7 @@ import (
 	v1 "k8s.io/api/core/v1"
 
 	"dynamic-containers/client/dynamiccontainers"
+	"dynamic-containers/client/internal/imagedigest"
 )
 
 // newRecord returns the record for an upgrade of the old container.
@@ -32,7 +33,7 @@ func (u *upgrade) newRecord(old *v1.Container) record {
 		Method:          u.request.Method,
 		Old:             *old,
 		Exempt:          u.progress.checked != nil && u.progress.checked.isExempt,
-		OldDigest:       rollbackDigest(old, &status),
+		OldDigest:       imagedigest.ToPin(old, &status),
 		CopiesResources: u.progress.copiesResources,
 	}
 	if r.Method == Restart {

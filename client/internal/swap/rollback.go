@@ -19,9 +19,6 @@ package swap
 import (
 	"fmt"
 	"slices"
-	"strings"
-
-	"github.com/distribution/reference"
 
 	v1 "k8s.io/api/core/v1"
 	"k8s.io/kubectl/pkg/util/podutils"
@@ -216,29 +213,4 @@ func (u *upgrade) takeOver() *v1.Pod {
 		return e.save(u.record.State)
 	}
 	return u.revert(e)
-}
-
-// rollbackDigest returns the digest for restoring the container, or "". With the pull policy
-// Always, the kubelet would pull the tag again, which may have moved to the version that has just
-// failed.
-func rollbackDigest(c *v1.Container, status *v1.ContainerStatus) string {
-	if c.ImagePullPolicy != v1.PullAlways || strings.Contains(c.Image, "@") {
-		return ""
-	}
-	image, err := reference.ParseNormalizedNamed(c.Image)
-	if err != nil {
-		return ""
-	}
-	// An image ID without a repository digest cannot be pulled. cri-dockerd adds the prefix.
-	id, err := reference.ParseNormalizedNamed(strings.TrimPrefix(status.ImageID, "docker-pullable://"))
-	pulled, hasDigest := id.(reference.Canonical)
-	if err != nil || !hasDigest {
-		return ""
-	}
-	// The node can know the image from another repository. CRI-O can resolve a short name in any
-	// registry.
-	if !strings.HasSuffix("/"+pulled.Name(), "/"+reference.FamiliarName(image)) {
-		return ""
-	}
-	return pulled.Digest().String()
 }
