@@ -127,6 +127,15 @@ func TestRunSplitsTheDefinitionFromTheInput(t *testing.T) {
 	}
 }
 
+func TestRunRejectsInputWithoutSeparator(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	stdout, stderr, exitCode := f.plugin("image: busybox\n"+strings.Repeat("data\n", 1<<20), "run", "pod", "-i", "-f", "-", "--", "cat")
+	if exitCode != 125 || !strings.Contains(stderr, "exceeds 3 MiB") || !strings.Contains(stderr, `the line "---"`) {
+		t.Errorf("got exit code %d:\n%s%s", exitCode, stdout, stderr)
+	}
+}
+
 func TestVolumeSuppliesTheMountOfTheFile(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)

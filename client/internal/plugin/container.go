@@ -20,7 +20,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -92,7 +91,7 @@ func (f *containerFlags) addCommandFlag(cmd *cobra.Command) {
 func (f *containerFlags) container(stdin io.Reader, command []string) (*corev1.Container, error) {
 	container := &corev1.Container{}
 	if f.Filename != "" {
-		data, err := f.read(stdin)
+		data, err := readDefinition(f.Filename, stdin)
 		if err != nil {
 			return nil, err
 		}
@@ -108,13 +107,6 @@ func (f *containerFlags) container(stdin io.Reader, command []string) (*corev1.C
 		return nil, errors.New("--image is required")
 	}
 	return container, nil
-}
-
-func (f *containerFlags) read(stdin io.Reader) ([]byte, error) {
-	if f.Filename == "-" {
-		return io.ReadAll(stdin)
-	}
-	return os.ReadFile(f.Filename)
 }
 
 // applyTo applies the flags and the command to the container.

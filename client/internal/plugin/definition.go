@@ -23,6 +23,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"reflect"
 	"slices"
 	"strings"
@@ -42,6 +43,29 @@ import (
 
 // The definition of a container, which --filename names, passes through the same decoders as a
 // manifest of "kubectl apply": those of kubectl, and then the strict one of the API server.
+
+// maxDefinitionSize is the API server's limit for the body of a request.
+const maxDefinitionSize = 3 << 20
+
+var errDefinitionTooLarge = fmt.Errorf("the container definition exceeds %d MiB", maxDefinitionSize>>20)
+
+// readDefinition returns the content of the file, or of stdin for "-".
+func readDefinition(filename string, stdin io.Reader) ([]byte, error) {
+	in := stdin
+	if filename != "-" {
+		file, err := os.Open(filename)
+		if err != nil {
+			return nil, err
+		}
+		defer file.Close() //nolint:errcheck
+		in = file
+	}
+	data, err := io.ReadAll(io.LimitReader(in, maxDefinitionSize+1))
+	if len(data) > maxDefinitionSize {
+		return nil, fmt.Errorf("invalid --filename %s: %w; specify a single entry of spec.containers, and pass data through a volume or with run -i", filename, errDefinitionTooLarge)
+	}
+	return data, err
+}
 
 // parseContainer parses a definition, and names what else the data is if that is a likely mistake.
 func parseContainer(data []byte) (*corev1.Container, error) {

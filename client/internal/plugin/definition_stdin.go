@@ -19,35 +19,54 @@ package plugin
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"io"
 	"regexp"
+	"slices"
 )
 
 // documentSeparator matches the lines at which kubectl splits YAML documents.
 var documentSeparator = regexp.MustCompile(`^---\s*(#.*\s*)?$`)
 
+var errNoSeparator = errors.New(`with -i and -f -, stdin must have the container definition, then the line "---", then the command's input; the definition must end with a line feed`)
+
 // firstDocument returns the input up to the separator that ends the first document with any
 // content. It consumes that separator and nothing more, because the rest is the command's input.
 // The decoders cannot do that, because they read ahead.
 func firstDocument(in io.Reader) (io.Reader, error) {
+	limited := &io.LimitedReader{R: in, N: maxDefinitionSize + 1}
 	var data []byte
+	// Only empty documents precede start. Decoding them at each separator would take quadratic time.
+	start := 0
 	for {
-		line, err := readLine(in, data)
+		line, err := readLine(limited, data)
+		if limited.N == 0 {
+			return nil, fmt.Errorf("%w; %w", errDefinitionTooLarge, errNoSeparator)
+		}
 		if err != nil && !errors.Is(err, io.EOF) {
 			return nil, err
 		}
 		// After a definition in UTF-16, the separator can be in UTF-16 or in ASCII.
 		if documentSeparator.Match(bytes.ReplaceAll(line, []byte{0}, nil)) {
 			// The caller reports a syntax error when it parses the definition.
-			if documents, err := decodeDocuments(data); err != nil || len(documents) > 0 {
+			if documents, err := decodeDocuments(slices.Concat(utf16Mark(data[:start]), data[start:])); err != nil || len(documents) > 0 {
 				return bytes.NewReader(data), nil
 			}
+			start = len(data) + len(line)
 		}
 		if err != nil {
-			return nil, errors.New(`with -i and -f -, stdin must have the container definition, then the line "---", then the command's input; the definition must end with a line feed`)
+			return nil, errNoSeparator
 		}
 		data = append(data, line...)
 	}
+}
+
+// utf16Mark returns the byte order mark of a text in UTF-16, or nil.
+func utf16Mark(text []byte) []byte {
+	if bytes.HasPrefix(text, []byte("\xff\xfe")) || bytes.HasPrefix(text, []byte("\xfe\xff")) {
+		return text[:2]
+	}
+	return nil
 }
 
 // readLine reads single bytes up to the end of the line that follows the previous ones.

@@ -20,6 +20,8 @@ import (
 	"bytes"
 	"io"
 	"math/rand/v2"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -190,6 +192,35 @@ func TestDefinitionBeforeInput(t *testing.T) {
 	for _, text := range []string{"", plainDefinition, "---\n# Nothing.\n---\n", plainDefinition + "----\n"} {
 		if _, err := firstDocument(strings.NewReader(text)); !matchesError(err, `then the line "---"`) {
 			t.Errorf("%q: got error %v", text, err)
+		}
+	}
+}
+
+func TestDefinitionSizeLimit(t *testing.T) {
+	padded := func(size int) string {
+		return plainDefinition + "#" + strings.Repeat("x", size-len(plainDefinition)-2) + "\n"
+	}
+	file := filepath.Join(t.TempDir(), "container.yaml")
+	for size, wantErr := range map[int]string{3 << 20: "", 3<<20 + 1: "exceeds 3 MiB"} {
+		if err := os.WriteFile(file, []byte(padded(size)), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		for _, name := range []string{file, "-"} {
+			if _, err := (&containerFlags{Filename: name}).container(strings.NewReader(padded(size)), nil); !matchesError(err, wantErr) {
+				t.Errorf("%d bytes from %s: got error %v, want %q", size, name, err, wantErr)
+			}
+		}
+	}
+
+	// The command's input does not count.
+	if _, err := firstDocument(strings.NewReader(padded(3<<20-len("---\n")) + "---\n" + padded(4<<20))); err != nil {
+		t.Error(err)
+	}
+	for _, unit := range []string{"\x00", "a: b\n", "---\n"} {
+		stdin := strings.NewReader(strings.Repeat(unit, 4<<20/len(unit)))
+		_, err := firstDocument(stdin)
+		if !matchesError(err, "exceeds 3 MiB") || !matchesError(err, `then the line "---"`) || stdin.Len() == 0 {
+			t.Errorf("%q: got error %v, with %d bytes unread", unit, err, stdin.Len())
 		}
 	}
 }

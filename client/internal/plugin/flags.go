@@ -54,27 +54,30 @@ func (v hookedValue) Set(value string) error {
 	return v.Value.Set(value)
 }
 
-// gracePeriodValue is a duration that can also be a number of seconds, as in "kubectl delete".
-type gracePeriodValue time.Duration
+// secondsValue is a duration that can also be a number of seconds, as in "kubectl delete".
+type secondsValue struct {
+	duration *time.Duration
+	// minimum replaces a shorter value.
+	minimum time.Duration
+}
 
-func (v *gracePeriodValue) Set(value string) error {
+func (v secondsValue) Set(value string) error {
 	if _, err := strconv.Atoi(value); err == nil {
 		value += "s"
 	}
-	period, err := time.ParseDuration(value)
-	if err != nil || period < 0 {
+	duration, err := time.ParseDuration(value)
+	if err != nil || duration < 0 {
 		return errors.New("must be a number of seconds or a duration, such as 5 or 500ms, and cannot be negative")
 	}
-	// The flag's zero means "at once", but the library's means the pod's grace period.
-	*v = gracePeriodValue(max(period, time.Nanosecond))
+	*v.duration = max(duration, v.minimum)
 	return nil
 }
 
-func (v *gracePeriodValue) String() string {
-	if *v == 0 {
+func (v secondsValue) String() string {
+	if *v.duration == 0 {
 		return ""
 	}
-	return time.Duration(*v).String()
+	return v.duration.String()
 }
 
-func (v *gracePeriodValue) Type() string { return "duration" }
+func (v secondsValue) Type() string { return "duration" }

@@ -17,6 +17,7 @@ limitations under the License.
 package plugin
 
 import (
+	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -142,8 +143,9 @@ func NewCmdRun(f cmdutil.Factory, streams genericiooptions.IOStreams) *cobra.Com
 	cmd.Flags().BoolVar(&o.Remove, "rm", o.Remove, i18n.T("If false, add an ordinary container, which has logs and counts for the phase of the pod, and leave it in the pod, even if it fails or this command is interrupted."))
 	cmd.Flags().BoolVar(&o.Retain, "retain", o.Retain, i18n.T("If true, let the node log the output, and retain the status and logs of the container after its removal."))
 	cmd.Flags().StringVar((*string)(&o.Streams), "streams", string(o.Streams), i18n.T(`How to get the output. "exact" attaches before the command starts, or fails. "logs" reads the container's logs. "auto" tries "exact" first. The default is "exact". On Kubernetes 1.38, it is "auto" if stdout is a terminal and no input is piped.`))
-	cmd.Flags().DurationVar(&o.TimeLimit, "time-limit", o.TimeLimit, i18n.T("The length of time that the command can run. It then gets its stop signal, and the exit code is 124. Zero means no limit."))
-	cmd.Flags().Var((*gracePeriodValue)(&o.GracePeriod), "grace-period", i18n.T("The length of time between the stop signal and SIGKILL, as a duration or in seconds. It can only shorten the grace period of the pod, and needs kubelet-hold on the node. Any signal to process 1 of the container, except SIGHUP, counts as the stop signal."))
+	cmd.Flags().Var(secondsValue{duration: &o.TimeLimit}, "time-limit", i18n.T("The length of time that the command can run, as a duration or in seconds. The command then gets SIGTERM from kubelet-hold, or else its stop signal, and the exit code is 124. Zero means no limit."))
+	// The flag's zero means "at once", but the library's means the pod's grace period.
+	cmd.Flags().Var(secondsValue{duration: &o.GracePeriod, minimum: time.Nanosecond}, "grace-period", i18n.T("The length of time between the stop signal and SIGKILL, as a duration or in seconds. It can only shorten the grace period of the pod, and needs kubelet-hold on the node. Any signal to process 1 of the container, except SIGHUP, counts as the stop signal."))
 	o.updateOptions.addFlags(cmd, "The length of time to wait for the container to start. To limit the command, use --time-limit.")
 	return cmd
 }
@@ -176,9 +178,6 @@ func (o *RunOptions) Complete(f cmdutil.Factory, cmd *cobra.Command, args []stri
 	if cmd.Flags().Changed("streams") && !slices.Contains([]string{"auto", "exact", "logs"}, string(o.Streams)) {
 		return cmdutil.UsageErrorf(cmd, "invalid --streams %q: must be auto, exact or logs", o.Streams)
 	}
-	if o.TimeLimit < 0 {
-		return errors.New("--time-limit cannot be negative; for no limit, use 0")
-	}
 	if o.TimeLimit > 0 && !o.Remove {
 		return errors.New("--time-limit stops the command by removing its container, so it cannot be used with --rm=false; to keep the logs, use --retain")
 	}
@@ -195,6 +194,10 @@ func (o *RunOptions) Complete(f cmdutil.Factory, cmd *cobra.Command, args []stri
 	var err error
 	definition := o.In
 	if o.Stdin && o.Filename == "-" {
+		// Without a buffer, each byte of the definition would take a system call.
+		if !printers.IsTerminal(o.In) {
+			o.In = bufio.NewReader(o.In)
+		}
 		if definition, err = firstDocument(o.In); err != nil {
 			return err
 		}
