@@ -69,6 +69,16 @@ func TestConsecutiveRunsUnderQuota(t *testing.T) {
 	}
 }
 
+func TestQuotaDenialNamesTheFlags(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	pod := f.startUnderQuota("main")
+	const denial = "must specify limits.memory.* --limits=memory=64Mi --requests=memory=64Mi"
+	f.expectPlugin(125, denial, "run", pod.Name, "--like=main", "--", "true")
+	f.expectPlugin(1, denial, "add", pod.Name, "w", imageFlag)
+	f.expectPlugin(0, "", "run", pod.Name, "--like=main", "--limits=memory=64Mi", "--requests=memory=64Mi", "--", "true")
+}
+
 func TestTerminatingContainerUnderQuota(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)

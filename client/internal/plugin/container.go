@@ -50,12 +50,15 @@ type containerFlags struct {
 	Claims       []string
 	// KeepEntrypoint makes the words after "--" the container's args instead of its command.
 	KeepEntrypoint bool
+
+	// fileEnv has the variables of the file, before --env changes them.
+	fileEnv []corev1.EnvVar
 }
 
 func (f *containerFlags) addFlags(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.StringVar(&f.Image, "image", f.Image, i18n.T("The image for the container to run."))
-	flags.StringArrayVar(&f.Env, "env", f.Env, i18n.T("An environment variable to set in the container, as KEY=VALUE. Can be repeated."))
+	flags.StringArrayVar(&f.Env, "env", f.Env, i18n.T("An environment variable to set in the container, as KEY=VALUE. KEY- omits a variable of the file or of the copied container. Can be repeated."))
 	flags.Int32SliceVar(&f.Ports, "port", f.Ports, i18n.T("A port that the container exposes. Can be repeated."))
 	flags.StringToStringVar(&f.Requests, "requests", f.Requests, i18n.T("The resource requests of the container, for example cpu=100m,memory=64Mi."))
 	flags.StringToStringVar(&f.Limits, "limits", f.Limits, i18n.T("The resource limits of the container, for example cpu=200m,memory=128Mi."))
@@ -99,14 +102,38 @@ func (f *containerFlags) container(stdin io.Reader, command []string) (*corev1.C
 			return nil, fmt.Errorf("invalid --filename %s: %w", f.Filename, err)
 		}
 		renameSuppliedVolumes(container, f.Volumes)
+		f.fileEnv = slices.Clone(container.Env)
 	}
 	if err := f.applyTo(container, command); err != nil {
 		return nil, err
 	}
-	if container.Image == "" && f.Like == "" {
+	if f.Like != "" {
+		return container, nil
+	}
+	if container.Image == "" {
 		return nil, errors.New("--image is required")
 	}
+	if err := f.validateRemovals(nil); err != nil {
+		return nil, err
+	}
 	return container, nil
+}
+
+// validateRemovals rejects --env=NAME- unless the file or the copy has that variable. A variable of
+// the image or of envFrom would still be set.
+func (f *containerFlags) validateRemovals(copied []corev1.EnvVar) error {
+	removable := slices.Concat(f.fileEnv, copied)
+	for _, value := range f.Env {
+		name, isRemoval := strings.CutSuffix(value, "-")
+		if isRemoval && !strings.Contains(name, "=") && !hasVariable(removable, name) {
+			return fmt.Errorf("invalid --env=%s: no entry of env that --like or --filename supplies has the name %s; to empty a variable of the image or of envFrom, use --env=%[2]s=", value, name)
+		}
+	}
+	return nil
+}
+
+func hasVariable(env []corev1.EnvVar, name string) bool {
+	return slices.ContainsFunc(env, func(variable corev1.EnvVar) bool { return variable.Name == name })
 }
 
 // applyTo applies the flags and the command to the container.
@@ -196,10 +223,14 @@ func setResources(list *corev1.ResourceList, quantities map[string]string, flag 
 		if err != nil {
 			return fmt.Errorf("invalid %s %s=%s: %w", flag, name, value, err)
 		}
-		if *list == nil {
-			*list = corev1.ResourceList{}
-		}
-		(*list)[corev1.ResourceName(name)] = quantity
+		setQuantity(list, corev1.ResourceName(name), quantity)
 	}
 	return nil
+}
+
+func setQuantity(list *corev1.ResourceList, name corev1.ResourceName, quantity resource.Quantity) {
+	if *list == nil {
+		*list = corev1.ResourceList{}
+	}
+	(*list)[name] = quantity
 }

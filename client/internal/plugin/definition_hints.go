@@ -17,14 +17,22 @@ limitations under the License.
 package plugin
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"regexp"
+	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	resourcehelper "k8s.io/component-helpers/resource"
 )
+
+// demandedByQuota matches a value that a ResourceQuota demands of each container. A plain "cpu" or
+// "memory" is a request.
+var demandedByQuota = regexp.MustCompile(`(?:must specify|;) (?:(requests|limits)\.)?(cpu|memory) for: `)
 
 // withDefinitionHint names the flags of "run" and "add" that make the container fit the pod.
 func (f *containerFlags) withDefinitionHint(err error, pod *corev1.Pod, added *corev1.Container) error {
@@ -34,13 +42,38 @@ func (f *containerFlags) withDefinitionHint(err error, pod *corev1.Pod, added *c
 		return err
 	case apierrors.IsInvalid(err):
 		return withCauseHints(status, func(cause metav1.StatusCause) string { return resourcesHint(cause.Field, pod, added) })
-	// The denial has no reason or cause of its own.
+	// These denials have no reason or cause of their own.
+	case strings.Contains(status.ErrStatus.Message, "failed quota: "):
+		return withSuffix(status, quotaHint(status.ErrStatus.Message, added))
 	case f.Like == "" && strings.Contains(status.ErrStatus.Message, "violates PodSecurity"):
-		hinted := *status
-		hinted.ErrStatus.Message += fmt.Sprintf("; to copy the security context, variables and mounts of one of the pod's containers, use --like=%s", pod.Spec.Containers[0].Name)
-		return &hinted
+		return withSuffix(status, fmt.Sprintf("; to copy the security context, variables and mounts of one of the pod's containers, use --like=%s", pod.Spec.Containers[0].Name))
 	}
 	return err
+}
+
+func withSuffix(status *apierrors.StatusError, suffix string) error {
+	hinted := *status
+	hinted.ErrStatus.Message += suffix
+	return &hinted
+}
+
+// quotaHint returns the suffix that names the flags for the values that a quota's denial demands,
+// or "" if only other containers lack them.
+func quotaHint(denial string, added *corev1.Container) string {
+	examples := map[string]string{"cpu": "100m", "memory": "64Mi"}
+	lists := map[string]corev1.ResourceList{"requests": added.Resources.Requests, "limits": added.Resources.Limits}
+	var flags []string
+	for _, match := range demandedByQuota.FindAllStringSubmatch(denial, -1) {
+		list, name := cmp.Or(match[1], "requests"), match[2]
+		if _, isSet := lists[list][corev1.ResourceName(name)]; !isSet {
+			flags = append(flags, fmt.Sprintf("--%s=%s=%s", list, name, examples[name]))
+		}
+	}
+	if len(flags) == 0 {
+		return ""
+	}
+	slices.Sort(flags)
+	return "; set these values with flags, as in " + strings.Join(slices.Compact(flags), " ")
 }
 
 // resourcesHint returns the suffix for an invalid field that the container's resources explain, or
@@ -64,7 +97,7 @@ func resourcesHint(field string, pod *corev1.Pod, added *corev1.Container) strin
 
 // needsGuaranteedContainers returns true if the pod is Guaranteed because of its containers.
 func needsGuaranteedContainers(pod *corev1.Pod) bool {
-	return pod.Status.QOSClass == corev1.PodQOSGuaranteed && pod.Spec.Resources == nil
+	return pod.Status.QOSClass == corev1.PodQOSGuaranteed && !resourcehelper.IsPodLevelResourcesSet(pod)
 }
 
 // isFieldOfQOSError returns true if the API server can report a change of the QoS class at the
