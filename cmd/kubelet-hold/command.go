@@ -25,6 +25,8 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
+
+	"golang.org/x/sys/unix"
 )
 
 // command is the process that the container would have without this program.
@@ -91,7 +93,7 @@ func lookPath(name, searchPath string) (string, *startError) {
 		case errors.Is(err, syscall.ENOENT), errors.Is(err, syscall.ENOTDIR):
 			return "", &startError{exitNotFound, name, err.Error()}
 		default:
-			return "", &startError{exitNotExecutable, name, err.Error()}
+			return "", &startError{exitNotExecutable, name, explainAccessError(err, name)}
 		}
 	}
 
@@ -110,7 +112,7 @@ func lookPath(name, searchPath string) (string, *startError) {
 		if err := checkExecutable(path); err != nil {
 			// A later directory can still have the command.
 			if failure.code == exitNotFound {
-				failure = &startError{exitNotExecutable, path, err.Error()}
+				failure = &startError{exitNotExecutable, path, explainAccessError(err, path)}
 			}
 			continue
 		}
@@ -123,7 +125,6 @@ func lookPath(name, searchPath string) (string, *startError) {
 }
 
 func checkExecutable(path string) error {
-	const executeOK = 1
 	var stat syscall.Stat_t
 	if err := syscall.Stat(path, &stat); err != nil {
 		return err
@@ -131,7 +132,30 @@ func checkExecutable(path string) error {
 	if stat.Mode&syscall.S_IFMT == syscall.S_IFDIR {
 		return syscall.EISDIR
 	}
-	return syscall.Access(path, executeOK)
+	return unix.Access(path, unix.X_OK)
+}
+
+// explainAccessError describes why the program may not execute a file. A runtime executes the
+// container's first word while it still has the container's capabilities. Unless the user is root,
+// the program has lost them in that execution.
+func explainAccessError(err error, path string) string {
+	canOverride, _ := unix.PrctlRetInt(unix.PR_CAPBSET_READ, unix.CAP_DAC_OVERRIDE, 0, 0, 0)
+	if !errors.Is(err, syscall.EACCES) || canOverride != 1 || !mayRunWithOverride(path) {
+		return err.Error()
+	}
+	return err.Error() + " (user " + strconv.Itoa(os.Geteuid()) + " may not execute the file, but the container runtime may; " +
+		"change the permissions or the user, or use --streams=logs)"
+}
+
+// mayRunWithOverride returns false if CAP_DAC_OVERRIDE would not let the file be executed.
+func mayRunWithOverride(path string) bool {
+	info, err := os.Stat(path)
+	if err != nil {
+		return errors.Is(err, syscall.EACCES)
+	}
+	// If the mode allows all users, the cause is another one, such as a mount with noexec.
+	executeBits := info.Mode() & 0o111
+	return executeBits != 0 && executeBits != 0o111
 }
 
 // readHeader returns the part of a file in which the kernel looks for an interpreter.

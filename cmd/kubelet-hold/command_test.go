@@ -20,6 +20,7 @@ package main
 
 import (
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"syscall"
@@ -48,15 +49,17 @@ func TestProgramHidesALargeCommand(t *testing.T) {
 	t.Parallel()
 	// The kernel's limit for one string is 32 pages, including the NUL.
 	longest := "SECRET=" + strings.Repeat("x", 32*4096-len("SECRET=")-1)
-	c := startScript(t, options{env: []string{"PATH=/usr/bin:/bin", "GOMAXPROCS=256", longest}}, "",
+	c := startScript(t, options{env: []string{"PATH=/usr/bin:/bin", "GOMAXPROCS=256", "GOMEMLIMIT=1GiB", "GOPATH=/go", longest}}, "",
 		`echo $# ${#1} ${#SECRET}; exec cat`, slices.Repeat([]string{longest}, 9)...)
 	c.expect(c.stdout, "8 131071 131064\n")
 	if args := splitTerminated(procFile(c.process.Pid, "cmdline")); len(args) != 1 {
 		t.Errorf("the program has the arguments %.20q", args)
 	}
 	env := splitTerminated(procFile(c.process.Pid, "environ"))
-	if !slices.Contains(env, "GOMAXPROCS=1") || slices.Contains(env, "GOMAXPROCS=256") || slices.Contains(env, longest) {
-		t.Errorf("the program has the environment %.30q", env)
+	for variable, want := range map[string]bool{"GOMAXPROCS=1": true, "GOMAXPROCS=256": false, "GOMEMLIMIT=1GiB": false, "GOPATH=/go": true, longest: true} {
+		if slices.Contains(env, variable) != want {
+			t.Errorf("%.30s: the program has the environment %.30q", variable, env)
+		}
 	}
 	if name := procFile(c.process.Pid, "comm"); name != "kubelet-hold\n" {
 		t.Errorf("the program has the name %q", name)
@@ -152,6 +155,17 @@ func TestLookup(t *testing.T) {
 		isExplained := strings.HasPrefix(errOut, "kubelet-hold: cannot run ") && strings.Contains(errOut, tc.name+`": `+tc.cause)
 		if out != endMarker || !isExplained || !strings.HasSuffix(errOut, "\n"+endMarker) {
 			t.Errorf("%q: got stdout %q and stderr %q, want the cause %q", tc.name, out, errOut, tc.cause)
+		}
+	}
+}
+
+func TestMayRunWithOverride(t *testing.T) {
+	for mode, want := range map[os.FileMode]bool{0o700: true, 0o754: true, 0o644: false, 0o755: false} {
+		path := t.TempDir() + "/tool"
+		writeFile(t, path, "", mode)
+		must(t, os.Chmod(path, mode))
+		if got := mayRunWithOverride(path); got != want {
+			t.Errorf("%v: got %t", mode, got)
 		}
 	}
 }

@@ -40,19 +40,22 @@ limitations under the License.
 // last value of a repeated key applies. Any other line, also one of over 1024 bytes, is ignored
 // without an answer. testdata/release_lines.json has the test vectors that the client shares.
 //
-//	marker=bcdfghjklmnpqrst stdin=true confirm=false exit=true grace=30
+//	marker=bcdfghjklmnpqrst stdin=true confirm=false exit=true report=true grace=30 limit=60000
 //
 // The keys are:
 //
 //   - marker: 16 to 64 characters of [a-z0-9].
-//   - stdin: true if the command has input. The default is false, as for the next two keys.
+//   - stdin: true if the command has input. The default is false, as for the next three keys.
 //   - confirm: true if only end markers can show the client that the output is complete.
 //   - exit: true if the client reads the exit code from stderr.
+//   - report: true if the client knows the markers "sig" and "flt".
 //   - grace: the Pod's grace period in seconds, from 0 (the default) to 2147483647.
 //   - kill: the command's own grace period in milliseconds, up to 2147483647. The default, 0, means
 //     that it has none.
+//   - limit: the time limit in milliseconds, below 2^40. The default, 0, means none.
 //
-// Step 3: The program writes STX and a newline ("\x02\n") to each output.
+// Step 3: The program writes STX and a newline ("\x02\n") to each output. If limit is set, an ACK
+// between the two confirms that the program enforces it.
 //
 // Step 4: If stdin and confirm are both false, the program reads until the end of stdin or of one
 // more line. Then it starts the command, whose stdin is /dev/null if stdin is false. A missing
@@ -60,33 +63,42 @@ limitations under the License.
 // output on stderr.
 //
 // Step 5: After the command has exited, and after the wait for the remaining processes, the program
-// writes markers. A marker is ETX (0x03), the value of marker, and three more bytes, in one write.
-// The order is:
+// kills all descendants, and writes the last markers. A marker is ETX (0x03), the value of marker,
+// and three more bytes, in one write. The sections below have the markers that can come earlier,
+// also between the command's writes. The order of the last ones is:
 //
 //   - "cut" to stderr, if the program has signaled or killed remaining processes that had an
 //     output open.
-//   - The exit code as three digits to stderr, if exit is true, the program has forwarded no
-//     signal, and the code is 0 or the failure is plain. A failure is plain if the code is below
+//   - The exit code as three digits to stderr, if exit is true, there was neither a signal nor
+//     "lim", and the code is 0 or the failure is plain. A failure is plain if the code is below
 //     128, /dev/termination-log is empty or missing, and the cgroup reports "oom_kill 0".
 //   - "end" to each output, if confirm is true. Otherwise "end" to stderr, if stdin is true, the
-//     output is no terminal, and the program has forwarded no signal.
+//     output is no terminal, and there was no signal.
 //
 // Step 6: If the program has written "end", and the output is no terminal, it discards input until
 // the end of stdin. If a frame arrived after the container has exited, the runtime would reset the
 // connection, and lose output.
 //
 // Step 7: The program exits with the command's exit code, or with 128 plus the number of the signal
-// that killed the command.
+// that killed the command. The sections below have two cases in which the code is 125 instead.
 //
 // # Remaining processes
 //
 // The remaining processes are the program's descendants after the command has exited. Other
 // processes in a shared process namespace are never signaled or waited for.
 //
-// A filter, as in "exec > >(tee log)", may still have output when the command exits. While a
-// remaining process has an output open, the program waits until all remaining processes have been
-// idle for two seconds, and at most for ten seconds. Time in which an output is full does not
-// count. If the wait times out, the program kills the remaining processes.
+// The program waits for the remaining processes that have an output open. The stdin of a filter
+// counts as an output too. Time in which stdout or stderr is full does not count for any wait.
+//
+//   - A filter, as in "exec > >(tee log)", is such a process whose stdin is a pipe other than the
+//     container's. Its descendants are part of it. The program waits for filters as long as they
+//     work. After ten seconds, it writes "flt" to stderr if report is true. If all filters have
+//     been idle for a minute, it kills them, explains that on stderr, and the exit code is 125.
+//   - A daemon is any other such process. The program kills the daemons after all processes except
+//     the filters have been idle for two seconds, and at the latest after ten seconds.
+//
+// The program cannot see the files of a process that has another user. Such a process counts as a
+// daemon if it is in the command's session.
 //
 // # Signals
 //
@@ -95,9 +107,27 @@ limitations under the License.
 // period after the last signal. If the command exits in that time, the process groups of the
 // remaining processes get the signal, and the rest of the grace period instead of the wait above.
 //
-// If a signal arrives during the wait above, those groups get it, and the wait does not get longer.
-// While the container is being stopped, the markers and step 6 take at most one second.
+// If a signal arrives during the wait above, those groups get it, and the wait ends at the latest
+// with the grace period.
+//
+// If SIGTERM, SIGINT or SIGQUIT arrives before the command and its filters have exited, and report
+// is true, the program writes "sig" to stderr at once. The exit code then does not show that the
+// command has done its work. The program cannot tell who has sent a signal.
+//
+// While the container is being stopped, the markers and step 6 take at most one second. If that
+// loses "sig" or "lim", the exit code 0 becomes 125.
 //
 // If kill is set, the program kills the command and the remaining processes that long after the
 // first signal. SIGHUP does not count, because it usually means a reload.
+//
+// # Time limit
+//
+// The limit counts from the start of the command. After the command has exited, time in which an
+// output is full does not count.
+//
+// If the command or a filter still runs at the limit, the program writes "lim" to stderr. It acts
+// as if it had received SIGTERM, unless it is already being stopped by one of the three signals
+// above. From then on, it forwards no signal. It kills all descendants after the grace period,
+// which is at least two seconds, or after kill if that is shorter. If only daemons remain at the
+// limit, the program kills them, and the command keeps its result.
 package main

@@ -22,6 +22,8 @@ const (
 	acknowledgment = "\x06"
 	// The newline makes the command's first line stand alone in the logs.
 	startOfOutput = "\x02\n"
+	// A client ignores everything between STX and the newline, unless it has requested a limit.
+	startOfLimitedOutput = "\x02" + acknowledgment + "\n"
 )
 
 // shakeHands performs the protocol up to the start of the command.
@@ -40,7 +42,11 @@ func shakeHands(outputs []int) (settings, error) {
 		if !releases {
 			continue
 		}
-		if err := writeToEach(outputs, startOfOutput); err != nil {
+		start := startOfOutput
+		if s.limit > 0 {
+			start = startOfLimitedOutput
+		}
+		if err := writeToEach(outputs, start); err != nil {
 			return settings{}, err
 		}
 		if !s.stdin && !s.confirm {

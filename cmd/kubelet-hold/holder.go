@@ -29,25 +29,23 @@ import (
 var timeouts = struct {
 	// release ends the container of a client that was killed before the release.
 	release time.Duration
-	// idleWriter and workingWriter limit the wait for processes that have an output open.
-	idleWriter, workingWriter time.Duration
+	// idleDaemon, workingDaemon and idleFilter limit the wait for processes that have an output open.
+	idleDaemon, workingDaemon, idleFilter time.Duration
+	// reportedFilter is the wait for filters after which the client is told about it.
+	reportedFilter time.Duration
 	// kill limits the wait for killed processes, which can be stuck in the kernel.
 	kill time.Duration
 	// stoppedClient limits the wait for the client while the container is being stopped.
 	stoppedClient time.Duration
 }{
-	release:       5 * time.Minute,
-	idleWriter:    2 * time.Second,
-	workingWriter: 10 * time.Second,
-	kill:          time.Second,
-	stoppedClient: time.Second,
+	release:        5 * time.Minute,
+	idleDaemon:     2 * time.Second,
+	workingDaemon:  10 * time.Second,
+	idleFilter:     time.Minute,
+	reportedFilter: 10 * time.Second,
+	kill:           time.Second,
+	stoppedClient:  time.Second,
 }
-
-const (
-	sampleInterval = 50 * time.Millisecond
-	// minGracePeriod is the time that the kubelet gives any container between its signals.
-	minGracePeriod = 2 * time.Second
-)
 
 // holder runs the command. Calls that can block on a stream run in other goroutines, so that the
 // holder always reacts to signals.
@@ -63,11 +61,19 @@ type holder struct {
 	// isRunning is true until the command has been reaped. Then code is its exit code.
 	isRunning bool
 	code      int
-	// lastSignal is the last signal that was forwarded, or 0.
+	// lastSignal is the last signal that the program has received, or 0.
 	lastSignal     syscall.Signal
 	lastSignalTime time.Time
-	// killTime is the end of the command's own grace period. It is zero until that period begins.
+	// limitTime is when the time limit passes. It is zero without a limit, and afterward.
+	limitTime time.Time
+	// killTime is the end of the grace period that the program enforces. It is zero until that period
+	// begins.
 	killTime time.Time
+	// isStopped is true if a stop signal has preceded the end of the command and its filters.
+	// isOverLimit is true if the time limit has.
+	isStopped, isOverLimit bool
+	// sent is closed after all messages so far have been written. It is nil before the first one.
+	sent chan struct{}
 }
 
 // run follows the protocol in the package comment, and returns the program's exit code.
@@ -79,22 +85,25 @@ func (h *holder) run() int {
 	pid, err := h.command.start(h.settings.stdin, h.isTerminal)
 	if err != nil {
 		h.code = err.code
-		h.finish(false, message{stderr, errorMessage(err)})
-		return h.code
+		h.send(message{stderr, errorMessage(err)})
+		return h.finish(false)
 	}
 	h.pid, h.isRunning = pid, true
+	if h.settings.limit > 0 {
+		h.limitTime = time.Now().Add(h.settings.limit)
+	}
 
 	h.waitForCommand()
 
-	// Steps 5 and 6.
+	// Steps 5 to 7.
 	var isOutputCut bool
-	if h.isStopping() {
+	if h.isOverLimit || h.isStopping() {
 		isOutputCut = h.waitForStop()
 	} else {
 		isOutputCut = h.waitForOutput()
 	}
-	h.finish(isOutputCut)
-	return h.code
+	h.killDescendants()
+	return h.finish(isOutputCut)
 }
 
 // waitForRelease sets the settings, or returns the program's exit code.
@@ -113,7 +122,7 @@ func (h *holder) waitForRelease() (code int, isReleased bool) {
 			if errors.Is(err, syscall.EPIPE) {
 				return exitSignalBase + int(syscall.SIGPIPE), false
 			}
-			return exitNotReleased, err == nil
+			return exitFailed, err == nil
 		case received := <-h.signals:
 			if sig := received.(syscall.Signal); terminatesByDefault(sig) {
 				return exitSignalBase + int(sig), false
@@ -121,18 +130,16 @@ func (h *holder) waitForRelease() (code int, isReleased bool) {
 		case <-h.childExits:
 			h.reap()
 		case <-timeout:
-			return exitNotReleased, false
+			return exitFailed, false
 		}
 	}
 }
 
-// waitForCommand returns after the command has exited, or has outlived its own grace period.
+// waitForCommand returns after the command has exited, or has outlived its grace period.
 func (h *holder) waitForCommand() {
-	for h.isRunning && h.killTime.IsZero() {
-		h.handleEvent(nil)
-	}
-	for h.isRunning && time.Now().Before(h.killTime) {
-		h.handleEvent(time.After(time.Until(h.killTime)))
+	for h.isRunning && !hasPassed(h.killTime) {
+		h.handleEvent(earliest(h.limitTime, h.killTime))
+		h.enforceLimit()
 	}
 	if h.isRunning {
 		// If the signal fails, the runtime kills the command when this program exits.
@@ -141,21 +148,20 @@ func (h *holder) waitForCommand() {
 	}
 }
 
-// handleEvent forwards one signal, reaps children, or returns at the timeout.
-func (h *holder) handleEvent(timeout <-chan time.Time) {
+// handleEvent handles one signal, reaps children, or returns at the deadline unless that is zero.
+func (h *holder) handleEvent(deadline time.Time) {
+	var timeout <-chan time.Time
+	if !deadline.IsZero() {
+		timeout = time.After(time.Until(deadline))
+	}
 	select {
 	case received := <-h.signals:
-		h.lastSignal, h.lastSignalTime = received.(syscall.Signal), time.Now()
-		if h.settings.kill > 0 && h.killTime.IsZero() && h.lastSignal != syscall.SIGHUP {
-			h.killTime = h.lastSignalTime.Add(h.settings.kill)
-		}
-		if h.isRunning {
-			// Without CAP_KILL, this fails if the command has changed its user.
-			_ = syscall.Kill(h.pid, h.lastSignal)
-		} else {
-			signalDescendants(h.lastSignal)
-		}
+		h.handleSignal(received)
 	case <-h.childExits:
+		// A stop can signal all processes of the container at once. The command's exit must not hide it.
+		for range len(h.signals) {
+			h.handleSignal(<-h.signals)
+		}
 		h.reap()
 	case <-timeout:
 	}
@@ -178,100 +184,60 @@ func (h *holder) reap() bool {
 	}
 }
 
-// isStopping returns whether the last signal can be the stop signal. If the container has outlived
-// the grace period, the signal meant something else, such as a reload.
-func (h *holder) isStopping() bool {
-	return h.lastSignal != 0 && time.Since(h.lastSignalTime) < max(h.settings.grace, minGracePeriod)
-}
-
-// graceLeft returns how long the remaining processes can still run after the last signal. The time
-// ends shortly before the runtime's SIGKILL, which would replace the command's exit code with 137.
-func (h *holder) graceLeft() time.Duration {
-	margin := min(h.settings.grace/10, time.Second)
-	left := h.settings.grace - margin - time.Since(h.lastSignalTime)
-	if h.killTime.IsZero() {
-		return left
-	}
-	return min(left, time.Until(h.killTime))
-}
-
-// waitForStop passes the stop signal on to the remaining processes, and waits for them. It returns
-// whether one of them had an output open. Only the client knows whether the signal meant a stop.
-func (h *holder) waitForStop() (isOutputCut bool) {
-	if !h.reap() {
-		return false
-	}
-	isOutputCut = takeSample(h.pid).hasWriter
-	signalDescendants(h.lastSignal)
-	for h.reap() && h.graceLeft() > 0 {
-		h.handleEvent(time.After(h.graceLeft()))
-	}
-	h.killDescendants()
-	return isOutputCut
-}
-
-// waitForOutput waits for the remaining processes that have an output open, and returns whether the
-// client must be told that it has signaled or killed them.
-func (h *holder) waitForOutput() (isOutputCut bool) {
-	var wait outputWait
-	began := time.Now()
-	for sampled := began; h.reap(); h.handleEvent(time.After(sampleInterval)) {
-		s := takeSample(h.pid)
-		if !s.hasWriter {
-			// Reading /proc is not atomic, and misses a process whose parent exits meanwhile.
-			if s = takeSample(h.pid); !s.hasWriter {
-				break
-			}
-		}
-		isSignaled := h.lastSignalTime.After(began)
-		// A slow reader must not delay a stop.
-		s.isOutputFull = s.isOutputFull && !isSignaled
-		now := time.Now()
-		wait, sampled = wait.after(s, now.Sub(sampled)), now
-		if wait.hasTimedOut() || (isSignaled && h.graceLeft() <= 0) {
-			h.killDescendants()
-			return true
-		}
-	}
-	// A signal can have ended a writer early.
-	return h.lastSignalTime.After(began)
-}
-
-// killDescendants ensures that no output follows the markers. It repeats the signal for processes
-// that have created a group meanwhile.
-func (h *holder) killDescendants() {
-	deadline := time.Now().Add(timeouts.kill)
-	for h.reap() && signalDescendants(syscall.SIGKILL) && time.Now().Before(deadline) {
-		h.handleEvent(time.After(sampleInterval))
-	}
-}
-
-// finish writes the given messages and the markers, and discards the input.
-func (h *holder) finish(isOutputCut bool, messages ...message) {
-	trailer, discardsInput := markers(h.settings, outcome{
-		code:               h.code,
-		hasForwardedSignal: h.lastSignal != 0,
-		isOutputCut:        isOutputCut,
-		needsStatus:        h.code != 0 && needsStatus("/"),
-	}, h.isTerminal)
-	done := make(chan struct{})
+// send writes the messages after all earlier ones, without waiting for the reader.
+func (h *holder) send(messages ...message) {
+	earlier, sent := h.sent, make(chan struct{})
+	h.sent = sent
 	go func() {
-		defer close(done)
-		for _, m := range append(messages, trailer...) {
+		defer close(sent)
+		if earlier != nil {
+			<-earlier
+		}
+		for _, m := range messages {
 			// The other output can still have a reader.
 			_ = write(m.fd, m.text)
 		}
-		if discardsInput {
-			discardInput()
-		}
 	}()
+}
 
+// report sends a marker that the client knows only if it has requested reports.
+func (h *holder) report(value string) {
+	if h.settings.report {
+		h.send(h.settings.markerMessage(stderr, value))
+	}
+}
+
+// finish writes the last markers, discards the input, and returns the program's exit code.
+func (h *holder) finish(isOutputCut bool) int {
+	trailer, discardsInput := markers(h.settings, outcome{
+		code:        h.code,
+		isSignaled:  h.lastSignal != 0,
+		isOverLimit: h.isOverLimit,
+		isOutputCut: isOutputCut,
+		needsStatus: h.code != 0 && needsStatus("/"),
+	}, h.isTerminal)
+	h.send(trailer...)
+
+	// If the program may not kill a process, only its own exit enforces the limit.
+	mustExit := h.isOverLimit && h.reap()
 	var timeout <-chan time.Time
-	if h.isStopping() {
+	if h.isStopping() || mustExit {
 		timeout = time.After(timeouts.stoppedClient)
 	}
+	sent, discarded := h.sent, make(chan struct{})
 	for {
 		select {
+		case <-sent:
+			if !discardsInput {
+				return h.code
+			}
+			sent = nil
+			go func() {
+				discardInput()
+				close(discarded)
+			}()
+		case <-discarded:
+			return h.code
 		case <-h.signals:
 			if timeout == nil {
 				timeout = time.After(timeouts.stoppedClient)
@@ -279,9 +245,12 @@ func (h *holder) finish(isOutputCut bool, messages ...message) {
 		case <-h.childExits:
 			h.reap()
 		case <-timeout:
-			return
-		case <-done:
-			return
+			// Without its marker, the client would take a stop for a success.
+			isVerdictLost := sent != nil && (h.isStopped || h.isOverLimit)
+			if isVerdictLost && h.code == 0 {
+				return exitFailed
+			}
+			return h.code
 		}
 	}
 }

@@ -25,7 +25,7 @@ import (
 
 // The exit codes follow those of shells and env.
 const (
-	exitNotReleased   = 125
+	exitFailed        = 125
 	exitNotExecutable = 126
 	exitNotFound      = 127
 	exitSignalBase    = 128
@@ -40,7 +40,7 @@ func main() {
 	cmd, isReexecuted, err := loadCommand()
 	if err != nil {
 		_ = write(stderr, errorMessage(err))
-		os.Exit(exitNotReleased)
+		os.Exit(exitFailed)
 	}
 	if !isReexecuted {
 		// If reexecute returns, the command can still run. The program only uses more memory, and

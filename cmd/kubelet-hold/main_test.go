@@ -32,13 +32,18 @@ import (
 	"testing"
 	"time"
 	"unsafe"
+
+	"golang.org/x/sys/unix"
 )
 
 const (
-	testMarker = "bcdfghjklmnpqrst"
-	endMarker  = "\x03" + testMarker + "end"
-	cutMarker  = "\x03" + testMarker + "cut"
-	zeroMarker = "\x03" + testMarker + "000"
+	testMarker    = "bcdfghjklmnpqrst"
+	endMarker     = "\x03" + testMarker + "end"
+	cutMarker     = "\x03" + testMarker + "cut"
+	zeroMarker    = "\x03" + testMarker + "000"
+	stoppedMarker = "\x03" + testMarker + "sig"
+	limitMarker   = "\x03" + testMarker + "lim"
+	filterMarker  = "\x03" + testMarker + "flt"
 
 	// hangTimeout only turns a hang into a failure.
 	hangTimeout = 2 * time.Minute
@@ -52,20 +57,22 @@ func TestMain(m *testing.M) {
 	switch role {
 	case "hold":
 		for name, timeout := range map[string]*time.Duration{
-			"release":       &timeouts.release,
-			"idleWriter":    &timeouts.idleWriter,
-			"workingWriter": &timeouts.workingWriter,
-			"kill":          &timeouts.kill,
-			"stoppedClient": &timeouts.stoppedClient,
+			"release":        &timeouts.release,
+			"idleDaemon":     &timeouts.idleDaemon,
+			"workingDaemon":  &timeouts.workingDaemon,
+			"idleFilter":     &timeouts.idleFilter,
+			"reportedFilter": &timeouts.reportedFilter,
+			"kill":           &timeouts.kill,
+			"stoppedClient":  &timeouts.stoppedClient,
 		} {
 			*timeout = time.Hour
-			if name == short {
+			if slices.Contains(strings.Split(short, ","), name) {
 				*timeout = shortTimeout
 			}
 		}
 		main()
 	case "undumpable":
-		_, _, _ = syscall.RawSyscall(syscall.SYS_PRCTL, syscall.PR_SET_DUMPABLE, 0, 0)
+		_ = unix.Prctl(unix.PR_SET_DUMPABLE, 0, 0, 0, 0)
 		fmt.Println("ready")
 		if os.Args[1] == "daemon" {
 			_ = errors.Join(os.Stdout.Close(), os.Stderr.Close())
@@ -78,7 +85,7 @@ func TestMain(m *testing.M) {
 
 // options describe how a test starts the program.
 type options struct {
-	// short names the timeout that is shortTimeout.
+	// short names the timeouts that are shortTimeout, with commas between them.
 	short string
 	// env is the environment. The default has only PATH.
 	env []string
@@ -92,6 +99,7 @@ type options struct {
 
 // container is a running program. Its processes inherit two more file descriptors. Reading a line
 // from 3 blocks until the test calls proceed. Reading from 4 blocks until the test ends.
+// A process that has 4 as its stdin is a filter, so a daemon opens /dev/fd/4.
 type container struct {
 	t              *testing.T
 	process        *os.Process
@@ -232,7 +240,11 @@ func (c *container) proceed() {
 func (c *container) release(settings string) {
 	c.t.Helper()
 	c.send(strings.TrimSpace("marker="+testMarker+" stdin=true grace=3600 "+settings) + "\n")
-	c.expectOnEach(startOfOutput)
+	if strings.Contains(settings, "limit=") {
+		c.expectOnEach("\x02\x06\n")
+	} else {
+		c.expectOnEach("\x02\n")
+	}
 }
 
 func (c *container) expect(output *bufio.Reader, want string) {
@@ -346,7 +358,7 @@ func waitUntilReaped(t *testing.T, pid int) {
 
 func (c *container) waitUntilStdoutIsFull() {
 	c.t.Helper()
-	eventually(c.t, "stdout is full", func() bool { return !poll(int(c.ends[stdout].Fd()), pollOut, &syscall.Timespec{}) })
+	eventually(c.t, "stdout is full", func() bool { return !poll(int(c.ends[stdout].Fd()), unix.POLLOUT, 0) })
 }
 
 func writeFile(t *testing.T, path, content string, mode os.FileMode) {

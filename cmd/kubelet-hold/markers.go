@@ -25,11 +25,21 @@ import (
 	"strings"
 )
 
+// The values of markers, other than an exit code.
+const (
+	markerStopped         = "sig"
+	markerOverLimit       = "lim"
+	markerWaitsForFilters = "flt"
+	markerCut             = "cut"
+	markerEnd             = "end"
+)
+
 // outcome is what happened after the release.
 type outcome struct {
 	code int
-	// hasForwardedSignal is true if the command or the remaining processes got a signal.
-	hasForwardedSignal bool
+	// isSignaled is true if the program has received a signal.
+	isSignaled  bool
+	isOverLimit bool
 	// isOutputCut is true if the wait for processes with an open output timed out.
 	isOutputCut bool
 	// needsStatus is true if only the Pod's status can explain a failure.
@@ -42,29 +52,34 @@ type message struct {
 	text string
 }
 
+func (s settings) markerMessage(fd int, value string) message {
+	return message{fd, "\x03" + s.marker + value}
+}
+
 // markers returns the writes of step 5, and whether step 6 follows.
 func markers(s settings, o outcome, isTerminal bool) (messages []message, discardsInput bool) {
-	add := func(fd int, suffix string) {
-		messages = append(messages, message{fd, "\x03" + s.marker + suffix})
+	add := func(fd int, value string) {
+		messages = append(messages, s.markerMessage(fd, value))
 	}
 	if o.isOutputCut {
-		add(stderr, "cut")
+		add(stderr, markerCut)
 	}
 
 	isPlainFailure := o.code < exitSignalBase && !o.needsStatus
 	codeSuffices := o.code == 0 || isPlainFailure
-	if s.exit && !o.hasForwardedSignal && codeSuffices {
+	hasEndedByItself := !o.isSignaled && !o.isOverLimit
+	if s.exit && hasEndedByItself && codeSuffices {
 		add(stderr, strconv.Itoa(1000 + o.code)[1:])
 	}
 
 	if s.confirm {
 		for _, fd := range outputs(isTerminal) {
-			add(fd, "end")
+			add(fd, markerEnd)
 		}
 		return messages, !isTerminal
 	}
-	if s.stdin && !isTerminal && !o.hasForwardedSignal {
-		add(stderr, "end")
+	if s.stdin && !isTerminal && !o.isSignaled {
+		add(stderr, markerEnd)
 		return messages, true
 	}
 	return messages, false

@@ -42,8 +42,9 @@ func TestMarkers(t *testing.T) {
 		"explained by status":   {settings: settings{exit: true}, outcome: outcome{code: 1, needsStatus: true}},
 		"input":                 {settings: settings{stdin: true}, want: "2:end", wantsDiscard: true},
 		"input on a terminal":   {settings: settings{stdin: true}, isTerminal: true},
-		"signaled":              {settings: settings{stdin: true, exit: true}, outcome: outcome{hasForwardedSignal: true}},
-		"confirm when signaled": {settings: settings{confirm: true}, outcome: outcome{hasForwardedSignal: true}, want: "1:end 2:end", wantsDiscard: true},
+		"signaled":              {settings: settings{stdin: true, exit: true}, outcome: outcome{isSignaled: true}},
+		"over the limit":        {settings: settings{stdin: true, exit: true}, outcome: outcome{isOverLimit: true}, want: "2:end", wantsDiscard: true},
+		"confirm when signaled": {settings: settings{confirm: true}, outcome: outcome{isSignaled: true}, want: "1:end 2:end", wantsDiscard: true},
 		"confirm on a terminal": {settings: settings{confirm: true}, isTerminal: true, want: "1:end"},
 		"all": {
 			settings: settings{stdin: true, confirm: true, exit: true}, outcome: outcome{isOutputCut: true},

@@ -19,60 +19,79 @@ limitations under the License.
 package main
 
 import (
+	"errors"
 	"maps"
-	"os"
-	"slices"
+	"strconv"
+	"syscall"
 	"time"
 )
 
-// sample is the state of the remaining processes at one time.
-type sample struct {
-	// hasWriter is true if a process has stdout or stderr open.
-	hasWriter bool
-	// isOutputFull is true if a writer would wait for the reader.
-	isOutputFull bool
-	// isRunning is true if a process uses or waits for a CPU or a disk.
-	isRunning bool
-	// usage has an entry for each process ID.
-	usage map[int]usage
-}
+// A filter can work for hours, and the samples count toward the container's CPU limit.
+const (
+	minSampleInterval = 50 * time.Millisecond
+	maxSampleInterval = 500 * time.Millisecond
+)
 
-// usage changes when a process works. CPU time alone is too coarse to show a filter that mostly
-// sleeps.
-type usage struct {
-	cpuTicks   int
-	ioCounters string
-}
+// waitForOutput waits for the filters and the daemons, and returns whether the client must be told
+// that it has signaled or given up on any.
+func (h *holder) waitForOutput() (isOutputCut bool) {
+	began := time.Now()
+	isSignaled := func() bool { return h.isOverLimit || h.lastSignalTime.After(began) }
+	var wait outputWait
+	hasReportedWait := false
+	for sampled := began; h.reap(); h.handleEvent(time.Now().Add(wait.sampleInterval())) {
+		s := takeSample(h.pid)
+		if !s.hasWriters() {
+			break
+		}
+		now := time.Now()
+		elapsed := now.Sub(sampled)
+		// A slow reader must not delay a stop.
+		s.isOutputFull = s.isOutputFull && !isSignaled()
+		wait, sampled = wait.after(s, elapsed), now
 
-// takeSample inspects the remaining processes of the command with the given session.
-func takeSample(session int) sample {
-	var outputFiles []string
-	for _, link := range []string{"/proc/self/fd/1", "/proc/self/fd/2"} {
-		if file, err := os.Readlink(link); err == nil {
-			outputFiles = append(outputFiles, file)
+		// The command has exited in time, so a slow reader must not change its result.
+		if s.isOutputFull && !h.limitTime.IsZero() {
+			h.limitTime = h.limitTime.Add(elapsed)
+		}
+		h.enforceLimit()
+
+		switch {
+		case hasPassed(h.killTime), isSignaled() && hasPassed(h.endOfGrace()):
+			return true
+		case wait.haveFiltersTimedOut():
+			h.send(message{stderr, errorMessage(idleFilterError(h.code))})
+			h.code = exitFailed
+			return true
+		case wait.haveDaemonsTimedOut() && !s.hasFilters():
+			return true
+		case wait.haveDaemonsTimedOut():
+			// Spare the daemons' process groups, which usually have the filters too.
+			signalEach(s.daemons, syscall.SIGKILL)
+			isOutputCut = true
+		}
+		if wait.filters.total >= timeouts.reportedFilter && !hasReportedWait {
+			hasReportedWait = true
+			h.report(markerWaitsForFilters)
 		}
 	}
-	processes := listDescendants(os.Getpid())
-	s := sample{isOutputFull: isOutputFull(), usage: map[int]usage{}}
-	for _, p := range processes {
-		s.isRunning = s.isRunning || p.state == 'R' || p.state == 'D'
-		s.usage[p.pid] = usage{cpuTicks: p.cpuTicks, ioCounters: readFile(p.path("io"))}
-	}
-	s.hasWriter = slices.ContainsFunc(processes, func(p process) bool {
-		isOpen, err := p.hasOpen(outputFiles)
-		if err != nil {
-			// The process has another user, or is not dumpable. A filter such as "sudo tee" stays
-			// in the command's session. A daemon leaves the session, and closes its outputs.
-			return p.session == session
-		}
-		return isOpen
-	})
-	return s
+	// A signal can have ended a writer early.
+	return isOutputCut || isSignaled()
+}
+
+func idleFilterError(code int) error {
+	return errors.New("the command exited with code " + strconv.Itoa(code) + ", but a background process that reads from a pipe was killed, " +
+		"because it had been idle for " + timeouts.idleFilter.String() + "; if that process is a daemon, redirect its stdout and stderr")
 }
 
 // outputWait decides how long the program waits for processes that have an output open.
 type outputWait struct {
-	previous sample
+	filters, daemons stopwatch
+}
+
+// stopwatch measures the wait for the processes of one role.
+type stopwatch struct {
+	previous activity
 	// idle is the time since the last sign of work.
 	idle time.Duration
 	// total is the time in which the reader kept up.
@@ -81,17 +100,39 @@ type outputWait struct {
 
 // after returns the state after a sample that follows the previous one by the given time.
 func (w outputWait) after(s sample, elapsed time.Duration) outputWait {
-	next := outputWait{previous: s, total: w.total}
-	if s.isOutputFull {
+	// Without processes, a stopwatch starts over. A filter that closes its input just before it exits
+	// looks like a daemon, and must not find the time of earlier daemons used up.
+	var next outputWait
+	if s.hasFilters() {
+		next.filters = w.filters.after(s.filters, s.isOutputFull, elapsed)
+	}
+	if len(s.daemons) > 0 {
+		next.daemons = w.daemons.after(s.others, s.isOutputFull, elapsed)
+	}
+	return next
+}
+
+func (w stopwatch) after(a activity, isOutputFull bool, elapsed time.Duration) stopwatch {
+	next := stopwatch{previous: a, total: w.total}
+	// At the first sample, the processes can be newer than the elapsed time.
+	if isOutputFull || w.previous.usage == nil {
 		return next
 	}
 	next.total += elapsed
-	if !s.isRunning && maps.Equal(s.usage, w.previous.usage) {
+	if !a.isRunning && maps.Equal(a.usage, w.previous.usage) {
 		next.idle = w.idle + elapsed
 	}
 	return next
 }
 
-func (w outputWait) hasTimedOut() bool {
-	return w.idle >= timeouts.idleWriter || w.total >= timeouts.workingWriter
+func (w outputWait) haveFiltersTimedOut() bool {
+	return w.filters.idle >= timeouts.idleFilter
+}
+
+func (w outputWait) haveDaemonsTimedOut() bool {
+	return w.daemons.idle >= timeouts.idleDaemon || w.daemons.total >= timeouts.workingDaemon
+}
+
+func (w outputWait) sampleInterval() time.Duration {
+	return min(max(w.filters.total/100, minSampleInterval), maxSampleInterval)
 }

@@ -27,26 +27,40 @@ import (
 )
 
 func TestOutputWait(t *testing.T) {
-	// Each letter is one second: idle, CPU time, I/O, new process, runnable, or full output. The
-	// wait must time out exactly at the last one.
-	for _, timeline := range []string{
-		"..", ".c..", ".i..", ".n..", ".r..", "cccccccccc", "c.i.n.r.c.",
-		"ffffffffffffffffffff..", ".f.f..", "cccccffffffffffccccc",
+	// Each letter is one second: idle, CPU time, I/O, new process, runnable, full output, or no such
+	// process. The wait must time out exactly at the last one.
+	minute := strings.Repeat(".", 60)
+	for r, timelines := range map[role][]string{
+		roleDaemon: {
+			"n..", "n.c..", "n.i..", "n.n..", "n.r..", "ncccccccccc", "nc.i.n.r.c.",
+			"ffffffffffffffffffff..", "n.f.f..", "ncccccffffffffffccccc", "nccccccccc-ncccccccccc",
+		},
+		roleFilter: {"n" + minute, strings.Repeat("c", 3600) + minute, "n" + minute[1:] + "f" + minute},
 	} {
-		pid, use := 1, usage{}
-		wait := outputWait{previous: sample{usage: map[int]usage{pid: use}}}
-		for i, event := range timeline {
-			switch event {
-			case 'c':
-				use.cpuTicks++
-			case 'i':
-				use.ioCounters += "1"
-			case 'n':
-				pid++
-			}
-			wait = wait.after(sample{isRunning: event == 'r', isOutputFull: event == 'f', usage: map[int]usage{pid: use}}, time.Second)
-			if got := wait.hasTimedOut(); got != (i == len(timeline)-1) {
-				t.Errorf("%s: got %t after %d seconds", timeline, got, i+1)
+		for _, timeline := range timelines {
+			pid, use := 1, usage{}
+			var wait outputWait
+			for i, event := range timeline {
+				switch event {
+				case 'c':
+					use.cpuTicks++
+				case 'i':
+					use.ioCounters += "1"
+				case 'n':
+					pid++
+				}
+				s := sample{isOutputFull: event == 'f'}
+				a := activity{isRunning: event == 'r', usage: map[int]usage{pid: use}}
+				switch {
+				case r == roleFilter:
+					s.filters = a
+				case event != '-':
+					s.daemons, s.others = []int{pid}, a
+				}
+				wait = wait.after(s, time.Second)
+				if got := wait.haveDaemonsTimedOut() || wait.haveFiltersTimedOut(); got != (i == len(timeline)-1) {
+					t.Errorf("%.80s: got %t after %d seconds", timeline, got, i+1)
+				}
 			}
 		}
 	}
@@ -60,20 +74,70 @@ func numbers(count int) string {
 	return lines.String()
 }
 
+// daemonsTimeOut gives a daemon a short time, whether or not it works.
+var daemonsTimeOut = options{short: "idleDaemon,workingDaemon"}
+
 func TestFilterOutlivesTheCommand(t *testing.T) {
 	t.Parallel()
-	c := start(t, options{}, "bash", "-c", `echo $$; exec > >(read x <&3; cat); seq 100`)
-	c.release("confirm=true exit=true")
+	const filter = `{ echo ready; while kill -0 $$ 2>/dev/null; do sleep 0.01; done; read x <&3; cat; }`
+	for name, redirection := range map[string]string{
+		"pipe":       `exec > >(` + filter + `)`,
+		"chain":      `exec > >(cat) 2>&1; exec > >(` + filter + `) 2>&1`,
+		"named pipe": `mkfifo "$0"; ` + filter + ` <"$0" & exec >"$0"; rm "$0"`,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := start(t, daemonsTimeOut, "bash", "-c", `echo $$; `+redirection+`; read x <&3; seq 100`, t.TempDir()+"/fifo")
+			c.release("confirm=true exit=true report=true")
+			c.closeStdin()
+			pid := c.readPID()
+			c.expect(c.stdout, "ready\n")
+			c.proceed()
+			waitUntilReaped(t, pid)
+			c.expectRunning()
+			c.proceed()
+			c.expectExit(0, numbers(100)+endMarker, zeroMarker+endMarker)
+		})
+	}
+}
+
+func TestDaemonDoesNotKeepAFilterOpen(t *testing.T) {
+	t.Parallel()
+	for _, redirection := range []string{"", "2>&1"} {
+		c := start(t, daemonsTimeOut, "bash", "-c", `exec > >(echo ready; sort -n; true) `+redirection+`; cat /dev/fd/4 & read x <&3; seq 100`)
+		c.release("exit=true")
+		c.closeStdin()
+		c.expect(c.stdout, "ready\n")
+		c.proceed()
+		c.expectExit(0, numbers(100), cutMarker+zeroMarker+endMarker)
+	}
+}
+
+func TestLongWaitForAFilterIsReported(t *testing.T) {
+	t.Parallel()
+	for settings, want := range map[string]string{"report=true": filterMarker, "": ""} {
+		c := startScript(t, options{short: "reportedFilter"}, settings, `read x <&3 2>/dev/null | cat &`)
+		c.closeStdin()
+		c.expect(c.stderr, want)
+		c.expectRunning()
+		c.proceed()
+		c.expectExit(0, "", endMarker)
+	}
+}
+
+func TestIdleFilterFailsTheCommand(t *testing.T) {
+	t.Parallel()
+	c := startScript(t, options{short: "idleFilter"}, "", `echo x | cat /dev/fd/4 &`)
 	c.closeStdin()
-	waitUntilReaped(t, c.readPID())
-	c.expectRunning()
-	c.proceed()
-	c.expectExit(0, numbers(100)+endMarker, zeroMarker+endMarker)
+	_, errOut := c.wait(125)
+	if !strings.Contains(errOut, "exited with code 0") || !strings.HasSuffix(errOut, "redirect its stdout and stderr\n"+cutMarker+endMarker) {
+		t.Errorf("got stderr %q", errOut)
+	}
 }
 
 func TestSlowReaderLosesNoOutput(t *testing.T) {
 	t.Parallel()
-	c := startScript(t, options{short: "idleWriter"}, "", `seq 100000 & read x <&3`)
+	c := startScript(t, options{short: "idleDaemon"}, "", `seq 100000 & read x <&3`)
 	c.closeStdin()
 	c.waitUntilStdoutIsFull()
 	c.proceed()
@@ -85,7 +149,7 @@ func TestSlowReaderLosesNoOutput(t *testing.T) {
 func TestWorkingProcessOutlastsTheIdleTimeout(t *testing.T) {
 	t.Parallel()
 	flag := t.TempDir() + "/flag"
-	c := startScript(t, options{short: "idleWriter"}, "", `(until [ -e "$0" ]; do :; done; echo done) &`, flag)
+	c := startScript(t, options{short: "idleDaemon"}, "", `(until [ -e "$0" ]; do :; done; echo done) &`, flag)
 	c.closeStdin()
 	c.expectRunning()
 	writeFile(t, flag, "", 0o600)
@@ -95,12 +159,12 @@ func TestWorkingProcessOutlastsTheIdleTimeout(t *testing.T) {
 func TestOutputIsCut(t *testing.T) {
 	t.Parallel()
 	for name, tc := range map[string]struct{ short, script string }{
-		"idle with stdout":     {"idleWriter", `cat <&4 2>/dev/null &`},
-		"idle with stderr":     {"idleWriter", `cat <&4 >/dev/null &`},
-		"idle with another fd": {"idleWriter", `cat <&4 9>&1 >/dev/null 2>&1 &`},
-		"grandchild":           {"idleWriter", `(cat <&4 & exec >/dev/null 2>&1; wait) &`},
-		"another session":      {"idleWriter", `setsid cat <&4 &`},
-		"working":              {"workingWriter", `while :; do :; done &`},
+		"idle with stdout":     {"idleDaemon", `cat /dev/fd/4 2>/dev/null &`},
+		"idle with stderr":     {"idleDaemon", `cat /dev/fd/4 >/dev/null &`},
+		"idle with another fd": {"idleDaemon", `cat /dev/fd/4 9>&1 >/dev/null 2>&1 &`},
+		"grandchild":           {"idleDaemon", `(cat /dev/fd/4 & exec >/dev/null 2>&1; wait) &`},
+		"another session":      {"idleDaemon", `setsid cat /dev/fd/4 &`},
+		"working":              {"workingDaemon", `while :; do :; done &`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -118,7 +182,7 @@ func TestOutputIsCut(t *testing.T) {
 
 func TestProcessWithoutOutputIsNotWaitedFor(t *testing.T) {
 	t.Parallel()
-	c := startScript(t, options{}, "", `cat <&4 >/dev/null 2>&1 &`)
+	c := startScript(t, options{}, "", `cat /dev/fd/4 >/dev/null 2>&1 &`)
 	c.closeStdin()
 	c.expectExit(0, "", endMarker)
 
@@ -130,7 +194,7 @@ func TestProcessWithoutOutputIsNotWaitedFor(t *testing.T) {
 
 func TestProcessThatCannotBeInspected(t *testing.T) {
 	t.Parallel()
-	o := options{short: "idleWriter"}
+	o := options{short: "idleDaemon"}
 	if syscall.Geteuid() == 0 {
 		o.wrapper = []string{"/usr/bin/setpriv", "--bounding-set=-sys_ptrace"}
 	}
@@ -159,14 +223,14 @@ func TestStopDuringTheWaitForOutput(t *testing.T) {
 	})
 	t.Run("ends with the grace period", func(t *testing.T) {
 		t.Parallel()
-		c := startScript(t, options{}, "grace=0", `echo $$; trap '' TERM; cat <&4 & exit 7`)
+		c := startScript(t, options{}, "grace=0", `echo $$; trap '' TERM; cat /dev/fd/4 & exit 7`)
 		waitUntilReaped(t, c.readPID())
 		c.signal(syscall.SIGTERM)
 		c.expectExit(7, "", cutMarker)
 	})
 	t.Run("waits neither for the grace period nor for the reader", func(t *testing.T) {
 		t.Parallel()
-		c := startScript(t, options{short: "idleWriter"}, "", `echo $$ >&2; trap '' TERM; yes & read x <&3; exit 7`)
+		c := startScript(t, options{short: "idleDaemon"}, "", `echo $$ >&2; trap '' TERM; yes & read x <&3; exit 7`)
 		c.stdout = c.stderr
 		pid := c.readPID()
 		c.waitUntilStdoutIsFull()

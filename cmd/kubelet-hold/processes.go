@@ -25,6 +25,8 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
+
+	"golang.org/x/sys/unix"
 )
 
 // process is an entry of /proc. It uses only files that gVisor also has.
@@ -39,9 +41,8 @@ type process struct {
 // becomeSubreaper makes orphans children of the program, also if it is not process 1. The program
 // then has a descendant exactly if it has a child.
 func becomeSubreaper() {
-	const prSetChildSubreaper = 36
 	// If a seccomp profile denies the call, process 1 reaps the orphans, as in a plain Pod.
-	_, _, _ = syscall.RawSyscall(syscall.SYS_PRCTL, prSetChildSubreaper, 1, 0)
+	_ = unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
 }
 
 // listDescendants returns the descendants of a process, without zombies.
@@ -100,25 +101,46 @@ func (p process) path(name string) string {
 	return "/proc/" + strconv.Itoa(p.pid) + "/" + name
 }
 
-// hasOpen returns whether the process has one of the files open, other than as its stdin. The files
-// are targets of links in /proc/PID/fd. The error reports that the process cannot be inspected.
-func (p process) hasOpen(files []string) (bool, error) {
+// file returns the target of a link in /proc/PID/fd, or the empty string.
+func (p process) file(fd string) string {
+	file, _ := os.Readlink(p.path("fd/" + fd))
+	return file
+}
+
+// openFiles returns the targets of the links in /proc/PID/fd, except that of stdin. The error
+// reports that the process cannot be inspected.
+func (p process) openFiles() ([]string, error) {
 	fds, err := readDirectory(p.path("fd"))
 	if errors.Is(err, os.ErrPermission) {
-		return false, err
+		return nil, err
 	}
+	var files []string
 	for _, fd := range fds {
 		// Unlike stat, readlink cannot block on a file system.
 		file, err := os.Readlink(p.path("fd/" + fd))
 		if errors.Is(err, os.ErrPermission) {
-			return false, err
+			return nil, err
 		}
-		// A terminal is also the input of a process whose output goes elsewhere.
-		if fd != "0" && slices.Contains(files, file) {
-			return true, nil
+		if err == nil && fd != "0" {
+			files = append(files, file)
 		}
 	}
-	return false, nil
+	return files, nil
+}
+
+// inputPipe returns the file of stdin if that is a pipe, with or without a name.
+func (p process) inputPipe() string {
+	file := p.file("0")
+	if strings.HasPrefix(file, "pipe:") {
+		return file
+	}
+	// With this flag, a network file system answers from its cache, and cannot block.
+	var stat unix.Statx_t
+	err := unix.Statx(unix.AT_FDCWD, p.path("fd/0"), unix.AT_STATX_DONT_SYNC, unix.STATX_TYPE, &stat)
+	if err == nil && stat.Mode&unix.S_IFMT == unix.S_IFIFO {
+		return file
+	}
+	return ""
 }
 
 // groupTargets returns the arguments for kill(2) that reach each process once, through its group.
@@ -139,8 +161,13 @@ func groupTargets(processes []process, ownGroup int) []int {
 
 // signalDescendants signals the groups of all descendants, and returns whether it has reached any.
 func signalDescendants(sig syscall.Signal) bool {
+	return signalEach(groupTargets(listDescendants(os.Getpid()), syscall.Getpgrp()), sig)
+}
+
+// signalEach signals the targets of kill(2), and returns whether it has reached any.
+func signalEach(targets []int, sig syscall.Signal) bool {
 	hasReachedAny := false
-	for _, target := range groupTargets(listDescendants(os.Getpid()), syscall.Getpgrp()) {
+	for _, target := range targets {
 		if syscall.Kill(target, sig) == nil {
 			hasReachedAny = true
 		}

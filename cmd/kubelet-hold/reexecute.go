@@ -22,25 +22,31 @@ import (
 	"errors"
 	"io"
 	"os"
-	"runtime"
 	"slices"
 	"strconv"
 	"strings"
 	"syscall"
 	"unsafe"
+
+	"golang.org/x/sys/unix"
 )
 
 // commandFDVariable names the file descriptor from which the second execution reads the command.
 const commandFDVariable = "KUBELET_HOLD_COMMAND_FD"
 
-// reexecute executes the program again without the command's arguments and environment, and returns
-// only if that fails. The Go runtime sizes itself by the node's CPUs and honors the container's GO*
-// variables, and "pkill -f" in the container would match the arguments.
+// runtimeVariables are the variables that the Go runtime reads.
+var runtimeVariables = []string{"GODEBUG", "GOGC", "GOMAXPROCS", "GOMEMLIMIT", "GOTRACEBACK"}
+
+// reexecute executes the program again without the command's arguments and runtimeVariables, and
+// returns only if that fails. The Go runtime sizes itself by the node's CPUs, and "pkill -f" in the
+// container would match the arguments. The other variables stay, because scripts read them from
+// /proc/1/environ.
 //
 // The command travels in an anonymous file, which has no size limit, needs no writable directory,
 // and keeps secrets out of audit logs.
 func reexecute(cmd command) error {
-	fd, err := createMemoryFile()
+	// Without MFD_CLOEXEC, the file survives the execution.
+	fd, err := unix.MemfdCreate("command", 0)
 	if err != nil {
 		return err
 	}
@@ -51,14 +57,18 @@ func reexecute(cmd command) error {
 	if _, err := syscall.Seek(fd, 0, io.SeekStart); err != nil {
 		return err
 	}
-	return syscall.Exec("/proc/self/exe", os.Args[:1], []string{
-		commandFDVariable + "=" + strconv.Itoa(fd),
+	env := slices.DeleteFunc(slices.Clone(cmd.env), func(variable string) bool {
+		name, _, _ := strings.Cut(variable, "=")
+		return name == commandFDVariable || slices.Contains(runtimeVariables, name)
+	})
+	return syscall.Exec("/proc/self/exe", os.Args[:1], append(env,
+		commandFDVariable+"="+strconv.Itoa(fd),
 		"GOMAXPROCS=1",
 		// Collect garbage from a heap of 1 MB instead of 4 MB.
 		"GOGC=25",
 		// Without asynchronous preemption, the runtime sends itself no SIGURG.
 		"GODEBUG=asyncpreemptoff=1",
-	})
+	))
 }
 
 // loadCommand returns the command, and whether this is the second execution.
@@ -78,7 +88,7 @@ func loadCommand() (cmd command, isReexecuted bool, err error) {
 	}
 	// The kernel has named the process after /proc/self/exe.
 	name := []byte("kubelet-hold\x00")
-	_, _, _ = syscall.RawSyscall(syscall.SYS_PRCTL, syscall.PR_SET_NAME, uintptr(unsafe.Pointer(&name[0])), 0)
+	_, _, _ = unix.Syscall(unix.SYS_PRCTL, unix.PR_SET_NAME, uintptr(unsafe.Pointer(&name[0])), 0)
 	cmd, err = decodeCommand(string(data))
 	return cmd, true, err
 }
@@ -116,18 +126,4 @@ func joinTerminated(words []string) string {
 func splitTerminated(data string) []string {
 	words := strings.Split(data, "\x00")
 	return words[:len(words)-1]
-}
-
-// createMemoryFile calls memfd_create, which package syscall lacks. The file survives an exec.
-func createMemoryFile() (int, error) {
-	number, ok := map[string]uintptr{"amd64": 319, "arm64": 279, "ppc64le": 360, "s390x": 350}[runtime.GOARCH]
-	if !ok {
-		return 0, syscall.ENOSYS
-	}
-	name := []byte("command\x00")
-	fd, _, errno := syscall.RawSyscall(number, uintptr(unsafe.Pointer(&name[0])), 0, 0)
-	if errno != 0 {
-		return 0, errno
-	}
-	return int(fd), nil
 }

@@ -36,8 +36,10 @@ type settings struct {
 	stdin   bool
 	confirm bool
 	exit    bool
+	report  bool
 	grace   time.Duration
 	kill    time.Duration
+	limit   time.Duration
 }
 
 // parseReleaseLine returns the settings on a line without its newline, and whether the line
@@ -60,12 +62,14 @@ func parseReleaseLine(line string) (settings, bool) {
 			s.confirm, isValid = parseBool(value)
 		case "exit":
 			s.exit, isValid = parseBool(value)
+		case "report":
+			s.report, isValid = parseBool(value)
 		case "grace":
-			seconds, err := strconv.ParseUint(value, 10, 31)
-			s.grace, isValid = time.Duration(seconds)*time.Second, err == nil
+			s.grace, isValid = parseDuration(value, time.Second, 31)
 		case "kill":
-			milliseconds, err := strconv.ParseUint(value, 10, 31)
-			s.kill, isValid = time.Duration(milliseconds)*time.Millisecond, err == nil
+			s.kill, isValid = parseDuration(value, time.Millisecond, 31)
+		case "limit":
+			s.limit, isValid = parseDuration(value, time.Millisecond, 40)
 		}
 		if !isValid {
 			return settings{}, false
@@ -80,6 +84,11 @@ func parseReleaseLine(line string) (settings, bool) {
 func isValidMarker(value string) bool {
 	hasValidLength := len(value) >= minMarkerLength && len(value) <= maxMarkerLength
 	return hasValidLength && strings.Trim(value, "abcdefghijklmnopqrstuvwxyz0123456789") == ""
+}
+
+func parseDuration(value string, unit time.Duration, bits int) (_ time.Duration, isValid bool) {
+	count, err := strconv.ParseUint(value, 10, bits)
+	return time.Duration(count) * unit, err == nil
 }
 
 func parseBool(value string) (result, isValid bool) {

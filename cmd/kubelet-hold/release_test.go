@@ -40,6 +40,8 @@ type releaseLine struct {
 		Stdin   bool   `json:"stdin"`
 		Confirm bool   `json:"confirm"`
 		Exit    bool   `json:"exit"`
+		Report  bool   `json:"report"`
+		Limit   int64  `json:"limit"`
 		Grace   int64  `json:"grace"`
 		Kill    int64  `json:"kill"`
 	} `json:"settings"`
@@ -59,9 +61,12 @@ func loadReleaseLines(t testing.TB) []releaseLine {
 }
 
 func canonicalLine(s settings) string {
-	line := fmt.Sprintf("marker=%s stdin=%t confirm=%t exit=%t grace=%d", s.marker, s.stdin, s.confirm, s.exit, s.grace/time.Second)
+	line := fmt.Sprintf("marker=%s stdin=%t confirm=%t exit=%t report=%t grace=%d", s.marker, s.stdin, s.confirm, s.exit, s.report, s.grace/time.Second)
 	if s.kill > 0 {
 		line += fmt.Sprintf(" kill=%d", s.kill.Milliseconds())
+	}
+	if s.limit > 0 {
+		line += fmt.Sprintf(" limit=%d", s.limit.Milliseconds())
 	}
 	return line
 }
@@ -69,7 +74,10 @@ func canonicalLine(s settings) string {
 func TestParseReleaseLine(t *testing.T) {
 	for _, tc := range loadReleaseLines(t) {
 		s := tc.Settings
-		want := settings{marker: s.Marker, stdin: s.Stdin, confirm: s.Confirm, exit: s.Exit, grace: time.Duration(s.Grace) * time.Second, kill: time.Duration(s.Kill) * time.Millisecond}
+		want := settings{
+			marker: s.Marker, stdin: s.Stdin, confirm: s.Confirm, exit: s.Exit, report: s.Report,
+			grace: time.Duration(s.Grace) * time.Second, kill: time.Duration(s.Kill) * time.Millisecond, limit: time.Duration(s.Limit) * time.Millisecond,
+		}
 		if got, releases := parseReleaseLine(tc.Line); got != want || releases != tc.Releases {
 			t.Errorf("%s: got %+v and %t, want %+v and %t", tc.Name, got, releases, want, tc.Releases)
 		}
@@ -85,14 +93,18 @@ func FuzzParseReleaseLine(f *testing.F) {
 		f.Add(tc.Line)
 	}
 	anyField := regexp.MustCompile(`^[^=]+=`)
-	knownField := regexp.MustCompile(`^(marker|stdin|confirm|exit|grace|kill)=`)
-	validField := regexp.MustCompile(`^(marker=[a-z0-9]{16,64}|(stdin|confirm|exit)=(true|false)|(?:grace|kill)=([0-9]+))$`)
+	knownField := regexp.MustCompile(`^(marker|stdin|confirm|exit|report|grace|kill|limit)=`)
+	validField := regexp.MustCompile(`^(marker=[a-z0-9]{16,64}|(stdin|confirm|exit|report)=(true|false)|(?:grace|kill|limit)=([0-9]+))$`)
 	isValid := func(field string) bool {
 		match := validField.FindStringSubmatch(field)
 		if match == nil {
 			return anyField.MatchString(field) && !knownField.MatchString(field)
 		}
-		_, err := strconv.ParseInt("0"+match[4], 10, 32)
+		bits := 32
+		if strings.HasPrefix(field, "limit=") {
+			bits = 41
+		}
+		_, err := strconv.ParseInt("0"+match[4], 10, bits)
 		return err == nil
 	}
 	f.Fuzz(func(t *testing.T, line string) {

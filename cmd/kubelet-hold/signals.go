@@ -23,6 +23,8 @@ import (
 	"os/signal"
 	"syscall"
 	"unsafe"
+
+	"golang.org/x/sys/unix"
 )
 
 const lastSignal = 64
@@ -48,17 +50,21 @@ func subscribeToSignals(isPreemptionDisabled bool) (signals, childExits chan os.
 // which the last is SIGRTMIN. It must run on the main thread, because the kernel offers a signal to
 // that thread first. It never returns.
 func relayReservedSignals(signals chan<- os.Signal) {
-	const sigBlock, setSize = 0, 8
+	const setSize = 8
 	// Leave all other signals to the other threads, so that they do not interrupt the wait.
-	all := ^uint64(0)
-	_, _, _ = syscall.RawSyscall6(syscall.SYS_RT_SIGPROCMASK, sigBlock, uintptr(unsafe.Pointer(&all)), 0, setSize, 0, 0)
+	var all unix.Sigset_t
+	for i := range all.Val {
+		all.Val[i] = ^all.Val[i]
+	}
+	_ = unix.PthreadSigmask(unix.SIG_BLOCK, &all, nil)
 
 	var reserved uint64
 	for _, sig := range []syscall.Signal{syscall.SIGPROF, 32, 33, 34} {
 		reserved |= 1 << (sig - 1)
 	}
 	for {
-		sig, _, errno := syscall.Syscall6(syscall.SYS_RT_SIGTIMEDWAIT, uintptr(unsafe.Pointer(&reserved)), 0, 0, setSize, 0, 0)
+		// Package unix has no function for this call.
+		sig, _, errno := unix.Syscall6(unix.SYS_RT_SIGTIMEDWAIT, uintptr(unsafe.Pointer(&reserved)), 0, 0, setSize, 0, 0)
 		switch errno {
 		case 0:
 			signals <- syscall.Signal(sig)
@@ -68,6 +74,11 @@ func relayReservedSignals(signals chan<- os.Signal) {
 			select {}
 		}
 	}
+}
+
+// isStopSignal returns whether the signal means a stop, whatever the image's stop signal is.
+func isStopSignal(sig syscall.Signal) bool {
+	return sig == syscall.SIGTERM || sig == syscall.SIGINT || sig == syscall.SIGQUIT
 }
 
 // terminatesByDefault returns whether the signal terminates a process that does not handle it.

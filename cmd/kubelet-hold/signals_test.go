@@ -95,7 +95,7 @@ func TestStop(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := startScript(t, options{short: "idleWriter"}, "exit=true", tc.script, tool)
+			c := startScript(t, options{short: "idleDaemon"}, "exit=true", tc.script, tool)
 			pid := c.readPID()
 			c.expect(c.stderr, "armed\n")
 			c.signal(syscall.SIGTERM)
@@ -122,8 +122,8 @@ func TestLaterSignalsReachTheRemainingProcesses(t *testing.T) {
 
 func TestStopEndsWithTheGracePeriod(t *testing.T) {
 	t.Parallel()
-	// Under load, the grace period can be over before the command exits. Then idleWriter applies.
-	c := startScript(t, options{short: "idleWriter"}, "grace=1", `(trap '' TERM; echo ready; exec cat <&4); echo next`)
+	// Under load, the grace period can be over before the command exits. Then idleDaemon applies.
+	c := startScript(t, options{short: "idleDaemon"}, "grace=1", `(trap '' TERM; echo ready; exec cat /dev/fd/4); echo next`)
 	c.expect(c.stdout, "ready\n")
 	c.signal(syscall.SIGTERM)
 	// The output ends only if the program has killed the process.
@@ -155,7 +155,7 @@ func TestOwnGracePeriod(t *testing.T) {
 
 func TestOldSignalIsNoStop(t *testing.T) {
 	t.Parallel()
-	c := startScript(t, options{short: "idleWriter"}, "grace=0", `cat <&4 & trap 'sleep 2.1; exit 0' HUP; echo ready; wait`)
+	c := startScript(t, options{short: "idleDaemon"}, "grace=0", `cat /dev/fd/4 & trap 'sleep 2.1; exit 0' HUP; echo ready; wait`)
 	c.expect(c.stdout, "ready\n")
 	c.signal(syscall.SIGHUP)
 	c.expectExit(0, "", cutMarker)

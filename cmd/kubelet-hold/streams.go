@@ -23,7 +23,8 @@ import (
 	"io"
 	"os"
 	"syscall"
-	"unsafe"
+
+	"golang.org/x/sys/unix"
 )
 
 // The program shares these streams with the command, which can make them nonblocking at any time.
@@ -34,11 +35,7 @@ const (
 	stderr = 2
 )
 
-// The events of poll(2).
-const (
-	pollIn  = 0x1
-	pollOut = 0x4
-)
+const noTimeout = -1
 
 // outputs returns the distinct output streams.
 func outputs(isTerminal bool) []int {
@@ -54,7 +51,7 @@ func readInput(buffer []byte) error {
 		n, err := syscall.Read(stdin, buffer)
 		switch {
 		case isTemporary(err):
-			poll(stdin, pollIn, nil)
+			poll(stdin, unix.POLLIN, noTimeout)
 		case err == nil && n == 0:
 			return io.EOF
 		default:
@@ -74,7 +71,7 @@ func write(fd int, text string) error {
 		n, err := syscall.Write(fd, data)
 		switch {
 		case isTemporary(err):
-			poll(fd, pollOut, nil)
+			poll(fd, unix.POLLOUT, noTimeout)
 		case err != nil:
 			return err
 		default:
@@ -99,18 +96,13 @@ func isTemporary(err error) bool {
 
 // isOutputFull returns whether a write to stdout or stderr would wait for the reader.
 func isOutputFull() bool {
-	return !poll(stdout, pollOut, &syscall.Timespec{}) || !poll(stderr, pollOut, &syscall.Timespec{})
+	return !poll(stdout, unix.POLLOUT, 0) || !poll(stderr, unix.POLLOUT, 0)
 }
 
-// poll waits for an event or an error, and returns false after the timeout. A nil timeout is
-// infinite.
-func poll(fd int, event int16, timeout *syscall.Timespec) bool {
-	request := struct {
-		fd               int32
-		events, returned int16
-	}{fd: int32(fd), events: event}
-	n, _, errno := syscall.Syscall6(syscall.SYS_PPOLL, uintptr(unsafe.Pointer(&request)), 1, uintptr(unsafe.Pointer(timeout)), 0, 0, 0)
-	return errno != 0 || n > 0
+// poll waits for an event or an error, and returns false after the timeout.
+func poll(fd int, event int16, milliseconds int) bool {
+	n, err := unix.Poll([]unix.PollFd{{Fd: int32(fd), Events: event}}, milliseconds)
+	return err != nil || n > 0
 }
 
 // readFile returns the empty string if the file is missing or unreadable.

@@ -22,13 +22,13 @@ import (
 	"os"
 	"os/signal"
 	"syscall"
-	"unsafe"
+
+	"golang.org/x/sys/unix"
 )
 
 func isTerminal(fd int) bool {
-	var termios syscall.Termios
-	_, _, errno := syscall.RawSyscall(syscall.SYS_IOCTL, uintptr(fd), syscall.TCGETS, uintptr(unsafe.Pointer(&termios)))
-	return errno == 0
+	_, err := unix.IoctlGetTermios(fd, unix.TCGETS)
+	return err == nil
 }
 
 // giveUpTerminal detaches the terminal from the program's session. Without CAP_SYS_ADMIN, the
@@ -38,13 +38,12 @@ func isTerminal(fd int) bool {
 // SIGCONT is ignored by default. The later subscription restores SIGHUP, also for the command.
 func giveUpTerminal() {
 	// Only the leader can detach the session. Any other process would just lose its own access.
-	session, _, _ := syscall.RawSyscall(syscall.SYS_GETSID, 0, 0, 0)
-	if int(session) != os.Getpid() {
+	if session, _ := unix.Getsid(0); session != os.Getpid() {
 		return
 	}
 	signal.Ignore(syscall.SIGHUP)
 	// If the call fails, sessionAttributes has a fallback.
-	_, _, _ = syscall.RawSyscall(syscall.SYS_IOCTL, stdout, syscall.TIOCNOTTY, 0)
+	_ = unix.IoctlSetInt(stdout, unix.TIOCNOTTY, 0)
 }
 
 // sessionAttributes returns the ways to start the command, in order of preference.

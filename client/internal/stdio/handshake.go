@@ -35,24 +35,29 @@ type heldOutput struct {
 	out          io.Writer
 	acknowledged chan struct{}
 	acknowledge  func()
+	notify       func(Event)
 	// awaited are the bytes that must still arrive, in this order, before the command's output.
 	awaited []byte
 }
 
-func newHeldOutput(out io.Writer) *heldOutput {
+func newHeldOutput(out io.Writer, notify func(Event)) *heldOutput {
 	acknowledged := make(chan struct{})
 	acknowledge := sync.OnceFunc(func() { close(acknowledged) })
-	return &heldOutput{out: out, acknowledged: acknowledged, acknowledge: acknowledge, awaited: []byte{stx, '\n'}}
+	return &heldOutput{out: out, acknowledged: acknowledged, acknowledge: acknowledge, notify: notify, awaited: []byte{stx, '\n'}}
 }
 
 func (o *heldOutput) Write(data []byte) (int, error) {
 	output := data
 	for ; len(o.awaited) > 0; o.awaited = o.awaited[1:] {
-		if bytes.IndexByte(output, ack) >= 0 {
+		skipped, rest, found := bytes.Cut(output, o.awaited[:1])
+		switch {
+		case bytes.IndexByte(skipped, ack) < 0:
+		case o.awaited[0] == stx:
 			o.acknowledge()
+		default:
+			o.notify(LimitConfirmed)
 		}
-		var found bool
-		if _, output, found = bytes.Cut(output, o.awaited[:1]); !found {
+		if output = rest; !found {
 			break
 		}
 	}

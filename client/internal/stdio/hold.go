@@ -23,7 +23,7 @@ limitations under the License.
 //  1. Stream sends empty lines until the holder's answer, ACK, has arrived on each output stream.
 //  2. Stream sends the release line, which has the settings and a random text for markers.
 //  3. The holder writes STX and a newline to each output stream, and starts the command.
-//  4. After the command has exited, the holder writes its markers, of which the end marker is last.
+//  4. The holder writes markers for a stop, the exit and so on. The end marker is last.
 //  5. Stream closes stdin, and the holder exits.
 //
 // If a frame arrived after the container has exited, the runtime would reset the connection, and
@@ -61,9 +61,9 @@ const (
 // ShellTools are the programs that hold.sh runs.
 const ShellTools = "env, mkfifo, rm, sed, sleep and tr"
 
-// releaseTimeout is how long a holder waits for Stream, before it exits with 125. Otherwise, the
+// ReleaseTimeout is how long a holder waits for Stream, before it exits with 125. Otherwise, the
 // container of a killed client would run forever on a node without temporary containers.
-const releaseTimeout = 5 * time.Minute
+const ReleaseTimeout = 5 * time.Minute
 
 //go:embed hold.sh
 var script string
@@ -92,7 +92,7 @@ func (h Holder) Hold(container *v1.Container, settings Settings) (*v1.Container,
 	}
 	// /dev/shm is writable even if the root file system is not.
 	variables := fmt.Sprintf("_fifo=/dev/shm/hold-%s _timeout=%.0f _grace=%.0f _stdin=",
-		rand.String(10), releaseTimeout.Seconds(), 10*settings.GracePeriod.Seconds())
+		rand.String(10), ReleaseTimeout.Seconds(), 10*settings.GracePeriod.Seconds())
 	if settings.Stdin {
 		variables += "true"
 	}

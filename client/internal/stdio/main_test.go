@@ -17,7 +17,9 @@ limitations under the License.
 package stdio
 
 import (
+	"bytes"
 	"errors"
+	"fmt"
 	"log"
 	"os"
 	"os/exec"
@@ -45,10 +47,14 @@ func TestMain(m *testing.M) {
 	}
 	defer os.RemoveAll(dir) //nolint:errcheck
 	program = filepath.Join(dir, "kubelet-hold")
-	// The program imports only the standard library, so it builds without Kubernetes.
+	// The program imports only the standard library and x/sys, so it builds without Kubernetes.
+	sysDir, err := exec.Command("go", "list", "-m", "-f={{.Dir}}", "golang.org/x/sys").Output()
+	if err != nil {
+		log.Panic(err)
+	}
 	build := exec.Command("go", "build", "-C", dir, "-o", program)
 	build.Env, build.Stderr = append(os.Environ(), "GOWORK=off"), os.Stderr
-	module := []byte("module kubelet-hold\ngo 1.26.0\n")
+	module := fmt.Appendf(nil, "module kubelet-hold\ngo 1.26.0\nrequire golang.org/x/sys v0.0.0\nreplace golang.org/x/sys => %q\n", bytes.TrimSpace(sysDir))
 	if err := errors.Join(os.CopyFS(dir, os.DirFS(programSource)), os.WriteFile(filepath.Join(dir, "go.mod"), module, 0o600), build.Run()); err != nil {
 		log.Panic(err)
 	}

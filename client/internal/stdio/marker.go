@@ -30,6 +30,11 @@ const (
 	// valueLength is the length of a marker's value, which is an exit code or one of those below.
 	valueLength = 3
 
+	// valueStopped means that the holder has forwarded a stop signal.
+	valueStopped = "sig"
+	// valueOverLimit and valueWaitsForFilters stand for LimitExceeded and WaitsForFilters.
+	valueOverLimit       = "lim"
+	valueWaitsForFilters = "flt"
 	// valueCut means that the holder kills processes that could still write output.
 	valueCut = "cut"
 	// valueEnd means that the stream is complete.
@@ -42,6 +47,7 @@ type markers struct {
 	text string
 	// onEnd is called after each stream that needs an end marker has had one. It can be nil.
 	onEnd   func()
+	notify  func(Event)
 	filters []*markerFilter
 
 	mutex  sync.Mutex
@@ -57,9 +63,23 @@ func (m *markers) filter(out io.Writer) io.Writer {
 }
 
 func (m *markers) note(value string) {
+	// The receiver of an event can block, so it must not have the mutex.
+	switch value {
+	case valueOverLimit:
+		m.notify(LimitExceeded)
+	case valueWaitsForFilters:
+		m.notify(WaitsForFilters)
+	default:
+		m.collect(value)
+	}
+}
+
+func (m *markers) collect(value string) {
 	m.mutex.Lock()
 	defer m.mutex.Unlock()
 	switch value {
+	case valueStopped:
+		m.report.IsStopped = true
 	case valueCut:
 		m.report.IsCut = true
 	case valueEnd:

@@ -34,16 +34,46 @@ type Settings struct {
 	GracePeriod time.Duration
 	// KillAfter, if it is not zero, makes Program kill the command that long after a signal.
 	KillAfter time.Duration
-	// Released is called when the command starts. It can be nil.
-	Released func()
+	// TimeLimit, if it is not zero, asks the holder to stop the command after that time. The holder
+	// does so only if LimitConfirmed follows.
+	TimeLimit time.Duration
+	// OnEvent can be nil. It can be called from any goroutine, and several times for one event.
+	OnEvent func(Event)
+}
+
+// Event is something that happens while a command runs. Only Program causes events other than
+// Released, and not in all of its versions.
+type Event int
+
+const (
+	// Released means that the command starts.
+	Released Event = iota
+	// LimitConfirmed means that the holder enforces Settings.TimeLimit. It precedes all output.
+	LimitConfirmed
+	// LimitExceeded means that the holder has begun to stop the command because of that limit.
+	LimitExceeded
+	// WaitsForFilters means that the command has exited, but its output has not ended soon after.
+	WaitsForFilters
+)
+
+// maxTimeLimit is the longest limit that Program accepts, in milliseconds. That is over 30 years.
+const maxTimeLimit = 1<<40 - 1
+
+func (s Settings) notify(event Event) {
+	if s.OnEvent != nil {
+		s.OnEvent(event)
+	}
 }
 
 // releaseLine returns the line that starts the command, without the newline.
 func (s Settings) releaseLine(marker string, confirmation confirmation) string {
-	line := fmt.Sprintf("marker=%s stdin=%t confirm=%t exit=%t grace=%d",
+	line := fmt.Sprintf("marker=%s stdin=%t confirm=%t exit=%t report=true grace=%d",
 		marker, s.Stdin, confirmation == confirmedByMarkers, s.ReportExit, min(int64(s.GracePeriod.Seconds()), math.MaxInt32))
 	if s.KillAfter > 0 {
 		line += fmt.Sprintf(" kill=%d", min(max(s.KillAfter.Milliseconds(), 1), math.MaxInt32))
+	}
+	if s.TimeLimit > 0 {
+		line += fmt.Sprintf(" limit=%d", min(max(s.TimeLimit.Milliseconds(), 1), maxTimeLimit))
 	}
 	return line
 }

@@ -32,7 +32,7 @@ func TestReleaseLine(t *testing.T) {
 		Settings  struct {
 			Marker               string
 			Stdin, Confirm, Exit bool
-			Grace, Kill          time.Duration
+			Grace, Kill, Limit   time.Duration
 		}
 	}
 	data, err := os.ReadFile(filepath.Join(programSource, "testdata", "release_lines.json"))
@@ -52,7 +52,7 @@ func TestReleaseLine(t *testing.T) {
 		if v.Confirm {
 			confirmation = confirmedByMarkers
 		}
-		settings := Settings{Stdin: v.Stdin, ReportExit: v.Exit, GracePeriod: v.Grace * time.Second, KillAfter: v.Kill * time.Millisecond}
+		settings := Settings{Stdin: v.Stdin, ReportExit: v.Exit, GracePeriod: v.Grace * time.Second, KillAfter: v.Kill * time.Millisecond, TimeLimit: v.Limit * time.Millisecond}
 		if got := settings.releaseLine(v.Marker, confirmation); got != vector.Line {
 			t.Errorf("got %q, want %q", got, vector.Line)
 		}

@@ -55,6 +55,9 @@ type Report struct {
 	ExitCode *int
 	// IsCut is true if the holder has signaled or killed processes that had an output stream open.
 	IsCut bool
+	// IsStopped is true if the holder has received SIGTERM, SIGINT or SIGQUIT before the command and
+	// its filters had exited. The exit code then does not show that the command has done its work.
+	IsStopped bool
 }
 
 // session has what all connections to one held container share.
@@ -75,7 +78,7 @@ func (s session) stream(ctx context.Context, executor remotecommand.Executor, co
 	defer unread.Close() //nolint:errcheck
 
 	options := s.options
-	markers := &markers{text: rand.String(markerLength)}
+	markers := &markers{text: rand.String(markerLength), notify: s.settings.notify}
 	if !options.Tty {
 		markers.onEnd = func() { _ = feed.Close() }
 	}
@@ -83,10 +86,10 @@ func (s session) stream(ctx context.Context, executor remotecommand.Executor, co
 	if confirmation == confirmedByMarkers || options.Tty {
 		stdout = markers.filter(stdout)
 	}
-	outputs := []*heldOutput{newHeldOutput(stdout)}
+	outputs := []*heldOutput{newHeldOutput(stdout, s.settings.notify)}
 	options.Stdout = outputs[0]
 	if !options.Tty {
-		outputs = append(outputs, newHeldOutput(markers.filter(checkedWriter{options.Stderr, cancel})))
+		outputs = append(outputs, newHeldOutput(markers.filter(checkedWriter{options.Stderr, cancel}), s.settings.notify))
 		options.Stderr = outputs[1]
 	}
 	line := s.settings.releaseLine(markers.text, confirmation)
@@ -96,9 +99,7 @@ func (s session) stream(ctx context.Context, executor remotecommand.Executor, co
 	go func() {
 		select {
 		case <-handshake.released:
-			if s.settings.Released != nil {
-				s.settings.Released()
-			}
+			s.settings.notify(Released)
 			s.feedInput(feed, confirmation, cancel)
 		case <-handshake.canceled:
 		}
@@ -151,8 +152,8 @@ func (s session) limitHandshake(ctx context.Context, handshake *handshake, cance
 	case <-ctx.Done():
 		return
 	case <-s.exited:
-	case <-time.After(releaseTimeout):
-		cause = fmt.Errorf("the container did not respond in %v", releaseTimeout)
+	case <-time.After(ReleaseTimeout):
+		cause = fmt.Errorf("the container did not respond in %v", ReleaseTimeout)
 	}
 	if handshake.cancel() {
 		cancel(cause)

@@ -244,6 +244,40 @@ func TestStreamReportsCutOutput(t *testing.T) {
 	})
 }
 
+// The script ignores the limit, and must not confirm it.
+func TestOnlyTheProgramEnforcesATimeLimit(t *testing.T) {
+	forEachHolder(t, func(t *testing.T, holder holderCommand) {
+		var isConfirmed, isExceeded atomic.Bool
+		settings := Settings{ReportExit: true, TimeLimit: time.Millisecond, OnEvent: func(event Event) {
+			isConfirmed.CompareAndSwap(false, event == LimitConfirmed)
+			isExceeded.CompareAndSwap(false, event == LimitExceeded)
+		}}
+		duration, want := "0.2", holder.isProgram()
+		if want {
+			duration = "600"
+		}
+		var out, errOut bytes.Buffer
+		executor := holder.executor(t, &v1.Container{Command: []string{"sleep", duration}}, settings)
+		report, err := stream(t.Context(), executor, settings, remotecommand.StreamOptions{Stdout: &out, Stderr: &errOut})
+		if err != nil || out.Len()+errOut.Len() > 0 {
+			t.Errorf("got %q, %q and error %v", &out, &errOut, err)
+		}
+		if got := []bool{isConfirmed.Load(), isExceeded.Load(), report.ExitCode == nil}; slices.Contains(got, !want) {
+			t.Errorf("got %v, want each to be %t", got, want)
+		}
+	})
+}
+
+func TestStreamReportsAStop(t *testing.T) {
+	command := []string{"sh", "-c", "trap 'exit 0' TERM; kill $PPID; while :; do sleep 0.1; done"}
+	executor := holderCommand{program}.executor(t, &v1.Container{Command: command}, defaultSettings)
+	var errOut bytes.Buffer
+	report, err := stream(t.Context(), executor, defaultSettings, remotecommand.StreamOptions{Stdout: io.Discard, Stderr: &errOut})
+	if err != nil || !report.IsStopped || errOut.Len() > 0 {
+		t.Errorf("got %+v, stderr %q and error %v, want only the report of a stop", report, &errOut, err)
+	}
+}
+
 func sortedEnvironment(env []string) string {
 	return strings.Join(slices.Sorted(slices.Values(append(env, "PATH=/usr/bin:/bin"))), "\x00") + "\x00"
 }
@@ -296,8 +330,21 @@ func TestWebSocketStreamNeedsEachEndMarker(t *testing.T) {
 func TestHeldOutputKeepsBytesAfterHandshake(t *testing.T) {
 	var out bytes.Buffer
 	const frame = "\x06\x02\r\na\x02"
-	if n, err := newHeldOutput(&out).Write([]byte(frame)); n != len(frame) || err != nil || out.String() != "a\x02" {
+	if n, err := newHeldOutput(&out, nil).Write([]byte(frame)); n != len(frame) || err != nil || out.String() != "a\x02" {
 		t.Errorf("got output %q, %d bytes written and error %v, want %q and %d bytes", &out, n, err, "a\x02", len(frame))
+	}
+}
+
+func TestHeldOutputFindsTheConfirmation(t *testing.T) {
+	for frames, want := range map[string]bool{"\x06\x02\x06\n": true, "\x02|\x06|\r\n": true, "\x06\x02\n": false, "\x02\n\x06": false, "\x02|\n|\x06": false} {
+		got := false
+		output := newHeldOutput(io.Discard, func(event Event) { got = event == LimitConfirmed })
+		for frame := range strings.SplitSeq(frames, "|") {
+			_, _ = output.Write([]byte(frame))
+		}
+		if got != want {
+			t.Errorf("%q: got %t", frames, got)
+		}
 	}
 }
 
