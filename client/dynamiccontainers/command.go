@@ -50,15 +50,17 @@ type Command struct {
 	// waits for a name that is being discarded and for etcd's quota. Zero means no limit. To limit the
 	// whole call, use its context.
 	StartTimeout time.Duration
-	// TimeLimit limits the time from the command's start. Run then stops the command as after a
-	// cancellation, and the error wraps ErrTimeLimit. Zero means no limit. It cannot be used with
-	// Keep.
+	// TimeLimit limits the time from the command's start. The error then wraps ErrTimeLimit. If
+	// kubelet-hold runs the command, it sends SIGTERM at the limit, without a preStop hook, and needs
+	// neither this process nor the API server for that. Otherwise, Run stops the command as after a
+	// cancellation. Zero means no limit. It cannot be used with Keep.
 	TimeLimit time.Duration
 	// GracePeriod shortens the time between the stop signal and SIGKILL. Zero means the pod's grace
 	// period. That period also applies, with a warning, unless kubelet-hold runs the command.
 	GracePeriod time.Duration
 	// WaitDelay limits the time for copying the remaining output after a canceled command has
-	// terminated, in case a writer blocks. Zero means no limit.
+	// terminated, in case a writer blocks. It also applies after Run has learned that the command has
+	// exceeded its TimeLimit. Zero means no limit.
 	WaitDelay time.Duration
 	// Expiry is how long the container outlives a caller that was killed, until another Run or Prune
 	// removes it. The default is three times the command's age, between two minutes and an hour.
@@ -172,6 +174,11 @@ var ErrTimeLimit = errors.New("the command exceeded its time limit")
 // seconds after the command's exit, and were therefore killed.
 var ErrOutputCut = errors.New("output may be missing: the command has exited, and its background processes were killed; " +
 	"make the command wait for them, or redirect their output")
+
+// ErrOutputPending is the warning for a filter, as in "exec > >(tee log)", that still runs ten
+// seconds after the command's exit. Run keeps waiting for the filter.
+var ErrOutputPending = errors.New("the command has exited, but a background process that reads from a pipe can still write output, so the wait continues; " +
+	"if that process is a daemon, redirect its stdout and stderr")
 
 // EscapeReferences returns a command, argument or variable that arrives in the container as the
 // given value. The kubelet would otherwise expand $(NAME), and replace $$ with $.

@@ -22,6 +22,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	v1 "k8s.io/api/core/v1"
 	"k8s.io/klog/v2"
@@ -101,17 +102,20 @@ func (a *attempt) execute(ctx context.Context) result {
 	a.warnIfGracePeriodIsIgnored()
 	s := a.startStream(ctx, pod)
 	defer s.cancel()
+	began := time.Now()
 	a.awaitExit(ctx, pod, s, &seen)
 	if seen.isUnreleased && seen.cancellation == nil {
+		seen.attachTime = time.Since(began)
 		a.findWhyUnreleased(ctx, &seen)
 	}
-	// After a stop from outside, the error already says that the command was cut.
-	if seen.isCut && seen.stopErr == nil {
+	// After a stop, the error already says that the command was cut.
+	hasEndedByItself := seen.stopErr == nil && !seen.isSignaled && !s.isOverLimit()
+	if seen.isCut && hasEndedByItself {
 		a.warn(ErrOutputCut)
 	}
 
 	// 5. Stop a canceled command.
-	if seen.cancellation != nil && a.plan.ending != keepContainer {
+	if seen.cancellation != nil && !seen.isStopped && a.plan.ending != keepContainer {
 		stopRenewing()
 		a.stop(ctx, s, &seen)
 	}

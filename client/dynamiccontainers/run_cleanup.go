@@ -28,6 +28,7 @@ import (
 
 // stop stops a canceled command. It retains the status, which has the exit code.
 func (a *attempt) stop(ctx context.Context, s *stream, seen *observation) {
+	seen.hasTerminated = seen.status != nil
 	seen.isStopped, seen.status, seen.streamErr = true, nil, nil
 	if !a.remove(ctx, false) {
 		a.state = stateUnremovable
@@ -39,12 +40,8 @@ func (a *attempt) stop(ctx context.Context, s *stream, seen *observation) {
 		return
 	}
 	seen.status = exitStatusOf(a.pod, a.container.Name)
-	s.noteExit()
-	if s.endsWithin(a.cmd.WaitDelay) {
-		s.record(seen)
-	} else {
-		seen.streamErr = fmt.Errorf("the remaining output was not copied within %v", a.cmd.WaitDelay)
-	}
+	seen.hasTerminated = true
+	s.drain(a.cmd.WaitDelay, seen)
 }
 
 // cleanUp gives the container its ending. If the container may be running, cleanUp waits until it

@@ -18,11 +18,12 @@ package dynamiccontainers
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	v1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"dynamic-containers/client/internal/stdio"
 )
 
 // awaitExit waits until the container has exited and its output is complete, or until either has
@@ -47,17 +48,18 @@ func (a *attempt) awaitExit(ctx context.Context, pod *v1.Pod, s *stream, seen *o
 	}()
 
 	hasExitCode := func() bool { return seen.status != nil || exitStatusFromMarker(added, seen.markerCode) != nil }
-	var timeLimit <-chan time.Time
-	for starting, streaming := s.started, s.done; streaming != nil || !hasExitCode(); {
+	timeLimit, overLimit := a.watchTimeLimit(watchCtx, s), s.overLimit
+	for streaming := s.done; streaming != nil || !hasExitCode(); {
 		select {
-		case <-starting:
-			starting, timeLimit = nil, a.timeLimit()
 		case <-timeLimit:
+			timeLimit = nil
 			// After the exit, only the caller's writer is slow.
 			if seen.status == nil {
-				seen.cancellation = fmt.Errorf("%w of %v", ErrTimeLimit, a.cmd.TimeLimit)
+				seen.cancellation = a.timeLimitError()
 				return
 			}
+		case <-overLimit:
+			overLimit = nil
 		case <-streaming:
 			streaming = nil
 			s.record(seen)
@@ -75,6 +77,13 @@ func (a *attempt) awaitExit(ctx context.Context, pod *v1.Pod, s *stream, seen *o
 				s.record(seen)
 			}
 			return
+		case s.isOverLimit() && seen.status != nil:
+			seen.cancellation, seen.isStopped, seen.hasTerminated = a.timeLimitError(), true, true
+			s.drain(a.cmd.WaitDelay, seen)
+			return
+		case s.isOverLimit() && seen.streamErr != nil:
+			seen.cancellation = a.timeLimitError()
+			return
 		case seen.stopErr != nil || seen.streamErr != nil:
 			return
 		}
@@ -91,12 +100,24 @@ func (a *attempt) findWhyUnreleased(ctx context.Context, seen *observation) {
 		return
 	}
 	name := seen.container.Name
+	seen.hasHolderTimedOut = hasHolderTimedOut(FindStatus(pod, name))
 	seen.hasPodCompleted = hasWorkloadCompleted(pod)
 	if hasExited, err := checkMilestone(pod, name, Exited); err != nil {
 		seen.stopErr = err
 	} else if hasExited {
 		seen.status = exitStatusOf(pod, name)
 	}
+}
+
+// hasHolderTimedOut returns true if an unreleased container has run for as long as its holder
+// waits. status can be nil.
+func hasHolderTimedOut(status *v1.ContainerStatus) bool {
+	if status == nil || LastExit(status) == nil {
+		return false
+	}
+	// The times are in whole seconds.
+	exit := LastExit(status)
+	return !exit.StartedAt.IsZero() && exit.FinishedAt.Sub(exit.StartedAt.Time) >= stdio.ReleaseTimeout-time.Second
 }
 
 // exitedUnchanged returns the milestone Exited, but fails if an update makes the kubelet stop the

@@ -17,18 +17,71 @@ limitations under the License.
 package dynamiccontainers
 
 import (
+	"context"
 	"fmt"
 	"time"
 
 	"dynamic-containers/client/internal/stdio"
 )
 
-// timeLimit returns a channel that has a value after Command.TimeLimit, or nil without a limit.
-func (a *attempt) timeLimit() <-chan time.Time {
-	if a.cmd.TimeLimit == 0 {
+const (
+	// backstopMargin is the time that a holder gets beyond the time limit and the grace period.
+	backstopMargin = 10 * time.Second
+	backstopTick   = time.Second
+)
+
+// watchTimeLimit returns a channel that is closed if Run itself must stop the command because of
+// Command.TimeLimit. If the holder enforces the limit, that is only a backstop.
+func (a *attempt) watchTimeLimit(ctx context.Context, s *stream) <-chan struct{} {
+	limit, grace := a.cmd.TimeLimit, seconds(a.pod.Spec.TerminationGracePeriodSeconds)
+	if limit == 0 {
 		return nil
 	}
-	return time.After(a.cmd.TimeLimit)
+	if a.cmd.GracePeriod > 0 {
+		grace = min(grace, a.cmd.GracePeriod)
+	}
+	due := make(chan struct{})
+	go func() {
+		select {
+		case <-s.started:
+		case <-ctx.Done():
+			return
+		}
+		// The backstop counts ticks, because a suspended process misses those. After it resumes, a timer
+		// would fire before the result of a command that has ended in time has arrived.
+		ticks, timer := time.Tick(backstopTick), time.After(limit)
+		for counted := time.Duration(0); counted-grace-backstopMargin < limit; {
+			select {
+			case <-ctx.Done():
+				return
+			case <-timer:
+				if !s.isLimitConfirmed.Load() {
+					close(due)
+					return
+				}
+			case <-ticks:
+				if s.writes.Load() == 0 || s.isOverLimit() {
+					counted += backstopTick
+				}
+			}
+		}
+		close(due)
+	}()
+	return due
+}
+
+// isOverLimit returns true if the holder has reported that the command exceeded its time limit.
+func (s *stream) isOverLimit() bool {
+	select {
+	case <-s.overLimit:
+		return true
+	default:
+		return false
+	}
+}
+
+func (a *attempt) timeLimitError() error {
+	return fmt.Errorf("%w of %v", ErrTimeLimit, a.cmd.TimeLimit)
 }
 
 // warnIfGracePeriodIsIgnored warns if Command.GracePeriod has no effect. The API has no grace

@@ -19,6 +19,7 @@ package dynamiccontainers
 import (
 	"errors"
 	"fmt"
+	"time"
 
 	v1 "k8s.io/api/core/v1"
 
@@ -26,6 +27,10 @@ import (
 )
 
 var errNoShell = fmt.Errorf("the image has no usable %s with %s", stdio.Shell, stdio.ShellTools)
+
+// slowAttach is the time after which an attach has had its chance. If the node gives up on a client
+// sooner after that client has begun to attach, the client came late.
+const slowAttach = 10 * time.Second
 
 // observation is what an attempt has seen of a container that it may have added.
 type observation struct {
@@ -40,10 +45,16 @@ type observation struct {
 	isUnreleased bool
 	// hasPodCompleted is true if the workload had completed when the attempt gave up the release.
 	hasPodCompleted bool
+	// attachTime is how long the attempt has tried to release the command before that.
+	attachTime time.Duration
+	// hasHolderTimedOut is true if the holder has exited because no client has released the command.
+	hasHolderTimedOut bool
 	// markerCode is the exit code that the holder has written to the streams.
 	markerCode *int
 	// isCut is true if the holder has killed processes that could still write output.
 	isCut bool
+	// isSignaled is true if the holder has forwarded a stop signal to the command or its filters.
+	isSignaled bool
 	// status is the exit that the pod has reported.
 	status *ExitStatus
 	// stopErr is why the pod will report no exit of the command's own: a *Failure or NotFound.
@@ -51,8 +62,9 @@ type observation struct {
 	streamErr error
 	// cancellation is the cause of the caller's context or ErrTimeLimit, if that ended the attempt.
 	cancellation error
-	// isStopped is true if the attempt has stopped the container because of the cancellation.
-	isStopped bool
+	// isStopped is true if the attempt or the holder has tried to stop the command because of the
+	// cancellation. hasTerminated is true if the pod has then shown the container's termination.
+	isStopped, hasTerminated bool
 }
 
 // result is the outcome of an attempt. If it has an obstacle, err describes that obstacle.
@@ -70,6 +82,9 @@ func (o observation) result() result {
 		return o.startResult()
 	case o.isStopped:
 		err := fmt.Errorf("container %s was stopped: %w", name, o.cancellation)
+		if !o.hasTerminated {
+			err = fmt.Errorf("container %s may still be running: %w", name, o.cancellation)
+		}
 		// If the command has not started, there is no output to lose.
 		if o.streamErr != nil && !o.isUnreleased {
 			err = errors.Join(err, &StreamError{Err: o.streamErr})
@@ -81,6 +96,8 @@ func (o observation) result() result {
 		return o.unreleasedResult()
 	case o.stopErr != nil:
 		return result{err: o.stopErr}
+	case o.isSignaled:
+		return result{err: &Failure{Container: name, Explanation: "the command was stopped by a signal to process 1 of the container, such as from the container runtime"}}
 	case o.streamErr != nil:
 		return result{err: &StreamError{Err: o.streamErr}}
 	}
@@ -117,26 +134,37 @@ func (o observation) startResult() result {
 // not.
 func (o observation) unreleasedResult() result {
 	failure, hasFailed := errors.AsType[*Failure](o.stopErr)
+	// The kubelet also interrupts a container that has no client.
+	isInterrupted := hasFailed && failure.reason == reasonInterrupted
+	hasNodeGivenUp := isInterrupted || (o.stopErr == nil && o.hasHolderTimedOut)
 	switch {
 	case o.hasPodCompleted:
-		return result{err: &StartError{Err: &Failure{Container: o.container.Name, Explanation: "the pod completed before the command started"}}}
-	case o.stopErr == nil && o.status != nil:
-		return o.holderExitResult()
-	// The kubelet also interrupts a container to which the client cannot attach.
-	case o.stopErr == nil, hasFailed && failure.reason == reasonInterrupted:
+		return o.notStarted("the pod completed before the command started")
+	case hasNodeGivenUp && o.attachTime < slowAttach:
+		return o.notStarted("the container was stopped before this client had attached, so the command has not started; run it again")
+	case hasNodeGivenUp, o.stopErr == nil && o.status == nil:
 		return result{obstacle: exactImpossible, err: fmt.Errorf("cannot attach to the container: %w", o.streamErr)}
+	case o.stopErr == nil:
+		return o.holderExitResult()
 	}
 	return result{err: &StartError{Err: o.stopErr}}
 }
 
+func (o observation) notStarted(explanation string) result {
+	return result{err: &StartError{Err: &Failure{Container: o.container.Name, Explanation: explanation}}}
+}
+
 // holderExitResult is the result for a holder that has exited by itself before the release.
 func (o observation) holderExitResult() result {
-	// goRuntimeFailure is the exit code with which Go rejects its settings.
-	const goRuntimeFailure = 2
+	// goRuntimeFailure is the exit code with which Go rejects its settings, and terminated is that
+	// after SIGTERM.
+	const goRuntimeFailure, terminated = 2, 143
 	err := fmt.Errorf("%s exited with code %d (%s) before the command started", o.holder, o.status.Code, explain(o.status.Reason, o.status.Message))
 	switch {
 	case o.status.Reason == "OOMKilled":
 		return result{err: &StartError{Err: fmt.Errorf("%w; raise the memory limit of the container or the pod", err)}}
+	case o.status.Code == terminated:
+		return o.notStarted("the container was stopped before the command started")
 	case o.holder == stdio.Shell:
 		err = fmt.Errorf("%w: %w", errNoShell, err)
 	case o.status.Code == goRuntimeFailure:

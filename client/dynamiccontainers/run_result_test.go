@@ -22,6 +22,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	v1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -51,7 +52,11 @@ func TestResult(t *testing.T) {
 		"lost stream":            {observation{status: &ExitStatus{}, streamErr: lost}, "none StreamError", "lost"},
 		"eviction":               {observation{markerCode: new(0), stopErr: evicted, streamErr: lost}, "none Failure", "evicted"},
 		"canceled, and kept":     {observation{cancellation: context.Canceled}, "none errorString", "canceled"},
-		"canceled, and stopped":  {observation{cancellation: context.Canceled, isStopped: true, status: failed}, "3 wrapError", "was stopped: context canceled"},
+		"canceled, and stopped":  {observation{cancellation: context.Canceled, isStopped: true, hasTerminated: true, status: failed}, "3 wrapError", "was stopped: context canceled"},
+		"limit, not terminated":  {observation{cancellation: ErrTimeLimit, isStopped: true}, "none wrapError", "w may still be running: the command exceeded"},
+		"signal, then a success": {observation{isSignaled: true, status: &ExitStatus{}}, "none Failure", "stopped by a signal"},
+		"signal, then a failure": {observation{isSignaled: true, status: &ExitStatus{Code: 143}}, "none Failure", "stopped by a signal"},
+		"signal of an eviction":  {observation{isSignaled: true, stopErr: evicted}, "none Failure", "evicted"},
 		"canceled, output lost":  {observation{cancellation: context.Canceled, isStopped: true, streamErr: lost}, "none joinError", "lost"},
 		"canceled, not released": {observation{cancellation: context.Canceled, isStopped: true, streamErr: lost, isUnreleased: true}, "none wrapError", "canceled"},
 
@@ -64,7 +69,11 @@ func TestResult(t *testing.T) {
 		"held, canceled":            {observation{holder: stdio.Shell, startErr: notFound, cancellation: context.Canceled}, "none StartError", ""},
 
 		"cannot attach":               {observation{holder: stdio.Shell, isUnreleased: true, streamErr: lost}, "none exact impossible", "lost"},
-		"stopped without an attach":   {observation{holder: stdio.Shell, isUnreleased: true, streamErr: lost, stopErr: interrupted}, "none exact impossible", "lost"},
+		"stopped without an attach":   {observation{holder: stdio.Shell, isUnreleased: true, streamErr: lost, stopErr: interrupted, attachTime: 25 * time.Second}, "none exact impossible", "lost"},
+		"late for the kubelet":        {observation{holder: stdio.Program, isUnreleased: true, streamErr: lost, stopErr: interrupted}, "none StartError", "before this client had attached"},
+		"late for the holder":         {observation{holder: stdio.Program, isUnreleased: true, streamErr: lost, status: &ExitStatus{Code: 125}, hasHolderTimedOut: true}, "none StartError", "before this client had attached"},
+		"attach never answers":        {observation{holder: stdio.Program, isUnreleased: true, streamErr: lost, status: &ExitStatus{Code: 125}, hasHolderTimedOut: true, attachTime: 5 * time.Minute}, "none exact impossible", "lost"},
+		"stopped by the runtime":      {observation{holder: stdio.Program, isUnreleased: true, streamErr: lost, status: &ExitStatus{Code: 143}}, "none StartError", "stopped before the command"},
 		"evicted before the attach":   {observation{holder: stdio.Shell, isUnreleased: true, streamErr: lost, stopErr: evicted}, "none StartError", "evicted"},
 		"deleted before the attach":   {observation{holder: stdio.Shell, isUnreleased: true, streamErr: lost, stopErr: deleted}, "none StartError", "not found"},
 		"completed before the attach": {observation{holder: stdio.Program, isUnreleased: true, streamErr: lost, stopErr: interrupted, hasPodCompleted: true}, "none StartError", "pod completed"},

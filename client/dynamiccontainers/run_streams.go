@@ -18,8 +18,10 @@ package dynamiccontainers
 
 import (
 	"context"
+	"fmt"
 	"net/url"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	v1 "k8s.io/api/core/v1"
@@ -34,6 +36,12 @@ import (
 type stream struct {
 	// started is closed when the command starts. A held command starts later than its container.
 	started chan struct{}
+	// isLimitConfirmed is true if the holder enforces the time limit. overLimit is closed when the
+	// holder begins to do so.
+	isLimitConfirmed atomic.Bool
+	overLimit        chan struct{}
+	// writes counts the writes to the caller's writers that are in progress.
+	writes atomic.Int32
 	// done is closed after report and err are set.
 	done   chan struct{}
 	report stdio.Report
@@ -46,16 +54,18 @@ type stream struct {
 // startStream connects the container to the command's streams. The stream outlasts the context,
 // because a canceled command can write output while it terminates.
 func (a *attempt) startStream(ctx context.Context, pod *v1.Pod) *stream {
-	options := remotecommand.StreamOptions{Stdin: a.cmd.Stdin}
-	options.Stdout, options.Stderr = a.meteredOutputs(ctx)
-	settings := a.settings()
+	stdout, stderr := a.meteredOutputs(ctx)
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	exited := make(chan struct{})
-	s := &stream{started: make(chan struct{}), done: make(chan struct{}), noteExit: sync.OnceFunc(func() { close(exited) }), cancel: cancel}
+	s := &stream{
+		started: make(chan struct{}), overLimit: make(chan struct{}), done: make(chan struct{}),
+		noteExit: sync.OnceFunc(func() { close(exited) }), cancel: cancel,
+	}
+	options := remotecommand.StreamOptions{Stdin: a.cmd.Stdin, Stdout: trackedWriter{stdout, &s.writes}, Stderr: trackedWriter{stderr, &s.writes}}
+	settings := a.settings()
+	settings.OnEvent = a.eventHandler(s)
 	if a.plan.holder == "" {
 		close(s.started)
-	} else {
-		settings.Released = func() { close(s.started) }
 	}
 	go func() {
 		defer close(s.done)
@@ -72,6 +82,17 @@ func (a *attempt) startStream(ctx context.Context, pod *v1.Pod) *stream {
 	return s
 }
 
+// eventHandler returns the function that passes the holder's events on.
+func (a *attempt) eventHandler(s *stream) func(stdio.Event) {
+	handlers := map[stdio.Event]func(){
+		stdio.Released:        sync.OnceFunc(func() { close(s.started) }),
+		stdio.LimitConfirmed:  func() { s.isLimitConfirmed.Store(true) },
+		stdio.LimitExceeded:   sync.OnceFunc(func() { close(s.overLimit) }),
+		stdio.WaitsForFilters: func() { a.warn(ErrOutputPending) },
+	}
+	return func(event stdio.Event) { handlers[event]() }
+}
+
 // settings returns the settings of the plan's holder.
 func (a *attempt) settings() stdio.Settings {
 	return stdio.Settings{
@@ -81,6 +102,7 @@ func (a *attempt) settings() stdio.Settings {
 		ReportExit:  a.cmd.Terminal == nil && a.plan.ending == discardContainer,
 		GracePeriod: seconds(a.pod.Spec.TerminationGracePeriodSeconds),
 		KillAfter:   a.cmd.GracePeriod,
+		TimeLimit:   a.cmd.TimeLimit,
 	}
 }
 
@@ -98,9 +120,20 @@ func (s *stream) endsWithin(timeout time.Duration) bool {
 	}
 }
 
+// drain records the outcome of the stream of a stopped container that has terminated.
+func (s *stream) drain(waitDelay time.Duration, seen *observation) {
+	s.noteExit()
+	if s.endsWithin(waitDelay) {
+		s.record(seen)
+	} else {
+		seen.streamErr = fmt.Errorf("the remaining output was not copied within %v", waitDelay)
+	}
+}
+
 // record adds the outcome of the stream, which has ended, to the observation.
 func (s *stream) record(seen *observation) {
 	seen.markerCode, seen.isCut, seen.streamErr = s.report.ExitCode, s.report.IsCut, s.err
+	seen.isSignaled = s.report.IsStopped
 	seen.isUnreleased = seen.holder != "" && !s.report.IsReleased
 }
 

@@ -69,3 +69,15 @@ func (w *guardedWriter) close() {
 	case <-time.After(time.Second):
 	}
 }
+
+// trackedWriter counts the writes that are in progress.
+type trackedWriter struct {
+	out    io.Writer
+	writes *atomic.Int32
+}
+
+func (w trackedWriter) Write(data []byte) (int, error) {
+	w.writes.Add(1)
+	defer w.writes.Add(-1)
+	return w.out.Write(data)
+}

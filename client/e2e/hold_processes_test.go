@@ -59,7 +59,7 @@ func TestOutputOfAFilterIsComplete(t *testing.T) {
 
 func TestRunWarnsAboutKilledWriters(t *testing.T) {
 	f, pod := startHeldPod(t)
-	f.expectRun(outcome{stdout: "a\n", stderr: "warning: " + dynamiccontainers.ErrOutputCut.Error() + "\n"}, pod, imageFlag, "--", "sh", "-c", "sleep 3600 & echo a")
+	f.expectRun(outcome{stdout: "a\n", stderr: warningLine(dynamiccontainers.ErrOutputCut)}, pod, imageFlag, "--", "sh", "-c", "sleep 3600 & echo a")
 	// The holder cannot tell a reload from the stop signal.
 	f.expectPlugin(0, "output may be missing", "run", pod.Name, imageFlag, "--", "sh", "-c", "trap 'n=1' HUP; kill -HUP 1; until [ $n ]; do sleep 0.1; done; sleep 3600 &")
 	f.expectRun(outcome{stdout: "a\n"}, pod, imageFlag, "--", "sh", "-c", "sleep 3600 >/dev/null 2>&1 & echo a")
@@ -92,6 +92,37 @@ func TestOrphansAreReaped(t *testing.T) {
 			const step = `pid=$(sleep 3600 >/dev/null & echo $!); kill $pid; for i in $(seq 300); do kill -0 $pid 2>/dev/null || exit 0; sleep 0.1; done; exit 1`
 			f.expectRun(outcome{}, pod, imageFlag, "--", "sh", "-c", step)
 		})
+	}
+}
+
+func TestProcessOneHasTheVariablesOfTheContainer(t *testing.T) {
+	f, pod := startHeldPod(t)
+	f.expectRun(outcome{stdout: "A=1\n1GiB\n"}, pod, imageFlag, "--env=A=1", "--env=GOMEMLIMIT=1GiB", "--",
+		"sh", "-c", `tr '\0' '\n' </proc/1/environ | grep -e ^A= -e ^GOMEMLIMIT=; echo $GOMEMLIMIT`)
+}
+
+// The runtime executes a container's first word while it has CAP_DAC_OVERRIDE.
+func TestRunAdvisesLogsIfOnlyTheRuntimeMayExecuteAFile(t *testing.T) {
+	f, pod := startHeldPod(t, func(pod *v1.Pod) {
+		pod.Spec.Volumes = []v1.Volume{{Name: "data"}}
+		pod.Spec.Containers[0].VolumeMounts = []v1.VolumeMount{{Name: "data", MountPath: "/data"}}
+	})
+	f.kubectl("exec", pod.Name, "--", "sh", "-c", "cd /data; mkdir -m 700 private; for f in true false private/true; do cp /bin/busybox $f; done; chmod 700 true; chmod 644 false")
+	for _, tc := range []struct {
+		file, capabilities string
+		helps              bool
+	}{{"true", "{}", true}, {"private/true", "{}", true}, {"true", "{drop: [ALL]}", false}, {"false", "{}", false}} {
+		run := func(streams string) (string, int) {
+			definition := "securityContext: {runAsUser: 1234, capabilities: " + tc.capabilities + "}"
+			_, stderr, exitCode := f.plugin(definition, "run", pod.Name, imageFlag, streams, "--volume-mount=data:/data", "-f", "-", "--", "/data/"+tc.file)
+			return stderr, exitCode
+		}
+		if stderr, exitCode := run("--streams=exact"); exitCode != 126 || strings.Contains(stderr, "--streams=logs") != tc.helps {
+			t.Errorf("%+v: got exit code %d:\n%s", tc, exitCode, stderr)
+		}
+		if stderr, exitCode := run("--streams=logs"); (exitCode == 0) != tc.helps {
+			t.Errorf("%+v: with logs, got exit code %d:\n%s", tc, exitCode, stderr)
+		}
 	}
 }
 

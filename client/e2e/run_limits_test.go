@@ -44,7 +44,7 @@ func TestTimeLimit(t *testing.T) {
 
 // The pod's grace period outlasts the test, so only kubelet-hold can end these commands.
 func TestGracePeriodOfACommand(t *testing.T) {
-	f, pod := startHeldPod(t, func(pod *v1.Pod) { pod.Spec.TerminationGracePeriodSeconds = new(int64(3600)) })
+	f, pod := startHeldPod(t, withLongGracePeriod)
 	var stdout bytes.Buffer
 	exit, err := dynamiccontainers.NewForConfigOrDie(f.Config).Run(t.Context(), pod, dynamiccontainers.Command{
 		Container: v1.Container{Image: framework.Busybox, Command: []string{"sh", "-c", "trap 'echo ignored' TERM; while :; do sleep 3600 & wait; done"}},
