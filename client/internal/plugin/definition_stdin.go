@@ -48,8 +48,7 @@ func firstDocument(in io.Reader) (io.Reader, error) {
 		}
 		// After a definition in UTF-16, the separator can be in UTF-16 or in ASCII.
 		if documentSeparator.Match(bytes.ReplaceAll(line, []byte{0}, nil)) {
-			// The caller reports a syntax error when it parses the definition.
-			if documents, err := decodeDocuments(slices.Concat(utf16Mark(data[:start]), data[start:])); err != nil || len(documents) > 0 {
+			if start < len(data) && hasContent(slices.Concat(utf16Mark(data[:start]), data[start:])) {
 				return bytes.NewReader(data), nil
 			}
 			start = len(data) + len(line)
@@ -59,6 +58,13 @@ func firstDocument(in io.Reader) (io.Reader, error) {
 		}
 		data = append(data, line...)
 	}
+}
+
+// hasContent returns true unless the text has only empty documents. The caller reports a syntax
+// error when it parses the definition.
+func hasContent(text []byte) bool {
+	documents, err := decodeDocuments(text)
+	return err != nil || len(documents) > 0
 }
 
 // utf16Mark returns the byte order mark of a text in UTF-16, or nil.
