@@ -36,7 +36,7 @@ var errNoSeparator = errors.New(`with -i and -f -, stdin must have the container
 func firstDocument(in io.Reader) (io.Reader, error) {
 	limited := &io.LimitedReader{R: in, N: maxDefinitionSize + 1}
 	var data []byte
-	// Only empty documents precede start. Decoding them at each separator would take quadratic time.
+	// Only empty documents precede start. Decoding them again would take quadratic time.
 	start := 0
 	for {
 		line, err := readLine(limited, data)
