@@ -50,6 +50,10 @@ type Command struct {
 	// waits for a name that is being discarded and for etcd's quota. Zero means no limit. To limit the
 	// whole call, use its context.
 	StartTimeout time.Duration
+	// StartTimeoutExcludesPull pauses StartTimeout while the kubelet reports an image pull. A timeout
+	// cancels the pull, so an image that needs more time would never start. The kubelet does not
+	// report the pull with Keep, or in Kubernetes 1.38.
+	StartTimeoutExcludesPull bool
 	// TimeLimit limits the time from the command's start. The error then wraps ErrTimeLimit. If
 	// kubelet-hold runs the command, it sends SIGTERM at the limit, without a preStop hook, and needs
 	// neither this process nor the API server for that. Otherwise, Run stops the command as after a

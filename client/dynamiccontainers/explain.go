@@ -85,7 +85,7 @@ func phaseCause(pod *v1.Pod) string {
 }
 
 // pullHint continues the explanation for a container that may be waiting for its image. The status
-// does not show a pull.
+// shows a pull only for a temporary container.
 func pullHint(pod *v1.Pod, name string) string {
 	container, status := FindContainer(pod.Spec.Containers, name), FindStatus(pod, name)
 	if container == nil || status == nil || status.State.Waiting == nil {

@@ -73,8 +73,8 @@ func (a *attempt) execute(ctx context.Context) result {
 	seen := observation{container: container, holder: a.plan.holder}
 
 	// 2. Add the container.
-	startCtx, cancel := a.withStartTimeout(ctx)
-	defer cancel()
+	startCtx, timer := withStartTimer(ctx, a.cmd)
+	defer timer.stop()
 	pod, obstacle, err := a.add(startCtx, container)
 	if obstacle != "" {
 		return result{obstacle: obstacle, err: err}
@@ -93,7 +93,7 @@ func (a *attempt) execute(ctx context.Context) result {
 	defer stopRenewing()
 
 	// 3. Wait for the start.
-	if pod, seen.startErr = a.awaitStart(startCtx, pod); seen.startErr != nil {
+	if pod, seen.startErr = a.awaitStart(startCtx, pod, timer); seen.startErr != nil {
 		seen.cancellation = context.Cause(ctx)
 		return seen.result()
 	}

@@ -19,7 +19,6 @@ package dynamiccontainers
 import (
 	"context"
 	"errors"
-	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -29,16 +28,10 @@ import (
 	"dynamic-containers/client/internal/stdio"
 )
 
-func (a *attempt) withStartTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
-	if timeout := a.cmd.StartTimeout; timeout > 0 {
-		return context.WithTimeoutCause(ctx, timeout, fmt.Errorf("%w after %v", ErrStartTimeout, timeout))
-	}
-	return context.WithCancel(ctx)
-}
-
-func (a *attempt) awaitStart(ctx context.Context, pod *v1.Pod) (*v1.Pod, error) {
+func (a *attempt) awaitStart(ctx context.Context, pod *v1.Pod, timer *startTimer) (*v1.Pod, error) {
 	trace := &a.cmd.Trace
 	return a.client.Wait(ctx, pod, a.container.Name, func(pod *v1.Pod, name string) (bool, error) {
+		timer.observe(pod, name)
 		started, err := Started(pod, name)
 		if started && trace.Started != nil {
 			trace.Started(name)

@@ -35,7 +35,7 @@ const imageFlag = "--image=" + framework.Busybox
 
 // progressPattern matches a line that the plugin prints if the node or the API server is slow.
 // Kubernetes 1.38 adds a message to the reason Unallocated.
-const progressPattern = `waiting for container \S+ (no status reported yet|Unallocated(: .*)?|ContainerCreating)\r?\n`
+const progressPattern = `waiting for container \S+ (no status reported yet|Unallocated(: .*)?|ContainerCreating|PullingImage)\r?\n`
 
 func TestRun(t *testing.T) {
 	t.Parallel()

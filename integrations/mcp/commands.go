@@ -39,7 +39,7 @@ const (
 	workspaceDir = "/workspace"
 	homeDir      = "/home/agent"
 
-	// startTimeout limits the time until a command starts, including the image pull.
+	// startTimeout limits the time until a command starts, apart from the image pull.
 	startTimeout = 2 * time.Minute
 	// throttleTimeout limits the wait for etcd's quota, which can last for minutes. Only the result of
 	// a call can tell the agent the reason.
@@ -179,7 +179,7 @@ func (s *server) runIn(ctx context.Context, in containerInput, cmd dynamiccontai
 	}
 	container.Name = dynamiccontainers.GenerateName(pod, "command-")
 	cmd.Container = *container
-	cmd.StartTimeout = startTimeout
+	cmd.StartTimeout, cmd.StartTimeoutExcludesPull = startTimeout, true
 	cmd.WaitDelay = waitDelay
 	cmd.TimeLimit = timeout
 	exit, err := s.client.Run(ctx, pod, cmd)

@@ -109,6 +109,9 @@ type RunOptions struct {
 	Container *corev1.Container
 	// CanAttach returns false if the user is not allowed to attach.
 	CanAttach func() bool
+
+	// hasExplicitTimeout is true if --timeout is set, which then also limits the image pull.
+	hasExplicitTimeout bool
 }
 
 // NewRunOptions returns RunOptions with default values.
@@ -146,7 +149,7 @@ func NewCmdRun(f cmdutil.Factory, streams genericiooptions.IOStreams) *cobra.Com
 	cmd.Flags().Var(secondsValue{duration: &o.TimeLimit}, "time-limit", i18n.T("The length of time that the command can run, as a duration or in seconds. The command then gets SIGTERM from kubelet-hold, or else its stop signal, and the exit code is 124. Zero means no limit."))
 	// The flag's zero means "at once", but the library's means the pod's grace period.
 	cmd.Flags().Var(secondsValue{duration: &o.GracePeriod, minimum: time.Nanosecond}, "grace-period", i18n.T("The length of time between the stop signal and SIGKILL, as a duration or in seconds. It can only shorten the grace period of the pod, and needs kubelet-hold on the node. Any signal to process 1 of the container, except SIGHUP, counts as the stop signal."))
-	o.updateOptions.addFlags(cmd, "The length of time to wait for the container to start. To limit the command, use --time-limit.")
+	o.updateOptions.addFlags(cmd, "The length of time to wait for the container to start. Unless you set this flag, the image pull does not count. To limit the command, use --time-limit.")
 	return cmd
 }
 
@@ -178,6 +181,7 @@ func (o *RunOptions) Complete(f cmdutil.Factory, cmd *cobra.Command, args []stri
 	if cmd.Flags().Changed("streams") && !slices.Contains([]string{"auto", "exact", "logs"}, string(o.Streams)) {
 		return cmdutil.UsageErrorf(cmd, "invalid --streams %q: must be auto, exact or logs", o.Streams)
 	}
+	o.hasExplicitTimeout = cmd.Flags().Changed("timeout")
 	if o.TimeLimit > 0 && !o.Remove {
 		return errors.New("--time-limit stops the command by removing its container, so it cannot be used with --rm=false; to keep the logs, use --retain")
 	}
@@ -265,6 +269,7 @@ func (o *RunOptions) Run(ctx context.Context) error {
 		Keep:             !o.Remove,
 		AllowPodDeletion: o.AllowPodDeletion,
 	}
+	cmd.StartTimeoutExcludesPull = !o.hasExplicitTimeout
 	if o.TTY {
 		o.useTerminal(&cmd)
 	} else if o.Stdin {

@@ -30,7 +30,7 @@ import (
 	"dynamic-containers/client/dynamiccontainers"
 )
 
-// startTimeout limits the time until a step starts, including the image pull.
+// startTimeout limits the time until a step starts, apart from the image pull.
 const startTimeout = 2 * time.Minute
 
 // Step is a container that runs once. Its name must not be in use in the pod.
@@ -105,8 +105,9 @@ func (r *Runner) runStep(ctx context.Context, step Step) (*Result, error) {
 		Stdout:    &output,
 		Stderr:    &output,
 		// A step can have an image without a shell.
-		Streams:      dynamiccontainers.StreamsAuto,
-		StartTimeout: startTimeout,
+		Streams:                  dynamiccontainers.StreamsAuto,
+		StartTimeout:             startTimeout,
+		StartTimeoutExcludesPull: true,
 	})
 	if exit == nil {
 		return nil, err
