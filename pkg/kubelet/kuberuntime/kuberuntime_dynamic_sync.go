@@ -38,7 +38,6 @@ func (m *kubeGenericRuntimeManager) PreparePodSync(ctx context.Context, pod *v1.
 	cancelStaleStarts(logger, pod, podStatus)
 	m.shortenStopsOfRemovedContainers(logger, pod, podStatus)
 	podStatus.PendingRestarts = m.pendingRestarts(logger, pod, podStatus, reported)
-	m.shortenStopsOfTerminals(logger, pod, podStatus)
 	podStatus.LostAttempts = sets.New[string]()
 	for name := range podStatus.AddedContainers {
 		if hasLostAttempts(podStatus, reported, name) {

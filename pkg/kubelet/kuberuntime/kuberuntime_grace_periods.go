@@ -52,27 +52,6 @@ func (m *kubeGenericRuntimeManager) shortenStopsOfRemovedContainers(logger klog.
 	}
 }
 
-// shortenStopsOfTerminals gives each command with a terminal the minimum grace period, if the sync
-// is about to stop it because the workload has completed. An interactive shell ignores SIGTERM.
-// While it keeps the pod running, a Job's deadline or a deletion can still fail the finished work.
-// A stop that has already begun has another cause, and keeps its grace period.
-func (m *kubeGenericRuntimeManager) shortenStopsOfTerminals(logger klog.Logger, pod *v1.Pod, podStatus *kubecontainer.PodStatus) {
-	terminals := slices.DeleteFunc(podStatus.GetRunningContainerStatuses(), func(s *kubecontainer.Status) bool {
-		return !s.TTY || !podStatus.IsCommand(pod, s.Name)
-	})
-	if len(terminals) == 0 || !onlyCommandsRemain(logger, pod, podStatus) {
-		return
-	}
-	for _, s := range terminals {
-		m.updateStopCheckpoint(logger, pod, s.Name, s.ID, func(c *stopCheckpoint) {
-			if c.Deadline.IsZero() {
-				c.limitDeadline(minimumGracePeriodInSeconds)
-				logger.V(4).Info("Shortening the grace period of a terminal because the workload has completed", "pod", klog.KObj(pod), "containerName", s.Name, "deadline", c.Deadline)
-			}
-		})
-	}
-}
-
 func hasProbeGracePeriod(c *v1.Container) bool {
 	return c != nil && slices.ContainsFunc([]*v1.Probe{c.LivenessProbe, c.StartupProbe}, func(probe *v1.Probe) bool {
 		return probe != nil && probe.TerminationGracePeriodSeconds != nil

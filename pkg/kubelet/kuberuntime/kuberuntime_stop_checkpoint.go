@@ -17,6 +17,7 @@ limitations under the License.
 package kuberuntime
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"math"
@@ -25,6 +26,7 @@ import (
 	"time"
 
 	v1 "k8s.io/api/core/v1"
+	runtimeapi "k8s.io/cri-api/pkg/apis/runtime/v1"
 	"k8s.io/klog/v2"
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
 	"k8s.io/kubernetes/pkg/kubelet/kubeletconfig"
@@ -35,7 +37,9 @@ import (
 // the next kubelet. Other pods only write the checkpoint, in case they become dynamic.
 //
 // The file is in the container's directory, so it needs no cleanup of its own. It is not synced to
-// disk, because no container survives a crash of the machine.
+// disk, because no container survives a crash of the machine. If the file cannot be written, the
+// checkpoint stays in memory. Otherwise, a full disk would make an interrupted container look
+// completed.
 type stopCheckpoint struct {
 	ContainerID string `json:"containerID"`
 	// Deadline is the end of the grace period. It is zero until the grace period begins.
@@ -69,11 +73,7 @@ func (m *kubeGenericRuntimeManager) stopCheckpointPath(pod *v1.Pod, name string)
 
 // readStopCheckpoint returns the checkpoint of the runtime container, or an empty one.
 func (m *kubeGenericRuntimeManager) readStopCheckpoint(logger klog.Logger, pod *v1.Pod, name string, id kubecontainer.ContainerID) stopCheckpoint {
-	var checkpoint stopCheckpoint
-	data, err := os.ReadFile(m.stopCheckpointPath(pod, name))
-	if err == nil {
-		err = json.Unmarshal(data, &checkpoint)
-	}
+	checkpoint, err := m.loadStopCheckpoint(m.stopCheckpointPath(pod, name))
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		logger.Error(err, "Failed to read container termination checkpoint", "pod", klog.KObj(pod), "containerName", name)
 	}
@@ -81,6 +81,17 @@ func (m *kubeGenericRuntimeManager) readStopCheckpoint(logger klog.Logger, pod *
 		return stopCheckpoint{ContainerID: id.ID}
 	}
 	return checkpoint
+}
+
+func (m *kubeGenericRuntimeManager) loadStopCheckpoint(path string) (checkpoint stopCheckpoint, _ error) {
+	if unwritten, ok := m.unwrittenStopCheckpoints.Load(path); ok {
+		return unwritten.(stopCheckpoint), nil
+	}
+	data, err := os.ReadFile(path)
+	if err == nil {
+		err = json.Unmarshal(data, &checkpoint)
+	}
+	return checkpoint, err
 }
 
 // updateStopCheckpoint changes the checkpoint of the runtime container. It only logs an error,
@@ -97,9 +108,48 @@ func (m *kubeGenericRuntimeManager) updateStopCheckpoint(logger klog.Logger, pod
 	if checkpoint == old {
 		return
 	}
-	if err := writeJSON(m.stopCheckpointPath(pod, name), checkpoint); err != nil {
-		logger.Error(err, "Failed to checkpoint container termination state", "pod", klog.KObj(pod), "containerName", name)
+	if err := m.storeStopCheckpoint(m.stopCheckpointPath(pod, name), checkpoint); err != nil {
+		logger.Error(err, "Failed to checkpoint container termination state, keeping it in memory", "pod", klog.KObj(pod), "containerName", name)
 	}
+}
+
+// storeStopCheckpoint writes the checkpoint, or else keeps it in memory and returns the error. The
+// caller must hold stopCheckpointLock.
+func (m *kubeGenericRuntimeManager) storeStopCheckpoint(path string, checkpoint stopCheckpoint) error {
+	if err := writeJSON(path, checkpoint); err != nil {
+		m.unwrittenStopCheckpoints.Store(path, checkpoint)
+		return err
+	}
+	m.unwrittenStopCheckpoints.Delete(path)
+	return nil
+}
+
+// flushStopCheckpoints evicts the checkpoints of deleted runtime containers from memory. It tries
+// to write the others again, so that they survive a restart of the kubelet.
+func (m *kubeGenericRuntimeManager) flushStopCheckpoints(ctx context.Context) {
+	for path, checkpoint := range m.unwrittenStopCheckpoints.Range {
+		if err := m.flushStopCheckpoint(ctx, path.(string), checkpoint.(stopCheckpoint)); err != nil {
+			klog.FromContext(ctx).V(2).Info("Keeping container termination state in memory", "path", path, "err", err)
+		}
+	}
+}
+
+func (m *kubeGenericRuntimeManager) flushStopCheckpoint(ctx context.Context, path string, checkpoint stopCheckpoint) error {
+	containers, err := m.runtimeService.ListContainers(ctx, &runtimeapi.ContainerFilter{Id: checkpoint.ContainerID})
+	if err != nil {
+		return err
+	}
+	m.stopCheckpointLock.Lock()
+	defer m.stopCheckpointLock.Unlock()
+	if current, _ := m.unwrittenStopCheckpoints.Load(path); current != checkpoint {
+		// An update has replaced the checkpoint during the call.
+		return nil
+	}
+	if len(containers) == 0 {
+		m.unwrittenStopCheckpoints.Delete(path)
+		return nil
+	}
+	return m.storeStopCheckpoint(path, checkpoint)
 }
 
 func writeJSON(path string, value any) error {

@@ -27,6 +27,7 @@ import (
 	"github.com/stretchr/testify/require"
 	v1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/component-helpers/podcontainers"
 	"k8s.io/klog/v2"
 	featurestesting "k8s.io/kubernetes/pkg/features/testing"
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
@@ -77,6 +78,46 @@ func TestStopResumesAfterKubeletRestart(t *testing.T) {
 				assert.Equal(t, tc.wantHooks, helper.hooks)
 				assert.Equal(t, tc.wantRemaining, m.remainingGracePeriod(klog.Background(), pod, c.Name, id, tc.gracePeriod))
 			})
+		})
+	}
+}
+
+// blockStopCheckpoint makes each write of the checkpoint fail, even for root.
+func blockStopCheckpoint(t *testing.T, path string) (unblock func()) {
+	require.NoError(t, os.MkdirAll(path+".tmp", 0750))
+	return func() { require.NoError(t, os.Remove(path+".tmp")) }
+}
+
+func TestUnwrittenStopCheckpoint(t *testing.T) {
+	for name, tc := range map[string]struct {
+		isWritableAgain, isDeleted bool
+		wantInMemory, wantOnDisk   bool
+	}{
+		"the disk stays full":      {wantInMemory: true},
+		"the disk has space again": {isWritableAgain: true, wantOnDisk: true},
+		"the container is deleted": {isDeleted: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			tCtx, f := startCommand(t, podcontainers.TemporaryLogged)
+			id := f.status(tCtx).ID
+			path := f.m.stopCheckpointPath(f.pod, "command")
+			unblock := blockStopCheckpoint(t, path)
+			require.NoError(t, f.m.killContainer(tCtx, f.pod, id, "command", "", reasonLivenessProbe, nil, nil))
+			if tc.isWritableAgain {
+				unblock()
+			}
+			if tc.isDeleted {
+				require.NoError(t, f.m.runtimeService.RemoveContainer(tCtx, id.ID))
+			}
+
+			require.NoError(t, f.m.GarbageCollect(tCtx, kubecontainer.GCPolicy{MinAge: time.Hour, MaxPerPodContainer: -1, MaxContainers: -1}, false, false))
+
+			_, isInMemory := f.m.unwrittenStopCheckpoints.Load(path)
+			assert.Equal(t, tc.wantInMemory, isInMemory, "in memory")
+			next := &kubeGenericRuntimeManager{runtimeHelper: f.m.runtimeHelper}
+			assert.Equal(t, tc.wantOnDisk, next.readStopCheckpoint(tCtx.Logger(), f.pod, "command", id).Interrupted, "the next kubelet knows the stop")
+			otherAttempt := kubecontainer.ContainerID{ID: "other"}
+			assert.False(t, f.m.readStopCheckpoint(tCtx.Logger(), f.pod, "command", otherAttempt).Interrupted, "another attempt")
 		})
 	}
 }

@@ -18,8 +18,6 @@ package kuberuntime
 
 import (
 	"context"
-	"math"
-	"sync"
 	"time"
 
 	v1 "k8s.io/api/core/v1"
@@ -89,59 +87,4 @@ func (m *kubeGenericRuntimeManager) measureLatency(ctx context.Context, id kubec
 	// Unlike ContainerStats, this call does not fail if the container has just exited.
 	_, _ = m.runtimeService.ListContainerStats(ctx, &runtimeapi.ContainerStatsFilter{Id: id.ID})
 	return time.Since(began)
-}
-
-// extension returns the seconds by which the stop slots have extended the container's grace period
-// so far. For a sidecar, that is the time in which any container has waited for a slot. Otherwise,
-// the sidecar could stop while a delayed container is within its own grace period. o can be nil.
-func (o *terminationOrdering) extension(name string) int64 {
-	if o == nil || len(o.prereqs[name]) == 0 {
-		return 0
-	}
-	return o.slotDelay.seconds()
-}
-
-// waitForTurnAfterSlots is waitForTurn with the extension of the grace period. It returns the
-// remaining grace period, in seconds.
-func (o *terminationOrdering) waitForTurnAfterSlots(name string, gracePeriod int64) int64 {
-	var granted int64
-	for {
-		gracePeriod -= int64(o.waitForTurn(name, gracePeriod))
-		extension := o.extension(name)
-		if extension == granted {
-			return gracePeriod
-		}
-		gracePeriod += extension - granted
-		granted = extension
-	}
-}
-
-// stopwatch measures the time in which at least one caller is between start and stop. The zero
-// value is ready to use, and safe for concurrent use.
-type stopwatch struct {
-	lock    sync.Mutex
-	callers int
-	// total is the time until updatedAt.
-	total     time.Duration
-	updatedAt time.Time
-}
-
-func (s *stopwatch) start() { s.update(1) }
-func (s *stopwatch) stop()  { s.update(-1) }
-
-// seconds returns the time, rounded up to seconds. The time to acquire free slots rounds to zero.
-func (s *stopwatch) seconds() int64 {
-	return int64(math.Ceil(s.update(0).Truncate(100 * time.Millisecond).Seconds()))
-}
-
-func (s *stopwatch) update(callers int) time.Duration {
-	s.lock.Lock()
-	defer s.lock.Unlock()
-	now := time.Now()
-	if s.callers > 0 {
-		s.total += now.Sub(s.updatedAt)
-	}
-	s.callers += callers
-	s.updatedAt = now
-	return s.total
 }

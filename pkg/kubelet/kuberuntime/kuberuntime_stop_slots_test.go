@@ -27,7 +27,6 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	v1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
 	internalapi "k8s.io/cri-api/pkg/apis"
 	runtimeapi "k8s.io/cri-api/pkg/apis/runtime/v1"
@@ -106,35 +105,6 @@ func TestAcquireStopSlot(t *testing.T) {
 				assert.Equal(t, tc.wantLast, time.Duration(last.Load()))
 				assert.Equal(t, tc.wantProbes, runtime.calls.Load() > 0, "the latency was measured")
 				time.Sleep(time.Minute)
-			})
-		})
-	}
-}
-
-func TestSlotDelayExtendsGracePeriodOfSidecar(t *testing.T) {
-	for name, tc := range map[string]struct {
-		delay, exitAfter, wantWait time.Duration
-		wantGracePeriod            int64
-	}{
-		"no delay":                          {exitAfter: time.Hour, wantWait: 30 * time.Second},
-		"the container uses all its period": {delay: 4500 * time.Millisecond, exitAfter: time.Hour, wantWait: 35 * time.Second},
-		"the container exits earlier":       {delay: 5 * time.Second, exitAfter: 25 * time.Second, wantWait: 25 * time.Second, wantGracePeriod: 10},
-		"the delay exceeds the period":      {delay: time.Minute, exitAfter: time.Hour, wantWait: 90 * time.Second},
-	} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				ordering := newTerminationOrdering(&v1.Pod{Spec: v1.PodSpec{
-					InitContainers: []v1.Container{{Name: "sidecar", RestartPolicy: new(v1.ContainerRestartPolicyAlways)}},
-					Containers:     []v1.Container{{Name: "main"}},
-				}}, []string{"sidecar", "main"})
-				ordering.slotDelay.start()
-				time.AfterFunc(tc.delay, ordering.slotDelay.stop)
-				time.AfterFunc(tc.exitAfter, func() { ordering.containerTerminated("main") })
-				began := time.Now()
-
-				assert.Equal(t, tc.wantGracePeriod, ordering.waitForTurnAfterSlots("sidecar", 30))
-				assert.Equal(t, tc.wantWait, time.Since(began))
-				assert.Equal(t, int64(30), ordering.waitForTurnAfterSlots("main", 30), "the grace period of a regular container")
 			})
 		})
 	}

@@ -19,6 +19,7 @@ package kuberuntime
 import (
 	"cmp"
 	"context"
+	"time"
 
 	"google.golang.org/grpc/codes"
 	grpcstatus "google.golang.org/grpc/status"
@@ -34,7 +35,13 @@ func (m *kubeGenericRuntimeManager) executePreStopHookInSlot(ctx context.Context
 	if container.Lifecycle.PreStop.Exec != nil {
 		defer m.acquireStopSlot(ctx, pod, id, ordering)()
 	}
-	return m.executePreStopHook(ctx, pod, id, container, gracePeriod)
+	elapsed := m.executePreStopHook(ctx, pod, id, container, gracePeriod)
+	if ordering.awaitsTemporary(container.Name) {
+		// The end of the grace period is unknown until the stop signal. If the kubelet restarts before
+		// that, the period begins again, as in a plain pod.
+		m.updateStopCheckpoint(klog.FromContext(ctx), pod, container.Name, id, func(c *stopCheckpoint) { c.Deadline = time.Time{} })
+	}
+	return elapsed
 }
 
 // runPreStopHook runs the container's preStop hook once. Concurrent callers wait for the same run.

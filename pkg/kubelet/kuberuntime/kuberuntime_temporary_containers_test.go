@@ -28,15 +28,16 @@ import (
 	"github.com/stretchr/testify/require"
 
 	v1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/component-helpers/podcontainers"
-	internalapi "k8s.io/cri-api/pkg/apis"
 	runtimeapi "k8s.io/cri-api/pkg/apis/runtime/v1"
 	apitest "k8s.io/cri-api/pkg/apis/testing"
 	featurestesting "k8s.io/kubernetes/pkg/features/testing"
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
 	"k8s.io/kubernetes/pkg/kubelet/logs"
 	"k8s.io/kubernetes/pkg/kubelet/operations"
+	proberesults "k8s.io/kubernetes/pkg/kubelet/prober/results"
 	"k8s.io/kubernetes/test/utils/ktesting"
 )
 
@@ -166,6 +167,30 @@ func TestInterruptedReason(t *testing.T) {
 			status.Abandoned = sets.New("command")
 			syncAndWait(tCtx, f.m, f.pod, status, false)
 		}},
+		"the liveness probe fails": {value: podcontainers.TemporaryLogged, want: reasonInterrupted, stop: func(tCtx ktesting.TContext, f *commandFixture) {
+			f.m.livenessManager.Set(f.status(tCtx).ID, proberesults.Failure, f.pod)
+			syncAndWait(tCtx, f.m, f.pod, f.list(tCtx), false)
+		}},
+		"the startup probe fails": {value: podcontainers.TemporaryLogged, want: reasonInterrupted, stop: func(tCtx ktesting.TContext, f *commandFixture) {
+			f.m.startupManager.Set(f.status(tCtx).ID, proberesults.Failure, f.pod)
+			syncAndWait(tCtx, f.m, f.pod, f.list(tCtx), false)
+		}},
+		"the image is updated": {value: podcontainers.TemporaryLogged, want: reasonInterrupted, stop: func(tCtx ktesting.TContext, f *commandFixture) {
+			f.pod.Spec.Containers[1].Image = "other"
+			syncAndWait(tCtx, f.m, f.pod, f.list(tCtx), false)
+		}},
+		"a resize needs a restart": {value: podcontainers.TemporaryLogged, want: reasonInterrupted, stop: func(tCtx ktesting.TContext, f *commandFixture) {
+			command := &f.pod.Spec.Containers[1]
+			command.ResizePolicy = []v1.ContainerResizePolicy{{ResourceName: v1.ResourceMemory, RestartPolicy: v1.RestartContainer}}
+			command.Resources.Limits = v1.ResourceList{v1.ResourceMemory: resource.MustParse("100Mi")}
+			syncAndWait(tCtx, f.m, f.pod, f.list(tCtx), false)
+		}},
+		"the sandbox dies": {value: podcontainers.TemporaryLogged, want: reasonInterrupted, stop: func(tCtx ktesting.TContext, f *commandFixture) {
+			status := f.list(tCtx)
+			status.SandboxStatuses[0].State = runtimeapi.PodSandboxState_SANDBOX_NOTREADY
+			f.pod.Spec.RestartPolicy = v1.RestartPolicyNever
+			syncAndWait(tCtx, f.m, f.pod, status, false)
+		}},
 		"the next kubelet does not resume the stop": {value: podcontainers.TemporaryLogged, want: reasonInterrupted, stop: func(tCtx ktesting.TContext, f *commandFixture) {
 			killPod(tCtx, f)
 			f.container.State = runtimeapi.ContainerState_CONTAINER_RUNNING
@@ -174,71 +199,18 @@ func TestInterruptedReason(t *testing.T) {
 			f.container.State = runtimeapi.ContainerState_CONTAINER_EXITED
 		}},
 	} {
-		t.Run(name, func(t *testing.T) {
-			tCtx, f := startCommand(t, tc.value)
-			tc.stop(tCtx, f)
-			status := f.status(tCtx)
-			assert.Equal(t, kubecontainer.ContainerStateExited, status.State)
-			assert.Equal(t, tc.want, status.Reason)
-		})
-	}
-}
-
-// timeoutRecorder records the timeout of the last stop of each container.
-type timeoutRecorder struct {
-	internalapi.RuntimeService
-	timeouts map[string]int64
-}
-
-func (r timeoutRecorder) StopContainer(ctx context.Context, id string, timeout int64) error {
-	r.timeouts[id] = timeout
-	return r.RuntimeService.StopContainer(ctx, id, timeout)
-}
-
-func TestGracePeriodOfTerminal(t *testing.T) {
-	const gracePeriod = 3600
-	for name, tc := range map[string]struct {
-		noTerminal, notTemporary, workloadRuns, workloadRestarts, isStopping bool
-		wantShort                                                            bool
-	}{
-		"the workload has completed":     {wantShort: true},
-		"the command has no terminal":    {noTerminal: true},
-		"the container is not temporary": {notTemporary: true},
-		"the workload runs":              {workloadRuns: true},
-		"the workload must restart":      {workloadRestarts: true},
-		"another stop has begun":         {isStopping: true},
-	} {
-		t.Run(name, func(t *testing.T) {
-			tCtx, f := startCommand(t, podcontainers.TemporaryLogged, func(f *commandFixture) {
-				f.pod.Spec.TerminationGracePeriodSeconds = new(int64(gracePeriod))
-				f.pod.Spec.Containers[1].TTY = !tc.noTerminal
-				if tc.notTemporary {
-					f.pod.Spec.Containers[1].Env = nil
+		for _, disk := range []string{"writable", "unwritable"} {
+			t.Run(name+"/"+disk, func(t *testing.T) {
+				tCtx, f := startCommand(t, tc.value)
+				if disk == "unwritable" {
+					blockStopCheckpoint(t, f.m.stopCheckpointPath(f.pod, "command"))
 				}
-				if !tc.workloadRestarts {
-					f.pod.Spec.RestartPolicy = v1.RestartPolicyNever
-				}
+				tc.stop(tCtx, f)
+				status := f.status(tCtx)
+				assert.Equal(t, kubecontainer.ContainerStateExited, status.State)
+				assert.Equal(t, tc.want, status.Reason)
 			})
-			id := f.status(tCtx).ID
-			if tc.isStopping {
-				require.NoError(t, f.m.withinGracePeriod(tCtx.Logger(), f.pod, "command", id, gracePeriod, func() error { return nil }))
-			}
-			status := f.list(tCtx)
-			if !tc.workloadRuns {
-				status.FindContainerStatusByName("main").State = kubecontainer.ContainerStateExited
-			}
-			recorder := timeoutRecorder{f.m.runtimeService, map[string]int64{}}
-			f.m.runtimeService = recorder
-
-			f.m.PreparePodSync(tCtx, f.pod, status, &v1.PodStatus{})
-			// The pod worker always passes the pod's grace period.
-			require.NoError(t, f.m.killContainer(tCtx, f.pod, id, "command", "", reasonUnknown, new(int64(gracePeriod)), nil))
-			if tc.wantShort {
-				assert.EqualValues(t, minimumGracePeriodInSeconds, recorder.timeouts[id.ID])
-			} else {
-				assert.Greater(t, recorder.timeouts[id.ID], int64(gracePeriod/2))
-			}
-		})
+		}
 	}
 }
 
