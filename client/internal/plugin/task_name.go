@@ -33,7 +33,7 @@ func hasTask(pod *corev1.Pod, name string) bool {
 	case isTerminal(pod):
 		return false
 	case isTerminating(pod):
-		// After a rollout, the previous task must not count for the new pods, unless it can still run.
+		// After a rollout, the previous task counts for the new pods only while it can still run.
 		return status == nil || status.State.Terminated == nil
 	}
 	// An addition waits for the end of a discard.
