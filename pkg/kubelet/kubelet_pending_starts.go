@@ -26,6 +26,10 @@ import (
 // a container's spec. The size limits of pods/dynamic depend on it.
 const maxWaitingMessageLength = 1024
 
+// reasonPullingImage replaces ContainerCreating while a temporary container waits for a slow image
+// pull. A client that gave up during that time would cancel the pull.
+const reasonPullingImage = "PullingImage"
+
 // isInitializing returns true if a container that is not created yet waits for init containers.
 func isInitializing(pod *v1.Pod, podStatus *kubecontainer.PodStatus) bool {
 	if len(pod.Spec.InitContainers) == 0 {
@@ -49,6 +53,7 @@ func reportPendingStarts(pod *v1.Pod, podStatus *kubecontainer.PodStatus, apiSta
 	for i := range apiStatus.ContainerStatuses {
 		s := &apiStatus.ContainerStatuses[i]
 		reportPendingRestart(podStatus, s)
+		reportPull(podStatus, s)
 		if waiting := s.State.Waiting; waiting != nil && len(waiting.Message) > maxWaitingMessageLength {
 			s.State.Waiting = &v1.ContainerStateWaiting{Reason: waiting.Reason, Message: truncateMessage(waiting.Message, maxWaitingMessageLength)}
 		}
@@ -70,6 +75,17 @@ func reportPendingRestart(podStatus *kubecontainer.PodStatus, s *v1.ContainerSta
 	if s.State.Terminated != nil && isAboutToRestart(podStatus, s.Name) {
 		s.LastTerminationState = s.State
 		s.State = v1.ContainerState{Waiting: &v1.ContainerStateWaiting{Reason: ContainerCreating}}
+	}
+}
+
+// reportPull sets reasonPullingImage. The error of an earlier start stays during the retry, as for
+// any other container, so that clients cannot miss it.
+func reportPull(podStatus *kubecontainer.PodStatus, s *v1.ContainerStatus) {
+	if s.State.Waiting == nil || !podStatus.IsPulling(s.Name) {
+		return
+	}
+	if reason := s.State.Waiting.Reason; reason == ContainerCreating || reason == PodInitializing {
+		s.State.Waiting = &v1.ContainerStateWaiting{Reason: reasonPullingImage}
 	}
 }
 

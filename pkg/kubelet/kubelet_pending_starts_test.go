@@ -17,6 +17,7 @@ limitations under the License.
 package kubelet
 
 import (
+	"context"
 	"strings"
 	"testing"
 
@@ -33,5 +34,30 @@ func TestWaitingMessagesAreTruncated(t *testing.T) {
 		statuses := []v1.ContainerStatus{{Name: "w", State: v1.ContainerState{Waiting: &v1.ContainerStateWaiting{Message: message}}}}
 		reportPendingStarts(podOfContainers("w"), &kubecontainer.PodStatus{DynamicStatus: kubecontainer.DynamicStatus{Dynamic: dynamic}}, &v1.PodStatus{ContainerStatuses: statuses})
 		assert.Equal(t, want, statuses[0].State.Waiting.Message, "dynamic: %t", dynamic)
+	}
+}
+
+func TestReportPull(t *testing.T) {
+	for name, tc := range map[string]struct {
+		isPulling    bool
+		reason, want string
+	}{
+		"a pull":          {isPulling: true, reason: ContainerCreating, want: "PullingImage"},
+		"the first pull":  {isPulling: true, reason: PodInitializing, want: "PullingImage"},
+		"another step":    {reason: ContainerCreating, want: ContainerCreating},
+		"a repeated pull": {isPulling: true, reason: "ErrImagePull", want: "ErrImagePull"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			pod := podOfContainers("w")
+			podStatus := asDynamic(pod, &kubecontainer.PodStatus{}, nil)
+			start := &kubecontainer.ContainerOperation{Action: kubecontainer.StartContainer, Name: "w"}
+			start.Pulling.Store(tc.isPulling)
+			podStatus.Operations.Run(t.Context(), "w", start, func(context.Context, *kubecontainer.Operation) {})
+			statuses := []v1.ContainerStatus{{Name: "w", State: v1.ContainerState{Waiting: &v1.ContainerStateWaiting{Reason: tc.reason}}}}
+
+			reportPendingStarts(pod, podStatus, &v1.PodStatus{ContainerStatuses: statuses})
+
+			assert.Equal(t, tc.want, statuses[0].State.Waiting.Reason)
+		})
 	}
 }

@@ -17,6 +17,7 @@ limitations under the License.
 package container
 
 import (
+	"sync/atomic"
 	"time"
 
 	v1 "k8s.io/api/core/v1"
@@ -54,6 +55,9 @@ type ContainerOperation struct {
 	// unless this is the first start of an added container.
 	RetryDelay time.Duration
 
+	// Pulling is true while the start of a temporary container waits for a slow image pull.
+	Pulling atomic.Bool
+
 	// Result must not be read while the operation is in progress.
 	Result *SyncResult
 }
@@ -61,6 +65,12 @@ type ContainerOperation struct {
 // HasOperation returns true if the named container has an operation in progress.
 func (podStatus *PodStatus) HasOperation(name string) bool {
 	return podStatus.Operations.Get(name).InProgress()
+}
+
+// IsPulling returns true if the named container is temporary, and waits for a slow image pull.
+func (podStatus *PodStatus) IsPulling(name string) bool {
+	op := podStatus.Operations.Get(name)
+	return op.InProgress() && op.Value.Pulling.Load()
 }
 
 // IsStarting returns true if the runtime container belongs to a start that is in progress, or whose

@@ -41,6 +41,8 @@ func (m *imageManager) sharePull(ctx context.Context, podUID types.UID, image st
 	if !features.AnyDynamicPodGateEnabled(utilfeature.DefaultFeatureGate) {
 		return pull()
 	}
+	end := watchPull(ctx)
+	defer end()
 	type result struct{ imageRef, message string }
 	logger := kubecontainer.OperationLogger(ctx)
 	key := pullKey(ctx, podUID, image)

@@ -70,6 +70,12 @@ func (m *kubeGenericRuntimeManager) runStart(ctx context.Context, pod *v1.Pod, p
 			// PreviousExit is only for the first start, even if the pod becomes dynamic before a retry.
 			m.updateStopCheckpoint(klog.FromContext(ctx), pod, operation.Name, operation.ContainerID, func(c *stopCheckpoint) { c.PreviousExit = nil })
 		}
+		if operation.Temporary {
+			ctx = images.ReportSlowPulls(ctx, func(isPulling bool) {
+				operation.Pulling.Store(isPulling)
+				op.Notify()
+			})
+		}
 		spec.operation = op
 		err := start(ctx, operation.Result)
 		if err != nil && operations.IsCanceled(ctx) {

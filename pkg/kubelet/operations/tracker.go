@@ -99,7 +99,7 @@ func (t *Tracker[T]) Run(ctx context.Context, key string, value T, run func(cont
 	if t.Get(key).InProgress() {
 		panic(fmt.Sprintf("an operation for %q is already in progress", key))
 	}
-	op := &Operation[T]{Value: value, key: key, done: make(chan struct{})}
+	op := &Operation[T]{Value: value, key: key, tracker: t, done: make(chan struct{})}
 	op.cleanupCtx, op.cancelCleanupCtx = context.WithCancelCause(context.WithoutCancel(ctx))
 	op.ctx, op.cancelCtx = context.WithCancelCause(op.cleanupCtx)
 	op.decision, op.decide = context.WithCancelCause(context.Background())
@@ -110,9 +110,7 @@ func (t *Tracker[T]) Run(ctx context.Context, key string, value T, run func(cont
 			op.cancelCleanupCtx(nil)
 			op.endedAt = time.Now()
 			close(op.done)
-			if t.IsDetached() {
-				t.notify()
-			}
+			op.Notify()
 		}()
 		run(op.ctx, op)
 	}()
@@ -229,7 +227,8 @@ type Operation[T any] struct {
 	// read that result while the operation is in progress.
 	Value T
 
-	key string
+	key     string
+	tracker *Tracker[T]
 	// cleanupCtx is the parent of ctx.
 	ctx, cleanupCtx             context.Context
 	cancelCtx, cancelCleanupCtx context.CancelCauseFunc
@@ -253,6 +252,14 @@ func (op *Operation[T]) InProgress() bool {
 // EndedAt returns the end time of an operation that is no longer in progress.
 func (op *Operation[T]) EndedAt() time.Time {
 	return op.endedAt
+}
+
+// Notify tells the owner of a detached tracker that the operation has made progress. Any goroutine
+// may call Notify.
+func (op *Operation[T]) Notify() {
+	if op.tracker.IsDetached() {
+		op.tracker.notify()
+	}
 }
 
 // CancelOption modifies Cancel. See Operation for the effect in each state.
