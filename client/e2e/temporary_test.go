@@ -227,29 +227,56 @@ func TestCommandEndsWithItsClient(t *testing.T) {
 		finish()
 		expectOneSuccess()
 	})
-	t.Run("before the attach", func(t *testing.T) {
+	t.Run("without a holder or a client", func(t *testing.T) {
 		f := newTemporaryFixture(t)
 		pod := f.Start(framework.NewPod("main"))
-		attaching := make(chan struct{}, 1)
-		gateway := f.startGateway(func(w http.ResponseWriter, r *http.Request, server *httputil.ReverseProxy) {
-			if strings.HasSuffix(r.URL.Path, "/attach") {
-				attaching <- struct{}{}
-				<-r.Context().Done()
-				return
-			}
-			server.ServeHTTP(w, r)
-		})
-		command := f.Command("kubectl-dynamic", "run", pod.Name, "w", "--server="+gateway, imageFlag, "--", "sleep", "3600")
-		f.Must(command.Start())
-		f.Eventually("the attach", func() bool { return len(attaching) > 0 })
-		f.Must(command.Process.Kill())
-		f.expectExit(command, &bytes.Buffer{}, -1)
+		container := framework.Sleeper("w")
+		container.RestartPolicy = new(v1.ContainerRestartPolicyNever)
+		container.Env = []v1.EnvVar{{Name: "DYNAMIC_CONTAINER_TEMPORARY", Value: "attached"}}
+		_, err := dynamiccontainers.NewForConfigOrDie(f.Config).Add(t.Context(), pod, container)
+		f.Must(err)
 		expectStop(f, pod)
 	})
 	t.Run("silent command with a live client", func(t *testing.T) {
 		f := newTemporaryFixture(t)
 		f.expectPlugin(0, "^done\n", "run", f.Start(framework.NewPod("main")).Name, imageFlag, "--", "sh", "-c", "sleep 45; echo done")
 	})
+}
+
+func TestCommandWaitsForALateClient(t *testing.T) {
+	if testing.Short() {
+		t.Skip("the test takes over 35 seconds")
+	}
+	f := newTemporaryFixture(t)
+	if !f.HasHeldCommands() {
+		t.Skip("the kubelet does not recognize the script as a holder")
+	}
+	pod := f.Start(framework.NewPod("main"))
+	// The client is suspended before it gets the response to its addition.
+	client := make(chan *os.Process, 1)
+	suspend := sync.OnceFunc(func() {
+		if err := (<-client).Signal(syscall.SIGSTOP); err != nil {
+			t.Error(err)
+		}
+	})
+	gateway := f.startGateway(func(w http.ResponseWriter, r *http.Request, server *httputil.ReverseProxy) {
+		if strings.HasSuffix(r.URL.Path, "/dynamic") && r.Method != http.MethodGet {
+			server.ModifyResponse = func(*http.Response) error { suspend(); return nil }
+		}
+		server.ServeHTTP(w, r)
+	})
+	command := f.Command("kubectl-dynamic", "run", pod.Name, "w", "--server="+gateway, imageFlag, "--", "sh", "-c", "echo started >>/dev/shm/runs")
+	stderr := &bytes.Buffer{}
+	command.Stderr = stderr
+	f.Must(command.Start())
+	client <- command.Process
+
+	f.waitFor(pod, "w", dynamiccontainers.Started)
+	time.Sleep(35 * time.Second)
+	f.expectRuns(pod, "")
+	f.Must(command.Process.Signal(syscall.SIGCONT))
+	f.expectExit(command, stderr, 0)
+	f.expectRuns(pod, "started\n")
 }
 
 func TestRunUsesLogsOnlyForATerminalOnKubernetes138(t *testing.T) {

@@ -22,14 +22,17 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"time"
 
 	v1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
 	utilfeature "k8s.io/apiserver/pkg/util/feature"
+	"k8s.io/component-helpers/nodedeclaredfeatures/features/heldcommands"
 	"k8s.io/component-helpers/podcontainers"
 	"k8s.io/klog/v2"
 	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
 	"k8s.io/kubernetes/pkg/features"
+	"k8s.io/kubernetes/pkg/kubelet/attachments"
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
 	"k8s.io/kubernetes/pkg/kubelet/logs"
 	utilfs "k8s.io/kubernetes/pkg/util/filesystem"
@@ -62,21 +65,32 @@ func (kl *Kubelet) withUpdateCondition(pod *v1.Pod, podStatus *kubecontainer.Pod
 // watchAttachedContainers returns the attached temporary containers that have been abandoned, and
 // makes the pod sync again when another one is.
 func (kl *Kubelet) watchAttachedContainers(pod *v1.Pod, podStatus *kubecontainer.PodStatus) sets.Set[string] {
-	var ids []kubecontainer.ContainerID
+	timeouts := map[kubecontainer.ContainerID]time.Duration{}
 	abandoned := sets.New[string]()
 	for _, s := range podStatus.GetRunningContainerStatuses() {
 		// A client does not attach until the container is reported as running.
 		if !podcontainers.IsTemporaryAttached(pod, s.Name) || podStatus.IsStarting(s) {
 			continue
 		}
-		ids = append(ids, s.ID)
+		timeouts[s.ID] = firstClientTimeout(pod, podStatus, s.Name)
 		if kl.attachments.IsAbandoned(pod.UID, s.ID) {
 			abandoned.Insert(s.Name)
 		}
 	}
 	uid := pod.UID
-	kl.attachments.Watch(uid, ids, func() { kl.podWorkers.RequestSync(uid) })
+	kl.attachments.Watch(uid, timeouts, func() { kl.podWorkers.RequestSync(uid) })
 	return abandoned
+}
+
+// firstClientTimeout returns how long a running attached container may wait for its first client.
+func firstClientTimeout(pod *v1.Pod, podStatus *kubecontainer.PodStatus, name string) time.Duration {
+	// If the container predates a kubelet restart, a client may have released its command.
+	op := podStatus.Operations.Get(name)
+	isStartedByThisKubelet := op != nil && op.Value.Action == kubecontainer.StartContainer
+	if isStartedByThisKubelet && heldcommands.IsHeld(podcontainers.Find(pod.Spec.Containers, name).Command) {
+		return attachments.HeldTimeout
+	}
+	return attachments.Timeout
 }
 
 // supportsNullDeviceLogs returns true if the kubelet can discard the output of attached temporary

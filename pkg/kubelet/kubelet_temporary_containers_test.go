@@ -21,6 +21,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
@@ -28,7 +29,9 @@ import (
 
 	v1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/component-helpers/nodedeclaredfeatures/features/heldcommands"
 	"k8s.io/component-helpers/podcontainers"
+	"k8s.io/kubernetes/pkg/kubelet/attachments"
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
 	"k8s.io/kubernetes/pkg/kubelet/logs"
 )
@@ -180,6 +183,40 @@ func TestSyncWithAllocationThatIsNewerThanItsPod(t *testing.T) {
 	got := kl.withUpdateCondition(stale, asDynamic(stale, statusOfMain(), nil))
 	assert.True(t, podcontainers.IsTemporaryAttached(got, "command"))
 	assert.Empty(t, stale.Status.Conditions, "the argument is shared with other goroutines")
+}
+
+func TestAttachedContainerWithoutFirstClient(t *testing.T) {
+	for name, tc := range map[string]struct {
+		command          string
+		kubeletRestarted bool
+		want             time.Duration
+	}{
+		"held":                    {command: heldcommands.Path, want: attachments.HeldTimeout},
+		"held, after the restart": {command: heldcommands.Path, kubeletRestarted: true, want: attachments.Timeout},
+		"not held":                {command: "sleep", want: attachments.Timeout},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				kl := &Kubelet{podWorkers: &podWorkers{}}
+				pod := podWithCommand()
+				pod.Spec.Containers[1].Command = []string{tc.command}
+				running := &kubecontainer.Status{Name: "command", State: kubecontainer.ContainerStateRunning}
+				podStatus := asDynamic(pod, &kubecontainer.PodStatus{ContainerStatuses: []*kubecontainer.Status{running}}, nil)
+				if !tc.kubeletRestarted {
+					start := &kubecontainer.ContainerOperation{Action: kubecontainer.StartContainer, Name: "command"}
+					podStatus.Operations.Run(t.Context(), start.Name, start, func(context.Context, *kubecontainer.Operation) {})
+					synctest.Wait()
+					podStatus.Operations.Collect(time.Now())
+				}
+
+				began := time.Now()
+				for !kl.watchAttachedContainers(pod, podStatus).Has("command") && time.Since(began) < time.Hour {
+					time.Sleep(time.Second)
+				}
+				assert.Equal(t, tc.want, time.Since(began))
+			})
+		})
+	}
 }
 
 func TestSupportsNullDeviceLogs(t *testing.T) {

@@ -19,7 +19,6 @@ package attachments
 
 import (
 	"context"
-	"slices"
 	"sync"
 	"time"
 
@@ -27,8 +26,13 @@ import (
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
 )
 
-// Timeout is how long a container can run without an attach request before it is abandoned.
-const Timeout = 30 * time.Second
+const (
+	// Timeout is how long a container can run without an attach request before it is abandoned.
+	Timeout = 30 * time.Second
+	// HeldTimeout applies instead to a container whose command has not started, because kubelet-hold
+	// waits for the first client. That holder exits after five minutes, so this is only a backstop.
+	HeldTimeout = 5*time.Minute + Timeout
+)
 
 // Tracker counts the attach requests of each container. Its state is only in memory, so after a
 // kubelet restart, each container has the whole Timeout again. The zero value is ready to use.
@@ -43,9 +47,9 @@ type Tracker struct {
 
 // watch is the state of a container that needs a client.
 type watch struct {
-	// idleSince is when the watch began, or when the last request ended.
-	idleSince time.Time
-	// timer fires Timeout after idleSince.
+	// deadline is when the container is abandoned, unless it has a request.
+	deadline time.Time
+	// timer fires at the deadline.
 	timer *time.Timer
 }
 
@@ -70,31 +74,32 @@ func (t *Tracker) endRequest(podUID types.UID, id kubecontainer.ContainerID) {
 	}
 	delete(t.requests, id)
 	if w := t.watched[podUID][id]; w != nil {
-		w.idleSince = time.Now()
+		w.deadline = time.Now().Add(Timeout)
 		w.timer.Reset(Timeout)
 	}
 }
 
-// Watch replaces the pod's containers that need a client. The tracker calls notify whenever one of
-// them may have become abandoned.
-func (t *Tracker) Watch(podUID types.UID, ids []kubecontainer.ContainerID, notify func()) {
+// Watch replaces the pod's containers that need a client. A container that is not watched yet gets
+// the given time for its first request. The tracker calls notify whenever a container may have
+// become abandoned.
+func (t *Tracker) Watch(podUID types.UID, timeouts map[kubecontainer.ContainerID]time.Duration, notify func()) {
 	t.lock.Lock()
 	defer t.lock.Unlock()
 	previous := t.watched[podUID]
 	for id, w := range previous {
-		if !slices.Contains(ids, id) {
+		if _, ok := timeouts[id]; !ok {
 			w.timer.Stop()
 		}
 	}
-	if len(ids) == 0 {
+	if len(timeouts) == 0 {
 		delete(t.watched, podUID)
 		return
 	}
-	current := make(map[kubecontainer.ContainerID]*watch, len(ids))
-	for _, id := range ids {
+	current := make(map[kubecontainer.ContainerID]*watch, len(timeouts))
+	for id, timeout := range timeouts {
 		current[id] = previous[id]
 		if current[id] == nil {
-			current[id] = &watch{idleSince: time.Now(), timer: time.AfterFunc(Timeout, notify)}
+			current[id] = &watch{deadline: time.Now().Add(timeout), timer: time.AfterFunc(timeout, notify)}
 		}
 	}
 	if t.watched == nil {
@@ -108,10 +113,10 @@ func (t *Tracker) RemovePod(podUID types.UID) {
 	t.Watch(podUID, nil, nil)
 }
 
-// IsAbandoned returns true if the container is watched, and has had no request for Timeout.
+// IsAbandoned returns true if the container is watched, and has had no request in time.
 func (t *Tracker) IsAbandoned(podUID types.UID, id kubecontainer.ContainerID) bool {
 	t.lock.Lock()
 	defer t.lock.Unlock()
 	w := t.watched[podUID][id]
-	return w != nil && t.requests[id] == 0 && time.Since(w.idleSince) >= Timeout
+	return w != nil && t.requests[id] == 0 && !time.Now().Before(w.deadline)
 }

@@ -17,6 +17,7 @@ limitations under the License.
 package attachments
 
 import (
+	"cmp"
 	"context"
 	"sync/atomic"
 	"testing"
@@ -30,7 +31,9 @@ import (
 
 func TestTracker(t *testing.T) {
 	id := kubecontainer.ContainerID{ID: "1"}
-	ids := []kubecontainer.ContainerID{id}
+	watch := func(tracker *Tracker, timeout time.Duration, notify func()) {
+		tracker.Watch("pod", map[kubecontainer.ContainerID]time.Duration{id: timeout}, notify)
+	}
 	// attach begins a request that ends after the duration.
 	attach := func(t *testing.T, tracker *Tracker, duration time.Duration) {
 		ctx, cancel := context.WithTimeout(t.Context(), duration)
@@ -40,12 +43,15 @@ func TestTracker(t *testing.T) {
 	for name, tc := range map[string]struct {
 		// before and after are the durations of the requests that begin around the first watch.
 		before, after []time.Duration
-		want          time.Duration
+		timeout, want time.Duration
 	}{
 		"no request":                 {want: Timeout},
 		"a short request":            {after: []time.Duration{time.Second}, want: time.Second + Timeout},
 		"a request before the watch": {before: []time.Duration{time.Hour}, want: time.Hour + Timeout},
 		"concurrent requests":        {after: []time.Duration{time.Minute, time.Hour}, want: time.Hour + Timeout},
+		"held, no request":           {timeout: HeldTimeout, want: HeldTimeout},
+		"held, a short request":      {timeout: HeldTimeout, after: []time.Duration{time.Second}, want: time.Second + Timeout},
+		"held, an early request":     {timeout: HeldTimeout, before: []time.Duration{time.Second}, want: time.Second + Timeout},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -60,14 +66,14 @@ func TestTracker(t *testing.T) {
 				for _, duration := range tc.before {
 					attach(t, &tracker, duration)
 				}
-				tracker.Watch("pod", ids, notify)
+				watch(&tracker, cmp.Or(tc.timeout, Timeout), notify)
 				for _, duration := range tc.after {
 					attach(t, &tracker, duration)
 				}
 
 				time.Sleep(tc.want - time.Millisecond)
 				// Later syncs must not extend the time.
-				tracker.Watch("pod", ids, notify)
+				watch(&tracker, cmp.Or(tc.timeout, Timeout), notify)
 				assert.False(t, tracker.IsAbandoned("pod", id))
 				time.Sleep(time.Second)
 				assert.Equal(t, tc.want, time.Duration(notifiedAfter.Load()))
@@ -79,7 +85,7 @@ func TestTracker(t *testing.T) {
 	t.Run("a removed pod", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			var tracker Tracker
-			tracker.Watch("pod", ids, func() { t.Error("unexpected notification") })
+			watch(&tracker, Timeout, func() { t.Error("unexpected notification") })
 			attach(t, &tracker, time.Second)
 			tracker.RemovePod("pod")
 			time.Sleep(2 * Timeout)
