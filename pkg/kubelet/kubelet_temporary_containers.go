@@ -34,6 +34,7 @@ import (
 	"k8s.io/kubernetes/pkg/features"
 	"k8s.io/kubernetes/pkg/kubelet/attachments"
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
+	"k8s.io/kubernetes/pkg/kubelet/kubeletconfig"
 	"k8s.io/kubernetes/pkg/kubelet/logs"
 	utilfs "k8s.io/kubernetes/pkg/util/filesystem"
 )
@@ -60,6 +61,17 @@ func (kl *Kubelet) withUpdateCondition(pod *v1.Pod, podStatus *kubecontainer.Pod
 	updated := *pod
 	updated.Status.Conditions = append(slices.Clone(pod.Status.Conditions), *condition)
 	return &updated
+}
+
+// ensureHostsFileDir returns the directory for the container's hosts file. A temporary container
+// has a file of its own, so that neither its start nor its command changes that of the workload.
+func ensureHostsFileDir(pod *v1.Pod, podDir, name string) (string, error) {
+	if !podcontainers.IsTemporary(pod, name) {
+		return podDir, nil
+	}
+	// removeContainerDirs deletes this directory with the container.
+	dir := filepath.Join(podDir, kubeletconfig.DefaultKubeletContainersDirName, name)
+	return dir, os.MkdirAll(dir, 0750)
 }
 
 // watchAttachedContainers returns the attached temporary containers that have been abandoned, and

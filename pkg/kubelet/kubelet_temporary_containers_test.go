@@ -185,6 +185,35 @@ func TestSyncWithAllocationThatIsNewerThanItsPod(t *testing.T) {
 	assert.Empty(t, stale.Status.Conditions, "the argument is shared with other goroutines")
 }
 
+func TestHostsFileOfTemporaryContainer(t *testing.T) {
+	tCtx, testKubelet := newDynamicKubelet(t, true)
+	kl := testKubelet.kubelet
+	pod := podWithCommand()
+	require.NoError(t, kl.makePodDataDirs(pod))
+	start := func(container *v1.Container) (hostsFile string) {
+		mounts, _, err := makeMounts(tCtx.Logger(), pod, kl.getPodDir(pod.UID), container, "p", "", []string{"10.0.0.1"}, nil, kl.hostutil, kl.subpather, nil, false, nil)
+		require.NoError(t, err)
+		require.Len(t, mounts, 1)
+		return mounts[0].HostPath
+	}
+	read := func(name string) string {
+		content, err := os.ReadFile(name)
+		require.NoError(t, err)
+		return string(content)
+	}
+	shared := start(&pod.Spec.Containers[0])
+	original := read(shared)
+	require.NoError(t, os.WriteFile(shared, []byte("edited"), 0644))
+
+	own := start(&pod.Spec.Containers[1])
+	assert.Equal(t, original, read(own))
+	assert.Equal(t, "edited", read(shared))
+
+	pod.Spec.Containers = pod.Spec.Containers[:1]
+	kl.removeOrphanedContainerDirs(tCtx.Logger(), pod, asDynamic(pod, statusOfMain(), nil))
+	assert.NoFileExists(t, own)
+}
+
 func TestAttachedContainerWithoutFirstClient(t *testing.T) {
 	for name, tc := range map[string]struct {
 		command          string

@@ -24,8 +24,6 @@ import (
 	"path"
 	"slices"
 
-	"github.com/opencontainers/selinux/go-selinux"
-
 	v1 "k8s.io/api/core/v1"
 	"k8s.io/component-helpers/nodedeclaredfeatures/features/heldcommands"
 	runtimeapi "k8s.io/cri-api/pkg/apis/runtime/v1"
@@ -68,24 +66,14 @@ func (m *kubeGenericRuntimeManager) prepareHeldCommand(ctx context.Context, pod 
 	if err != nil {
 		return fmt.Errorf("failed to copy kubelet-hold for container %q: %w", container.Name, err)
 	}
-	userNamespace := config.GetLinux().GetSecurityContext().GetNamespaceOptions().GetUsernsOptions()
-	config.Mounts = append(config.Mounts, &runtimeapi.Mount{
-		HostPath:       hostPath,
-		ContainerPath:  heldcommands.Path,
-		Readonly:       true,
-		SelinuxRelabel: selinux.GetEnabled(),
-		UidMappings:    userNamespace.GetUids(),
-		GidMappings:    userNamespace.GetGids(),
-	})
+	mountPodFile(config, hostPath, heldcommands.Path, true /* readOnly */)
 	return nil
 }
 
-// usesHoldPath returns true if the config has a mount or a device at heldcommands.Path. A volume at
-// /dev is no conflict, because the runtime mounts parent directories first.
+// usesHoldPath returns true if the config has a mount or a device at heldcommands.Path.
 func usesHoldPath(config *runtimeapi.ContainerConfig) bool {
-	matches := func(containerPath string) bool { return path.Join("/", containerPath) == heldcommands.Path }
-	return slices.ContainsFunc(config.Mounts, func(m *runtimeapi.Mount) bool { return matches(m.ContainerPath) }) ||
-		slices.ContainsFunc(config.Devices, func(d *runtimeapi.Device) bool { return matches(d.ContainerPath) })
+	return hasMountAt(config, heldcommands.Path) ||
+		slices.ContainsFunc(config.Devices, func(d *runtimeapi.Device) bool { return path.Join("/", d.ContainerPath) == heldcommands.Path })
 }
 
 // imageCommand is the part of an OCI image configuration that determines the command.
