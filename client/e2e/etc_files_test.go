@@ -28,7 +28,7 @@ import (
 )
 
 const (
-	// readEtcFiles prints the owner, the mode and the content of each file, and whether it is writable.
+	// readEtcFiles prints the owner, mode and content of each file, and whether it is writable.
 	readEtcFiles = `for f in /etc/resolv.conf /etc/hostname /etc/hosts; do
 		stat -c '%n %u:%g %a' $f; cat $f; (: >>$f) 2>/dev/null && echo writable; done; true`
 	editEtcFiles = `for f in /etc/resolv.conf /etc/hostname /etc/hosts; do echo "# $0" >>$f || exit; done`
