@@ -192,6 +192,9 @@ func TestTaskThatCannotStartDoesNotRunLater(t *testing.T) {
 }
 
 func TestTaskInAllPods(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	f := newTemporaryFixture(t)
 	pods := f.deploy(2, framework.NewPod("main"), nil)
 	everywhere := taskArgs("deployment/web", countedTask, "--all-pods")
