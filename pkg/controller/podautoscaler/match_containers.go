@@ -77,7 +77,7 @@ func isNewerThan(pod *v1.Pod, container string, start time.Time) bool {
 	case status.RestartCount > 0 || status.LastTerminationState.Terminated != nil:
 		return false
 	case status.State.Waiting != nil:
-		return slices.Contains([]string{v1.ContainerReasonUnallocated, "WaitingForResources", "ContainerCreating"}, status.State.Waiting.Reason)
+		return slices.Contains([]string{v1.ContainerReasonUnallocated, "WaitingForResources", "ContainerCreating", "PullingImage"}, status.State.Waiting.Reason)
 	}
 	return status.State.Running != nil && status.State.Running.StartedAt.After(start)
 }

@@ -42,6 +42,7 @@ func TestReplicasWithAddedAndRemovedContainers(t *testing.T) {
 	const noMetrics = "did not receive metrics for targeted pods (pods might be unready)"
 	running := v1.ContainerStatus{Name: "w", State: v1.ContainerState{Running: &v1.ContainerStateRunning{StartedAt: metav1.Now()}}}
 	creating := v1.ContainerStatus{Name: "w", State: v1.ContainerState{Waiting: &v1.ContainerStateWaiting{Reason: "ContainerCreating"}}}
+	pulling := v1.ContainerStatus{Name: "w", State: v1.ContainerState{Waiting: &v1.ContainerStateWaiting{Reason: "PullingImage"}}}
 	failing := v1.ContainerStatus{Name: "w", State: v1.ContainerState{Waiting: &v1.ContainerStateWaiting{Reason: "ImagePullBackOff"}}}
 	unallocated := v1.ContainerStatus{Name: "w", State: v1.ContainerState{Waiting: &v1.ContainerStateWaiting{Reason: v1.ContainerReasonUnallocated}}}
 	crashing := v1.ContainerStatus{
@@ -104,6 +105,10 @@ func TestReplicasWithAddedAndRemovedContainers(t *testing.T) {
 		},
 		"added and being created": {
 			containers: []string{"main", "w"}, statuses: []v1.ContainerStatus{creating}, measured: []string{"main"},
+			want: result{Replicas: 1, Utilization: 96, Usage: 96},
+		},
+		"added and pulling": {
+			containers: []string{"main", "w"}, statuses: []v1.ContainerStatus{pulling}, measured: []string{"main"},
 			want: result{Replicas: 1, Utilization: 96, Usage: 96},
 		},
 		"resized pod, all usage and requests count": {
