@@ -53,12 +53,12 @@ const namePrefix = "run-"
 //   - *ExitError, after any other exit code.
 //   - *StartError, if the command has not started.
 //   - *StreamError, if the connection was lost or a stream failed. Run terminates the command.
-//   - *Failure or NotFound, if Kubernetes stopped the container or deleted the pod. The exit code
-//     then says nothing about the command, so there is no exit status.
+//   - *Failure or NotFound, if the container was stopped from outside, or the pod was deleted. The
+//     exit code then says nothing about the command, so there is no exit status.
 //   - An error that wraps the cause of the context. If the context is canceled while the command
 //     runs, the container gets its stop signal and grace period. Run copies the output until the
 //     container has terminated, and also returns its exit status.
-//   - An error that wraps ErrTimeLimit. Run has stopped the command in the same way.
+//   - An error that wraps ErrTimeLimit, with the exit status if the container has terminated.
 //   - Any other error, if Run cannot tell whether a command that was not held has started.
 func (c Client) Run(ctx context.Context, pod *v1.Pod, cmd Command) (*ExitStatus, error) {
 	if c.config == nil || c.DryRun {
