@@ -200,6 +200,11 @@ func (b *broker) run(ctx context.Context, cmd dynamiccontainers.Command) (api.Re
 			outputWarning.Store(new(err.Error()))
 			return
 		}
+		// The wait can be endless, so the result would come too late to explain it.
+		if errors.Is(err, dynamiccontainers.ErrOutputPending) {
+			_, _ = fmt.Fprintf(cmd.Stderr, "warning: %v\n", err)
+			return
+		}
 		klog.ErrorS(err, "Problem while running container", "container", cmd.Container.Name)
 		if errors.As(err, new(*dynamiccontainers.RemovalError)) {
 			isLeftInPod.Store(true)

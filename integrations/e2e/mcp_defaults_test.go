@@ -198,3 +198,20 @@ func TestMCPDropsReservedVariables(t *testing.T) {
 		}
 	}
 }
+
+func TestMCPExplainsWhyACommandHasNoResult(t *testing.T) {
+	t.Parallel()
+	a := startAgent(newMCPFixture(t))
+	if !a.HasHeldCommands() {
+		t.Skip("requires kubelet-hold")
+	}
+	id, _ := a.createWorkspace()
+	r := a.call("run_command", with(shell(id, "echo out; echo x | sleep 600 &"), "timeoutSeconds", 13))
+	if r.Reason != "TimedOut" || r.Stdout.Text != "out\n" || !strings.Contains(r.Note, "had exited") {
+		t.Errorf("got %+v, want a timeout with a note about the background process", r)
+	}
+	_, err := a.try(t.Context(), "run_command", shell(id, "trap 'exit 0' TERM; kill $PPID; sleep 600 & wait"))
+	if err == nil || !strings.Contains(err.Error(), "stopped by a signal") {
+		t.Errorf("got error %v, want the report of a stop", err)
+	}
+}

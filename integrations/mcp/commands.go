@@ -65,6 +65,8 @@ var defaultEnv = map[string]string{
 
 const changeDirectory = `cd "$1" 2>/dev/null || { echo "directory: cannot enter $1" >&2; exit 125; }; shift; exec "$@"`
 
+const backgroundAdvice = ". To run a program in the background, use start_process."
+
 // containerInput describes the container of a command or a process.
 type containerInput struct {
 	workspaceRef
@@ -86,7 +88,7 @@ type result struct {
 	Stderr   output `json:"stderr"`
 	ExitCode *int   `json:"exitCode,omitempty" jsonschema:"absent if the command timed out"`
 	Reason   string `json:"reason" jsonschema:"Completed, Error, OOMKilled or TimedOut"`
-	Note     string `json:"note,omitempty" jsonschema:"says why the end of the output may be missing"`
+	Note     string `json:"note,omitempty" jsonschema:"says why the end of the output may be missing, or explains a timeout"`
 }
 
 // newContainer validates the input, and returns a container without a name. Its values are literal.
@@ -147,9 +149,13 @@ func (s *server) runCommand(ctx context.Context, in runInput) (result, error) {
 	var stdout, stderr limitedBuffer
 	cmd := dynamiccontainers.Command{Stdout: &stdout, Stderr: &stderr}
 	var note atomic.Pointer[string]
+	var hasExited atomic.Bool
 	cmd.Trace.Warning = func(err error) {
-		if errors.Is(err, dynamiccontainers.ErrOutputCut) {
-			note.Store(new(err.Error() + ". To run a program in the background, use start_process."))
+		switch {
+		case errors.Is(err, dynamiccontainers.ErrOutputCut):
+			note.Store(new(err.Error() + backgroundAdvice))
+		case errors.Is(err, dynamiccontainers.ErrOutputPending):
+			hasExited.Store(true)
 		}
 	}
 	exit, err := s.runIn(ctx, in.containerInput, cmd, cmp.Or(time.Duration(in.TimeoutSeconds)*time.Second, defaultTimeout))
@@ -157,6 +163,12 @@ func (s *server) runCommand(ctx context.Context, in runInput) (result, error) {
 	switch {
 	case errors.Is(err, dynamiccontainers.ErrTimeLimit):
 		r.Reason = "TimedOut"
+		if exit == nil {
+			// The error says that the command may still be running.
+			r.Note = err.Error()
+		} else if hasExited.Load() {
+			r.Note = "the command had exited, but a background process that reads from a pipe had not" + backgroundAdvice
+		}
 	case err != nil:
 		return result{}, err
 	default:
