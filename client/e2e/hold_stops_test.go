@@ -159,6 +159,15 @@ func TestTimeLimitIgnoresTheStopSignalOfTheImage(t *testing.T) {
 	}
 }
 
+func TestTimeLimitRunsNoPreStopHook(t *testing.T) {
+	f, pod := startHeldPod(t, withLongGracePeriod)
+	const definition = "lifecycle: {preStop: {exec: {command: [sh, -c, echo hook >>/dev/shm/runs]}}}"
+	if _, stderr, exitCode := f.plugin(definition, "run", pod.Name, imageFlag, "-f", "-", "--time-limit=1s", "--", "sleep", "3600"); exitCode != 124 {
+		t.Errorf("got exit code %d:\n%s", exitCode, stderr)
+	}
+	f.expectRuns(pod, "")
+}
+
 func TestTimeLimitInATerminal(t *testing.T) {
 	f, pod := startHeldPod(t)
 	session := f.startTerminal(pod, imageFlag, "--time-limit=3s", "--", "sh")

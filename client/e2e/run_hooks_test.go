@@ -37,7 +37,8 @@ func TestRunDropsOnlyACopiedHook(t *testing.T) {
 	pod = f.Start(pod)
 	for file, wantWarning := range map[string]bool{"drained": true, "own": false} {
 		definition := fmt.Sprintf("lifecycle: {preStop: {exec: {command: [touch, /dev/shm/%s]}}}", file)
-		_, stderr, exitCode := f.plugin(definition, "run", pod.Name, "-f", "-", imageFlag, "--time-limit=1s", "--", "sleep", "3600")
+		// Without a holder, the limit removes the container, which runs its hook.
+		_, stderr, exitCode := f.plugin(definition, "run", pod.Name, "-f", "-", imageFlag, "--streams=logs", "--time-limit=1s", "--", "sh", "-c", succeedsOnSIGTERM)
 		if exitCode != 124 || strings.Contains(stderr, "container main has the same hook") != wantWarning {
 			t.Errorf("%s: got exit code %d:\n%s", file, exitCode, stderr)
 		}

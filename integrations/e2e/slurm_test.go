@@ -209,6 +209,8 @@ func (s *slurm) testSteps() {
 	srun := func(args ...string) *exec.Cmd { return s.as("alice", append([]string{"srun", inBusybox}, args...)...) }
 	s.expect(srun("sh", "-c", "echo out; echo err >&2; exit 42"), 42, "out\n", "err\n")
 	s.expect(srun("sh", "-c", slurmSleep+" & echo out"), 0, "out\n", "slurm-dynamic: warning:")
+	s.expect(srun("sh", "-c", `exec > >(while read -r line; do sleep 1; done; echo filtered); seq 13`), 0, "filtered\n", "the wait continues")
+	s.expect(srun("sh", "-c", "trap 'exit 0' TERM; kill $PPID; "+slurmSleep+" & wait"), 125, "", "stopped by a signal")
 	s.expect(srun("no-such-command"), 127, "", "not found")
 	s.mustRun(s.as("alice", "sh", "-c", `mkdir -p bin; printf '#!/bin/sh\necho own' >bin/hostname; chmod +x bin/hostname`))
 	s.expect(s.as("alice", "sh", "-c", "PATH=/home/alice/bin:$PATH srun "+inBusybox+" /home/alice/bin/hostname"), 0, "own\n", "")
