@@ -48,7 +48,7 @@ func (a *attempt) watchTimeLimit(ctx context.Context, s *stream) <-chan struct{}
 			return
 		}
 		// The backstop counts ticks, because a suspended process misses those. After it resumes, a timer
-		// would fire before the result of a command that has ended in time has arrived.
+		// would fire before the result of a command that has exited in time has arrived.
 		ticks, timer := time.Tick(backstopTick), time.After(limit)
 		for counted := time.Duration(0); counted-grace-backstopMargin < limit; {
 			select {

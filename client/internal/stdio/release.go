@@ -34,7 +34,7 @@ type Settings struct {
 	GracePeriod time.Duration
 	// KillAfter, if it is not zero, makes Program kill the command that long after a signal.
 	KillAfter time.Duration
-	// TimeLimit, if it is not zero, asks the holder to stop the command after that time. The holder
+	// TimeLimit, if it is not zero, tells the holder to stop the command after that time. The holder
 	// does so only if LimitConfirmed follows.
 	TimeLimit time.Duration
 	// OnEvent can be nil. It can be called from any goroutine, and several times for one event.
@@ -52,7 +52,7 @@ const (
 	LimitConfirmed
 	// LimitExceeded means that the holder has begun to stop the command because of that limit.
 	LimitExceeded
-	// WaitsForFilters means that the command has exited, but its output has not ended soon after.
+	// WaitsForFilters means that the command has exited, and a filter has run for ten more seconds.
 	WaitsForFilters
 )
 
