@@ -44,6 +44,9 @@ if [[ ${CLIENT_TESTS:-} != unit ]]; then
   if [[ -z ${CLIENT_KUBECONFIG:-} ]]; then
     cluster::use
     CLIENT_KUBECONFIG=${KUBECONFIG}
+    deps::built crictl
+    CLIENT_RUNTIME_ENDPOINT=$(cluster::get .runtimeEndpoint)
+    export CLIENT_RUNTIME_ENDPOINT
   fi
   # The tests run in another directory.
   CLIENT_KUBECONFIG=$(realpath "${CLIENT_KUBECONFIG}")
