@@ -102,15 +102,38 @@ func (k *checker) checkKill(p *podHistory, a *attempt) {
 	}
 	k.checkPreStopRan(p, a)
 	deadline := p.killDeadline(a)
-	// The grace period of a sidecar includes its wait for the other containers. Only a deletion shows
-	// when that wait began.
+	// A deletion shows when the grace period of a sidecar began.
 	terminatesWithoutDeletion := p.deletedAt.IsZero() && k.mayBeTerminating(p)
-	waitedForOthers := a.spec.isSidecar() && (!a.sandbox.isReady() || terminatesWithoutDeletion)
+	if a.spec.isSidecar() && (!a.sandbox.isReady() || terminatesWithoutDeletion) {
+		deadline = deadline.Add(-p.waitForWorkload(a))
+	}
 	if a.sigtermAt.IsZero() {
 		k.report(p.name, "G4/StopSignalSkipped", "%s was killed without its stop signal", a.id)
-	} else if time.Until(deadline) > graceRounding && !waitedForOthers {
+	} else if time.Until(deadline) > graceRounding {
 		k.report(p.name, "G4/GracePeriodShortened", "%s was killed %v before the end of its grace period", a.id, time.Until(deadline).Round(time.Second))
 	}
+}
+
+// waitForWorkload returns an upper bound for the part of a sidecar's grace period that the stops of
+// other containers have used. Temporary containers use none of it.
+func (p *podHistory) waitForWorkload(sidecar *attempt) (wait time.Duration) {
+	earliest := sidecar.stopBeganAt.Add(-2*p.gracePeriod() - maxStopDelay)
+	for _, s := range p.specs {
+		for _, a := range s.attempts {
+			if a != sidecar && temporaryValue(s.Container) == "" {
+				wait += a.stopTimeSince(earliest)
+			}
+		}
+	}
+	return wait
+}
+
+// stopTimeSince returns for how long the kubelet has been stopping the attempt since that time.
+func (a *attempt) stopTimeSince(since time.Time) time.Duration {
+	if a.stopBeganAt.IsZero() {
+		return 0
+	}
+	return max(cmp.Or(a.finishedAt, time.Now()).Sub(latest(a.stopBeganAt, since)), 0)
 }
 
 // killDeadline returns the earliest end of the attempt's grace period.

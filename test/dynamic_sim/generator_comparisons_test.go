@@ -302,9 +302,8 @@ func (g *generator) neighborAddition(p *generatedPod) step {
 	if g.uses("temporaryContainers") {
 		g.makeTemporary(&c)
 	}
-	// If the pod completes, the kubelet stops a temporary container before the sidecars.
-	mayDelaySidecars := c.Temporary != "" && len(sidecarsOf(g.trace.Steps[0])) > 0
-	if mayDelaySidecars || slices.ContainsFunc([]string{"killSandbox", "restartRules", "termination"}, g.uses) {
+	shortensSidecarGracePeriod := c.Temporary == "" && g.uses("termination")
+	if shortensSidecarGracePeriod || g.uses("killSandbox") || g.uses("restartRules") {
 		// If the kubelet stops all containers, the original ones can wait for the added ones. See
 		// testdata/differences/all-containers-stop.yaml.
 		c.PreStop = 0

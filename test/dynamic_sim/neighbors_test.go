@@ -62,6 +62,9 @@ type observation struct {
 	HasExitedAttempt bool
 	// SidecarTimeout is the timeout of a sidecar's stop, in seconds. Detail omits it.
 	SidecarTimeout int
+	// TemporaryWait is how long that stop may have waited for temporary containers, which is an
+	// exception of G7. After omits it.
+	TemporaryWait time.Duration
 	// IsRenumbered is true for a sidecar that the kubelet has tried to restart in a dead sandbox. In
 	// any pod, the sidecar is then in backoff while its old attempts are deleted, and starts from 0.
 	IsRenumbered bool
@@ -71,12 +74,17 @@ var attemptNumber = regexp.MustCompile(`attempt=\d+`)
 
 // matches returns true if both runs have made the same call, or reached the same status. In any
 // pod, the kubelet subtracts a sidecar's wait for the other containers from its timeout in whole
-// seconds. One millisecond of latency can therefore change that timeout by one second.
+// seconds. One millisecond of latency can therefore change that timeout by one second. A
+// wait for temporary containers can lengthen the timeout, but never shortens it. other is from the
+// run without additions.
 func (o observation) matches(other observation) bool {
 	if o.IsRenumbered || other.IsRenumbered {
 		o.Detail, other.Detail = attemptNumber.ReplaceAllString(o.Detail, ""), attemptNumber.ReplaceAllString(other.Detail, "")
 	}
-	return o.Detail == other.Detail && max(o.SidecarTimeout-other.SidecarTimeout, other.SidecarTimeout-o.SidecarTimeout) <= 1
+	extra := time.Duration(o.SidecarTimeout-other.SidecarTimeout) * time.Second
+	// The kubelet rounds the extension up to seconds.
+	extension := (o.TemporaryWait + time.Second - 1).Truncate(time.Second)
+	return o.Detail == other.Detail && extra >= -time.Second && extra <= time.Second+extension
 }
 
 // deadline returns the latest time for the same call in a run whose backoff has doubled more often.
@@ -202,8 +210,21 @@ func (k *checker) observeNeighbor(c *call) {
 		o.Detail = c.method + " " + c.subject
 		_, err := fmt.Sscanf(c.argument, "timeout=%ds", &o.SidecarTimeout)
 		must(err)
+		o.TemporaryWait = k.waitForTemporary(k.pods[c.pod])
+		o.After -= o.TemporaryWait
 	}
 	k.observed[name] = append(k.observed[name], o)
+}
+
+// waitForTemporary returns the longest stop of a temporary container in this step, if the pod is
+// terminating.
+func (k *checker) waitForTemporary(p *podHistory) (wait time.Duration) {
+	for _, s := range p.specs {
+		if a := s.last(); a != nil && temporaryValue(s.Container) != "" && k.mayBeTerminating(p) {
+			wait = max(wait, a.stopTimeSince(k.causeAt))
+		}
+	}
+	return wait
 }
 
 // compareNeighbors returns the first difference between the runs of a neighbor trace.
