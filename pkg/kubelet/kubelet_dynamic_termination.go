@@ -37,6 +37,8 @@ func (kl *Kubelet) killPodAndOperations(ctx context.Context, pod *v1.Pod, podSta
 		return kl.killPod(ctx, pod, runningPod, gracePeriod)
 	}
 	kl.attachments.RemovePod(pod.UID)
+	// An eviction passes the pod as it was when the eviction manager listed the pods.
+	pod = kl.withUpdateCondition(pod, podStatus)
 	if err := kl.killPod(ctx, pod, kl.dynamicRuntime.CancelStarts(ctx, podStatus), gracePeriod); err != nil {
 		return err
 	}
