@@ -206,7 +206,7 @@ func TestTaskInAllPods(t *testing.T) {
 
 	f.expectPlugin(0, "", taskArgs(pods[1].Name, countedTask)...)
 	f.expectPlugin(125, "differs in command", taskArgs("deployment/web", "true", "--all-pods")...)
-	f.expectPlugin(0, "^pod/"+pods[1].Name+" container w unchanged\npod/"+pods[0].Name+" container w completed\n", everywhere...)
+	f.expectPlugin(0, "^pod/"+pods[1].Name+" container w skipped \\(already succeeded\\)\npod/"+pods[0].Name+" container w completed\n", everywhere...)
 	f.expectPlugin(125, "no task was started", everywhere...)
 	f.expectPlugin(125, "2 pods of deployment/web have container w", "wait", "deployment/web", "w")
 	for i := range pods {

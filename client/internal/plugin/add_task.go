@@ -111,7 +111,7 @@ func (o *AddOptions) runTaskInAllPods(ctx context.Context) error {
 	if err := s.run(ctx); err != nil || hasStartedAny {
 		return err
 	}
-	return fmt.Errorf("no task was started, because container %s has already succeeded in every running pod; use another name, or first remove it with \"kubectl dynamic remove --all-pods --discard\"", name)
+	return fmt.Errorf("no task was started, because container %s has already succeeded in every running pod; use another name, or first run \"kubectl dynamic remove\" for the same pods, with %[1]s --all-pods --discard", name)
 }
 
 // skipTask prints that the pod needs no task, unless another task has succeeded under its name.
@@ -123,7 +123,7 @@ func (o *AddOptions) skipTask(ctx context.Context, pod *corev1.Pod) error {
 	if err := o.compareWithExisting(ctx, task); err != nil {
 		return err
 	}
-	return o.print(pod, "container %s unchanged", task.Name)
+	return o.print(pod, "container %s skipped (already succeeded)", task.Name)
 }
 
 // defineTask sets o.Pod, and returns the container for that pod.

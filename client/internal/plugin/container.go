@@ -126,7 +126,7 @@ func (f *containerFlags) validateRemovals(copied []corev1.EnvVar) error {
 	for _, value := range f.Env {
 		name, isRemoval := strings.CutSuffix(value, "-")
 		if isRemoval && !strings.Contains(name, "=") && !hasVariable(removable, name) {
-			return fmt.Errorf("invalid --env=%s: no entry of env that --like or --filename supplies has the name %s; to empty a variable of the image or of envFrom, use --env=%[2]s=", value, name)
+			return fmt.Errorf("invalid --env=%s: neither --like nor --filename has %s in env; to empty a variable of the image or of envFrom, use --env=%[2]s=", value, name)
 		}
 	}
 	return nil

@@ -44,7 +44,7 @@ func (f *containerFlags) withDefinitionHint(err error, pod *corev1.Pod, added *c
 		return withCauseHints(status, func(cause metav1.StatusCause) string { return resourcesHint(cause.Field, pod, added) })
 	// These denials have no reason or cause of their own.
 	case strings.Contains(status.ErrStatus.Message, "failed quota: "):
-		return withSuffix(status, quotaHint(status.ErrStatus.Message, added))
+		return withSuffix(status, quotaHint(status.ErrStatus.Message, pod, added))
 	case f.Like == "" && strings.Contains(status.ErrStatus.Message, "violates PodSecurity"):
 		return withSuffix(status, fmt.Sprintf("; to copy the security context, variables and mounts of one of the pod's containers, use --like=%s", pod.Spec.Containers[0].Name))
 	}
@@ -59,15 +59,24 @@ func withSuffix(status *apierrors.StatusError, suffix string) error {
 
 // quotaHint returns the suffix that names the flags for the values that a quota's denial demands,
 // or "" if only other containers lack them.
-func quotaHint(denial string, added *corev1.Container) string {
+func quotaHint(denial string, pod *corev1.Pod, added *corev1.Container) string {
 	examples := map[string]string{"cpu": "100m", "memory": "64Mi"}
+	// Any other value would change the pod's QoS class.
+	isBestEffort := pod.Status.QOSClass == corev1.PodQOSBestEffort
+	if isBestEffort {
+		examples = map[string]string{"cpu": "0", "memory": "0"}
+	}
 	lists := map[string]corev1.ResourceList{"requests": added.Resources.Requests, "limits": added.Resources.Limits}
 	var flags []string
 	for _, match := range demandedByQuota.FindAllStringSubmatch(denial, -1) {
 		list, name := cmp.Or(match[1], "requests"), match[2]
-		if _, isSet := lists[list][corev1.ResourceName(name)]; !isSet {
-			flags = append(flags, fmt.Sprintf("--%s=%s=%s", list, name, examples[name]))
+		if _, isSet := lists[list][corev1.ResourceName(name)]; isSet {
+			continue
 		}
+		if isBestEffort && list == "limits" {
+			return "; a BestEffort pod cannot get a limit, so use a pod that has one"
+		}
+		flags = append(flags, fmt.Sprintf("--%s=%s=%s", list, name, examples[name]))
 	}
 	if len(flags) == 0 {
 		return ""

@@ -38,3 +38,16 @@ func TestQuotaHint(t *testing.T) {
 		}
 	}
 }
+
+func TestQuotaHintInBestEffortPod(t *testing.T) {
+	pod := newPod("main")
+	pod.Status.QOSClass = corev1.PodQOSBestEffort
+	for missing, want := range map[string]string{
+		"requests.cpu for: w":                       "; set these values with flags, as in --requests=cpu=0",
+		"limits.memory for: w; requests.cpu for: w": "; a BestEffort pod cannot get a limit, so use a pod that has one",
+	} {
+		if got := quotaHint("must specify "+missing, pod, &corev1.Container{}); got != want {
+			t.Errorf("for %q, got %q, want %q", missing, got, want)
+		}
+	}
+}

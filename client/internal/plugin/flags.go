@@ -67,7 +67,7 @@ func (v secondsValue) Set(value string) error {
 	}
 	duration, err := time.ParseDuration(value)
 	if err != nil || duration < 0 {
-		return errors.New("must be a number of seconds or a duration, such as 5 or 500ms, and cannot be negative")
+		return errors.New("must be a whole number of seconds or a duration, such as 5 or 500ms, and cannot be negative")
 	}
 	*v.duration = max(duration, v.minimum)
 	return nil

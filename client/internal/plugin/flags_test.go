@@ -33,8 +33,8 @@ func TestDurationsInSeconds(t *testing.T) {
 		{flag: "time-limit", value: "1m", want: time.Minute},
 		{flag: "time-limit", value: "0"},
 		{flag: "time-limit", value: "-1", wantErr: "cannot be negative"},
-		{flag: "time-limit", value: "", wantErr: "a number of seconds or a duration"},
-		{flag: "time-limit", value: "99999999999", wantErr: "a number of seconds or a duration"},
+		{flag: "time-limit", value: "", wantErr: "a whole number of seconds or a duration"},
+		{flag: "time-limit", value: "99999999999", wantErr: "a whole number of seconds or a duration"},
 		{flag: "grace-period", value: "5", want: 5 * time.Second},
 		{flag: "grace-period", value: "0", want: time.Nanosecond},
 	} {

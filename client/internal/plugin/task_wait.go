@@ -111,7 +111,7 @@ func (o *WaitOptions) Run(ctx context.Context) error {
 	task := dynamiccontainers.FindContainer(o.Pod.Spec.Containers, o.Name)
 	switch {
 	case task == nil && dynamiccontainers.FindStatus(o.Pod, o.Name) != nil:
-		return fmt.Errorf("container %s was removed from pod %s, so its exit code does not tell whether it has done its work", o.Name, o.Pod.Name)
+		return fmt.Errorf("container %s was removed from pod %s, so its result is unknown", o.Name, o.Pod.Name)
 	case task == nil:
 		return fmt.Errorf("pod %s has no container %q; valid names: %s", o.Pod.Name, o.Name, containerNames(o.Pod.Spec.Containers))
 	case canRestart(o.Pod, task):
