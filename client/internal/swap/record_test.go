@@ -50,8 +50,8 @@ func TestRecordOfAnEarlierRelease(t *testing.T) {
 }
 
 // The release dynamic.1 encoded the file from a record with every field, and dynamic.2 and
-// dynamic.3 write the same bytes. Never regenerate it: an interrupted upgrade can outlast an upgrade
-// of the plugin.
+// dynamic.3 write the same bytes. Never regenerate it: an interrupted upgrade can outlast an
+// upgrade of the plugin.
 func TestEveryFieldOfAReleasedRecord(t *testing.T) {
 	data, err := os.ReadFile("testdata/dynamic.1/record.json")
 	if err != nil {

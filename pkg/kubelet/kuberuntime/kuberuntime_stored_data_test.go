@@ -34,8 +34,8 @@ import (
 	"k8s.io/kubernetes/test/utils/ktesting"
 )
 
-// releasedData has a directory for each release in which a format has grown, with the files that its
-// kubelet wrote. Containers outlive an upgrade of the kubelet, so every later release must read
+// releasedData has a directory for each release in which a format has grown, with the files that
+// its kubelet wrote. Containers outlive an upgrade of the kubelet, so every later release must read
 // these files. Never edit or regenerate them.
 const releasedData = "testdata/stored"
 

@@ -134,7 +134,7 @@ func startQuota(t *testing.T, client clientset.Interface, namespace, hard string
 	return newCPUQuota(t, client, namespace, hard).waitForUsed
 }
 
-// Under a quota for memory limits, only a pod-level memory limit replaces that of an added container.
+// For a quota, only a pod-level memory limit replaces the memory limit of an added container.
 func TestDynamicQuotaWithPodLevelResources(t *testing.T) {
 	client, _ := startDynamicServer(t, true)
 	ns := framework.CreateNamespaceOrDie(client, "pod-level", t)
