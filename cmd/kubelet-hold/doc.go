@@ -106,13 +106,15 @@ limitations under the License.
 // them can be the image's stop signal, so the container counts as being stopped for the grace
 // period after the last signal. If the command exits in that time, the process groups of the
 // remaining processes get the signal, and the rest of the grace period instead of the wait above.
+// If a filter remains, only SIGTERM, SIGINT and SIGQUIT have that effect.
 //
 // If a signal arrives during the wait above, those groups get it, and the wait ends at the latest
 // with the grace period.
 //
 // If SIGTERM, SIGINT or SIGQUIT arrives before the command and its filters have exited, and report
-// is true, the program writes "sig" to stderr at once. The exit code then does not show that the
-// command has done its work. The program cannot tell who has sent a signal.
+// is true, the program writes "sig" to stderr at once. It also does so if another signal reaches a
+// filter or ends the wait for it. The exit code then does not show that the command has done its
+// work. The program cannot tell who has sent a signal.
 //
 // While the container is being stopped, the markers and step 6 take at most one second. If that
 // loses "sig" or "lim", the exit code 0 becomes 125.
@@ -122,8 +124,9 @@ limitations under the License.
 //
 // # Time limit
 //
-// The limit counts from the start of the command. After the command has exited, time in which an
-// output is full does not count.
+// The limit counts from the start of the command. After the command has exited, its filters get
+// back the time in which an output is full and they do no work. Other processes are killed at the
+// original limit.
 //
 // If the command or a filter still runs at the limit, the program writes "lim" to stderr. It acts
 // as if it had received SIGTERM, unless it is already being stopped by one of the three signals

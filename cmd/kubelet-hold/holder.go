@@ -97,7 +97,7 @@ func (h *holder) run() int {
 
 	// Steps 5 to 7.
 	var isOutputCut bool
-	if h.isOverLimit || h.isStopping() {
+	if h.stopsRemainingProcesses() {
 		isOutputCut = h.waitForStop()
 	} else {
 		isOutputCut = h.waitForOutput()

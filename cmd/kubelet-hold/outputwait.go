@@ -21,6 +21,7 @@ package main
 import (
 	"errors"
 	"maps"
+	"slices"
 	"strconv"
 	"syscall"
 	"time"
@@ -37,6 +38,8 @@ const (
 func (h *holder) waitForOutput() (isOutputCut bool) {
 	began := time.Now()
 	isSignaled := func() bool { return h.isOverLimit || h.lastSignalTime.After(began) }
+	// Only the filters get more time for a slow reader.
+	limitOfOthers := h.limitTime
 	var wait outputWait
 	hasReportedWait := false
 	for sampled := began; h.reap(); h.handleEvent(time.Now().Add(wait.sampleInterval())) {
@@ -48,16 +51,24 @@ func (h *holder) waitForOutput() (isOutputCut bool) {
 		elapsed := now.Sub(sampled)
 		// A slow reader must not delay a stop.
 		s.isOutputFull = s.isOutputFull && !isSignaled()
+		areFiltersBlocked := s.isOutputFull && s.hasFilters() && s.filters.isIdleSince(wait.filters.previous)
 		wait, sampled = wait.after(s, elapsed), now
 
 		// The command has exited in time, so a slow reader must not change its result.
-		if s.isOutputFull && !h.limitTime.IsZero() {
+		if areFiltersBlocked && !h.limitTime.IsZero() {
 			h.limitTime = h.limitTime.Add(elapsed)
 		}
 		h.enforceLimit()
+		if hasPassed(limitOfOthers) && !h.isOverLimit {
+			signalEach(slices.Collect(maps.Keys(s.others.usage)), syscall.SIGKILL)
+			isOutputCut = isOutputCut || len(s.daemons) > 0
+		}
 
 		switch {
 		case hasPassed(h.killTime), isSignaled() && hasPassed(h.endOfGrace()):
+			if h.hasWorkLeft() {
+				h.reportStop()
+			}
 			return true
 		case wait.haveFiltersTimedOut():
 			h.send(message{stderr, errorMessage(idleFilterError(h.code))})
@@ -119,7 +130,7 @@ func (w stopwatch) after(a activity, isOutputFull bool, elapsed time.Duration) s
 		return next
 	}
 	next.total += elapsed
-	if !a.isRunning && maps.Equal(a.usage, w.previous.usage) {
+	if a.isIdleSince(w.previous) {
 		next.idle = w.idle + elapsed
 	}
 	return next

@@ -19,6 +19,7 @@ limitations under the License.
 package main
 
 import (
+	"maps"
 	"os"
 	"slices"
 )
@@ -58,6 +59,10 @@ func (a *activity) add(p process) {
 	}
 	a.isRunning = a.isRunning || p.state == 'R' || p.state == 'D'
 	a.usage[p.pid] = usage{cpuTicks: p.cpuTicks, ioCounters: readFile(p.path("io"))}
+}
+
+func (a *activity) isIdleSince(previous activity) bool {
+	return !a.isRunning && maps.Equal(a.usage, previous.usage)
 }
 
 // takeSample inspects the remaining processes of the command with the given session.

@@ -38,11 +38,28 @@ func (h *holder) handleSignal(received os.Signal) {
 	if h.settings.kill > 0 && sig != syscall.SIGHUP {
 		h.killWithin(h.settings.kill)
 	}
-	if isStopSignal(sig) && !h.isStopped && h.hasWorkLeft() {
+	// After the command has exited, any signal reaches the filters, and limits their time.
+	if (isStopSignal(sig) || !h.isRunning) && h.hasWorkLeft() {
+		h.reportStop()
+	}
+	h.deliver(sig)
+}
+
+// reportStop tells the client that the exit code does not show whether the work was done.
+func (h *holder) reportStop() {
+	if !h.isStopped && !h.isOverLimit {
 		h.isStopped = true
 		h.report(markerStopped)
 	}
-	h.deliver(sig)
+}
+
+// stopsRemainingProcesses returns whether the processes that the command has left get the last
+// signal. If that signal may have meant a reload, it must not cost a filter its output.
+func (h *holder) stopsRemainingProcesses() bool {
+	if h.isOverLimit {
+		return true
+	}
+	return h.isStopping() && (h.isStopped || !h.hasWorkLeft())
 }
 
 // enforceLimit begins to stop the command if its time limit has passed.

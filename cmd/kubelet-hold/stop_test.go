@@ -57,6 +57,35 @@ func TestStopAfterTheCommandHasExited(t *testing.T) {
 	}
 }
 
+// Any other signal can be a reload, after which the output must be complete or the stop reported.
+func TestOtherSignalsAndFilters(t *testing.T) {
+	t.Parallel()
+	t.Run("before the exit", func(t *testing.T) {
+		t.Parallel()
+		c := startScript(t, options{}, "report=true grace=3600", `trap 'exit 0' USR1; : | (echo ready; read -r line <&3; echo complete) & wait`)
+		c.expect(c.stdout, "ready\n")
+		c.signal(syscall.SIGUSR1)
+		c.expectRunning()
+		c.proceed()
+		c.expectExit(0, "complete\n", "")
+	})
+	t.Run("after the exit", func(t *testing.T) {
+		t.Parallel()
+		c := startScript(t, options{}, "report=true", `echo $$; : | (echo ready; exec cat /dev/fd/4) &`)
+		waitUntilReaped(t, c.readPID())
+		c.expect(c.stdout, "ready\n")
+		c.signal(syscall.SIGUSR1)
+		c.expectExit(0, "", stoppedMarker+cutMarker)
+	})
+	t.Run("with the command's own grace period", func(t *testing.T) {
+		t.Parallel()
+		c := startScript(t, options{}, "report=true kill=3000", `trap 'exit 0' USR1; : | (echo ready; exec cat /dev/fd/4) & wait`)
+		c.expect(c.stdout, "ready\n")
+		c.signal(syscall.SIGUSR1)
+		c.expectExit(0, "", stoppedMarker+cutMarker)
+	})
+}
+
 func TestStopWhoseMarkerIsLostIsNoSuccess(t *testing.T) {
 	t.Parallel()
 	c := startScript(t, options{short: "stoppedClient"}, "report=true",
@@ -126,6 +155,18 @@ func TestTimeLimit(t *testing.T) {
 		waitUntilReaped(t, c.readPID())
 		c.closeStdin()
 		c.expectExit(0, "", endMarker)
+	})
+	for name, filter := range map[string]string{"alone": "", "next to a filter": `; : | cat /dev/fd/4 &`} {
+		t.Run("kills a daemon that keeps the output full, "+name, func(t *testing.T) {
+			t.Parallel()
+			c := startScript(t, options{}, withLimit, `(sh -c 'echo $$; exec yes' &)`+filter)
+			waitUntilReaped(t, c.readPID())
+		})
+	}
+	t.Run("counts the time in which a filter works next to a full output", func(t *testing.T) {
+		t.Parallel()
+		c := startScript(t, options{}, withLimit, `: | sh -c 'echo $$; yes & while :; do sleep 0.01; done' &`)
+		waitUntilReaped(t, c.readPID())
 	})
 	t.Run("does not count a slow reader after the exit", func(t *testing.T) {
 		t.Parallel()
