@@ -122,7 +122,7 @@ func (a *attempt) awaitTermination(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), seconds(a.pod.Spec.TerminationGracePeriodSeconds)+transport.RetryTimeout)
 	defer cancel()
 	pod, err := a.client.Wait(ctx, a.pod, name, Removed)
-	if err == nil {
+	if err == nil || isTerminal(pod) {
 		a.pod = pod
 		return true
 	}

@@ -81,6 +81,19 @@ func TestWaitChangesNothing(t *testing.T) {
 	f.expectPlugin(125, "was removed from pod", "wait", pod.Name, "good")
 }
 
+// The status of a command that was stopped from outside can have the exit code 0.
+func TestWaitRejectsAHeldCommand(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	if !f.HasHeldCommands() {
+		t.Skip("requires kubelet-hold")
+	}
+	pod := f.Start(framework.NewPod("main"))
+	f.expectPlugin(125, "stopped", "run", pod.Name, "w", imageFlag, "--rm=false", "--", "sh", "-c", "trap 'exit 0' TERM; kill 1; sleep 60 & wait")
+
+	f.expectPlugin(125, `belongs to "kubectl dynamic run"`, "wait", pod.Name, "w")
+}
+
 func TestWaitResumesAnInterruptedAdd(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
@@ -93,7 +106,7 @@ func TestWaitResumesAnInterruptedAdd(t *testing.T) {
 	add := func(target string) []string {
 		return []string{"add", target, "w", imageFlag, "--wait=exit", "--", "sh", "-c", migration}
 	}
-	f.expectPlugin(125, "no running pod of deployment/web has", "wait", "deployment/web", "w")
+	f.expectPlugin(125, "no pod of deployment/web has", "wait", "deployment/web", "w")
 	var stderr bytes.Buffer
 	command := f.Command("kubectl-dynamic", add(pod.Name)...)
 	command.Stderr = &stderr

@@ -118,8 +118,8 @@ func dependencies(merged []mergedVariable, index int) (needs []int) {
 
 // lastDefinition returns the index of the last variable with the name, or -1.
 func lastDefinition(merged []mergedVariable, name string) int {
-	for i := len(merged) - 1; i >= 0; i-- {
-		if merged[i].variable.Name == name {
+	for i, entry := range slices.Backward(merged) {
+		if entry.variable.Name == name {
 			return i
 		}
 	}

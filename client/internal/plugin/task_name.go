@@ -30,11 +30,9 @@ func hasTask(pod *corev1.Pod, name string) bool {
 	switch {
 	case status == nil && !hasContainer(pod, name):
 		return false
-	case isTerminal(pod):
-		return false
-	case isTerminating(pod):
+	case pod.DeletionTimestamp != nil:
 		// After a rollout, the previous task counts for the new pods only while it can still run.
-		return status == nil || status.State.Terminated == nil
+		return !isTerminal(pod) && (status == nil || status.State.Terminated == nil)
 	}
 	// An addition waits for the end of a discard.
 	isNotBeingDiscarded, _ := dynamiccontainers.Discarded(pod, name)
@@ -66,6 +64,8 @@ func existingTaskError(pod *corev1.Pod, name string) error {
 	existing := dynamiccontainers.FindContainer(pod.Spec.Containers, name)
 	state, advice := "already exists in", ""
 	switch {
+	case isTerminal(pod):
+		advice = ", or delete that pod, which has terminated"
 	case existing == nil:
 		state, advice = "was removed, but its name is still in use in", removalAdvice(nil, pod, name)
 	// A container that can restart is no task, and can be the application.

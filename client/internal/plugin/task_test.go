@@ -62,7 +62,8 @@ func TestHasTask(t *testing.T) {
 		"running in a deleted pod":     {[]change{reports(running), deleted}, true},
 		"terminating in a deleted pod": {[]change{reports(running), discarded, deleted}, true},
 		"exited in a deleted pod":      {[]change{reports(exited(1)), deleted}, false},
-		"unallocated in a failed pod":  {[]change{reports(unallocated), evicted}, false},
+		"succeeded in a failed pod":    {[]change{reports(exited(0)), evicted}, true},
+		"in a failed and deleted pod":  {[]change{reports(unallocated), evicted, deleted}, false},
 	} {
 		pod := newPod("main", "w")
 		for _, change := range tc.changes {

@@ -34,6 +34,7 @@ import (
 	uexec "k8s.io/utils/exec"
 
 	"dynamic-containers/client/dynamiccontainers"
+	"dynamic-containers/client/internal/stdio"
 )
 
 var (
@@ -98,7 +99,7 @@ func (o *WaitOptions) Complete(f cmdutil.Factory, cmd *cobra.Command, args []str
 		matching := slices.DeleteFunc(slices.Clone(pods), func(pod *corev1.Pod) bool { return !has(pod) })
 		switch len(matching) {
 		case 0:
-			return fmt.Errorf("no running pod of %s has container %q; if the task has exited in a pod that is terminating, name that pod", target, o.Name)
+			return fmt.Errorf("no pod of %s has container %q; if the task has exited in a pod that is terminating, name that pod", target, o.Name)
 		case 1:
 			return nil
 		}
@@ -114,6 +115,9 @@ func (o *WaitOptions) Run(ctx context.Context) error {
 		return fmt.Errorf("container %s was removed from pod %s, so its result is unknown", o.Name, o.Pod.Name)
 	case task == nil:
 		return fmt.Errorf("pod %s has no container %q; valid names: %s", o.Pod.Name, o.Name, containerNames(o.Pod.Spec.Containers))
+	case len(task.Command) > 0 && task.Command[0] == string(stdio.Program):
+		// The holder reports a time limit or a stop only to the attached client.
+		return fmt.Errorf("container %s of pod %s belongs to \"kubectl dynamic run\", which alone gets its result; to start a task, use \"kubectl dynamic add --wait=exit\"", o.Name, o.Pod.Name)
 	case canRestart(o.Pod, task):
 		return fmt.Errorf("container %s of pod %s can restart, so it has no final exit code; to start a task, use \"kubectl dynamic add --wait=exit\"", o.Name, o.Pod.Name)
 	}
