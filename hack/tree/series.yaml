@@ -8,7 +8,7 @@
 #   files     Path prefixes of the commit's files in this repository. The longest match wins.
 #   changes   Changes to split out of patches that belong to other commits. Each key is an
 #             upstream file, and each value is a list of substrings that identify the changes.
-#   backport  For a security fix that upstream has released: the advisory, and that release.
+#   backport  For a security fix that upstream has released: its CVE, and that release.
 #             'make verify-all' counts the advisory as fixed. A rebase onto that release or a later
 #             one fails until you have dropped the commit.
 #

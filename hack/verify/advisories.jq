@@ -4,9 +4,11 @@
 | .osv // empty
 | [.id, .aliases[]?] as $names
 # The staging modules have the major version 0.
-| [.affected[] | select(.package.name | startswith("k8s.io/")) | .ranges[].events[].fixed // empty
+| [.affected[] | select(.package.name | startswith("k8s.io/")) | .ranges[]?.events[].fixed // empty
    | select(test("^[01]\\.\($minor)\\."))] as $fixes
-| if $names - ($backports | split("\n")) != $names then "backported"
+# An entry can combine several CVEs.
+| ($names | map(select(startswith("CVE-")))) as $cves
+| if $cves != [] and $cves - ($backports | split("\n")) == [] then "backported"
   elif $fixes == [] then "unfixed"
   else "missing" end
   + " \($names | join(" ")): \(.summary)"

@@ -27,12 +27,12 @@ DATABASE=$(mktemp --directory)
 trap 'rm -rf "${DATABASE}"' EXIT
 IFS=. read -r _ MINOR PATCH < <(version::upstream)
 
-# expect exits unless the check has the exit code $1, and prints the state $2, for the advisory $3
+# expect exits unless the check has the exit code $1, and prints the state $2, for the advisories $3
 # in the module $4 that the version $5 fixes.
 expect() {
   local output code=0
   jq --null-input --arg alias "$3" --arg name "$4" --arg fixed "$5" '{
-    id: "GO-0000-0001", modified: "2000-01-01T00:00:00Z", aliases: [$alias], summary: "A bug",
+    id: "GO-0000-0001", modified: "2000-01-01T00:00:00Z", aliases: ($alias | split(" ")), summary: "A bug",
     affected: [{package: {name: $name, ecosystem: "Go"},
       ranges: [{type: "SEMVER", events: [{introduced: "0"}, {fixed: $fixed}]}]}]
   }' >"${DATABASE}/GO-0000-0001.json"
@@ -49,4 +49,5 @@ expect 0 '' CVE-0000-1 k8s.io/kubernetes "1.${MINOR}.${PATCH}"
 for advisory in $(go run ./hack/tree advisories); do
   expect 0 backported "${advisory}" k8s.io/client-go "0.${MINOR}.$((PATCH + 1))"
   expect 1 missing "${advisory}0" k8s.io/client-go "0.${MINOR}.$((PATCH + 1))"
+  expect 1 missing "${advisory} CVE-0000-1" k8s.io/client-go "0.${MINOR}.$((PATCH + 1))"
 done
