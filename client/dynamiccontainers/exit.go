@@ -33,12 +33,15 @@ const minGracePeriod = 2 * time.Second
 //
 // A container can exit with any code on its stop signal. Exited therefore returns a Failure,
 // regardless of the exit code, if the container is no longer in the spec or in the runtime, or if
-// it had not exited when the kubelet began to stop all containers of the pod. Unless the
-// container is temporary, it cannot detect a stop because of the container's own probes, or because
+// it had not exited when the kubelet began to stop all containers of the pod. The same
+// holds if a container that cannot restart has an earlier attempt that ran. Unless the container is
+// temporary, Exited cannot detect any other stop because of the container's own probes, or because
 // of an update of its image or resources.
 func Exited(pod *v1.Pod, name string) (bool, error) {
 	status := FindStatus(pod, name)
-	if !hasStarted(status) {
+	container := FindContainer(pod.Spec.Containers, name)
+	isRerun := container != nil && !mayRestart(pod, container) && hasEarlierRun(status)
+	if !hasStarted(status) && !isRerun {
 		return false, startFailure(pod, name, status)
 	}
 	fail := func(explanation string) (bool, error) {
@@ -63,14 +66,13 @@ func Exited(pod *v1.Pod, name string) (bool, error) {
 	if c := findCondition(pod, v1.AllContainersRestarting, v1.ConditionTrue); c != nil && ranAt(c.LastTransitionTime.Time) {
 		return fail("the kubelet restarts all containers of the pod")
 	}
-	container := FindContainer(pod.Spec.Containers, name)
 	if container == nil {
 		return fail("the container was removed from the pod")
 	}
 	if exited && LastExit(status).Reason == reasonInterrupted {
 		return false, &Failure{Container: name, Explanation: "the kubelet stopped the container" + interruptionCause(pod), reason: reasonInterrupted}
 	}
-	if exited && status.State.Running != nil && !mayRestart(pod, container) {
+	if isRerun {
 		return fail("the kubelet stopped the container, and has started it again")
 	}
 
@@ -102,6 +104,16 @@ func interruptionCause(pod *v1.Pod) string {
 // hasStarted returns true if the container is running or has run. status can be nil.
 func hasStarted(status *v1.ContainerStatus) bool {
 	return status != nil && (status.State.Running != nil || hasRun(status))
+}
+
+// hasEarlierRun returns true if an attempt before the current one has run. status can be nil.
+func hasEarlierRun(status *v1.ContainerStatus) bool {
+	if status == nil || !hasRun(&v1.ContainerStatus{State: status.LastTerminationState}) {
+		return false
+	}
+	// If the kubelet gives up on a restart, both states describe the same attempt.
+	earlier, current := status.LastTerminationState.Terminated, status.State.Terminated
+	return current == nil || current.ContainerID == "" || current.ContainerID != earlier.ContainerID
 }
 
 // activeDeadline returns the time at which the kubelet stops the pod because of its

@@ -47,6 +47,14 @@ func TestExitedDetectsStopsFromOutside(t *testing.T) {
 	}
 	never := func(pod *v1.Pod) { pod.Spec.RestartPolicy = v1.RestartPolicyNever }
 	stillRunning := func(pod *v1.Pod) { FindStatus(pod, "w").State = running }
+	earlier := func(attempt v1.ContainerStateTerminated) func(*v1.Pod) {
+		return func(pod *v1.Pod) { FindStatus(pod, "w").LastTerminationState.Terminated = &attempt }
+	}
+	ranEarlier := earlier(v1.ContainerStateTerminated{ContainerID: "first", StartedAt: at(0)})
+	state := func(state v1.ContainerState) func(*v1.Pod) {
+		return func(pod *v1.Pod) { FindStatus(pod, "w").State = state }
+	}
+	startError := v1.ContainerStateTerminated{Reason: reasonStartError}
 	type changes = []func(*v1.Pod)
 	for name, tc := range map[string]struct {
 		changes changes
@@ -69,9 +77,19 @@ func TestExitedDetectsStopsFromOutside(t *testing.T) {
 		"pod may have completed":       {changes{never, sandboxStopped(100)}, "waiting"},
 		"pod has completed":            {changes{never, sandboxStopped(100), phase(v1.PodSucceeded, "")}, "exited"},
 		"pod was stopped":              {changes{never, sandboxStopped(100), phase(v1.PodFailed, "Evicted")}, "Evicted"},
+
+		"second attempt waits":           {changes{never, ranEarlier, state(v1.ContainerState{Waiting: &v1.ContainerStateWaiting{}})}, "started it again"},
+		"second attempt runs":            {changes{never, ranEarlier, stillRunning}, "started it again"},
+		"second attempt has exited":      {changes{never, ranEarlier}, "started it again"},
+		"second attempt failed to start": {changes{never, ranEarlier, state(v1.ContainerState{Terminated: &startError})}, "started it again"},
+		"first attempt was reset":        {changes{never, earlier(v1.ContainerStateTerminated{Reason: "RestartingAllContainers"})}, "started it again"},
+		"first attempt failed to start":  {changes{never, earlier(startError)}, "exited"},
+		"first attempt never started":    {changes{never, earlier(v1.ContainerStateTerminated{StartedAt: metav1.Unix(0, 0)})}, "exited"},
+		"one attempt in both states":     {changes{never, earlier(v1.ContainerStateTerminated{ContainerID: "current", StartedAt: at(1)})}, "exited"},
+		"restart by the policy":          {changes{ranEarlier}, "exited"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			pod := withStatus(v1.ContainerState{Terminated: &v1.ContainerStateTerminated{StartedAt: at(1), FinishedAt: at(100)}})
+			pod := withStatus(v1.ContainerState{Terminated: &v1.ContainerStateTerminated{ContainerID: "current", StartedAt: at(1), FinishedAt: at(100)}})
 			pod.Status.StartTime = new(at(0))
 			pod.Spec.RestartPolicy = v1.RestartPolicyAlways
 			pod.Spec.TerminationGracePeriodSeconds = new(int64(30))
