@@ -97,7 +97,7 @@ func canStartContainers(pod *v1.Pod, podStatus *kubecontainer.PodStatus, oldPodS
 		return true
 	}
 	// A pod without runtime containers has nothing that a new sandbox would run twice.
-	if len(podStatus.ContainerStatuses) == 0 {
+	if !podStatus.HasContainersSinceReset(pod) {
 		return true
 	}
 	// A RestartAllContainers rule overrides the restart policy.

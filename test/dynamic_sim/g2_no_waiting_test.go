@@ -218,6 +218,9 @@ func (p *podHistory) mayHaveLostProbes(a *attempt) bool {
 // have prevented it from starting the container again, regardless of the restart policy.
 func (k *checker) lostRestart(p *podHistory, s *specHistory) bool {
 	last := s.last()
+	if p.runsOnce(s) {
+		return false
+	}
 	// The stop was not for an update, or the update was reverted.
 	if !last.staleAtStop || !last.isStale(p.allocated(), s.Container) {
 		return false

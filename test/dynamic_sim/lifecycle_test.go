@@ -96,7 +96,10 @@ func (k *checker) checkStart(p *podHistory, a *attempt) {
 
 // mayRunAgain returns true if the kubelet may start the container again after the attempt has run.
 func (p *podHistory) mayRunAgain(previous *attempt) bool {
-	// An update restarts the container regardless of its policy.
+	if p.runsOnce(previous.spec) {
+		return previous.lostInEviction
+	}
+	// An update restarts any other container regardless of its policy.
 	if p.wasStale(previous) {
 		return true
 	}

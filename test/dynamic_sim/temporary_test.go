@@ -86,6 +86,12 @@ func decidesPhase(pod *v1.Pod, c *v1.Container) bool {
 	return temporaryValue(c) == "" || !hasWorkload
 }
 
+// runsOnce returns true if the container is temporary and cannot restart. Neither an update nor
+// RestartAllContainers starts it again.
+func (p *podHistory) runsOnce(s *specHistory) bool {
+	return temporaryValue(s.Container) != "" && p.restartPolicy(s) == v1.RestartPolicyNever && len(s.RestartPolicyRules) == 0
+}
+
 // attach sends the kubelet an attach request that stays in flight for the step's duration.
 func (w *world) attach(s step, c *container) {
 	kubelet := w.kubelet

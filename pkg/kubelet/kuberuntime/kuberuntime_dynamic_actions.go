@@ -18,6 +18,7 @@ package kuberuntime
 
 import (
 	"fmt"
+	"slices"
 
 	v1 "k8s.io/api/core/v1"
 	"k8s.io/component-helpers/podcontainers"
@@ -78,6 +79,20 @@ func restartChangedSidecar(container *v1.Container, index int, status *kubeconta
 func removedContainersToReset(podStatus *kubecontainer.PodStatus) (containers []containerToRemoveInfo) {
 	for _, status := range podStatus.RemovedContainerStatuses {
 		containers = append(containers, containerToRemoveInfo{containerID: status.ID, container: &v1.Container{Name: status.Name}, kill: podStatus.MayBeRunning(status)})
+	}
+	return containers
+}
+
+// retainSurvivors changes the actions of RestartAllContainers, so that it only stops the containers
+// that run once.
+func retainSurvivors(pod *v1.Pod, podStatus *kubecontainer.PodStatus, targets []containerToRemoveInfo) (containers []containerToRemoveInfo) {
+	for _, info := range targets {
+		info.retain = slices.ContainsFunc(podStatus.ContainerStatuses, func(s *kubecontainer.Status) bool {
+			return s.ID == info.containerID && s.SurvivesReset(pod)
+		})
+		if info.kill || !info.retain {
+			containers = append(containers, info)
+		}
 	}
 	return containers
 }

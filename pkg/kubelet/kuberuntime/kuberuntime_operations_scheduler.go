@@ -107,13 +107,15 @@ func scheduleRestartOfAllContainers(logger klog.Logger, pod *v1.Pod, podStatus *
 	}
 }
 
-// markRestarts marks the containers that are killed in order to be started again.
+// markRestarts marks the containers that are killed in order to be started again. In a dynamic pod,
+// the start is left to a later sync, which applies the restart policy to an unmarked container.
 func markRestarts(pod *v1.Pod, changes *podActions) {
 	for id, info := range changes.ContainersToKill {
 		starts := func(containers []v1.Container, indexes []int) bool {
 			return slices.ContainsFunc(indexes, func(i int) bool { return containers[i].Name == info.name })
 		}
-		info.restart = info.reason != reasonRemoved &&
+		mayRestart := info.reason != reasonRemoved && !kubecontainer.RunsOnce(pod, info.name)
+		info.restart = mayRestart &&
 			(starts(pod.Spec.Containers, changes.ContainersToStart) || starts(pod.Spec.InitContainers, changes.InitContainersToStart))
 		changes.ContainersToKill[id] = info
 	}
