@@ -67,8 +67,9 @@ func TestEtcFilesOfACommandMatchThoseOfItsPod(t *testing.T) {
 		"DNS settings and an FQDN": func(_ *fixture, spec *v1.PodSpec) {
 			spec.Hostname, spec.Subdomain, spec.SetHostnameAsFQDN = "host", "sub", new(true)
 			spec.HostAliases = []v1.HostAlias{{IP: "127.0.0.2", Hostnames: []string{"a", "b"}}}
+			// The kubelet merges options in a random order, so replace the only default one.
 			spec.DNSConfig = &v1.PodDNSConfig{
-				Nameservers: []string{"127.0.0.3"}, Searches: []string{"a.test"}, Options: []v1.PodDNSConfigOption{{Name: "edns0"}},
+				Nameservers: []string{"127.0.0.3"}, Searches: []string{"a.test"}, Options: []v1.PodDNSConfigOption{{Name: "ndots", Value: new("2")}},
 			}
 		},
 		"hostnameOverride and a read-only root": func(_ *fixture, spec *v1.PodSpec) {
