@@ -93,20 +93,16 @@ type Client struct {
 	ThrottleTimeout time.Duration
 
 	volumes []v1.Volume
-	// NewForConfig sets these fields, which Run needs for attaching, expiries and its cleanup.
-	config   *rest.Config
-	rest     rest.Interface
-	clock    *transport.ServerClock
-	discards *discardBatcher
+	// NewForConfig sets these fields, which Run needs for attaching and for expiries.
+	config *rest.Config
+	rest   rest.Interface
+	clock  *transport.ServerClock
 }
 
 // NewForConfig returns a client for the cluster. Unless the configuration sets QPS, the client does
 // not limit its rate. The configuration's Timeout does not apply to watches and streams.
-//
-// Concurrent calls of Run on the client and its copies can share a request, so create a separate
-// client for each identity.
 func NewForConfig(config *rest.Config) (Client, error) {
-	c := Client{config: transport.ForStreams(config), clock: &transport.ServerClock{}, discards: &discardBatcher{}}
+	c := Client{config: transport.ForStreams(config), clock: &transport.ServerClock{}}
 	config = rest.CopyConfig(c.config)
 	// Each command needs several requests, so the default of 5 per second would delay it.
 	config.QPS = cmp.Or(config.QPS, -1)

@@ -37,9 +37,6 @@ func TestNameIsBeingDiscarded(t *testing.T) {
 	methods := map[string]func(context.Context, Client, *v1.Pod) (*v1.Pod, error){
 		"Add":   func(ctx context.Context, c Client, pod *v1.Pod) (*v1.Pod, error) { return c.Add(ctx, pod, w) },
 		"Apply": func(ctx context.Context, c Client, pod *v1.Pod) (*v1.Pod, error) { return c.Apply(ctx, pod, w) },
-		"AddUntil": func(ctx context.Context, c Client, pod *v1.Pod) (*v1.Pod, error) {
-			return c.AddUntil(ctx, pod, time.Now(), w)
-		},
 	}
 	for name, tc := range map[string]struct {
 		change func(*v1.Pod)

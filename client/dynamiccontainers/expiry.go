@@ -35,17 +35,6 @@ const ExpiryAnnotationPrefix = "expiry.dynamic-containers/"
 // is immutable, so a stale or forged annotation cannot cause the removal of another container.
 var ExpiryMarker = v1.EnvVar{Name: "DYNAMIC_CONTAINER_EXPIRES", Value: "true"}
 
-// AddUntil is like Add for one container, and sets its expiry in the same update. Use it with
-// Renew, so that Prune can clean up if your process is killed. The container gets the environment
-// variable DYNAMIC_CONTAINER_EXPIRES. The wait for etcd's quota ends at the expiry.
-func (c Client) AddUntil(ctx context.Context, pod *v1.Pod, expiry time.Time, container v1.Container) (*v1.Pod, error) {
-	if remaining := expiry.Sub(c.Now()); c.ThrottleTimeout == 0 || remaining < c.ThrottleTimeout {
-		c.ThrottleTimeout = max(remaining.Truncate(time.Second), time.Second)
-	}
-	added := []v1.Container{withExpiryMarker(container)}
-	return c.retryAddition(ctx, pod, added, func() (*v1.Pod, error) { return c.replace(ctx, pod, nil, added, &expiry) })
-}
-
 func withExpiryMarker(container v1.Container) v1.Container {
 	if !slices.Contains(container.Env, ExpiryMarker) {
 		container.Env = append(slices.Clip(container.Env), ExpiryMarker)

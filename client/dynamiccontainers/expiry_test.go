@@ -17,6 +17,7 @@ limitations under the License.
 package dynamiccontainers
 
 import (
+	"context"
 	"maps"
 	"slices"
 	"strings"
@@ -26,6 +27,11 @@ import (
 	v1 "k8s.io/api/core/v1"
 	"k8s.io/client-go/kubernetes/fake"
 )
+
+// addUntil adds a container with an expiry, as Run does.
+func addUntil(ctx context.Context, c Client, pod *v1.Pod, expiry time.Time, container v1.Container) (*v1.Pod, error) {
+	return c.replace(ctx, pod, nil, []v1.Container{withExpiryMarker(container)}, &expiry)
+}
 
 func TestExpiry(t *testing.T) {
 	ctx := t.Context()
@@ -57,14 +63,14 @@ func TestExpiry(t *testing.T) {
 		return pod, err
 	}
 
-	expect("main a", "a")(client.AddUntil(ctx, pod, now.Add(time.Minute), container("a")))
-	expect("main a b", "a b")(client.AddUntil(ctx, pod, now.Add(time.Minute), container("b")))
+	expect("main a", "a")(addUntil(ctx, client, pod, now.Add(time.Minute), container("a")))
+	expect("main a b", "a b")(addUntil(ctx, client, pod, now.Add(time.Minute), container("b")))
 	expect("main a b", "a b")(prune(0))
 	expect("main a b", "a b")(client.Renew(ctx, pod, "b", now.Add(time.Hour)))
-	// Only a container from AddUntil expires.
+	// Only a container with the marker expires.
 	expect("main a b", "a b main")(client.Renew(ctx, pod, "main", now))
 	expect("main b", "discard:a b")(prune(2 * time.Minute))
-	expect("main b c", "discard:a b c")(client.AddUntil(ctx, pod, now, container("c")))
+	expect("main b c", "discard:a b c")(addUntil(ctx, client, pod, now, container("c")))
 	// A removal also deletes the stale annotation, which Kubernetes 1.38 would keep.
 	expect("main b", "b")(client.Remove(ctx, pod, "c"))
 	expect("main d", "")(client.Replace(ctx, pod, []string{"b"}, container("d")))

@@ -109,7 +109,7 @@ func (a *attempt) remove(ctx context.Context, discard bool) (removed bool) {
 func (a *attempt) removeOnce(ctx context.Context, discard bool) (*v1.Pod, error) {
 	if discard {
 		// A policy that only forbids discarding must not leave the container in the pod.
-		if pod, err := a.client.discards.discard(ctx, a.client, a.pod, a.container.Name); !IsRejected(err) {
+		if pod, err := a.client.Discard(ctx, a.pod, a.container.Name); !IsRejected(err) {
 			return pod, err
 		}
 	}

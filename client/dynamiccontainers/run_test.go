@@ -168,7 +168,7 @@ func TestPruneRemovesTerminatedAttachedCommands(t *testing.T) {
 		"logged":          {temporaryLogged, terminated(time.Minute), false},
 	} {
 		cluster := newFakeCluster(tc.state, "w")
-		pod, err := cluster.client.AddUntil(t.Context(), cluster.pod, now.Add(time.Hour), withTemporaryMode(v1.Container{Name: "w"}, tc.mode))
+		pod, err := addUntil(t.Context(), cluster.client, cluster.pod, now.Add(time.Hour), withTemporaryMode(v1.Container{Name: "w"}, tc.mode))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -54,9 +54,6 @@ func TestAdditionsWaitForEtcd(t *testing.T) {
 	methods := map[string]func(context.Context, Client, *v1.Pod) (*v1.Pod, error){
 		"Add":   func(ctx context.Context, c Client, pod *v1.Pod) (*v1.Pod, error) { return c.Add(ctx, pod, container) },
 		"Apply": func(ctx context.Context, c Client, pod *v1.Pod) (*v1.Pod, error) { return c.Apply(ctx, pod, container) },
-		"AddUntil": func(ctx context.Context, c Client, pod *v1.Pod) (*v1.Pod, error) {
-			return c.AddUntil(ctx, pod, time.Now().Add(time.Hour), container)
-		},
 	}
 	for name, tc := range map[string]struct {
 		deadline, timeout, wantTime time.Duration
@@ -95,16 +92,6 @@ func TestAdditionsWaitForEtcd(t *testing.T) {
 			})
 		}
 	}
-}
-
-func TestThrottledContainerIsNotAddedAfterItsExpiry(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		cluster := newFakeCluster(running)
-		cluster.throttleFor(5 * time.Minute)
-		if _, err := cluster.client.AddUntil(t.Context(), cluster.pod, time.Now().Add(time.Minute), newContainer("c", "image")); !IsStorageNearQuota(err) {
-			t.Errorf("got error %v", err)
-		}
-	})
 }
 
 func TestCanceledRetryIsNoRejection(t *testing.T) {

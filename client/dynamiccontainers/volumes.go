@@ -47,8 +47,8 @@ func generateVolumeName() string {
 	return ContainerVolumePrefix + rand.String(8)
 }
 
-// WithVolumes returns a client whose Run, Add, AddUntil and Replace also add the volumes in the
-// same update. Its Apply sets the volumes that the field manager owns. Adding a volume requires the
+// WithVolumes returns a client whose Run, Add and Replace also add the volumes in the same update.
+// Its Apply sets the volumes that the field manager owns. Adding a volume requires the
 // DynamicNodeLocalEphemeralVolumes feature gate.
 func (c Client) WithVolumes(volumes ...v1.Volume) Client {
 	c.volumes = volumes

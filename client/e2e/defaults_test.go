@@ -95,9 +95,12 @@ func TestReplacingTheMainContainerKeepsThePodInService(t *testing.T) {
 	pod := f.serveOneReplica(framework.Sleeper("main"))
 	client := dynamiccontainers.NewForConfigOrDie(f.Config)
 	client.ReadinessExempt = true
-	_, err := client.AddUntil(t.Context(), pod, time.Now().Add(time.Hour), v1.Container{
+	_, err := client.Add(t.Context(), pod, v1.Container{
 		Name: "server", Image: agnhost, Args: []string{"netexec", "--http-port=8080", "--udp-port=-1"},
+		Env: []v1.EnvVar{dynamiccontainers.ExpiryMarker},
 	})
+	f.Must(err)
+	_, err = client.Renew(t.Context(), pod, "server", time.Now().Add(time.Hour))
 	f.Must(err)
 	f.waitFor(pod, "server", dynamiccontainers.Started)
 	defer startLoad(f, "web", 1).expectNoFailure(1)
