@@ -161,7 +161,7 @@ verify-series: tree ## Verify that each commit of the series applies and builds
 
 .PHONY: update
 update: tree ## Update generated files and save them; WHAT=lint applies the linter's fixes instead
-	@FIX=true hack/verify.sh $(or $(WHAT),codegen)
+	@FIX=true hack/verify.sh $(or $(WHAT),link-copy codegen)
 	@$(TREE) save
 
 ##@ Releases

@@ -22,7 +22,7 @@
 # upstream's hack/verify-<name>.sh in the composed tree.
 #
 # Environment:
-#   FIX   true makes lint, lint-changes and codegen update the tree; run 'make save' afterward
+#   FIX   true makes lint, lint-changes, codegen and link-copy update files; run 'make save' next
 
 set -o errexit -o nounset -o pipefail
 
@@ -30,8 +30,8 @@ source "$(dirname "${BASH_SOURCE[0]}")/lib/common.sh"
 cd "${REPO_ROOT}"
 export GOGC=${COMPILER_GOGC}
 
-QUICK=(overlay tools client ownership preflight shellcheck workflows boilerplate links headings prose platforms
-  upstream-{pkg-names,test-featuregates,non-mutating-validation,prerelease-lifecycle-tags,fieldname-docs}
+QUICK=(overlay tools client link-copy ownership preflight shellcheck workflows boilerplate links headings prose
+  platforms upstream-{pkg-names,test-featuregates,non-mutating-validation,prerelease-lifecycle-tags,fieldname-docs}
   releases lint-python lint-selection lint-changes)
 SLOW=(upstream-{import-aliases,import-boss,testing-import,test-code}
   lint client-platforms codegen alerts fork repository vulnerabilities)
@@ -89,6 +89,24 @@ verify::client() {
     go -C "${module}" mod tidy -diff
     go -C "${module}" vet ./...
   done
+}
+
+# verify::link-copy compares the client's copy of the relay's link with its source. The tree and the
+# client module cannot import each other.
+verify::link-copy() {
+  local source=cmd/kubelet-hold/internal/link copy=client/internal/link want=${REPO_ROOT}/_output/link-copy file
+  rm -rf "${want}" && mkdir -p "${want}"
+  for file in "${source}"/*.go; do
+    if [[ ${file} != *_test.go ]]; then
+      sed "0,\\,^\*/$,s,,&\n\n// Code generated from ${source} by 'make update'. DO NOT EDIT.," \
+        "${file}" >"${want}/${file##*/}"
+    fi
+  done
+  if [[ ${FIX:-} == true ]]; then
+    rm -rf "${copy}" && cp -r "${want}" "${copy}"
+  fi
+  diff --recursive --unified "${copy}" "${want}" ||
+    log::die "${copy} differs from ${source}; edit only the latter, and run: make update WHAT=link-copy"
 }
 
 verify::preflight() { hack/lib/preflight_test.sh; }

@@ -21,14 +21,15 @@ limitations under the License.
 //
 // A runtime attaches only to a running container, and replays no output. The program therefore
 // holds the command until the client has attached, and keeps the container running until the output
-// has left. The command uses the container's streams directly, leads its own session, and owns the
-// terminal. The program reaps orphans. It takes no flags.
+// has left. The command leads its own session, and owns the terminal. Unless the client requests a
+// relay, the command uses the container's streams directly. The program reaps orphans. It takes no
+// flags.
 //
 // # Protocol
 //
-// The container has stdin and stdinOnce. "Each output" is stdout and stderr, or only stdout if that
-// is a terminal. The client's script for nodes without this program follows the same protocol. An
-// incompatible protocol needs another path than /dev/kubelet-hold.
+// The container has stdin and, without a relay, stdinOnce. "Each output" is stdout and stderr, or
+// only stdout if that is a terminal. The client's script for nodes without this program follows the
+// same protocol. An incompatible protocol needs another path than /dev/kubelet-hold.
 //
 // Step 1: The program reads lines from stdin, and never reads past the release line. It answers an
 // empty line with ACK (0x06) on each output. The end of stdin, or five minutes without a release,
@@ -133,4 +134,25 @@ limitations under the License.
 // above. From then on, it forwards no signal. It kills all descendants after the grace period,
 // which is at least two seconds, or after kill if that is shorter. If only daemons remain at the
 // limit, the program kills them, and the command keeps its result.
+//
+// # Relay
+//
+// A relay lets the streams outlast a lost connection. The container has stdin without stdinOnce,
+// and no log. In step 1, the client sends the greeting of package link, and an empty line. An ACK
+// means that the program cannot relay, and has released nothing.
+//
+// Otherwise, the program replaces its file descriptors 0 to 2 with pipes or a terminal of its own,
+// which any user can open. The container's stdin and stdout then carry only frames. Channel 0 of
+// the link has stdin and stdout. Channel 1 has stderr and, from the client, each window size as the
+// width and the height in two big-endian bytes each. The protocol above continues on these streams,
+// with these differences:
+//
+//   - The command's stdin ends only with the client's stream, and never with a connection.
+//   - Instead of step 6, the program ends both of its streams, and waits until the client has
+//     acknowledged that, or has closed the link. A client that lacks an end must not report a
+//     success, so the program keeps the exit code.
+//   - While the container is being stopped, that wait ends with the grace period, or after the
+//     client has been silent for five seconds. The time limit is no such stop.
+//   - A full buffer blocks the command. The program discards output only after the client has
+//     closed the link, or if the client is silent for that long after "sig".
 package main

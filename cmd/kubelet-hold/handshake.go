@@ -18,6 +18,8 @@ limitations under the License.
 
 package main
 
+import "k8s.io/kubernetes/cmd/kubelet-hold/internal/link"
+
 const (
 	acknowledgment = "\x06"
 	// The newline makes the command's first line stand alone in the logs.
@@ -26,16 +28,23 @@ const (
 	startOfLimitedOutput = "\x02" + acknowledgment + "\n"
 )
 
-// shakeHands performs the protocol up to the start of the command.
-func shakeHands(outputs []int) (settings, error) {
+// shakeHands performs the protocol up to the start of the command. The relay is nil unless the
+// client has requested one.
+func shakeHands(isTerminal bool) (settings, *relay, error) {
+	var r *relay
+	outputs := outputs(isTerminal)
 	for {
 		line, err := readLine()
 		if err != nil {
-			return settings{}, err
+			return settings{}, nil, err
+		}
+		if r == nil && link.IsGreeting(line) {
+			// After a failure, the answer to the next empty line tells the client that there is no relay.
+			r, _ = startRelay(line, isTerminal)
 		}
 		if line == "" {
 			if err := writeToEach(outputs, acknowledgment); err != nil {
-				return settings{}, err
+				return settings{}, nil, err
 			}
 		}
 		s, releases := parseReleaseLine(line)
@@ -47,13 +56,13 @@ func shakeHands(outputs []int) (settings, error) {
 			start = startOfLimitedOutput
 		}
 		if err := writeToEach(outputs, start); err != nil {
-			return settings{}, err
+			return settings{}, nil, err
 		}
 		if !s.stdin && !s.confirm {
 			// The client's last frame must arrive before the container can exit.
 			_, _ = readLine()
 		}
-		return s, nil
+		return s, r, nil
 	}
 }
 

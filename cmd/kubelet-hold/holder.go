@@ -37,6 +37,8 @@ var timeouts = struct {
 	kill time.Duration
 	// stoppedClient limits the wait for the client while the container is being stopped.
 	stoppedClient time.Duration
+	// silentClient replaces stoppedClient for a relay, and counts from the client's last frame.
+	silentClient time.Duration
 }{
 	release:        5 * time.Minute,
 	idleDaemon:     2 * time.Second,
@@ -45,6 +47,7 @@ var timeouts = struct {
 	reportedFilter: 10 * time.Second,
 	kill:           time.Second,
 	stoppedClient:  time.Second,
+	silentClient:   5 * time.Second,
 }
 
 // holder runs the command. Calls that can block on a stream run in other goroutines, so that the
@@ -56,6 +59,8 @@ type holder struct {
 	childExits chan os.Signal
 
 	settings settings
+	// relay is nil if the command uses the container's streams directly.
+	relay *relay
 	// pid is the command's process ID, which is also the ID of its session.
 	pid int
 	// isRunning is true until the command has been reaped. Then code is its exit code.
@@ -111,7 +116,7 @@ func (h *holder) waitForRelease() (code int, isReleased bool) {
 	done := make(chan error, 1)
 	go func() {
 		var err error
-		h.settings, err = shakeHands(outputs(h.isTerminal))
+		h.settings, h.relay, err = shakeHands(h.isTerminal)
 		done <- err
 	}()
 	timeout := time.After(timeouts.release)
@@ -207,7 +212,7 @@ func (h *holder) report(value string) {
 	}
 }
 
-// finish writes the last markers, discards the input, and returns the program's exit code.
+// finish writes the last markers, waits for the client, and returns the program's exit code.
 func (h *holder) finish(isOutputCut bool) int {
 	trailer, discardsInput := markers(h.settings, outcome{
 		code:        h.code,
@@ -218,39 +223,66 @@ func (h *holder) finish(isOutputCut bool) int {
 	}, h.isTerminal)
 	h.send(trailer...)
 
+	sent, done := h.sent, make(chan struct{})
+	go func() {
+		defer close(done)
+		<-sent
+		if h.relay != nil {
+			h.relay.end()
+		} else if discardsInput {
+			discardInput()
+		}
+	}()
+
 	// If the program may not kill a process, only its own exit enforces the limit.
 	mustExit := h.isOverLimit && h.reap()
-	var timeout <-chan time.Time
+	var stopTime time.Time
 	if h.isStopping() || mustExit {
-		timeout = time.After(timeouts.stoppedClient)
+		stopTime = time.Now()
 	}
-	sent, discarded := h.sent, make(chan struct{})
 	for {
-		select {
-		case <-sent:
-			if !discardsInput {
-				return h.code
+		var timeout <-chan time.Time
+		if !stopTime.IsZero() {
+			deadline := h.endOfClientWait(stopTime, mustExit)
+			if hasPassed(deadline) {
+				break
 			}
-			sent = nil
-			go func() {
-				discardInput()
-				close(discarded)
-			}()
-		case <-discarded:
+			timeout = time.After(time.Until(deadline))
+		}
+		select {
+		case <-done:
 			return h.code
 		case <-h.signals:
-			if timeout == nil {
-				timeout = time.After(timeouts.stoppedClient)
+			if stopTime.IsZero() {
+				stopTime = time.Now()
+				h.lastSignalTime = stopTime
 			}
 		case <-h.childExits:
 			h.reap()
 		case <-timeout:
-			// Without its marker, the client would take a stop for a success.
-			isVerdictLost := sent != nil && (h.isStopped || h.isOverLimit)
-			if isVerdictLost && h.code == 0 {
-				return exitFailed
-			}
-			return h.code
 		}
 	}
+	select {
+	case <-sent:
+	default:
+		// Without its marker, the client would take a stop for a success. A relay's client notices
+		// that the end is missing.
+		if h.relay == nil && h.code == 0 && (h.isStopped || h.isOverLimit) {
+			return exitFailed
+		}
+	}
+	return h.code
+}
+
+// endOfClientWait returns until when finish waits for the client, in a container that has had to
+// exit since stopTime.
+func (h *holder) endOfClientWait(stopTime time.Time, mustExit bool) time.Time {
+	end := stopTime.Add(timeouts.stoppedClient)
+	if h.relay == nil || mustExit {
+		return end
+	}
+	if h.endOfGrace().After(end) {
+		end = h.endOfGrace()
+	}
+	return earliest(end, h.relay.endOfClientWait())
 }

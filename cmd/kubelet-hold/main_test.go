@@ -64,6 +64,7 @@ func TestMain(m *testing.M) {
 			"reportedFilter": &timeouts.reportedFilter,
 			"kill":           &timeouts.kill,
 			"stoppedClient":  &timeouts.stoppedClient,
+			"silentClient":   &timeouts.silentClient,
 		} {
 			*timeout = time.Hour
 			if slices.Contains(strings.Split(short, ","), name) {

@@ -50,6 +50,9 @@ func (h *holder) reportStop() {
 	if !h.isStopped && !h.isOverLimit {
 		h.isStopped = true
 		h.report(markerStopped)
+		if h.relay != nil {
+			go h.relay.unblockStop()
+		}
 	}
 }
 
