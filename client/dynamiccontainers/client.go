@@ -97,12 +97,14 @@ type Client struct {
 	config *rest.Config
 	rest   rest.Interface
 	clock  *transport.ServerClock
+	// nodesWithoutRelay spares each command an attempt on a node with an older kubelet-hold.
+	nodesWithoutRelay *nodeSet
 }
 
 // NewForConfig returns a client for the cluster. Unless the configuration sets QPS, the client does
 // not limit its rate. The configuration's Timeout does not apply to watches and streams.
 func NewForConfig(config *rest.Config) (Client, error) {
-	c := Client{config: transport.ForStreams(config), clock: &transport.ServerClock{}}
+	c := Client{config: transport.ForStreams(config), clock: &transport.ServerClock{}, nodesWithoutRelay: &nodeSet{}}
 	config = rest.CopyConfig(c.config)
 	// Each command needs several requests, so the default of 5 per second would delay it.
 	config.QPS = cmp.Or(config.QPS, -1)

@@ -37,7 +37,7 @@ type Command struct {
 	Container v1.Container
 
 	// Stdin, Stdout and Stderr are the command's streams. Each can be nil. If all are, Run does not
-	// connect to the container, which is then not held, and outlasts a restart of the API server.
+	// connect to the container, which is then not held.
 	Stdin          io.Reader
 	Stdout, Stderr io.Writer
 	// Streams says how Run gets the output.
@@ -67,7 +67,8 @@ type Command struct {
 	// exceeded its TimeLimit. Zero means no limit.
 	WaitDelay time.Duration
 	// Expiry is how long the container outlives a caller that was killed, until another Run or Prune
-	// removes it. The default is three times the command's age, between two minutes and an hour.
+	// removes it. The default is three times the command's age, between two minutes and an hour. It is
+	// at least ten minutes for a command that outlasts a lost connection.
 	Expiry time.Duration
 
 	// ExpandReferences lets the kubelet expand $(NAME) and $$ in the command, the arguments and the
@@ -109,6 +110,10 @@ type Trace struct {
 	Waiting func(container, explanation string)
 	// Started is called after the container has started.
 	Started func(container string)
+	// Disconnected is called if the command has lost its connection, and Run tries to restore it.
+	// Reconnected is called after Run has done so. No input or output is lost.
+	Disconnected func(container string, cause error)
+	Reconnected  func(container string)
 	// Terminating is called before Run waits for a removed container to terminate.
 	Terminating func(container string)
 	// Warning is called for a problem that does not affect the result, such as a *RemovalError. By
@@ -178,6 +183,11 @@ var ErrTimeLimit = errors.New("the command exceeded its time limit")
 // seconds after the command's exit, and were therefore killed.
 var ErrOutputCut = errors.New("output may be missing: the command has exited, and its background processes were killed; " +
 	"make the command wait for them, or redirect their output")
+
+// ErrOutputIncomplete means that the container has exited before the end of its output had arrived,
+// as after an OOM kill of the whole container. It is a warning if the result is a failure anyway,
+// and is otherwise wrapped by a StreamError.
+var ErrOutputIncomplete = errors.New("output may be missing: the container has exited before the end of its output had arrived")
 
 // ErrOutputPending is the warning for a filter, as in "exec > >(tee log)", that still runs ten
 // seconds after the command's exit. Run keeps waiting for the filter.

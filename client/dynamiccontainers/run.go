@@ -40,6 +40,9 @@ const namePrefix = "run-"
 // Run also waits until it has terminated. If your process is killed, the kubelet stops a command
 // whose output the node does not log, and any other expires.
 //
+// If kubelet-hold runs the command and the node does not log it, which is the default, the command
+// outlasts a lost connection. Run attaches again for five minutes, and the streams stay exact.
+//
 // The node does not log exact streams. If it logs the output, and that passes a quarter of the
 // pod's ephemeral-storage limit, Run warns once, because the kubelet evicts a pod above its limit.
 //
@@ -52,7 +55,8 @@ const namePrefix = "run-"
 //   - nil, after the exit code 0.
 //   - *ExitError, after any other exit code.
 //   - *StartError, if the command has not started.
-//   - *StreamError, if the connection was lost or a stream failed. Run terminates the command.
+//   - *StreamError, if the connection was lost for good or a stream failed. Run terminates the
+//     command.
 //   - *Failure or NotFound, if the container was stopped from outside, or the pod was deleted. The
 //     exit code then says nothing about the command, so there is no exit status.
 //   - An error that wraps the cause of the context. If the context is canceled while the command
@@ -72,6 +76,9 @@ func (c Client) Run(ctx context.Context, pod *v1.Pod, cmd Command) (*ExitStatus,
 	if err != nil {
 		return nil, &StartError{Err: err}
 	}
+	if a.plan.isRelayed && c.nodesWithoutRelay.has(a.pod.Spec.NodeName) {
+		a.plan = a.plan.next[relayUnavailable]
+	}
 	defer guardWriters(&cmd)()
 	// obstacles explain why the streams cannot be exact.
 	var obstacles []string
@@ -84,7 +91,9 @@ func (c Client) Run(ctx context.Context, pod *v1.Pod, cmd Command) (*ExitStatus,
 			return nil, &StartError{Err: context.Cause(ctx)}
 		}
 		next := a.plan.next[result.obstacle]
-		if result.obstacle != logsRequired {
+		if result.obstacle == relayUnavailable {
+			c.nodesWithoutRelay.add(a.pod.Spec.NodeName)
+		} else if result.obstacle != logsRequired {
 			obstacles = append(obstacles, result.err.Error())
 		}
 		notExact := fmt.Errorf("%w: %s", ErrNotExact, strings.Join(obstacles, "; "))

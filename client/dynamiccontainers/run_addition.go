@@ -151,6 +151,6 @@ func (a *attempt) addOnce(ctx context.Context, container v1.Container) (*v1.Pod,
 	if a.plan.ending == keepContainer {
 		return a.client.replace(ctx, a.pod, nil, []v1.Container{container}, nil)
 	}
-	expiry := a.client.Now().Add(a.cmd.lease(0))
+	expiry := a.client.Now().Add(a.lease(0))
 	return a.client.replace(ctx, a.pod, nil, []v1.Container{withExpiryMarker(container)}, &expiry)
 }

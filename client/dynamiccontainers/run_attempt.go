@@ -101,7 +101,7 @@ func (a *attempt) execute(ctx context.Context) result {
 	// 4. Copy the streams until the exit.
 	a.warnIfGracePeriodIsIgnored()
 	s := a.startStream(ctx, pod)
-	defer s.cancel()
+	defer s.cancel(nil)
 	began := time.Now()
 	a.awaitExit(ctx, pod, s, &seen)
 	if seen.isUnreleased && seen.cancellation == nil {
@@ -119,7 +119,11 @@ func (a *attempt) execute(ctx context.Context) result {
 		stopRenewing()
 		a.stop(ctx, s, &seen)
 	}
-	return seen.result()
+	result := seen.result()
+	if seen.isIncomplete && result.exit != nil {
+		a.warn(ErrOutputIncomplete)
+	}
+	return result
 }
 
 // define returns the container of the plan, or else nil and the obstacle.
@@ -133,7 +137,7 @@ func (a *attempt) define(plan *plan) (*v1.Container, result) {
 			return nil, result{obstacle: exactImpossible, err: errors.New("the container stays in the pod and can restart, and no client would release its restarts")}
 		}
 		var err error
-		if container, err = plan.holder.Hold(container, a.settings()); err != nil {
+		if container, err = plan.holder.Hold(container, a.settings(plan)); err != nil {
 			return nil, result{obstacle: holderUnusable, err: err}
 		}
 	}

@@ -73,7 +73,7 @@ func (a *attempt) awaitExit(ctx context.Context, pod *v1.Pod, s *stream, seen *o
 			return
 		case seen.stopErr != nil && seen.holder != "":
 			// Only a released command can block the canceled stream, with its output.
-			if s.cancel(); s.endsWithin(time.Second) {
+			if s.cancel(nil); s.endsWithin(time.Second) {
 				s.record(seen)
 			}
 			return

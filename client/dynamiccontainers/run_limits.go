@@ -55,12 +55,16 @@ func (a *attempt) watchTimeLimit(ctx context.Context, s *stream) <-chan struct{}
 			case <-ctx.Done():
 				return
 			case <-timer:
-				if !s.isLimitConfirmed.Load() {
+				// Each holder with a relay enforces the limit, but an outage can delay its confirmation.
+				if !a.plan.isRelayed && !s.isLimitConfirmed.Load() {
 					close(due)
 					return
 				}
 			case <-ticks:
-				if s.writes.Load() == 0 || s.isOverLimit() {
+				if s.isDisconnected.Load() {
+					// The command can have exited in time, so its result gets the whole margin to arrive.
+					counted -= max(counted-grace-limit, 0)
+				} else if s.writes.Load() == 0 || s.isOverLimit() {
 					counted += backstopTick
 				}
 			}

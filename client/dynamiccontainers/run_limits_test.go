@@ -33,19 +33,22 @@ func TestWatchTimeLimit(t *testing.T) {
 		isConfirmed, isOverLimit bool
 		// blocked is how long the caller's writer blocks, from the command's start.
 		blocked, want time.Duration
+		// outage is how long a relay is disconnected, from 95 seconds after the start.
+		outage time.Duration
 	}{
-		"no limit":                {want: never},
-		"not confirmed":           {cmd: Command{TimeLimit: 1500 * time.Millisecond}, want: 1500 * time.Millisecond},
-		"not confirmed, blocked":  {cmd: Command{TimeLimit: time.Minute}, blocked: time.Hour, want: time.Minute},
-		"confirmed":               {cmd: Command{TimeLimit: time.Minute}, isConfirmed: true, want: 100 * time.Second},
-		"own grace period":        {cmd: Command{TimeLimit: time.Minute, GracePeriod: 5 * time.Second}, isConfirmed: true, want: 75 * time.Second},
-		"longer own grace period": {cmd: Command{TimeLimit: time.Minute, GracePeriod: time.Hour}, isConfirmed: true, want: 100 * time.Second},
-		"confirmed, blocked":      {cmd: Command{TimeLimit: time.Minute}, isConfirmed: true, blocked: time.Hour, want: time.Hour + 100*time.Second},
-		"over the limit, blocked": {cmd: Command{TimeLimit: time.Minute}, isConfirmed: true, isOverLimit: true, blocked: time.Hour, want: 100 * time.Second},
-		"longest limit":           {cmd: Command{TimeLimit: math.MaxInt64}, isConfirmed: true, want: never},
+		"no limit":                      {want: never},
+		"not confirmed":                 {cmd: Command{TimeLimit: 1500 * time.Millisecond}, want: 1500 * time.Millisecond},
+		"not confirmed, blocked":        {cmd: Command{TimeLimit: time.Minute}, blocked: time.Hour, want: time.Minute},
+		"confirmed":                     {cmd: Command{TimeLimit: time.Minute}, isConfirmed: true, want: 100 * time.Second},
+		"own grace period":              {cmd: Command{TimeLimit: time.Minute, GracePeriod: 5 * time.Second}, isConfirmed: true, want: 75 * time.Second},
+		"longer own grace period":       {cmd: Command{TimeLimit: time.Minute, GracePeriod: time.Hour}, isConfirmed: true, want: 100 * time.Second},
+		"confirmed, blocked":            {cmd: Command{TimeLimit: time.Minute}, isConfirmed: true, blocked: time.Hour, want: time.Hour + 100*time.Second},
+		"over the limit, blocked":       {cmd: Command{TimeLimit: time.Minute}, isConfirmed: true, isOverLimit: true, blocked: time.Hour, want: 100 * time.Second},
+		"relayed, confirmation is late": {cmd: Command{TimeLimit: time.Minute}, outage: time.Minute, want: 165 * time.Second},
+		"longest limit":                 {cmd: Command{TimeLimit: math.MaxInt64}, isConfirmed: true, want: never},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			a := &attempt{cmd: &tc.cmd, pod: &v1.Pod{Spec: v1.PodSpec{TerminationGracePeriodSeconds: new(int64(30))}}}
+			a := &attempt{cmd: &tc.cmd, plan: &plan{isRelayed: tc.outage > 0}, pod: &v1.Pod{Spec: v1.PodSpec{TerminationGracePeriodSeconds: new(int64(30))}}}
 			s := &stream{started: make(chan struct{}), overLimit: make(chan struct{})}
 			s.isLimitConfirmed.Store(tc.isConfirmed)
 			if tc.isOverLimit {
@@ -58,6 +61,11 @@ func TestWatchTimeLimit(t *testing.T) {
 			began := time.Now()
 			close(s.started)
 			defer time.AfterFunc(tc.blocked+time.Millisecond, func() { s.writes.Add(-1) }).Stop()
+			if tc.outage > 0 {
+				begins := 95*time.Second + time.Millisecond
+				time.AfterFunc(begins, func() { s.isDisconnected.Store(true) })
+				defer time.AfterFunc(begins+tc.outage, func() { s.isDisconnected.Store(false) }).Stop()
+			}
 			select {
 			case <-due:
 			case <-time.After(never):

@@ -31,6 +31,8 @@ type plan struct {
 	streams streamSource
 	// holder is empty unless the streams are exact.
 	holder stdio.Holder
+	// isRelayed is true if the streams outlast a lost connection.
+	isRelayed bool
 	// temporary is the value of temporaryVariable. If it is empty, the container is an ordinary one.
 	temporary string
 	ending    ending
@@ -68,6 +70,8 @@ const (
 	logsRequired obstacle = "logs required"
 	// holderUnusable means that the plan's holder is missing or does not work for this container.
 	holderUnusable obstacle = "holder unusable"
+	// relayUnavailable means that kubelet-hold works, but not as a relay.
+	relayUnavailable obstacle = "relay unavailable"
 	// exactImpossible means that no holder can provide exact streams.
 	exactImpossible obstacle = "exact impossible"
 )
@@ -110,6 +114,10 @@ func plansFor(cmd *Command, holders func() []stdio.Holder) ([]*plan, error) {
 	}
 	var exact []*plan
 	for _, holder := range holders() {
+		// Frames would ruin a log.
+		if holder == stdio.Program && modes[0] == temporaryAttached {
+			exact = append(exact, &plan{streams: exactStreams, holder: holder, isRelayed: true, temporary: temporaryAttached, ending: base.ending})
+		}
 		for _, mode := range modes {
 			exact = append(exact, &plan{streams: exactStreams, holder: holder, temporary: mode, ending: base.ending})
 		}
@@ -125,7 +133,7 @@ func plansFor(cmd *Command, holders func() []stdio.Holder) ([]*plan, error) {
 func (p *plan) link(later []*plan) {
 	p.next = map[obstacle]*plan{}
 	for _, next := range later {
-		for _, o := range []obstacle{logsRequired, holderUnusable, exactImpossible} {
+		for _, o := range []obstacle{logsRequired, relayUnavailable, holderUnusable, exactImpossible} {
 			if p.next[o] == nil && next.overcomes(o, p) {
 				p.next[o] = next
 			}
@@ -139,6 +147,8 @@ func (p *plan) overcomes(o obstacle, earlier *plan) bool {
 	switch o {
 	case logsRequired:
 		return p.holder == earlier.holder && p.temporary != earlier.temporary
+	case relayUnavailable:
+		return earlier.isRelayed && p.holder == earlier.holder && p.temporary == earlier.temporary
 	case holderUnusable:
 		return p.streams == logStreams || (p.holder != earlier.holder && p.temporary == earlier.temporary)
 	}

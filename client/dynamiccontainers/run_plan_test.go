@@ -42,16 +42,18 @@ func TestPlansFor(t *testing.T) {
 		"no streams, kept": {cmd: Command{Keep: true, Retain: true}, want: []string{"none,,,keep"}},
 		"logs":             {cmd: Command{Stdout: io.Discard, Streams: StreamsLogs, Retain: true}, want: []string{"logs,,logged,retain"}},
 		"default": {cmd: Command{Stdout: io.Discard}, want: []string{
-			"exact,/dev/kubelet-hold,attached,discard; logs required: 1; holder unusable: 2",
-			"exact,/dev/kubelet-hold,logged,discard; holder unusable: 3",
-			"exact,/bin/sh,attached,discard; logs required: 3",
+			"exact,/dev/kubelet-hold,attached,discard,relayed; logs required: 2; relay unavailable: 1; holder unusable: 3",
+			"exact,/dev/kubelet-hold,attached,discard; logs required: 2; holder unusable: 3",
+			"exact,/dev/kubelet-hold,logged,discard; holder unusable: 4",
+			"exact,/bin/sh,attached,discard; logs required: 4",
 			"exact,/bin/sh,logged,discard",
 		}},
 		"auto": {cmd: Command{Stdout: io.Discard, Streams: StreamsAuto}, want: []string{
-			"exact,/dev/kubelet-hold,attached,discard; logs required: 1; holder unusable: 2; exact impossible: 4",
-			"exact,/dev/kubelet-hold,logged,discard; holder unusable: 3; exact impossible: 4",
-			"exact,/bin/sh,attached,discard; logs required: 3; holder unusable: 4; exact impossible: 4",
-			"exact,/bin/sh,logged,discard; holder unusable: 4; exact impossible: 4",
+			"exact,/dev/kubelet-hold,attached,discard,relayed; logs required: 2; relay unavailable: 1; holder unusable: 3; exact impossible: 5",
+			"exact,/dev/kubelet-hold,attached,discard; logs required: 2; holder unusable: 3; exact impossible: 5",
+			"exact,/dev/kubelet-hold,logged,discard; holder unusable: 4; exact impossible: 5",
+			"exact,/bin/sh,attached,discard; logs required: 4; holder unusable: 5; exact impossible: 5",
+			"exact,/bin/sh,logged,discard; holder unusable: 5; exact impossible: 5",
 			"logs,,logged,discard",
 		}},
 		"retained": {cmd: Command{Stdout: io.Discard, Retain: true}, want: []string{
@@ -76,7 +78,10 @@ func TestPlansFor(t *testing.T) {
 			var got []string
 			for _, p := range plans {
 				text := fmt.Sprintf("%s,%s,%s,%s", p.streams, p.holder, p.temporary, p.ending)
-				for _, o := range []obstacle{logsRequired, holderUnusable, exactImpossible} {
+				if p.isRelayed {
+					text += ",relayed"
+				}
+				for _, o := range []obstacle{logsRequired, relayUnavailable, holderUnusable, exactImpossible} {
 					if next, ok := p.next[o]; ok {
 						text += fmt.Sprintf("; %s: %d", o, slices.Index(plans, next))
 					}

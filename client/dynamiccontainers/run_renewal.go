@@ -32,15 +32,21 @@ const (
 	// survives.
 	minDefaultLease = 2 * time.Minute
 	maxDefaultLease = time.Hour
+	// Two thirds of minRelayedLease exceed the time for which a relayed command tries to attach again.
+	minRelayedLease = 10 * time.Minute
 )
 
 // lease returns how long a renewal lasts. Each renewal writes the whole pod to etcd, so the default
 // grows with the command's age.
-func (cmd *Command) lease(age time.Duration) time.Duration {
-	if cmd.Expiry != 0 {
-		return cmd.Expiry
+func (a *attempt) lease(age time.Duration) time.Duration {
+	if a.cmd.Expiry != 0 {
+		return a.cmd.Expiry
 	}
-	return min(max(3*age, minDefaultLease), maxDefaultLease)
+	minimum := minDefaultLease
+	if a.plan.isRelayed {
+		minimum = minRelayedLease
+	}
+	return min(max(3*age, minimum), maxDefaultLease)
 }
 
 // renewExpiry keeps the container from expiring until the context is done or stop is called.
@@ -52,9 +58,9 @@ func (a *attempt) renewExpiry(ctx context.Context, pod *v1.Pod) (stop func()) {
 	start := time.Now()
 	var renewing sync.WaitGroup
 	renewing.Go(func() {
-		delay := a.cmd.lease(0) / 3
+		delay := a.lease(0) / 3
 		_ = wait.DelayFunc(func() time.Duration { return delay }).Until(ctx, false, true, func(ctx context.Context) (bool, error) {
-			lease := a.cmd.lease(time.Since(start))
+			lease := a.lease(time.Since(start))
 			// Do not cancel the request, because it could overtake the removal, which deletes the expiry.
 			// Its timeout leaves time for another attempt.
 			requestCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), minDefaultLease/4)

@@ -53,6 +53,8 @@ type observation struct {
 	markerCode *int
 	// isCut is true if the holder has killed processes that could still write output.
 	isCut bool
+	// isIncomplete is true if the container has exited before the end of its output had arrived.
+	isIncomplete bool
 	// isSignaled is true if the holder has forwarded a stop signal to the command or its filters.
 	isSignaled bool
 	// status is the exit that the pod has reported.
@@ -108,6 +110,9 @@ func (o observation) result() result {
 	if exit.Code != 0 {
 		return result{exit: exit, err: &ExitError{Container: name, ExitStatus: *exit}}
 	}
+	if o.isIncomplete {
+		return result{err: &StreamError{Err: ErrOutputIncomplete}}
+	}
 	return result{exit: exit}
 }
 
@@ -140,6 +145,8 @@ func (o observation) unreleasedResult() result {
 	switch {
 	case o.hasPodCompleted:
 		return o.notStarted("the pod completed before the command started")
+	case o.stopErr == nil && errors.Is(o.streamErr, stdio.ErrNoRelay):
+		return result{obstacle: relayUnavailable, err: o.streamErr}
 	case hasNodeGivenUp && o.attachTime < slowAttach:
 		return o.notStarted("the container was stopped before this client had attached, so the command has not started; run it again")
 	case hasNodeGivenUp, o.stopErr == nil && o.status == nil:

@@ -50,6 +50,9 @@ func TestResult(t *testing.T) {
 		"failure in the marker":  {observation{markerCode: new(2)}, "2 ExitError", "exit code 2: Error"},
 		"failure in the status":  {observation{status: failed}, "3 ExitError", "OOMKilled"},
 		"lost stream":            {observation{status: &ExitStatus{}, streamErr: lost}, "none StreamError", "lost"},
+		"incomplete success":     {observation{status: &ExitStatus{}, isIncomplete: true}, "none StreamError", "output may be missing"},
+		"incomplete, marker":     {observation{markerCode: new(0), isIncomplete: true}, "none StreamError", "output may be missing"},
+		"incomplete failure":     {observation{status: failed, isIncomplete: true}, "3 ExitError", "OOMKilled"},
 		"eviction":               {observation{markerCode: new(0), stopErr: evicted, streamErr: lost}, "none Failure", "evicted"},
 		"canceled, and kept":     {observation{cancellation: context.Canceled}, "none errorString", "canceled"},
 		"canceled, and stopped":  {observation{cancellation: context.Canceled, isStopped: true, hasTerminated: true, status: failed}, "3 wrapError", "was stopped: context canceled"},
@@ -84,6 +87,7 @@ func TestResult(t *testing.T) {
 		"script does not start":    {observation{holder: stdio.Shell, startErr: notMounted}, "none StartError", "mount"},
 		"program, failed pull":     {observation{holder: stdio.Program, startErr: notPulled}, "none StartError", "no such image"},
 		"program, removed":         {observation{holder: stdio.Program, startErr: &Failure{Explanation: "no longer in the pod spec"}}, "none StartError", "no longer"},
+		"program has no relay":     {observation{holder: stdio.Program, isUnreleased: true, streamErr: stdio.ErrNoRelay}, "none relay unavailable", "relay"},
 		"program exits":            {observation{holder: stdio.Program, isUnreleased: true, streamErr: lost, status: &ExitStatus{Code: 2}}, "none holder unusable", "GODEBUG"},
 		"script exits":             {observation{holder: stdio.Shell, isUnreleased: true, streamErr: lost, status: &ExitStatus{Code: 127}}, "none holder unusable", "mkfifo"},
 	} {

@@ -40,6 +40,10 @@ type stream struct {
 	// holder begins to do so.
 	isLimitConfirmed atomic.Bool
 	overLimit        chan struct{}
+	// isDisconnected is true while a relay tries to attach again. finished is closed when a relay only
+	// has to deliver the rest of stdout.
+	isDisconnected atomic.Bool
+	finished       chan struct{}
 	// writes counts the writes to the caller's writers that are in progress.
 	writes atomic.Int32
 	// done is closed after report and err are set.
@@ -48,22 +52,28 @@ type stream struct {
 	err    error
 
 	// noteExit tells the stream that the pod status has reported the exit.
-	noteExit, cancel func()
+	noteExit func()
+	cancel   context.CancelCauseFunc
 }
 
 // startStream connects the container to the command's streams. The stream outlasts the context,
 // because a canceled command can write output while it terminates.
 func (a *attempt) startStream(ctx context.Context, pod *v1.Pod) *stream {
 	stdout, stderr := a.meteredOutputs(ctx)
-	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	canceled := ctx.Done()
+	ctx, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
 	exited := make(chan struct{})
 	s := &stream{
-		started: make(chan struct{}), overLimit: make(chan struct{}), done: make(chan struct{}),
+		started: make(chan struct{}), overLimit: make(chan struct{}), finished: make(chan struct{}), done: make(chan struct{}),
 		noteExit: sync.OnceFunc(func() { close(exited) }), cancel: cancel,
 	}
 	options := remotecommand.StreamOptions{Stdin: a.cmd.Stdin, Stdout: trackedWriter{stdout, &s.writes}, Stderr: trackedWriter{stderr, &s.writes}}
-	settings := a.settings()
+	settings := a.settings(a.plan)
 	settings.OnEvent = a.eventHandler(s)
+	if a.plan.isRelayed {
+		settings.OnConnection, settings.CheckReconnect, settings.StopReconnecting = a.connectionHandler(s), a.reconnectCheck(pod), canceled
+		go s.enforceWaitDelay(a.cmd.WaitDelay, canceled)
+	}
 	if a.plan.holder == "" {
 		close(s.started)
 	}
@@ -89,17 +99,18 @@ func (a *attempt) eventHandler(s *stream) func(stdio.Event) {
 		stdio.LimitConfirmed:  func() { s.isLimitConfirmed.Store(true) },
 		stdio.LimitExceeded:   sync.OnceFunc(func() { close(s.overLimit) }),
 		stdio.WaitsForFilters: func() { a.warn(ErrOutputPending) },
+		stdio.Finished:        sync.OnceFunc(func() { close(s.finished) }),
 	}
 	return func(event stdio.Event) { handlers[event]() }
 }
 
 // settings returns the settings of the plan's holder.
-func (a *attempt) settings() stdio.Settings {
+func (a *attempt) settings(plan *plan) stdio.Settings {
 	return stdio.Settings{
+		Relay: plan.isRelayed,
 		Stdin: a.cmd.Stdin != nil,
-		// If the container stays, the caller may expect its status to show the exit, and its logs to
-		// have only the command's output.
-		ReportExit:  a.cmd.Terminal == nil && a.plan.ending == discardContainer,
+		// If the container stays, the caller may expect its status to show the exit.
+		ReportExit:  a.cmd.Terminal == nil && plan.ending == discardContainer,
 		GracePeriod: seconds(a.pod.Spec.TerminationGracePeriodSeconds),
 		KillAfter:   a.cmd.GracePeriod,
 		TimeLimit:   a.cmd.TimeLimit,
@@ -126,14 +137,18 @@ func (s *stream) drain(waitDelay time.Duration, seen *observation) {
 	if s.endsWithin(waitDelay) {
 		s.record(seen)
 	} else {
-		seen.streamErr = fmt.Errorf("the remaining output was not copied within %v", waitDelay)
+		seen.streamErr = waitDelayError(waitDelay)
 	}
+}
+
+func waitDelayError(waitDelay time.Duration) error {
+	return fmt.Errorf("the remaining output was not copied within %v", waitDelay)
 }
 
 // record adds the outcome of the stream, which has ended, to the observation.
 func (s *stream) record(seen *observation) {
 	seen.markerCode, seen.isCut, seen.streamErr = s.report.ExitCode, s.report.IsCut, s.err
-	seen.isSignaled = s.report.IsStopped
+	seen.isSignaled, seen.isIncomplete = s.report.IsStopped, s.report.IsIncomplete
 	seen.isUnreleased = seen.holder != "" && !s.report.IsReleased
 }
 

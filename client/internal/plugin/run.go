@@ -55,10 +55,13 @@ var (
 		requires permission to create and get pods/attach. On a node without kubelet-hold, as in Kubernetes 1.38, it also requires
 		a command, and /bin/sh and basic utilities in the image. If the streams cannot be exact, the command does not start.
 
+		If kubelet-hold runs the command and the node does not log it, the command outlasts a lost connection, such as from a
+		restart of the API server. This command then attaches again for up to five minutes, and no input or output is lost.
+
 		The exit code is the container's exit code, 124 after --time-limit, 125 if the container could not be run or was stopped
 		from outside, 126 if the command cannot be executed, and 127 if it was not found. If you interrupt this command, it removes the container,
 		waits until the container has terminated, and exits with code 130. If this command is killed, the kubelet stops a
-		container whose output it does not log after 30 seconds. A later run or "kubectl dynamic prune" removes any expired
+		container whose output it does not log after 30 seconds. The input of a command that outlasts a lost connection does not end before that. A later run or "kubectl dynamic prune" removes any expired
 		container.`))
 
 	runExample = templates.Examples(i18n.T(`
@@ -314,8 +317,29 @@ func (o *RunOptions) trace(ctx context.Context, progress *progress) dynamicconta
 	if !o.Quiet {
 		trace.Pruned = func(names []string) { o.warn("removed expired containers: %s", strings.Join(names, ", ")) }
 		trace.Waiting = progress.report
+		trace.Disconnected, trace.Reconnected = o.reportDisconnection, o.reportReconnection
 	}
 	return trace
+}
+
+func (o *RunOptions) reportDisconnection(name string, _ error) {
+	advice := ""
+	if o.TTY {
+		advice = "; press Ctrl-C to give up"
+	}
+	o.notify("lost the connection to container %s, reconnecting%s", name, advice)
+}
+
+func (o *RunOptions) reportReconnection(name string) {
+	o.notify("restored the connection to container %s", name)
+}
+
+// notify prints a line while the command runs. A raw terminal needs carriage returns.
+func (o *RunOptions) notify(format string, args ...any) {
+	if format = "warning: " + format; o.TTY {
+		format = "\r" + format + "\r"
+	}
+	fmt.Fprintf(o.ErrOut, format+"\n", args...) //nolint:errcheck
 }
 
 // withExitCode gives an error of the library the exit code that a shell would report.
@@ -331,6 +355,10 @@ func (o *RunOptions) withExitCode(err error) error {
 	}
 	if errors.Is(err, dynamiccontainers.ErrTimeLimit) {
 		return uexec.CodeExitError{Err: err, Code: timeLimitExitCode}
+	}
+	// Ctrl-C in a raw terminal sends no signal.
+	if o.TTY && errors.Is(err, context.Canceled) {
+		return uexec.CodeExitError{Err: err, Code: interruptedExitCode}
 	}
 	if errors.Is(err, dynamiccontainers.ErrNotExact) {
 		return fmt.Errorf("%w; the command has not started; with --streams=logs, run reads %s", err, stdio.LogsCaveat)

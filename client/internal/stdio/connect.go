@@ -39,32 +39,30 @@ const maxUnexplainedRejections = 3
 
 // Stream starts the command of a held container, and copies its streams until the command has
 // exited. attachURL is a URL of pods/attach. The caller closes exited after the container has
-// exited. Stream returns nil only if the output is complete.
+// exited. If Stream returns nil, the output is complete unless the report says otherwise.
+//
+// A relay keeps using the context after Stream has returned, until the container has exited.
 //
 // Until the command is released, Stream retries each failure that is not a rejection. It prefers
 // SPDY, over which the runtime confirms the end of the streams even if the holder was killed.
 func Stream(ctx context.Context, config *rest.Config, attachURL *url.URL, options remotecommand.StreamOptions, settings Settings, exited <-chan struct{}) (Report, error) {
-	s := session{options: options, settings: settings, exited: exited}
+	s := newSession(options, settings, exited)
+	overSPDY := func() (remotecommand.Executor, error) { return newSPDYExecutor(config, attachURL) }
+	overWebSocket := func() (remotecommand.Executor, error) {
+		return remotecommand.NewWebSocketExecutor(config, http.MethodGet, attachURL.String())
+	}
 	deadline := time.Now().Add(transport.RetryTimeout)
 	for attempt := 1; ; attempt++ {
-		overSPDY, err := newSPDYExecutor(config, attachURL)
-		if err != nil {
-			return Report{}, err
-		}
-		report, spdyErr := s.stream(ctx, overSPDY, confirmedByRuntime)
-		if report.IsReleased {
+		report, isFinal, spdyErr := s.try(ctx, overSPDY, confirmedByRuntime)
+		if isFinal {
 			return report, spdyErr
 		}
-		overWebSocket, err := remotecommand.NewWebSocketExecutor(config, http.MethodGet, attachURL.String())
-		if err != nil {
-			return Report{}, err
-		}
-		report, webSocketErr := s.stream(ctx, overWebSocket, confirmedByMarkers)
-		if report.IsReleased {
+		report, isFinal, webSocketErr := s.try(ctx, overWebSocket, confirmedByMarkers)
+		if isFinal {
 			return report, webSocketErr
 		}
 
-		err = fmt.Errorf("over SPDY: %w; over WebSockets: %w", spdyErr, webSocketErr)
+		err := fmt.Errorf("over SPDY: %w; over WebSockets: %w", spdyErr, webSocketErr)
 		isRejected := isRejection(spdyErr) && isWebSocketRejection(webSocketErr, attempt)
 		if isRejected || time.Now().After(deadline) {
 			return Report{}, err
@@ -77,6 +75,24 @@ func Stream(ctx context.Context, config *rest.Config, attachURL *url.URL, option
 		case <-time.After(time.Second):
 		}
 	}
+}
+
+// dialer returns the executor for one connection.
+type dialer func() (remotecommand.Executor, error)
+
+// try tries to release the command over one protocol. Unless the result is final, it has not used
+// the streams of the options.
+func (s session) try(ctx context.Context, dial dialer, confirmation confirmation) (report Report, isFinal bool, err error) {
+	executor, err := dial()
+	if err != nil {
+		return Report{}, true, err
+	}
+	if s.settings.Relay {
+		report, err = s.relay(ctx, executor, dial)
+	} else {
+		report, err = s.stream(ctx, executor, confirmation)
+	}
+	return report, report.IsReleased || errors.Is(err, ErrNoRelay) || errors.Is(err, errOtherContainer), err
 }
 
 // isRejection returns true if repeating the request would not help. A kubelet that has just started

@@ -28,11 +28,13 @@ limitations under the License.
 //
 // If a frame arrived after the container has exited, the runtime would reset the connection, and
 // the proxies would discard the output that they have not forwarded yet. Steps 4 and 5 prevent
-// that. If the command has no input, the holder instead waits for the end of stdin before it starts
-// the command. A terminal needs neither.
+// that. A terminal does not need them.
 //
-// Over WebSockets, only end markers show that the output is complete, so the release line then
-// requests one on each output stream. The package comment of cmd/kubelet-hold has the details.
+// A runtime can end a connection cleanly although it has dropped output, so the release line
+// requests an end marker on each output stream.
+//
+// With Settings.Relay, steps 2 to 4 use the reliable streams of package link, which outlast a
+// connection. The package comment of cmd/kubelet-hold has the details.
 package stdio
 
 import (
@@ -79,7 +81,7 @@ var comments = regexp.MustCompile(`(?m)^ *(#.*\n|\n)?`)
 func (h Holder) Hold(container *v1.Container, settings Settings) (*v1.Container, error) {
 	held := container.DeepCopy()
 	held.Stdin = true
-	held.StdinOnce = true
+	held.StdinOnce = !settings.Relay
 	if h == Program {
 		held.Command = slices.Insert(held.Command, 0, string(Program))
 		return held, nil

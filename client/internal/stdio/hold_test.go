@@ -47,7 +47,7 @@ func heldCommand(t *testing.T, holder holderCommand, gracePeriod time.Duration, 
 }
 
 func releaseLine(settings Settings) string {
-	return settings.releaseLine(strings.Repeat("m", markerLength), confirmedByRuntime) + "\n"
+	return settings.releaseLine(strings.Repeat("m", markerLength)) + "\n"
 }
 
 // startReleased returns after the command has printed its first line. Like a runtime, wait kills

@@ -54,7 +54,7 @@ func TestMain(m *testing.M) {
 	}
 	build := exec.Command("go", "build", "-C", dir, "-o", program)
 	build.Env, build.Stderr = append(os.Environ(), "GOWORK=off"), os.Stderr
-	module := fmt.Appendf(nil, "module kubelet-hold\ngo 1.26.0\nrequire golang.org/x/sys v0.0.0\nreplace golang.org/x/sys => %q\n", bytes.TrimSpace(sysDir))
+	module := fmt.Appendf(nil, "module k8s.io/kubernetes/cmd/kubelet-hold\ngo 1.26.0\nrequire golang.org/x/sys v0.0.0\nreplace golang.org/x/sys => %q\n", bytes.TrimSpace(sysDir))
 	if err := errors.Join(os.CopyFS(dir, os.DirFS(programSource)), os.WriteFile(filepath.Join(dir, "go.mod"), module, 0o600), build.Run()); err != nil {
 		log.Panic(err)
 	}

@@ -117,7 +117,11 @@ type markerFilter struct {
 }
 
 func (f *markerFilter) Write(data []byte) (int, error) {
-	output := append(f.pending, data...)
+	output := data
+	// Most writes have no marker, and need no copy.
+	if len(f.pending) > 0 || bytes.Contains(data, f.marker) {
+		output = append(f.pending, data...)
+	}
 	for {
 		before, after, ok := bytes.Cut(output, f.marker)
 		if !ok || len(after) < valueLength {
@@ -128,7 +132,7 @@ func (f *markerFilter) Write(data []byte) (int, error) {
 	}
 	f.pending = nil
 	if i := bytes.LastIndexByte(output, f.marker[0]); i >= 0 && f.isIncomplete(output[i:]) {
-		output, f.pending = output[:i], output[i:]
+		output, f.pending = output[:i], bytes.Clone(output[i:])
 	}
 	if err := f.write(output); err != nil {
 		return 0, err

@@ -17,6 +17,7 @@ limitations under the License.
 package stdio
 
 import (
+	"context"
 	"fmt"
 	"math"
 	"time"
@@ -37,6 +38,16 @@ type Settings struct {
 	// TimeLimit, if it is not zero, tells the holder to stop the command after that time. The holder
 	// does so only if LimitConfirmed follows.
 	TimeLimit time.Duration
+	// Relay makes the streams outlast a lost connection. It needs Program.
+	Relay bool
+	// CheckReconnect is called before each further connection of a relay. An error ends the streams.
+	// The context limits that call. CheckReconnect can be nil.
+	CheckReconnect func(context.Context) error
+	// StopReconnecting, if it is closed, leaves a relay only its current connection.
+	StopReconnecting <-chan struct{}
+	// OnConnection is called with the cause after a relay has lost its connection, and with nil after
+	// it has restored the connection. It can be nil.
+	OnConnection func(lost error)
 	// OnEvent can be nil. It can be called from any goroutine, and several times for one event.
 	OnEvent func(Event)
 }
@@ -54,6 +65,8 @@ const (
 	LimitExceeded
 	// WaitsForFilters means that the command has exited, and a filter has run for ten more seconds.
 	WaitsForFilters
+	// Finished means that a relay only has to deliver the rest of stdout.
+	Finished
 )
 
 // maxTimeLimit is the longest limit that Program accepts, in milliseconds. That is over 30 years.
@@ -65,10 +78,16 @@ func (s Settings) notify(event Event) {
 	}
 }
 
+func (s Settings) notifyConnection(lost error) {
+	if s.OnConnection != nil {
+		s.OnConnection(lost)
+	}
+}
+
 // releaseLine returns the line that starts the command, without the newline.
-func (s Settings) releaseLine(marker string, confirmation confirmation) string {
+func (s Settings) releaseLine(marker string) string {
 	line := fmt.Sprintf("marker=%s stdin=%t confirm=%t exit=%t report=true grace=%d",
-		marker, s.Stdin, confirmation == confirmedByMarkers, s.ReportExit, min(int64(s.GracePeriod.Seconds()), math.MaxInt32))
+		marker, s.Stdin, !s.Relay, s.ReportExit, min(int64(s.GracePeriod.Seconds()), math.MaxInt32))
 	if s.KillAfter > 0 {
 		line += fmt.Sprintf(" kill=%d", min(max(s.KillAfter.Milliseconds(), 1), math.MaxInt32))
 	}

@@ -48,12 +48,9 @@ func TestReleaseLine(t *testing.T) {
 			continue
 		}
 		compared++
-		v, confirmation := vector.Settings, confirmedByRuntime
-		if v.Confirm {
-			confirmation = confirmedByMarkers
-		}
-		settings := Settings{Stdin: v.Stdin, ReportExit: v.Exit, GracePeriod: v.Grace * time.Second, KillAfter: v.Kill * time.Millisecond, TimeLimit: v.Limit * time.Millisecond}
-		if got := settings.releaseLine(v.Marker, confirmation); got != vector.Line {
+		v := vector.Settings
+		settings := Settings{Relay: !v.Confirm, Stdin: v.Stdin, ReportExit: v.Exit, GracePeriod: v.Grace * time.Second, KillAfter: v.Kill * time.Millisecond, TimeLimit: v.Limit * time.Millisecond}
+		if got := settings.releaseLine(v.Marker); got != vector.Line {
 			t.Errorf("got %q, want %q", got, vector.Line)
 		}
 	}

@@ -28,15 +28,18 @@ import (
 	"k8s.io/apimachinery/pkg/util/rand"
 	"k8s.io/client-go/tools/remotecommand"
 	"k8s.io/klog/v2"
+
+	"dynamic-containers/client/internal/transport"
 )
 
 var (
 	errStreamClosed = errors.New("the connection to the container was lost")
 	errHolderExited = errors.New("the container has exited")
+	errNoResponse   = fmt.Errorf("the container did not respond in %v", ReleaseTimeout)
 	errNoEndMarker  = errors.New("the output may be incomplete: the connection was lost, or the container was killed")
 )
 
-// confirmation is what shows that the output is complete.
+// confirmation is what shows that a connection without end markers has ended with its container.
 type confirmation int
 
 const (
@@ -58,6 +61,9 @@ type Report struct {
 	// IsStopped is true if the holder has received SIGTERM, SIGINT or SIGQUIT before the command and
 	// its filters had exited. The exit code then does not show that the command has done its work.
 	IsStopped bool
+	// IsIncomplete is true if the container has exited before the end of its output had arrived, for
+	// example because the holder was killed.
+	IsIncomplete bool
 }
 
 // session has what all connections to one held container share.
@@ -65,6 +71,17 @@ type session struct {
 	options  remotecommand.StreamOptions
 	settings Settings
 	exited   <-chan struct{}
+	// sizes is nil unless a relay has a terminal with a size.
+	sizes *windowSizes
+}
+
+func newSession(options remotecommand.StreamOptions, settings Settings, exited <-chan struct{}) session {
+	s := session{options: options, settings: settings, exited: exited}
+	if settings.Relay && options.TerminalSizeQueue != nil {
+		s.sizes = &windowSizes{}
+		go s.sizes.follow(options.TerminalSizeQueue)
+	}
+	return s
 }
 
 // stream makes one connection. If it has not released the command, it has not used the streams of
@@ -82,17 +99,12 @@ func (s session) stream(ctx context.Context, executor remotecommand.Executor, co
 	if !options.Tty {
 		markers.onEnd = func() { _ = feed.Close() }
 	}
-	var stdout io.Writer = checkedWriter{options.Stdout, cancel}
-	if confirmation == confirmedByMarkers || options.Tty {
-		stdout = markers.filter(stdout)
-	}
-	outputs := []*heldOutput{newHeldOutput(stdout, s.settings.notify)}
+	outputs := s.outputs(markers, cancel)
 	options.Stdout = outputs[0]
 	if !options.Tty {
-		outputs = append(outputs, newHeldOutput(markers.filter(checkedWriter{options.Stderr, cancel}), s.settings.notify))
 		options.Stderr = outputs[1]
 	}
-	line := s.settings.releaseLine(markers.text, confirmation)
+	line := s.settings.releaseLine(markers.text)
 	handshake := newHandshake(outputs)
 	options.Stdin = io.MultiReader(handshake, strings.NewReader(line+"\n"), unread)
 
@@ -126,12 +138,41 @@ func (s session) stream(ctx context.Context, executor remotecommand.Executor, co
 	report, isComplete := markers.collected()
 	report.IsReleased = true
 	switch {
-	case ctx.Err() != nil || confirmation != confirmedByMarkers || isComplete:
+	case ctx.Err() != nil || isComplete:
+		return report, err
+	case err != nil && confirmation == confirmedByRuntime:
 		return report, err
 	case err != nil:
 		return report, fmt.Errorf("%w: %w", errNoEndMarker, err)
+	case confirmation == confirmedByRuntime && s.exitsSoon(ctx):
+		report.IsIncomplete = true
+		return report, nil
 	}
 	return report, errNoEndMarker
+}
+
+// outputs returns the writers for stdout and, without a terminal, for stderr. They pass on only the
+// command's output.
+func (s session) outputs(markers *markers, cancel context.CancelCauseFunc) (outputs []*heldOutput) {
+	writers := []io.Writer{s.options.Stdout}
+	if !s.options.Tty {
+		writers = append(writers, s.options.Stderr)
+	}
+	for _, writer := range writers {
+		outputs = append(outputs, newHeldOutput(markers.filter(checkedWriter{writer, cancel}), s.settings.notify))
+	}
+	return outputs
+}
+
+// exitsSoon tells a killed holder from a runtime that has only closed the connection.
+func (s session) exitsSoon(ctx context.Context) bool {
+	select {
+	case <-s.exited:
+		return true
+	case <-ctx.Done():
+	case <-time.After(transport.RetryTimeout):
+	}
+	return false
 }
 
 // feedInput copies the input of a released command.
@@ -153,7 +194,7 @@ func (s session) limitHandshake(ctx context.Context, handshake *handshake, cance
 		return
 	case <-s.exited:
 	case <-time.After(ReleaseTimeout):
-		cause = fmt.Errorf("the container did not respond in %v", ReleaseTimeout)
+		cause = errNoResponse
 	}
 	if handshake.cancel() {
 		cancel(cause)

@@ -18,7 +18,6 @@ package stdio
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -26,7 +25,6 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -197,29 +195,6 @@ func TestStreamReturnsWhileInputIsBlocked(t *testing.T) {
 	})
 }
 
-// lateEOF is an empty input that creates a file just before it ends.
-type lateEOF struct {
-	path string
-}
-
-func (r lateEOF) Read([]byte) (int, error) {
-	time.Sleep(300 * time.Millisecond)
-	return 0, cmp.Or(os.WriteFile(r.path, nil, 0o600), io.EOF)
-}
-
-// If the end of stdin arrives after the command has exited, the runtime resets the connection.
-func TestCommandWithoutInputStartsAfterEndOfStdin(t *testing.T) {
-	forEachHolder(t, func(t *testing.T, holder holderCommand) {
-		path := filepath.Join(t.TempDir(), "eof")
-		var out, errOut bytes.Buffer
-		executor := holder.executor(t, &v1.Container{Command: []string{"ls", path}}, defaultSettings)
-		_, err := stream(t.Context(), executor, defaultSettings, remotecommand.StreamOptions{Stdin: lateEOF{path}, Stdout: &out, Stderr: &errOut})
-		if err != nil || out.String() != path+"\n" {
-			t.Errorf("got %q, %q and error %v, want the command to find %s", &out, &errOut, err, path)
-		}
-	})
-}
-
 // The filter has all of its input, but is still working when the command exits.
 func TestOutputOfAFilterIsComplete(t *testing.T) {
 	const script = `exec > >(while kill -0 $$$$ 2>/dev/null; do sleep 0.01; done; exec cat); seq 100`
@@ -282,7 +257,8 @@ func sortedEnvironment(env []string) string {
 	return strings.Join(slices.Sorted(slices.Values(append(env, "PATH=/usr/bin:/bin"))), "\x00") + "\x00"
 }
 
-// cuttingExecutor reports a success, as a WebSocket proxy does, but drops the end of one output.
+// cuttingExecutor reports a success, as a WebSocket proxy and conmon do, but
+// drops the end of one output.
 type cuttingExecutor struct {
 	localExecutor
 	cutsStderr bool
@@ -314,13 +290,18 @@ func (e cuttingExecutor) StreamWithContext(ctx context.Context, options remoteco
 	return nil
 }
 
-func TestWebSocketStreamNeedsEachEndMarker(t *testing.T) {
+func TestStreamNeedsEachEndMarker(t *testing.T) {
 	forEachHolder(t, func(t *testing.T, holder holderCommand) {
 		for _, cutsStderr := range []bool{false, true} {
 			executor := cuttingExecutor{holder.executor(t, &v1.Container{Command: []string{"echo"}}, defaultSettings), cutsStderr}
 			options := remotecommand.StreamOptions{Stdout: io.Discard, Stderr: io.Discard}
 			if _, err := (session{options: options}).stream(t.Context(), executor, confirmedByMarkers); !errors.Is(err, errNoEndMarker) {
 				t.Errorf("cutsStderr=%t: got error %v, want %v", cutsStderr, err, errNoEndMarker)
+			}
+			exited := make(chan struct{})
+			s := session{options: options, exited: exited, settings: Settings{OnEvent: func(Event) { close(exited) }}}
+			if report, err := s.stream(t.Context(), executor, confirmedByRuntime); err != nil || !report.IsIncomplete {
+				t.Errorf("cutsStderr=%t: got %+v and error %v, want incomplete output", cutsStderr, report, err)
 			}
 		}
 	})
