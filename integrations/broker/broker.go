@@ -196,7 +196,7 @@ func (b *broker) run(ctx context.Context, cmd dynamiccontainers.Command) (api.Re
 	var isLeftInPod atomic.Bool
 	var outputWarning atomic.Pointer[string]
 	cmd.Trace.Warning = func(err error) {
-		if errors.Is(err, dynamiccontainers.ErrOutputCut) {
+		if errors.Is(err, dynamiccontainers.ErrOutputCut) || errors.Is(err, dynamiccontainers.ErrOutputIncomplete) {
 			outputWarning.Store(new(err.Error()))
 			return
 		}
@@ -210,6 +210,10 @@ func (b *broker) run(ctx context.Context, cmd dynamiccontainers.Command) (api.Re
 			isLeftInPod.Store(true)
 		}
 	}
+	cmd.Trace.Disconnected = func(name string, cause error) {
+		klog.ErrorS(cause, "Lost the connection to container, reconnecting", "container", name)
+	}
+	cmd.Trace.Reconnected = func(name string) { klog.InfoS("Restored the connection to container", "container", name) }
 	exit, err := b.clientFor(cmd.Stderr).Run(ctx, pod, cmd)
 	if isLeftInPod.Load() {
 		b.finishRemoval(context.WithoutCancel(ctx), pod, cmd.Container.Name)

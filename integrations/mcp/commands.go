@@ -154,6 +154,8 @@ func (s *server) runCommand(ctx context.Context, in runInput) (result, error) {
 		switch {
 		case errors.Is(err, dynamiccontainers.ErrOutputCut):
 			note.Store(new(err.Error() + backgroundAdvice))
+		case errors.Is(err, dynamiccontainers.ErrOutputIncomplete):
+			note.Store(new(err.Error()))
 		case errors.Is(err, dynamiccontainers.ErrOutputPending):
 			hasExited.Store(true)
 		}
@@ -194,6 +196,8 @@ func (s *server) runIn(ctx context.Context, in containerInput, cmd dynamiccontai
 	cmd.StartTimeout, cmd.StartTimeoutExcludesPull = startTimeout, true
 	cmd.WaitDelay = waitDelay
 	cmd.TimeLimit = timeout
+	cmd.Trace.Disconnected = func(string, error) { sendProgress(ctx, "lost the connection to the command, reconnecting") }
+	cmd.Trace.Reconnected = func(string) { sendProgress(ctx, "restored the connection to the command") }
 	exit, err := s.client.Run(ctx, pod, cmd)
 	if _, ok := errors.AsType[*dynamiccontainers.ExitError](err); ok {
 		return exit, nil

@@ -26,28 +26,48 @@ import (
 
 const progressPeriod = 5 * time.Second
 
+// progressKey is the context key of the function that sends a call's progress.
+type progressKey struct{}
+
 // reportProgress periodically sends the elapsed seconds, if the request has a progress token. A
-// client can then extend its own timeout. No notification follows the return of stop.
-func reportProgress(ctx context.Context, request *mcp.CallToolRequest) (stop func()) {
+// client can then extend its own timeout. The returned context is for sendProgress. No notification
+// follows the return of stop.
+func reportProgress(ctx context.Context, request *mcp.CallToolRequest) (_ context.Context, stop func()) {
 	token := request.Params.GetProgressToken()
 	if token == nil {
-		return func() {}
+		return ctx, func() {}
 	}
-	done := make(chan struct{})
+	began := time.Now()
+	messages, done := make(chan string), make(chan struct{})
 	var reporting sync.WaitGroup
 	reporting.Go(func() {
-		for elapsed := progressPeriod; ; elapsed += progressPeriod {
+		for {
+			var message string
 			select {
 			case <-done:
 				return
+			case message = <-messages:
 			case <-time.After(progressPeriod):
 			}
 			// A lost connection also cancels the call.
-			_ = request.Session.NotifyProgress(ctx, &mcp.ProgressNotificationParams{ProgressToken: token, Progress: elapsed.Seconds()})
+			_ = request.Session.NotifyProgress(ctx, &mcp.ProgressNotificationParams{ProgressToken: token, Progress: time.Since(began).Seconds(), Message: message})
 		}
 	})
-	return func() {
+	send := func(message string) {
+		select {
+		case messages <- message:
+		case <-done:
+		}
+	}
+	return context.WithValue(ctx, progressKey{}, send), func() {
 		close(done)
 		reporting.Wait()
+	}
+}
+
+// sendProgress sends a notification with the message, if the call has a progress token.
+func sendProgress(ctx context.Context, message string) {
+	if send, ok := ctx.Value(progressKey{}).(func(string)); ok {
+		send(message)
 	}
 }

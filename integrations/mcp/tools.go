@@ -82,7 +82,8 @@ func addTool[In, Out any](shutdown context.Context, m *mcp.Server, handle func(c
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
 		defer context.AfterFunc(shutdown, cancel)()
-		defer reportProgress(ctx, request)()
+		ctx, stopReporting := reportProgress(ctx, request)
+		defer stopReporting()
 		out, err := handle(ctx, in)
 		return nil, out, err
 	})

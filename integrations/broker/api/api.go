@@ -37,8 +37,8 @@ type Request struct {
 	CPU    string `json:"cpu,omitempty"`
 	Memory string `json:"memory,omitempty"`
 	// Attach makes the broker first send one byte with pipes to the container's stdin, stdout and
-	// stderr. A restart of the kubelet or of the API server then fails the request, and on a node
-	// without kubelet-hold, the image needs a shell. The Result follows the output, so read or close
+	// stderr. On a node without kubelet-hold, the image then needs a shell, and a restart of the
+	// kubelet or of the API server fails the request. The Result follows the output, so read or close
 	// the pipes.
 	Attach bool `json:"attach,omitempty"`
 }
