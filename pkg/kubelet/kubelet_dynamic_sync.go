@@ -46,7 +46,7 @@ func (kl *Kubelet) prepareDynamicPodSync(ctx context.Context, pod *v1.Pod, podSt
 		reported = &cached
 	}
 	kl.collectOperationResults(pod, podStatus, reported)
-	podStatus.Abandoned = kl.watchAttachedContainers(pod, podStatus)
+	podStatus.Abandoned = kl.watchAttachedContainers(klog.FromContext(ctx), pod, podStatus)
 	plan := kl.dynamicRuntime.PreparePodSync(ctx, pod, podStatus, reported)
 	kl.removeOrphanedContainerDirs(klog.FromContext(ctx), pod, podStatus)
 	kl.removeUnusedMountpoints(klog.FromContext(ctx), pod, podStatus.VolumesOfRemovedContainers(pod))

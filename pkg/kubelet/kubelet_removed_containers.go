@@ -121,5 +121,9 @@ func (kl *Kubelet) getAttachOfRemovedContainer(ctx context.Context, pod *v1.Pod,
 	if err != nil {
 		return nil, err
 	}
-	return kl.streamingRuntime.GetAttach(ctx, container.ID, opts.Stdin, opts.Stdout, opts.Stderr && !status.TTY, status.TTY)
+	opts.Stderr = opts.Stderr && !status.TTY
+	if status.Relayed {
+		return kl.getAttachOfRelayedContainer(ctx, pod, container.ID, opts, status.TTY)
+	}
+	return kl.streamingRuntime.GetAttach(ctx, container.ID, opts.Stdin, opts.Stdout, opts.Stderr, status.TTY)
 }

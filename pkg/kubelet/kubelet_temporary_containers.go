@@ -19,16 +19,18 @@ package kubelet
 import (
 	"context"
 	"errors"
+	"fmt"
+	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
 	"time"
 
 	v1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/util/sets"
 	utilfeature "k8s.io/apiserver/pkg/util/feature"
 	"k8s.io/component-helpers/nodedeclaredfeatures/features/heldcommands"
 	"k8s.io/component-helpers/podcontainers"
+	remotecommandserver "k8s.io/cri-streaming/pkg/streaming/remotecommand"
 	"k8s.io/klog/v2"
 	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
 	"k8s.io/kubernetes/pkg/features"
@@ -42,6 +44,9 @@ import (
 // A temporary container is a command that runs next to the pod's workload. It does not affect the
 // pod's phase. If it is attached, it also has no log, and stops after its client is gone. See
 // podcontainers.TemporaryEnvName.
+
+// runtimeStatusPeriod is how often Run calls updateRuntimeUp.
+const runtimeStatusPeriod = 5 * time.Second
 
 // withUpdateCondition returns the pod with the DynamicallyUpdated condition, if the latest version
 // of the pod has it. A sync uses the latest allocation, which can be newer than the rest of its
@@ -74,23 +79,26 @@ func ensureHostsFileDir(pod *v1.Pod, podDir, name string) (string, error) {
 	return dir, os.MkdirAll(dir, 0750)
 }
 
-// watchAttachedContainers returns the attached temporary containers that have been abandoned, and
-// makes the pod sync again when another one is.
-func (kl *Kubelet) watchAttachedContainers(pod *v1.Pod, podStatus *kubecontainer.PodStatus) sets.Set[string] {
-	timeouts := map[kubecontainer.ContainerID]time.Duration{}
-	abandoned := sets.New[string]()
+// watchAttachedContainers returns the value for DynamicStatus.Abandoned, and makes the pod sync
+// again when another container is abandoned.
+func (kl *Kubelet) watchAttachedContainers(logger klog.Logger, pod *v1.Pod, podStatus *kubecontainer.PodStatus) map[string]string {
+	containers := map[kubecontainer.ContainerID]attachments.Container{}
+	abandoned := map[string]string{}
 	for _, s := range podStatus.GetRunningContainerStatuses() {
 		// A client does not attach until the container is reported as running.
 		if !podcontainers.IsTemporaryAttached(pod, s.Name) || podStatus.IsStarting(s) {
 			continue
 		}
-		timeouts[s.ID] = firstClientTimeout(pod, podStatus, s.Name)
-		if kl.attachments.IsAbandoned(pod.UID, s.ID) {
-			abandoned.Insert(s.Name)
+		containers[s.ID] = attachments.Container{
+			FirstTimeout: firstClientTimeout(pod, podStatus, s.Name),
+			Relayed:      kubecontainer.IsRelayed(pod, s.Name),
+		}
+		if cause := kl.attachments.Abandoned(pod.UID, s.ID); cause != nil {
+			abandoned[s.Name] = fmt.Sprintf("Container %s %v", s.Name, cause)
 		}
 	}
 	uid := pod.UID
-	kl.attachments.Watch(uid, timeouts, func() { kl.podWorkers.RequestSync(uid) })
+	kl.attachments.Watch(logger, uid, containers, func() { kl.podWorkers.RequestSync(uid) })
 	return abandoned
 }
 
@@ -103,6 +111,25 @@ func firstClientTimeout(pod *v1.Pod, podStatus *kubecontainer.PodStatus, name st
 		return attachments.HeldTimeout
 	}
 	return attachments.Timeout
+}
+
+// getAttachOfRelayedContainer is GetAttach for a container whose client may have attached before.
+func (kl *Kubelet) getAttachOfRelayedContainer(ctx context.Context, pod *v1.Pod, id kubecontainer.ContainerID, opts remotecommandserver.Options, tty bool) (*url.URL, error) {
+	// This comes first, because a blocked connection also keeps containerd from reopening the log.
+	kl.attachments.TakeOver(ctx, id)
+	location, err := kl.streamingRuntime.GetAttach(ctx, id, opts.Stdin, opts.Stdout, opts.Stderr, tty)
+	if err != nil {
+		return nil, err
+	}
+	// This comes last, because a restart of the runtime then invalidates the URL.
+	err = kl.dynamicRuntime.EnsureLogDiscarded(ctx, id)
+	if errors.Is(err, kubecontainer.ErrOutputLogged) {
+		kl.attachments.Reject(pod.UID, id, err)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return location, nil
 }
 
 // supportsNullDeviceLogs returns true if the kubelet can discard the output of attached temporary

@@ -31,6 +31,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/component-helpers/nodedeclaredfeatures/features/heldcommands"
 	"k8s.io/component-helpers/podcontainers"
+	"k8s.io/klog/v2"
 	"k8s.io/kubernetes/pkg/kubelet/attachments"
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
 	"k8s.io/kubernetes/pkg/kubelet/logs"
@@ -239,8 +240,9 @@ func TestAttachedContainerWithoutFirstClient(t *testing.T) {
 				}
 
 				began := time.Now()
-				for !kl.watchAttachedContainers(pod, podStatus).Has("command") && time.Since(began) < time.Hour {
+				for len(kl.watchAttachedContainers(klog.Logger{}, pod, podStatus)) == 0 && time.Since(began) < time.Hour {
 					time.Sleep(time.Second)
+					synctest.Wait()
 				}
 				assert.Equal(t, tc.want, time.Since(began))
 			})

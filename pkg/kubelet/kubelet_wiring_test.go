@@ -20,6 +20,8 @@ import (
 	"context"
 	"crypto/rand"
 	"slices"
+	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -28,8 +30,10 @@ import (
 	noopoteltrace "go.opentelemetry.io/otel/trace/noop"
 	v1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	apiruntime "k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/client-go/kubernetes/fake"
+	clienttesting "k8s.io/client-go/testing"
 	"k8s.io/client-go/tools/record"
 	"k8s.io/component-base/metrics"
 	"k8s.io/component-base/metrics/legacyregistry"
@@ -42,6 +46,7 @@ import (
 	featurestesting "k8s.io/kubernetes/pkg/features/testing"
 	"k8s.io/kubernetes/pkg/kubelet/allocation"
 	kubeletconfiginternal "k8s.io/kubernetes/pkg/kubelet/apis/config"
+	"k8s.io/kubernetes/pkg/kubelet/attachments"
 	cadvisortest "k8s.io/kubernetes/pkg/kubelet/cadvisor/testing"
 	"k8s.io/kubernetes/pkg/kubelet/cm"
 	"k8s.io/kubernetes/pkg/kubelet/config"
@@ -78,6 +83,7 @@ func newMainKubelet(tCtx ktesting.TContext, containerManager cm.ContainerManager
 	deps := &Dependencies{
 		CAdvisorInterface:        &cadvisortest.Fake{},
 		ContainerManager:         containerManager,
+		HeartbeatClient:          fake.NewClientset(),
 		HostUtil:                 hostutil.NewFakeHostUtil(nil),
 		KubeClient:               fake.NewClientset(&v1.Node{ObjectMeta: metav1.ObjectMeta{Name: testKubeletHostname}}),
 		Mounter:                  mount.NewFakeMounter(nil),
@@ -260,4 +266,21 @@ func TestRelistOfDynamicPodInspectsOnlyChanges(t *testing.T) {
 			assert.Len(t, inspections, tc.wantInspections)
 		})
 	}
+}
+
+func TestFailedLeaseKeepsRelayedContainerRunning(t *testing.T) {
+	featurestesting.SetDynamicContainersDuringTest(t, true)
+	tCtx := ktesting.Init(t)
+	kl := newMainKubelet(tCtx, cm.NewStubContainerManager())
+	var requests atomic.Int32
+	kl.heartbeatClient.(*fake.Clientset).PrependReactor("*", "leases", func(clienttesting.Action) (bool, apiruntime.Object, error) {
+		requests.Add(1)
+		return true, nil, syscall.ECONNREFUSED
+	})
+	go kl.nodeLeaseController.Run(klog.NewContext(tCtx, klog.Logger{}))
+	require.Eventually(t, func() bool { return requests.Load() > 1 }, wait.ForeverTestTimeout, 10*time.Millisecond)
+
+	kl.attachments.Watch(klog.Logger{}, "uid", map[kubecontainer.ContainerID]attachments.Container{commandID: {Relayed: true}}, func() {})
+	defer kl.attachments.RemovePod("uid")
+	assert.Never(t, func() bool { return kl.attachments.Abandoned("uid", commandID) != nil }, 200*time.Millisecond, 10*time.Millisecond)
 }

@@ -25,14 +25,16 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
+	"k8s.io/klog/v2"
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
 )
 
 func TestTracker(t *testing.T) {
 	id := kubecontainer.ContainerID{ID: "1"}
 	watch := func(tracker *Tracker, timeout time.Duration, notify func()) {
-		tracker.Watch("pod", map[kubecontainer.ContainerID]time.Duration{id: timeout}, notify)
+		tracker.Watch(klog.Logger{}, "pod", map[kubecontainer.ContainerID]Container{id: {FirstTimeout: timeout}}, notify)
 	}
 	// attach begins a request that ends after the duration.
 	attach := func(t *testing.T, tracker *Tracker, duration time.Duration) {
@@ -59,7 +61,7 @@ func TestTracker(t *testing.T) {
 				var notifiedAfter atomic.Int64
 				began := time.Now()
 				notify := func() {
-					if tracker.IsAbandoned("pod", id) {
+					if tracker.Abandoned("pod", id) != nil {
 						notifiedAfter.Store(int64(time.Since(began)))
 					}
 				}
@@ -74,7 +76,7 @@ func TestTracker(t *testing.T) {
 				time.Sleep(tc.want - time.Millisecond)
 				// Later syncs must not extend the time.
 				watch(&tracker, cmp.Or(tc.timeout, Timeout), notify)
-				assert.False(t, tracker.IsAbandoned("pod", id))
+				require.NoError(t, tracker.Abandoned("pod", id))
 				time.Sleep(time.Second)
 				assert.Equal(t, tc.want, time.Duration(notifiedAfter.Load()))
 				assert.Empty(t, tracker.requests)
@@ -89,7 +91,7 @@ func TestTracker(t *testing.T) {
 			attach(t, &tracker, time.Second)
 			tracker.RemovePod("pod")
 			time.Sleep(2 * Timeout)
-			assert.False(t, tracker.IsAbandoned("pod", id))
+			require.NoError(t, tracker.Abandoned("pod", id))
 			assert.Empty(t, tracker.watched)
 		})
 	})

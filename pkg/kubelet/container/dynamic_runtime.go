@@ -45,6 +45,10 @@ type DynamicRuntime interface {
 	// it completes, or until it is removed and has stopped. Each container has only Name and Resources
 	// set.
 	GetHeldResources(pod *v1.Pod) v1.PodSpec
+	// EnsureLogDiscarded makes the runtime discard the output of a running container whose log was
+	// discarded at its start, even if the runtime has restarted since. If the runtime is available
+	// and that fails, the error matches ErrOutputLogged.
+	EnsureLogDiscarded(ctx context.Context, id ContainerID) error
 }
 
 // SyncPlan is the result of PreparePodSync, for the rest of the same sync.

@@ -64,9 +64,9 @@ type DynamicStatus struct {
 	// ResourceWaits maps each container whose first start must wait for resources to an explanation.
 	ResourceWaits map[string]string
 
-	// Abandoned holds the attached temporary containers that must stop, because they have no client.
-	// The kubelet sets it for each sync of a dynamic pod.
-	Abandoned sets.Set[string]
+	// Abandoned maps each attached temporary container that must stop, because it has no client, to
+	// an explanation. The kubelet sets it for each sync of a dynamic pod.
+	Abandoned map[string]string
 }
 
 // AllocatesPodSpec returns true if the kubelet allocates the pod's containers, images and volumes,

@@ -65,12 +65,15 @@ func newHoldingManager(t *testing.T) (ktesting.TContext, *kubeGenericRuntimeMana
 	require.NoError(t, err)
 	podDir := t.TempDir()
 	m.runtimeHelper = helperWithVariable{&fakeStopHelper{RuntimeHelper: m.runtimeHelper, dir: podDir}}
+	installHoldBinary(t)
+	return tCtx, m, podDir
+}
 
+func installHoldBinary(t *testing.T) {
 	installed := filepath.Join(t.TempDir(), "kubelet-hold")
 	require.NoError(t, os.WriteFile(installed, []byte("\x7fELF"), 0600))
 	installedHoldBinary = func() (*hold.Binary, error) { return hold.Read(installed) }
 	t.Cleanup(func() { installedHoldBinary = hold.Installed })
-	return tCtx, m, podDir
 }
 
 func statusWithAdded(names ...string) *kubecontainer.PodStatus {

@@ -29,7 +29,6 @@ import (
 	"k8s.io/component-helpers/podcontainers"
 	runtimeapi "k8s.io/cri-api/pkg/apis/runtime/v1"
 	"k8s.io/klog/v2"
-	"k8s.io/kubernetes/pkg/kubelet/attachments"
 	kubecontainer "k8s.io/kubernetes/pkg/kubelet/container"
 	"k8s.io/kubernetes/pkg/kubelet/events"
 	"k8s.io/kubernetes/pkg/kubelet/logs"
@@ -66,6 +65,9 @@ func (m *kubeGenericRuntimeManager) prepareTemporaryContainer(ctx context.Contex
 		return func() {}, nil
 	}
 	config.Annotations[containerTemporaryAnnotation] = podcontainers.TemporaryAttached
+	if kubecontainer.IsRelayed(pod, container.Name) {
+		config.Annotations[containerRelayedAnnotation] = "true"
+	}
 	path := filepath.Join(BuildPodLogsDirectory(m.podLogsDirectory, pod.Namespace, pod.Name, pod.UID), config.LogPath)
 	release, err := logs.Discard(ctx, path, m.runtimeEndpoint)
 	if errors.Is(err, errors.ErrUnsupported) {
@@ -98,11 +100,6 @@ func isTemporaryOperation(pod *v1.Pod, podStatus *kubecontainer.PodStatus, opera
 	return slices.ContainsFunc(podStatus.RemovedContainerStatuses, func(s *kubecontainer.Status) bool {
 		return s.ID == operation.ContainerID && s.Temporary
 	})
-}
-
-// abandonedMessage explains the stop of a container in DynamicStatus.Abandoned.
-func abandonedMessage(name string) string {
-	return fmt.Sprintf("Container %s has had no attached client for %v", name, attachments.Timeout)
 }
 
 // reportInterruption sets the reason of an exited container, if the container was temporary and the

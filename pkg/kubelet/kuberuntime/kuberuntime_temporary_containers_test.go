@@ -29,7 +29,7 @@ import (
 
 	v1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
-	"k8s.io/apimachinery/pkg/util/sets"
+	"k8s.io/component-helpers/nodedeclaredfeatures/features/heldcommands"
 	"k8s.io/component-helpers/podcontainers"
 	runtimeapi "k8s.io/cri-api/pkg/apis/runtime/v1"
 	apitest "k8s.io/cri-api/pkg/apis/testing"
@@ -118,6 +118,17 @@ func TestLogOfAttachedContainerIsNullDevice(t *testing.T) {
 	assert.Zero(t, restartCount)
 }
 
+func TestStatusIdentifiesRelayedContainer(t *testing.T) {
+	installHoldBinary(t)
+	for _, stdinOnce := range []bool{false, true} {
+		tCtx, f := startCommand(t, podcontainers.TemporaryAttached, func(f *commandFixture) {
+			command := &f.pod.Spec.Containers[1]
+			command.Command, command.Stdin, command.StdinOnce = []string{heldcommands.Path, "sh"}, true, stdinOnce
+		})
+		assert.Equal(t, !stdinOnce, f.status(tCtx).Relayed)
+	}
+}
+
 func TestOutputOfTemporaryContainerInOrdinaryFile(t *testing.T) {
 	for value, want := range map[string]string{podcontainers.TemporaryAttached: "", podcontainers.TemporaryLogged: "secret\n"} {
 		t.Run(value, func(t *testing.T) {
@@ -164,7 +175,7 @@ func TestInterruptedReason(t *testing.T) {
 		}},
 		"the client is gone": {value: podcontainers.TemporaryAttached, want: reasonInterrupted, stop: func(tCtx ktesting.TContext, f *commandFixture) {
 			status := f.list(tCtx)
-			status.Abandoned = sets.New("command")
+			status.Abandoned = map[string]string{"command": "no client"}
 			syncAndWait(tCtx, f.m, f.pod, status, false)
 		}},
 		"the liveness probe fails": {value: podcontainers.TemporaryLogged, want: reasonInterrupted, stop: func(tCtx ktesting.TContext, f *commandFixture) {

@@ -20,6 +20,7 @@ import (
 	"context"
 	"errors"
 	"io/fs"
+	"os"
 )
 
 // placeholderMode is the mode of a log file that is only a mount point for the null device. No
@@ -35,12 +36,53 @@ const placeholderMode fs.FileMode = 0
 func Discard(ctx context.Context, path, runtimeEndpoint string) (release func() error, _ error) {
 	err := CreateNullDevice(path)
 	if errors.Is(err, errors.ErrUnsupported) {
-		return mountNullDevice(ctx, path, runtimeEndpoint)
+		return discardWithMount(ctx, path, runtimeEndpoint)
 	}
 	if err != nil {
 		return nil, err
 	}
 	return func() error { return nil }, nil
+}
+
+// DiscardAgain repeats Discard for a running container. A runtime that restarts opens the path
+// again, and if Discard has left a placeholder there, it writes to that file. DiscardAgain deletes
+// what was written, and calls reopen while the path is the null device. Any other file stays as it
+// is. After a failure, the path is still a placeholder, so that the next call tries again.
+func DiscardAgain(ctx context.Context, path, runtimeEndpoint string, reopen func() error) error {
+	info, err := os.Lstat(path)
+	// A runtime that had restarted would have created a missing file.
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil || info.Mode() != placeholderMode {
+		return err
+	}
+	// Truncating would leave what the runtime still flushes. Without any file, even briefly, log
+	// rotation would make the runtime create an ordinary log.
+	empty := path + ".new"
+	if err := os.WriteFile(empty, nil, placeholderMode); err != nil {
+		return err
+	}
+	if err := os.Rename(empty, path); err != nil {
+		return err
+	}
+	detach, err := mountNullDevice(ctx, path, runtimeEndpoint)
+	if err != nil {
+		return err
+	}
+	return errors.Join(reopen(), detach())
+}
+
+// discardWithMount is Discard for a directory that does not allow devices.
+func discardWithMount(ctx context.Context, path, runtimeEndpoint string) (release func() error, _ error) {
+	if err := os.WriteFile(path, nil, placeholderMode); err != nil {
+		return nil, err
+	}
+	release, err := mountNullDevice(ctx, path, runtimeEndpoint)
+	if err != nil {
+		return nil, errors.Join(err, os.Remove(path))
+	}
+	return release, nil
 }
 
 // IsDiscarded returns true if Discard has created the file.

@@ -31,22 +31,19 @@ import (
 	"k8s.io/mount-utils"
 )
 
-// mountNullDevice creates an empty file at path, and mounts the null device over it. The option
-// nodev of the directory does not apply to that mount. A symbolic link would be simpler, but
-// containerd does not follow one.
+// mountNullDevice mounts the null device over the file at path. The option nodev of the directory
+// does not apply to that mount. A symbolic link would be simpler, but containerd does not follow
+// one.
 func mountNullDevice(ctx context.Context, path, runtimeEndpoint string) (detach func() error, _ error) {
 	pid, err := listenerPID(ctx, runtimeEndpoint)
 	if err != nil {
 		return nil, err
 	}
-	if err := os.WriteFile(path, nil, placeholderMode); err != nil {
-		return nil, err
-	}
 	if err := unix.Mount(os.DevNull, path, "", unix.MS_BIND, ""); err != nil {
-		return nil, errors.Join(deniedAsUnsupported(&fs.PathError{Op: "mount", Path: path, Err: err}), os.Remove(path))
+		return nil, deniedAsUnsupported(&fs.PathError{Op: "mount", Path: path, Err: err})
 	}
 	if err := checkSeesDevice(pid, path); err != nil {
-		return nil, errors.Join(err, detachMount(path), os.Remove(path))
+		return nil, errors.Join(err, detachMount(path))
 	}
 	return func() error { return detachMount(path) }, nil
 }
