@@ -156,8 +156,16 @@ func TestRunDetectsAWebSocketThatEndsEarly(t *testing.T) {
 		}
 		framework.RejectSPDY(w, r, server)
 	})
-	stdout, stderr, exitCode := f.plugin("", "run", pod.Name, "--server="+gateway, imageFlag, "--", "seq", "100000")
+	stdout, stderr, exitCode := f.plugin("", "run", pod.Name, "--server="+gateway, "--retain", imageFlag, "--", "seq", "100000")
 	if exitCode != 125 || !strings.HasPrefix(stdout, "1\n2\n") || !strings.Contains(stderr, "the output may be incomplete") {
 		t.Errorf("got exit code %d after %d bytes, want 125:\n%s", exitCode, len(stdout), stderr)
+	}
+	if !f.HasHeldCommands() {
+		return
+	}
+	// Without logs, the command resumes.
+	stdout, stderr, exitCode = f.plugin("", "run", pod.Name, "--server="+gateway, imageFlag, "--", "seq", "100000")
+	if exitCode != 0 || strings.Count(stdout, "\n") != 100000 || !connectionNotices.MatchString(stderr) {
+		t.Errorf("got exit code %d after %d bytes, want all output and notices:\n%s", exitCode, len(stdout), stderr)
 	}
 }

@@ -84,9 +84,12 @@ func TestStopWithoutTheKubeletIsNoSuccess(t *testing.T) {
 
 func TestTimeLimitNeedsNoClient(t *testing.T) {
 	f, pod := startHeldPod(t)
-	command, stderr := f.startScript(pod, succeedsOnSIGTERM, "--time-limit=5s")
+	command, stderr := f.startScript(pod, "trap 'touch /dev/shm/stopped; exit 0' TERM; echo started; sleep 3600 & wait", "--time-limit=5s")
 	f.Must(command.Process.Signal(syscall.SIGSTOP))
-	f.waitFor(pod, "w", dynamiccontainers.Exited)
+	// The container outlives the command, until the client has all output.
+	f.Eventually("the stop of the command", func() bool {
+		return f.kubectl("exec", pod.Name, "--container=main", "--", "ls", "/dev/shm") != ""
+	})
 	f.Must(command.Process.Signal(syscall.SIGCONT))
 	f.expectExitWithMessage(command, stderr, 124, "container w was stopped: the command exceeded its time limit of 5s")
 	f.expectContainers(pod, "main")

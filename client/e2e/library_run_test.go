@@ -214,8 +214,9 @@ func TestLibraryRunErrors(t *testing.T) {
 			},
 			want: func(err error) bool { return err == nil }, wantRun: true,
 		},
-		"lost connection": {
-			modify: func(config *rest.Config, _ *dynamiccontainers.Command) {
+		"lost connection of a logged command": {
+			modify: func(config *rest.Config, cmd *dynamiccontainers.Command) {
+				cmd.Retain = true
 				config.Host, config.ServerName = "https://"+(&faultyProxy{cutAfter: 200e3}).start(f), "kubernetes"
 			},
 			want: isA[*dynamiccontainers.StreamError], wantRun: true,

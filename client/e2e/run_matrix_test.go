@@ -69,6 +69,8 @@ type runCase struct {
 	sharePIDs  bool
 	// mayFail allows run to report that it failed.
 	mayFail bool
+	// needsRelay allows that only on a cluster without kubelet-hold.
+	needsRelay bool
 	// always includes the case in a short run.
 	always bool
 }
@@ -100,7 +102,7 @@ func redirectionCases() (cases []runCase) {
 		cases = append(cases,
 			runCase{name: fmt.Sprint("redirection/dd ", size), stdin: input, command: []string{"dd", "of=/dev/null", "bs=1M", "iflag=fullblock", "status=noxfer"}},
 			// Input that arrives after the exit resets the connection.
-			runCase{name: fmt.Sprint("redirection/unread input ", size), stdin: input, command: script("exec <&-; echo a"), mayFail: size > 1},
+			runCase{name: fmt.Sprint("redirection/unread input ", size), stdin: input, command: script("exec <&-; echo a"), needsRelay: size > 1},
 			runCase{name: fmt.Sprint("redirection/definition and input ", size), stdin: input, command: []string{"cat"}, definition: "---\nworkingDir: /\n---\n", always: size == 1})
 	}
 	return cases
@@ -173,14 +175,14 @@ func connectionCases() (cases []runCase) {
 		output := script("seq %d; echo done >&2", lines)
 		add(fmt.Sprint("slow reader ", lines), runCase{command: output, readDelay: 2 * idle})
 		add(fmt.Sprint("silence, then a slow reader ", lines), runCase{command: script("sleep 5; seq %d", lines), readDelay: idle, always: lines == 500e3})
-		add(fmt.Sprint("slow reader behind a load balancer ", lines), runCase{command: output, readDelay: 2 * idle, proxy: &faultyProxy{idleTimeout: idle}, mayFail: lines > 10})
+		add(fmt.Sprint("slow reader behind a load balancer ", lines), runCase{command: output, readDelay: 2 * idle, proxy: &faultyProxy{idleTimeout: idle}, needsRelay: lines > 10})
 		for _, reset := range []bool{false, true} {
-			add(fmt.Sprintf("cut after 200 kB %d, reset=%t", lines, reset), runCase{command: output, proxy: &faultyProxy{cutAfter: 200e3, reset: reset}, mayFail: lines > 10})
+			add(fmt.Sprintf("cut after 200 kB %d, reset=%t", lines, reset), runCase{command: output, proxy: &faultyProxy{cutAfter: 200e3, reset: reset}, needsRelay: lines > 10, always: lines == 100e3 && reset})
 		}
 	}
 	add("silence behind a load balancer", runCase{command: script("sleep 15; echo a"), proxy: &faultyProxy{idleTimeout: idle}, always: true})
 	add("silence between input and output", runCase{command: script("cat; sleep 15; echo a"), stdin: []byte("a"), proxy: &faultyProxy{idleTimeout: idle}})
-	add("cut during the input", runCase{command: []string{"sha256sum"}, stdin: randomBytes(5e6), proxy: &faultyProxy{cutAfter: 1e6}, mayFail: true})
+	add("cut during the input", runCase{command: []string{"sha256sum"}, stdin: randomBytes(5e6), proxy: &faultyProxy{cutAfter: 1e6}, needsRelay: true})
 	return cases
 }
 
@@ -191,7 +193,7 @@ func webSocketCases() []runCase {
 		{name: "closed outputs", command: script("exec >&- 2>&-; sleep 1")},
 		{name: "silence", command: script("sleep 15; echo a")},
 		{name: "slow reader", command: script("seq 500000; echo done >&2"), readDelay: 12 * time.Second},
-		{name: "slow reader after the input", command: script("cat; seq 500000"), stdin: []byte("a"), readDelay: 12 * time.Second, mayFail: true},
+		{name: "slow reader after the input", command: script("cat; seq 500000"), stdin: []byte("a"), readDelay: 12 * time.Second, needsRelay: true},
 		{name: "terminal", command: script(`echo ready; read line; echo "[$line]"`), keys: new("a\r"), always: true},
 	}
 	for i := range cases {
@@ -283,6 +285,8 @@ var (
 	// notices are the messages of run that do not report a difference.
 	notices = regexp.MustCompile(progressPattern + `|warning: Kubernetes \S+ cannot exempt containers .*\n|` +
 		`container \S+ terminated with exit code \d+: Error\r?\n$`)
+	// connectionNotices matches the lines for a lost and a restored connection.
+	connectionNotices = regexp.MustCompile(`warning: (lost|restored) the connection to container .*\n`)
 )
 
 // throughRun runs the case with "kubectl dynamic run".
@@ -313,6 +317,9 @@ func (c runCase) throughRun(f *fixture, pod *v1.Pod) outcome {
 		args = append(args, "--server=https://"+c.proxy.start(f), "--tls-server-name=kubernetes")
 	}
 	result := c.observe(f, f.Command("kubectl-dynamic", slices.Concat(args, []string{"--"}, c.command)...), stdin, c.readDelay)
+	if c.proxy != nil && c.proxy.cutAfter > 0 {
+		result.stderr = connectionNotices.ReplaceAllString(result.stderr, "")
+	}
 	if result.stderr = notices.ReplaceAllString(result.stderr, ""); c.keys != nil {
 		result.stdout = notices.ReplaceAllString(result.stdout, "")
 	}
@@ -404,7 +411,8 @@ func TestRunMatrix(t *testing.T) {
 				got := way.run(&f, pods[c.sharePIDs])
 				want := c.asPlainProcess(&f, applets)
 				hasReportedFailure := got.exitCode == 125 && strings.Contains(got.stderr, "error: ")
-				if got != want && c.mayFail && hasReportedFailure {
+				mayFail := c.mayFail || (c.needsRelay && !f.HasHeldCommands())
+				if got != want && mayFail && hasReportedFailure {
 					t.Logf("run reported a failure: %v", got)
 				} else if got != want {
 					t.Errorf("%.200q:\nthrough run:   %v\nplain process: %v", c.command, got, want)
