@@ -206,7 +206,10 @@ func TestKilledRunExpires(t *testing.T) {
 		wait, kill := f.startRun(pod, 1)
 		f.Must(kill())
 		wait()
-		f.waitFor(pod, "w", dynamiccontainers.Exited)
+	}
+	for _, pod := range []*v1.Pod{reused, pruned} {
+		// A relay waits for its client until the kubelet stops it.
+		f.Eventually("the end of the container", func() bool { return dynamiccontainers.FindStatus(f.Get(pod), "w").State.Terminated != nil })
 	}
 	f.Eventually("prune to remove the container", func() bool {
 		stdout, stderr, exitCode := f.plugin("", "prune", pruned.Name)

@@ -87,7 +87,7 @@ func (r *relay) sendFrames() {
 	}
 }
 
-// copyInput closes the command's stdin only at the client's request. A terminal has no end of input.
+// copyInput closes the command's stdin only at the client's request. A terminal has no end.
 func (r *relay) copyInput(isTerminal bool) {
 	if err := copyAll(r.ends.input, r.link.Channel(mainChannel)); err == nil && !isTerminal {
 		_ = r.ends.input.Close()

@@ -61,8 +61,8 @@ type frame struct {
 	// round is the last request that the sender has honored.
 	round uint64
 
-	// received is the offset before which the sender has all bytes of the opposite direction, and limit
-	// is the offset before which it has capacity.
+	// received is the offset before which the sender has all bytes of the opposite direction, and
+	// limit is the offset before which it has capacity.
 	received, limit uint64
 	// request counts how often the sender has requested everything after received.
 	request uint64

@@ -41,7 +41,7 @@ const (
 	// Times are counted in ticks, which a suspended process misses.
 	tick = 250 * time.Millisecond
 
-	// reportDelay is the time in which the pod can show that a connection has ended with its container.
+	// reportDelay is the time in which the pod can show that the container has exited.
 	reportDelay = 2 * time.Second
 	// checkTimeout limits Settings.CheckReconnect.
 	checkTimeout = 2 * time.Second
