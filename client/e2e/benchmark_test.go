@@ -55,14 +55,20 @@ type benchmarkCommand struct {
 	output   int
 }
 
+var (
+	shortCommand = benchmarkCommand{name: "succeeds", command: []string{"true"}, copies: 1}
+	manyLines    = benchmarkCommand{name: "million-lines", command: []string{"seq", "1000000"}, copies: 1, output: 6_888_896}
+	largeOutput  = benchmarkCommand{name: "100MB", command: []string{"dd", "if=/dev/zero", "bs=1000000", "count=100"}, copies: 1, output: 100_000_000}
+)
+
 // BenchmarkRun compares running a command with pods/exec.
 func BenchmarkRun(b *testing.B) {
 	commands := []benchmarkCommand{
-		{name: "succeeds", command: []string{"true"}, copies: 1},
+		shortCommand,
 		{name: "20-at-once", command: []string{"true"}, copies: 20},
 		{name: "fails", command: []string{"false"}, copies: 1, exitCode: 1},
-		{name: "million-lines", command: []string{"seq", "1000000"}, copies: 1, output: 6_888_896},
-		{name: "100MB", command: []string{"dd", "if=/dev/zero", "bs=1000000", "count=100"}, copies: 1, output: 100_000_000},
+		manyLines,
+		largeOutput,
 	}
 	forEachPodSize(b, func(b *testing.B, pod benchmarkPod) {
 		for _, w := range commands {
@@ -77,6 +83,33 @@ func BenchmarkRun(b *testing.B) {
 			})
 		}
 	})
+}
+
+// BenchmarkRunCPU compares the CPU times of the plugin and of kubectl exec, including the cluster's
+// share. The short command shows how much of that time does not depend on the output.
+func BenchmarkRunCPU(b *testing.B) {
+	f := newFixture(b)
+	pod := benchmarkPod{Pod: f.Start(framework.NewPod("main")), f: f}
+	meter := framework.NewCPUMeter(b)
+	for _, w := range []benchmarkCommand{shortCommand, manyLines} {
+		b.Run(w.name, func(b *testing.B) {
+			framework.Compare(b, meter.Way(w.way(b, pod.runWithPlugin)), meter.Way(w.way(b, pod.execWithKubectl)))
+		})
+	}
+	f.deleteAllPods()
+}
+
+// BenchmarkRunOverSlowLink compares the plugin with kubectl exec at a round trip of 50 ms.
+func BenchmarkRunOverSlowLink(b *testing.B) {
+	f := newFixture(b)
+	proxy := &faultyProxy{roundTrip: 50 * time.Millisecond}
+	pod := benchmarkPod{Pod: f.Start(framework.NewPod("main")), f: f, serverFlags: proxy.flags(f)}
+	for _, w := range []benchmarkCommand{shortCommand, largeOutput} {
+		b.Run(w.name, func(b *testing.B) {
+			framework.Compare(b, w.way(b, pod.runWithPlugin), w.way(b, pod.execWithKubectl))
+		})
+	}
+	f.deleteAllPods()
 }
 
 // way returns the way that runs all copies, and checks their results.
@@ -201,6 +234,8 @@ type benchmarkPod struct {
 	*v1.Pod
 	f      *fixture
 	client dynamiccontainers.Client
+	// serverFlags make run and exec connect through a proxy.
+	serverFlags []string
 }
 
 func forEachPodSize(b *testing.B, benchmark func(*testing.B, benchmarkPod)) {
@@ -212,7 +247,7 @@ func forEachPodSize(b *testing.B, benchmark func(*testing.B, benchmarkPod)) {
 				names = append(names, fmt.Sprint("idle-", i))
 			}
 			pod := f.Start(framework.NewPod(names...))
-			benchmark(b, benchmarkPod{pod, f, dynamiccontainers.NewForConfigOrDie(f.Config)})
+			benchmark(b, benchmarkPod{Pod: pod, f: f, client: dynamiccontainers.NewForConfigOrDie(f.Config)})
 			// The kubelet would stop the containers during the next benchmark.
 			f.deleteAllPods()
 		})
@@ -226,11 +261,11 @@ func (f *fixture) deleteAllPods() {
 }
 
 func (p benchmarkPod) runWithPlugin(command []string, stdout io.Writer) error {
-	return p.f.runKubectl(stdout, append([]string{"dynamic", "run", p.Name, imageFlag, "--"}, command...)...)
+	return p.f.runKubectl(stdout, slices.Concat([]string{"dynamic", "run", p.Name, imageFlag}, p.serverFlags, []string{"--"}, command)...)
 }
 
 func (p benchmarkPod) execWithKubectl(command []string, stdout io.Writer) error {
-	return p.f.runKubectl(stdout, append([]string{"exec", p.Name, "--container=main", "--"}, command...)...)
+	return p.f.runKubectl(stdout, slices.Concat([]string{"exec", p.Name, "--container=main"}, p.serverFlags, []string{"--"}, command)...)
 }
 
 func (p benchmarkPod) runWithLibrary(command []string, stdout io.Writer) error {
