@@ -14,8 +14,9 @@
 # See the License for the specific language governing permissions and
 # limitations under the License.
 
-# Runs the Slurm tests in integrations/e2e, which include integrations/slurm/README.md. If the local
-# cluster is not running, the script starts it and stops it afterward.
+# Runs the Slurm tests in integrations/e2e, which include integrations/slurm/README.md. One test
+# restarts the API server. If the local cluster is not running, the script starts it and stops it
+# afterward.
 #
 # Usage: hack/testing/slurm.sh [go test flag...]
 
@@ -26,5 +27,6 @@ source "${REPO_ROOT}/hack/lib/slurm.sh"
 
 cluster::use
 slurm::import_image
-CLIENT_KUBECONFIG=${KUBECONFIG} SLURM_RUNTIME_ENDPOINT=$(cluster::get .runtimeEndpoint) GO_OUT=${GO_OUT} \
+CLIENT_KUBECONFIG=${KUBECONFIG} SLURM_RUNTIME_ENDPOINT=$(cluster::get .runtimeEndpoint) \
+  LOCAL_UP_CLUSTER=${CLUSTER} GO_OUT=${GO_OUT} \
   go test -C "${REPO_ROOT}/integrations" -count=1 -vet=off -timeout=30m -v -run=TestSlurm "$@" ./e2e

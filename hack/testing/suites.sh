@@ -42,6 +42,9 @@ suite e2e-kind 'Run e2e specs on a kind cluster (FOCUS=<regexp>)' \
 suite mcp 'Test the MCP server with the official Python SDK on the local cluster' \
   --needs='up check:root debian-image check:python' --builds=cluster --slow
 
+suite outages 'Test that commands outlast outages of the kubelet, containerd and the API server' \
+  --needs='up check:root' --builds='cluster gotestsum' --slow
+
 suite slurm 'Test the Slurm integration and its task page on the local cluster' \
   --needs=demo-slurm --builds=cluster --slow
 
@@ -78,8 +81,8 @@ suite e2e 'Run e2e specs on the local cluster (FOCUS=<regexp>)' \
 suite compatibility 'Test compatibility with Kubernetes 1.38 (UPSTREAM_VERSION=<version>)' \
   --needs='test-client check:root summary disk:16' --builds='cluster haproxy gotestsum' --slow
 
-suite gvisor 'Build gVisor and test it on the local cluster (WHAT="page e2e")' \
-  --needs='up build/gvisor' --builds='cluster gvisor e2e metrics-server' --slow
+suite gvisor 'Build gVisor and test it on the local cluster (WHAT="page e2e client")' \
+  --needs='up build/gvisor' --builds='cluster gvisor e2e metrics-server gotestsum' --slow
 
 suite race 'Run tests with the race detector (WHAT="unit sim e2e client")' \
   --needs='test-unit test-client check:root summary disk:24' \

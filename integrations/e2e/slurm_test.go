@@ -77,6 +77,7 @@ func TestSlurm(t *testing.T) {
 		{"TimeLimit", (*slurm).testTimeLimit},
 		{"Latency", (*slurm).testLatency},
 		{"200Steps", (*slurm).test200Steps},
+		{"APIServerRestart", (*slurm).testAPIServerRestart},
 		{"BrokerRestart", (*slurm).testBrokerRestart},
 	} {
 		t.Run(test.name, func(t *testing.T) {
@@ -340,6 +341,29 @@ func (s *slurm) testTimeLimit() {
 	if code, output := wait(); code != 99 || !strings.Contains(output, "DUE TO TIME LIMIT") {
 		s.T.Errorf("got exit code %d and %q, want 99 and a time limit", code, output)
 	}
+}
+
+// testAPIServerRestart submits a batch job, because the restart disconnects kubectl exec.
+func (s *slurm) testAPIServerRestart() {
+	const directory = "/home/alice/restart/"
+	read := func(file string) string {
+		return s.mustRun(s.as("alice", "sh", "-c", `[ ! -e "$0" ] || cat "$0"`, directory+file))
+	}
+	s.mustRun(s.as("alice", "sh", "-c", `mkdir "$0" && printf 'cd %s\n%s\n' "$0" "$1" >"$0/task"`, directory, countingScript))
+	s.mustRun(s.as("alice", "sbatch", "--chdir="+directory,
+		"--wrap=srun --output=stdout --error=stderr "+inBusybox+" sh "+directory+"task; echo $? >code"))
+	s.Eventually("the start of the task", func() bool { return read("runs") != "" })
+
+	start := s.StopComponent("kube-apiserver")
+	time.Sleep(10 * time.Second)
+	start()
+
+	s.Eventually("exec to work again", func() bool { return s.as("alice", "touch", directory+"done").Run() == nil })
+	s.Eventually("the exit of the task", func() bool { return read("code") != "" })
+	if code := read("code"); code != fmt.Sprintln(countingExitCode) {
+		s.T.Fatalf("got exit code %q, want %d:\n%s", code, countingExitCode, read("stderr"))
+	}
+	expectCounted(s.T, read("stdout"), read("stderr"), read)
 }
 
 func (s *slurm) testBrokerRestart() {

@@ -17,12 +17,13 @@
 # Tests Dynamic Containers with gVisor on the local cluster. If the cluster is not running, the
 # script starts it and stops it afterward.
 #
-# Usage: hack/testing/gvisor/run.sh [page] [e2e]
+# Usage: hack/testing/gvisor/run.sh [page] [e2e] [client]
 #
 #   page    runs the recipe for gVisor in docs/tasks/recipes.md and compares its output
 #   e2e     runs the Dynamic Containers specs, except [Disruptive], [Serial] and [Slow] specs
+#   client  tests that commands and terminals of the plugin survive a lost connection
 #
-# The default is both. FOCUS=<regexp> selects specs. Results go to _output/test/gvisor.
+# The default is all. FOCUS=<regexp> selects specs. Results go to _output/test/gvisor.
 
 set -o errexit -o nounset -o pipefail
 
@@ -67,17 +68,28 @@ e2e::selects_gvisor() {
   [[ ${class} == gvisor ]]
 }
 
-gvisor::e2e() {
-  local known
+# e2e::create_user writes e2e.kubeconfig, for a user whose pods all run with gVisor.
+e2e::create_user() {
   kubectl apply -f "${POLICY}" >/dev/null
   kubectl config view --raw -o json | jq '.users[].user += {as: "test-gvisor", "as-groups": ["system:masters"]}' |
     install --mode=600 /dev/stdin "${OUT}/e2e.kubeconfig"
   KUBECONFIG=${OUT}/e2e.kubeconfig eventually e2e::selects_gvisor
+}
+
+gvisor::e2e() {
+  local known
+  e2e::create_user
   mapfile -t known < <(e2e::known_failures gvisor | cut --fields=1)
   printf 'Skipping a known failure with gVisor: %s\n' "${known[@]}"
   LOCAL_UP_CLUSTER=${CLUSTER} TEST_OUT=${OUT} E2E_KUBECONFIG=${OUT}/e2e.kubeconfig \
     "${REPO_ROOT}/hack/testing/e2e/run.sh" "Dynamic Containers.*(${FOCUS:-})" \
     --procs=2 '--skip=\[(Disruptive|Serial|Slow)\]' "${known[@]/#/--skip=}"
+}
+
+gvisor::client() {
+  e2e::create_user
+  CLIENT_KUBECONFIG=${OUT}/e2e.kubeconfig CLIENT_TESTS=e2e TEST_OUT=${OUT} "${REPO_ROOT}/hack/testing/client.sh" \
+    -run='^Test(CommandSurvives(OneReset|EightResets|ResetAfterItsExit)|TerminalSurvivesLostConnection)$'
 }
 
 cleanup() {
@@ -88,10 +100,10 @@ cleanup() {
 }
 
 if (( $# == 0 )); then
-  set -- page e2e
+  set -- page e2e client
 fi
 for step in "$@"; do
-  [[ ${step} =~ ^(page|e2e)$ ]] || log::die "unknown step '${step}'; valid steps: page e2e"
+  [[ ${step} =~ ^(page|e2e|client)$ ]] || log::die "unknown step '${step}'; valid steps: page e2e client"
 done
 [[ -x ${GO_OUT}/runsc ]] || log::die "runsc not found in ${GO_OUT}; run: hack/build.sh gvisor"
 mkdir -p "${OUT}"
