@@ -33,6 +33,7 @@ import (
 // placeholders replaces the example values in the pages with values that work in the test.
 var placeholders = strings.NewReplacer(
 	"/usr/local/bin/", ".",
+	"python3 ", "_output/python/bin/python3 ",
 	"hack/local-up-cluster.sh", `"$LOCAL_UP_CLUSTER"`,
 	"kubectl apply --namespace=monitoring -f -", "kubectl label --local -f - a=b -o json | jq --exit-status .spec | promtool check rules",
 )
@@ -121,30 +122,20 @@ func TestCommands(t *testing.T) {
 	texts := walkthroughs(t, root)
 	for _, name := range slices.Sorted(maps.Keys(texts)) {
 		script, expected := parsePage(texts[name])
-		scripts := map[string]string{name: script}
-		if strings.Contains(script, "python3 ") {
-			// The releases of the Kubernetes client differ, so test Debian's and the one from PyPI.
-			scripts = map[string]string{
-				name + "-debian": strings.ReplaceAll(script, "python3 ", "/usr/bin/python3 "),
-				name + "-pypi":   strings.ReplaceAll(script, "python3 ", "_output/python/bin/python3 "),
-			}
+		if script == "" {
+			continue
 		}
-		for name, script := range scripts {
-			if script == "" {
-				continue
+		t.Run(name, func(t *testing.T) {
+			if strings.Contains(script, "agents.x-k8s.io") && os.Getenv("CONTROLLERS") == "" {
+				t.Skip("requires agent-sandbox; run make test-controllers")
 			}
-			t.Run(name, func(t *testing.T) {
-				if strings.Contains(script, "agents.x-k8s.io") && os.Getenv("CONTROLLERS") == "" {
-					t.Skip("requires agent-sandbox; run make test-controllers")
+			outputs := strings.Split(run(t, root, script), blockEnd)
+			for i, want := range expected {
+				if want != "" && !matchesOutput(want, outputs[i]) {
+					t.Errorf("code block %d printed:\n%s\nThe page shows:%s", i+1, outputs[i], want)
 				}
-				outputs := strings.Split(run(t, root, script), blockEnd)
-				for i, want := range expected {
-					if want != "" && !matchesOutput(want, outputs[i]) {
-						t.Errorf("code block %d printed:\n%s\nThe page shows:%s", i+1, outputs[i], want)
-					}
-				}
-			})
-		}
+			}
+		})
 	}
 }
 

@@ -1,0 +1,24 @@
+/*
+Copyright The Kubernetes Authors.
+
+Licensed under the Apache License, Version 2.0 (the "License");
+you may not use this file except in compliance with the License.
+You may obtain a copy of the License at
+
+    http://www.apache.org/licenses/LICENSE-2.0
+
+Unless required by applicable law or agreed to in writing, software
+distributed under the License is distributed on an "AS IS" BASIS,
+WITHOUT WARRANTIES OR CONDITIONS OF ANY KIND, either express or implied.
+See the License for the specific language governing permissions and
+limitations under the License.
+*/
+
+package docs
+
+import "testing"
+
+// TestPythonRecipe validates the results of docs/tasks/run_command.py that its page does not show.
+func TestPythonRecipe(t *testing.T) {
+	t.Log(run(t, requireCluster(t), "PYTHONPATH=docs/tasks _output/python/bin/python3 hack/testing/docs/run_command_test.py"))
+}
