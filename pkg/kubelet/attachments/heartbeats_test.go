@@ -97,7 +97,7 @@ func TestTimeoutDuringOutage(t *testing.T) {
 		"two outages":                {apiServer: []outage{{0, 60, refused}}, runtime: []outage{{70, 120, refused}}, earliest: 150, latest: 156},
 		"the outage does not end":    {apiServer: []outage{{0, 1000, refused}}, earliest: 330, latest: 330},
 		"the outage keeps returning": {apiServer: flapping, earliest: 330, latest: 330},
-		"a starved node":             {apiServer: []outage{{8, 22, nil}}, runtime: []outage{{10, 22, nil}}, earliest: 30, latest: 30},
+		"a starved node":             {apiServer: []outage{{5, 25, nil}}, runtime: []outage{{10, 22, nil}}, earliest: 30, latest: 30},
 		"a long lease":               {apiServer: []outage{{0, 120, refused}}, renewInterval: 90 * time.Second, earliest: 150, latest: 158},
 	} {
 		t.Run(name, func(t *testing.T) {
