@@ -62,7 +62,8 @@ func startProxiedPod(t *testing.T, protocol string, modifications ...func(*v1.Po
 	return proxiedPod{f, pod, proxy, proxy.flags(f)}
 }
 
-// forEachProtocol runs the test over both protocols, but with -short only over the given one.
+// forEachProtocol runs the test over both protocols. With -short, it runs only over the protocol
+// in the argument short, which can be "".
 func forEachProtocol(t *testing.T, short string, test func(proxiedPod), modifications ...func(*v1.Pod)) {
 	t.Parallel()
 	for _, protocol := range []string{overSPDY, overWebSockets} {
@@ -267,7 +268,9 @@ func asBurstableNonRoot(pod *v1.Pod) {
 // The relay's buffers count toward the limit.
 const smallLimitFlag = "--limits=memory=16Mi"
 
+// The next test covers this case too, but not every node has user namespaces.
 func TestCommandSurvivesResetWithSmallLimit(t *testing.T) {
+	skipIfShort(t)
 	startProxiedPod(t, overSPDY, asBurstableNonRoot).transferWithResets(1, 16e6, smallLimitFlag)
 }
 
