@@ -36,7 +36,10 @@ const (
 	mainChannel = 0
 	sideChannel = 1
 
-	copySize = 32 << 10
+	// pipeSize is the usual capacity of a pipe.
+	pipeSize = 64 << 10
+	// batchPause is the pause after a small read of an output.
+	batchPause = time.Millisecond
 	// maxPipeSize is the largest capacity that an unprivileged command can give a pipe by default.
 	maxPipeSize = 1 << 20
 	// clientCheckPeriod is how often a container that is being stopped checks for its client.
@@ -61,7 +64,7 @@ func startRelay(greeting string, isTerminal bool) (*relay, error) {
 	go r.sendFrames()
 	go r.copyInput(isTerminal)
 	for channel, output := range ends.outputs {
-		go copyOutput(r.link.Channel(channel), output)
+		go copyOutput(r.link.Channel(channel), output, isTerminal)
 	}
 	if isTerminal {
 		go r.copyWindowSizes()
@@ -80,7 +83,8 @@ func (r *relay) receiveFrames(greeting string) {
 func (r *relay) sendFrames() {
 	var frames []byte
 	for range r.link.Pending() {
-		if frames = r.link.AppendFrames(frames[:0]); len(frames) > 0 {
+		// A second frame keeps the end of a full one from traveling alone.
+		if frames = r.link.AppendFrames(r.link.AppendFrames(frames[:0])); len(frames) > 0 {
 			// The client requests the frames of a failed write again.
 			_, _ = r.ends.toClient.Write(frames)
 		}
@@ -111,14 +115,19 @@ func (r *relay) copyWindowSizes() {
 // copyOutput copies an output until its read deadline, and then what is left in it. It cannot wait
 // for the end of the file, because a process that the program may not kill can have it open. After
 // the link has closed, it discards the output, as a runtime does without a client.
-func copyOutput(channel *link.Channel, output *os.File) {
-	buffer := make([]byte, copySize)
+func copyOutput(channel *link.Channel, output *os.File, isTerminal bool) {
+	buffer := make([]byte, pipeSize)
+	var batcher batcher
 	for {
 		n, err := output.Read(buffer)
 		if err != nil {
 			break
 		}
 		_, _ = channel.Write(buffer[:n])
+		// A terminal has too little capacity for a pause.
+		if !isTerminal && batcher.observe(n) {
+			time.Sleep(batchPause)
+		}
 	}
 	raw, err := output.SyscallConn()
 	if err != nil {
@@ -140,9 +149,28 @@ func copyOutput(channel *link.Channel, output *os.File) {
 	})
 }
 
+// batcher lets small writes collect in a pipe. Each frame costs CPU time at every hop.
+type batcher struct {
+	// credit is the number of bytes to read before the next pause.
+	credit int
+	// hasPaused is true if a pause has preceded the current read.
+	hasPaused bool
+}
+
+// observe notes a read of n bytes, and returns whether to pause.
+func (b *batcher) observe(n int) (mustPause bool) {
+	// A command that fills the pipe during a pause would be slowed down by the next one.
+	if b.hasPaused && n > pipeSize*3/4 {
+		b.credit = 16 * pipeSize
+	}
+	b.credit = max(b.credit-n, 0)
+	b.hasPaused = b.credit == 0 && n < pipeSize/4
+	return b.hasPaused
+}
+
 // copyAll hides the methods with which package os would try splice.
 func copyAll(to io.Writer, from io.Reader) error {
-	_, err := io.CopyBuffer(struct{ io.Writer }{to}, struct{ io.Reader }{from}, make([]byte, copySize))
+	_, err := io.CopyBuffer(struct{ io.Writer }{to}, struct{ io.Reader }{from}, make([]byte, pipeSize))
 	return err
 }
 

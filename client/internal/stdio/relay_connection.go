@@ -103,23 +103,38 @@ type frameReader struct {
 	frames, unread []byte
 }
 
-func (r *frameReader) Read(buffer []byte) (int, error) {
-	for len(r.unread) == 0 {
-		select {
-		case <-r.closed:
-			return 0, io.EOF
-		case <-r.link.Pending():
+// Read fills the buffer as far as it can without waiting. A full frame is slightly larger than the
+// executor's buffer, and its rest would otherwise be a message of its own.
+func (r *frameReader) Read(buffer []byte) (n int, err error) {
+	for n < len(buffer) && !isClosed(r.closed) {
+		if len(r.unread) == 0 {
+			r.refill()
 		}
-		r.frames = r.link.AppendFrames(r.frames[:0])
-		// A holder without a relay ignores the greeting, and answers the empty line.
-		if len(r.frames) > 0 && !isClosed(r.link.Established()) {
-			r.frames = append(r.frames, '\n')
+		if len(r.unread) == 0 && n > 0 {
+			break
 		}
-		r.unread = r.frames
+		if len(r.unread) == 0 {
+			select {
+			case <-r.closed:
+			case <-r.link.Pending():
+			}
+		}
+		copied := copy(buffer[n:], r.unread)
+		n, r.unread = n+copied, r.unread[copied:]
 	}
-	n := copy(buffer, r.unread)
-	r.unread = r.unread[n:]
+	if isClosed(r.closed) {
+		return 0, io.EOF
+	}
 	return n, nil
+}
+
+func (r *frameReader) refill() {
+	r.frames = r.link.AppendFrames(r.frames[:0])
+	// A holder without a relay ignores the greeting, and answers the empty line.
+	if len(r.frames) > 0 && !isClosed(r.link.Established()) {
+		r.frames = append(r.frames, '\n')
+	}
+	r.unread = r.frames
 }
 
 // frameWriter is the stdout of a connection.

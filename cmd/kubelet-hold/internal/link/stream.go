@@ -154,5 +154,5 @@ func (r *receiver) handle(f *frame) (mustAnswer bool) {
 func (r *receiver) read(data []byte) (n int, mustAnswer bool) {
 	n = copy(data, r.buffer.slice(r.buffer.start, r.buffer.end))
 	r.buffer.start += uint64(n)
-	return n, !r.isEnded && r.buffer.limit()-r.reportedLimit >= r.buffer.size()/8
+	return n, !r.isEnded && r.buffer.limit()-r.reportedLimit >= r.buffer.size()/4
 }
