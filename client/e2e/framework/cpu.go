@@ -28,6 +28,8 @@ const (
 	cleanupTime = time.Second
 	// clockTick is the unit of /proc/stat.
 	clockTick = 10 * time.Millisecond
+	// maxIdleCores is the load above which other work would drown out the operation.
+	maxIdleCores = 0.5
 )
 
 // CPUMeter measures the CPU time of the whole machine. On the local cluster, that covers the
@@ -38,12 +40,15 @@ type CPUMeter struct {
 	idleCores float64
 }
 
-// NewCPUMeter takes a few seconds to measure the idle load.
+// NewCPUMeter takes a few seconds to measure the idle load. It skips the test on a busy machine.
 func NewCPUMeter(t testing.TB) CPUMeter {
 	m := CPUMeter{t: t}
 	time.Sleep(cleanupTime)
 	const period = 3 * time.Second
 	m.idleCores = m.measure(func() { time.Sleep(period) }).Seconds() / period.Seconds()
+	if m.idleCores > maxIdleCores {
+		t.Skipf("requires an idle machine, but %.1f cores are busy", m.idleCores)
+	}
 	return m
 }
 
