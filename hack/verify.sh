@@ -203,7 +203,8 @@ verify::lint-changes() { hack/verify/lint-go.sh client integrations root tree-ch
 
 verify::lint-selection() { hack/verify/lint-go_test.sh; }
 
-# verify::lint-python runs ruff on the Ray plugin and its tests, and mypy on the plugin.
+# verify::lint-python runs ruff on the Ray plugin, the Python recipe and their tests, and mypy on
+# the first two.
 verify::lint-python() {
   source "${REPO_ROOT}/hack/lib/ray.sh"
   ray::venv
@@ -211,6 +212,16 @@ verify::lint-python() {
   "${OUT}/venv/bin/ruff" check --no-cache
   "${OUT}/venv/bin/ruff" format --no-cache --check
   "${OUT}/venv/bin/mypy" --cache-dir="${OUT}/mypy"
+
+  cd "${REPO_ROOT}"
+  local recipe=docs/tasks/run_command.py test=hack/testing/docs/run_command_test.py
+  local flags=(--no-cache --config="${INTEGRATION}/pyproject.toml" --target-version=py314)
+  "${OUT}/venv/bin/ruff" check "${flags[@]}" "${recipe}" "${test}"
+  "${OUT}/venv/bin/ruff" format --check "${flags[@]}" "${recipe}" "${test}"
+  python::venv "${OUT}/kubernetes"
+  "${OUT}/kubernetes/bin/pip" install --quiet --no-compile "$(grep -o 'kubernetes==[0-9.]*' hack/testing/docs/run.sh)"
+  "${OUT}/venv/bin/mypy" --strict --untyped-calls-exclude=kubernetes --cache-dir="${OUT}/mypy-recipe" \
+    --python-executable="${OUT}/kubernetes/bin/python" "${recipe}"
 }
 
 # verify::codegen runs upstream's generators on a copy of the tree. The protobuf generator runs only

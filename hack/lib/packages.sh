@@ -32,7 +32,6 @@ packages::has() {
     openssh-client) command -v ssh ;;
     procps) command -v pgrep ;;
     protobuf-compiler) command -v protoc ;;
-    python3-kubernetes) /usr/bin/python3 -c 'import kubernetes' ;;
     qemu-system-x86) command -v qemu-system-x86_64 ;;
     qemu-utils) command -v qemu-img ;;
     systemd) command -v systemctl ;;

@@ -33,7 +33,7 @@ suite control-plane 'Compare the control plane with unpatched Kubernetes (FLAGS=
   --builds='gotestsum dynamic_controlplane dynamic_controlplane_upstream'
 
 suite docs 'Run the commands in the documentation on the local cluster' \
-  --needs='up build/haproxy deb:python3-kubernetes check:python' \
+  --needs='up build/haproxy check:python' \
   --builds='cluster haproxy dra-test-driver gotestsum'
 
 suite e2e-kind 'Run e2e specs on a kind cluster (FOCUS=<regexp>)' \
