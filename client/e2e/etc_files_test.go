@@ -17,7 +17,6 @@ limitations under the License.
 package e2e
 
 import (
-	"slices"
 	"strings"
 	"testing"
 
@@ -85,7 +84,7 @@ func TestEtcFilesOfACommandMatchThoseOfItsPod(t *testing.T) {
 			spec.SecurityContext = &v1.PodSecurityContext{RunAsUser: new(int64(1000))}
 		},
 		"user namespace": func(f *fixture, spec *v1.PodSpec) {
-			if slices.Contains(strings.Fields(f.kubectl("get", "nodes", `-o=jsonpath={..runtimeHandlers[?(@.name=="")].features.userNamespaces}`)), "false") {
+			if !f.hasUserNamespaces() {
 				f.T.Skip("the runtime does not support user namespaces")
 			}
 			// Kernels before 6.3 cannot map the IDs of the token volume, which is a tmpfs.

@@ -109,11 +109,11 @@ func TestCommandThatEndsInTimeHasItsOwnResult(t *testing.T) {
 	})
 	t.Run("slow reader", func(t *testing.T) {
 		f, pod := startHeldPod(t)
-		// The filter's output fills all buffers.
-		cmd := shellCommand(`exec > >(exec awk '{ printf "%-299999s\n", $0 }'); seq 100`)
+		// The filter's output exceeds the relay's buffers on both sides.
+		cmd := shellCommand(`exec > >(exec awk '{ printf "%-39999s\n", $0 }'); seq 100`)
 		var stdout countingWriter
 		cmd.Stdout, cmd.TimeLimit = &stallingWriter{&stdout, absence}, 5*time.Second
-		if _, err := dynamiccontainers.NewForConfigOrDie(f.Config).Run(t.Context(), pod, cmd); err != nil || stdout.bytes != 30e6 {
+		if _, err := dynamiccontainers.NewForConfigOrDie(f.Config).Run(t.Context(), pod, cmd); err != nil || stdout.bytes != 4e6 {
 			t.Errorf("got %d bytes and error %v", stdout.bytes, err)
 		}
 	})
