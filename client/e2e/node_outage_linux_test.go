@@ -116,6 +116,7 @@ func TestOutageOfRuntimeWithNodev(t *testing.T) {
 			t.Fatalf("%s: got the log %q before the restart", name, content)
 		}
 	}
+	command, stderr := f.startScript(pod, "echo started; until [ -e /dev/shm/end ]; do echo tick; sleep 0.2; done; exit 7")
 
 	f.StopComponent("containerd")()
 	f.Eventually("containerd to write to the log", func() bool { return logged("resumes") != "" })
@@ -138,4 +139,8 @@ func TestOutageOfRuntimeWithNodev(t *testing.T) {
 	if strings.Contains(logged("fails"), "secret") {
 		t.Error("the rejected client has caused output")
 	}
+
+	f.Eventually("the plugin to attach again", func() bool { return logged("w") == "" })
+	f.kubectl("exec", pod.Name, "--container=main", "--", "touch", "/dev/shm/end")
+	f.expectExit(command, stderr, 7)
 }
