@@ -147,12 +147,14 @@ limitations under the License.
 // width and the height in two big-endian bytes each. The protocol above continues on these streams,
 // with these differences:
 //
-//   - The command's stdin ends only with the client's stream, and never with a connection.
+//   - The command's stdin ends only with the client's stream, and never with a connection. If
+//     that stream has not ended, the program kills all descendants shortly before the end of the
+//     grace period that SIGTERM, SIGINT or SIGQUIT begins.
 //   - Instead of step 6, the program ends both of its streams, and waits until the client has
 //     acknowledged that, or has closed the link. A client that lacks an end must not report a
 //     success, so the program keeps the exit code.
-//   - While the container is being stopped, that wait ends with the grace period, or after the
-//     client has been silent for five seconds. The time limit is no such stop.
+//   - After one of those three signals, or any signal during the wait, the wait ends with the grace
+//     period, or after the client has been silent for five seconds. The time limit is no such stop.
 //   - A full buffer blocks the command. The program discards output only after the client has
 //     closed the link, or if the client is silent for that long after "sig".
 package main

@@ -237,7 +237,9 @@ func (h *holder) finish(isOutputCut bool) int {
 	// If the program may not kill a process, only its own exit enforces the limit.
 	mustExit := h.isOverLimit && h.reap()
 	var stopTime time.Time
-	if h.isStopping() || mustExit {
+	// After a signal that may have meant a reload, a relay's client can still return.
+	isStopping := h.isStopping() && (h.relay == nil || isStopSignal(h.lastSignal))
+	if isStopping || mustExit {
 		stopTime = time.Now()
 	}
 	for {

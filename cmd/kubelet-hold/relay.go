@@ -23,6 +23,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"os"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -50,6 +51,8 @@ const (
 type relay struct {
 	link *link.Link
 	ends relayEnds
+	// isInputOpen is true while the command's stdin is a pipe that the client has not ended.
+	isInputOpen atomic.Bool
 }
 
 // startRelay replaces the file descriptors 0 to 2, and answers the client's greeting. After an
@@ -60,6 +63,7 @@ func startRelay(greeting string, isTerminal bool) (*relay, error) {
 		return nil, err
 	}
 	r := &relay{link: link.NewServer(rand.Uint64() | 1), ends: ends}
+	r.isInputOpen.Store(!isTerminal)
 	go r.receiveFrames(greeting)
 	go r.sendFrames()
 	go r.copyInput(isTerminal)
@@ -94,6 +98,7 @@ func (r *relay) sendFrames() {
 // copyInput closes the command's stdin only at the client's request. A terminal has no end.
 func (r *relay) copyInput(isTerminal bool) {
 	if err := copyAll(r.ends.input, r.link.Channel(mainChannel)); err == nil && !isTerminal {
+		r.isInputOpen.Store(false)
 		_ = r.ends.input.Close()
 	}
 }

@@ -38,6 +38,11 @@ func (h *holder) handleSignal(received os.Signal) {
 	if h.settings.kill > 0 && sig != syscall.SIGHUP {
 		h.killWithin(h.settings.kill)
 	}
+	// If the runtime killed this program, the command would see an end of its input before the kernel
+	// kills it too, and could take a part for the whole.
+	if isStopSignal(sig) && h.relay != nil && h.relay.isInputOpen.Load() {
+		h.killWithin(beforeEndOf(h.podGracePeriod()))
+	}
 	// After the command has exited, any signal reaches the filters, and limits their time.
 	if (isStopSignal(sig) || !h.isRunning) && h.hasWorkLeft() {
 		h.reportStop()
@@ -127,8 +132,12 @@ func (h *holder) endOfGrace() time.Time {
 	if h.isOverLimit {
 		return h.killTime
 	}
-	margin := min(h.settings.grace/10, time.Second)
-	return earliest(h.killTime, h.lastSignalTime.Add(h.settings.grace-margin))
+	return earliest(h.killTime, h.lastSignalTime.Add(beforeEndOf(h.settings.grace)))
+}
+
+// beforeEndOf returns the part of a grace period that leaves time to act before the runtime does.
+func beforeEndOf(grace time.Duration) time.Duration {
+	return grace - min(grace/10, time.Second)
 }
 
 // waitForStop passes the stop signal on to the remaining processes, and waits for them. It returns

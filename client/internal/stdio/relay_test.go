@@ -18,6 +18,7 @@ package stdio
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -160,7 +161,8 @@ func (r *fakeRuntime) leave() {
 }
 
 func (r *fakeRuntime) relay(ctx context.Context, settings Settings, options remotecommand.StreamOptions) (Report, error) {
-	settings.Relay, settings.Stdin, settings.ReportExit, settings.GracePeriod = true, options.Stdin != nil, !options.Tty, time.Hour
+	settings.Relay, settings.Stdin, settings.ReportExit = true, options.Stdin != nil, !options.Tty
+	settings.GracePeriod = cmp.Or(settings.GracePeriod, time.Hour)
 	if options.Stderr == nil {
 		options.Stderr = io.Discard
 	}
@@ -311,6 +313,34 @@ func TestRelayEndsTheInputOnlyOnRequest(t *testing.T) {
 				t.Error("the command has seen an end of input")
 			}
 		})
+	}
+}
+
+// The runtime's SIGKILL would close the input before the kernel kills the command.
+func TestStopKillsACommandBeforeItsInputEnds(t *testing.T) {
+	t.Parallel()
+	runtime := (&fakeRuntime{}).start(t, false, `trap '' TERM; echo; cat`)
+	input, feed := io.Pipe()
+	defer feed.Close() //nolint:errcheck
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	_, err := runtime.relay(ctx, Settings{GracePeriod: time.Second}, remotecommand.StreamOptions{Stdin: input, Stdout: &triggerWriter{io.Discard, func() {
+		_ = runtime.cmd.Process.Signal(syscall.SIGTERM)
+	}}})
+	must(t, err)
+	runtime.expectExit(t, 137)
+}
+
+func TestReloadSignalDoesNotEndTheWaitForTheClient(t *testing.T) {
+	t.Parallel()
+	runtime := (&fakeRuntime{}).start(t, false, `trap : USR1; echo a; kill -USR1 $PPID; sleep 1; echo b`)
+	var out bytes.Buffer
+	report, err := runtime.relay(t.Context(), Settings{}, remotecommand.StreamOptions{Stdout: &triggerWriter{&out, func() {
+		runtime.leave()
+		time.AfterFunc(7*time.Second, func() { runtime.isAway.Store(false) })
+	}}})
+	if err != nil || report.IsIncomplete || out.String() != "a\nb\n" {
+		t.Errorf("got %+v, %q and error %v", report, &out, err)
 	}
 }
 
