@@ -41,6 +41,9 @@ type attempt struct {
 	// pod is the latest version that the addition or the cleanup has seen.
 	pod   *v1.Pod
 	state containerState
+	// containerID is set if another container may have taken the name during an outage. The cleanup
+	// then removes only the runtime container with this ID.
+	containerID string
 }
 
 // containerState says what an attempt has done with its container.
@@ -107,6 +110,10 @@ func (a *attempt) execute(ctx context.Context) result {
 	if seen.isUnreleased && seen.cancellation == nil {
 		seen.attachTime = time.Since(began)
 		a.findWhyUnreleased(ctx, &seen)
+	}
+	hasLostTrack := s.isDisconnected.Load() || seen.stopErr != nil || seen.streamErr != nil
+	if a.plan.isRelayed && hasLostTrack && !seen.isUnreleased {
+		a.containerID = FindStatus(pod, container.Name).ContainerID
 	}
 	// After a stop, the error already says that the command was cut.
 	hasEndedByItself := seen.stopErr == nil && !seen.isSignaled && !s.isOverLimit()

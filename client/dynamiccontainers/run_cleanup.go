@@ -80,6 +80,9 @@ func (a *attempt) remove(ctx context.Context, discard bool) (removed bool) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), transport.RetryTimeout)
 	defer cancel()
 	err := Retry(ctx, func(ctx context.Context) error {
+		if isOwn, err := a.ownsName(ctx); !isOwn {
+			return err
+		}
 		pod, err := a.removeOnce(ctx, discard)
 		if err == nil {
 			a.pod, removed = pod, true
@@ -104,6 +107,21 @@ func (a *attempt) remove(ctx context.Context, discard bool) (removed bool) {
 		a.warn(&RemovalError{Container: a.container.Name, Err: err})
 	}
 	return removed
+}
+
+// ownsName returns false if the container is gone, so that its name can belong to another one.
+func (a *attempt) ownsName(ctx context.Context) (bool, error) {
+	if a.containerID == "" {
+		return true, nil
+	}
+	pod, err := a.client.get(ctx, a.pod)
+	if apierrors.IsNotFound(err) {
+		return false, nil
+	} else if err != nil {
+		return false, err
+	}
+	status := FindStatus(pod, a.container.Name)
+	return status != nil && status.ContainerID == a.containerID, nil
 }
 
 func (a *attempt) removeOnce(ctx context.Context, discard bool) (*v1.Pod, error) {

@@ -259,6 +259,21 @@ func TestKubeletStopsCommandOfKilledClient(t *testing.T) {
 	}, withShortGracePeriod)
 }
 
+func TestCleanupSparesACommandThatReusesTheName(t *testing.T) {
+	p := startProxiedPod(t, overSPDY)
+	first, firstStderr := p.startScript(p.pod, "echo started; exec sleep 3600", p.flags...)
+	p.proxy.isDown.Store(true)
+	p.proxy.resetAll()
+	p.expectPlugin(0, "", "remove", p.pod.Name, "w", "--discard")
+	second, secondStderr := p.startScript(p.pod, "echo started; until [ -e /state/end ]; do sleep 0.1; done", framework.StateMount)
+
+	p.proxy.isDown.Store(false)
+	p.expectExit(first, firstStderr, 125)
+
+	p.execInMain(p.pod, "touch /state/end")
+	p.expectExit(second, secondStderr, 0)
+}
+
 // asBurstableNonRoot lets a command have a limit, which a BestEffort pod would reject.
 func asBurstableNonRoot(pod *v1.Pod) {
 	pod.Spec.Containers[0].Resources.Requests = v1.ResourceList{v1.ResourceMemory: resource.MustParse("16Mi")}
