@@ -90,7 +90,7 @@ func TestReconnectCheck(t *testing.T) {
 			server.EnableHTTP2 = true
 			server.StartTLS()
 			defer server.Close()
-			client := NewForConfigOrDie(&rest.Config{Host: server.URL, TLSClientConfig: rest.TLSClientConfig{Insecure: true}})
+			client := NewForConfigOrDie(&rest.Config{Host: server.URL, Insecure: true})
 			check := (&attempt{client: client, container: &v1.Container{Name: "w"}}).reconnectCheck(started)
 			for range 2 {
 				if err := check(t.Context()); !tc.isWant(err) {

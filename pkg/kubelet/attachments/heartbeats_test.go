@@ -69,10 +69,10 @@ func request(start time.Time, outages []outage, timeout time.Duration) error {
 }
 
 func TestTimeoutDuringOutage(t *testing.T) {
-	refused := syscall.ECONNREFUSED
+	failing := syscall.ECONNREFUSED
 	var flapping []outage
 	for from := 0; from < 1000; from += 30 {
-		flapping = append(flapping, outage{from, from + 15, refused})
+		flapping = append(flapping, outage{from, from + 15, failing})
 	}
 	for name, tc := range map[string]struct {
 		apiServer, runtime []outage
@@ -83,22 +83,22 @@ func TestTimeoutDuringOutage(t *testing.T) {
 		earliest, latest int
 	}{
 		"no outage":                  {earliest: 30, latest: 30},
-		"an earlier outage":          {apiServer: []outage{{-80, -20, refused}}, earliest: 30, latest: 30},
-		"a later outage":             {runtime: []outage{{31, 90, refused}}, earliest: 30, latest: 30},
-		"not relayed":                {apiServer: []outage{{0, 120, refused}}, isNotRelayed: true, earliest: 30, latest: 30},
-		"the API server restarts":    {apiServer: []outage{{0, 12, refused}}, earliest: 42, latest: 50},
-		"the API server is down":     {apiServer: []outage{{0, 120, refused}}, earliest: 150, latest: 158},
+		"an earlier outage":          {apiServer: []outage{{-80, -20, failing}}, earliest: 30, latest: 30},
+		"a later outage":             {runtime: []outage{{31, 90, failing}}, earliest: 30, latest: 30},
+		"not relayed":                {apiServer: []outage{{0, 120, failing}}, isNotRelayed: true, earliest: 30, latest: 30},
+		"the API server restarts":    {apiServer: []outage{{0, 12, failing}}, earliest: 42, latest: 50},
+		"the API server is down":     {apiServer: []outage{{0, 120, failing}}, earliest: 150, latest: 158},
 		"the API server hangs":       {apiServer: []outage{{0, 120, nil}}, earliest: 150, latest: 158},
-		"etcd is down":               {apiServer: []outage{{0, 120, apierrors.NewInternalError(refused)}}, earliest: 150, latest: 158},
+		"etcd is down":               {apiServer: []outage{{0, 120, apierrors.NewInternalError(failing)}}, earliest: 150, latest: 158},
 		"the lease is forbidden":     {apiServer: []outage{{0, 120, apierrors.NewForbidden(schema.GroupResource{}, "", errors.New("no"))}}, earliest: 30, latest: 30},
-		"the runtime is down":        {runtime: []outage{{0, 120, refused}}, earliest: 150, latest: 156},
+		"the runtime is down":        {runtime: []outage{{0, 120, failing}}, earliest: 150, latest: 156},
 		"the runtime hangs":          {runtime: []outage{{6, 120, nil}}, earliest: 150, latest: 156},
-		"the outage begins late":     {runtime: []outage{{24, 120, refused}}, earliest: 150, latest: 156},
-		"two outages":                {apiServer: []outage{{0, 60, refused}}, runtime: []outage{{70, 120, refused}}, earliest: 150, latest: 156},
-		"the outage does not end":    {apiServer: []outage{{0, 1000, refused}}, earliest: 330, latest: 330},
+		"the outage begins late":     {runtime: []outage{{24, 120, failing}}, earliest: 150, latest: 156},
+		"two outages":                {apiServer: []outage{{0, 60, failing}}, runtime: []outage{{70, 120, failing}}, earliest: 150, latest: 156},
+		"the outage does not end":    {apiServer: []outage{{0, 1000, failing}}, earliest: 330, latest: 330},
 		"the outage keeps returning": {apiServer: flapping, earliest: 330, latest: 330},
 		"a starved node":             {apiServer: []outage{{5, 25, nil}}, runtime: []outage{{10, 22, nil}}, earliest: 30, latest: 30},
-		"a long lease":               {apiServer: []outage{{0, 120, refused}}, renewInterval: 90 * time.Second, earliest: 150, latest: 158},
+		"a long lease":               {apiServer: []outage{{0, 120, failing}}, renewInterval: 90 * time.Second, earliest: 150, latest: 158},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
