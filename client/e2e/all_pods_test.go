@@ -40,6 +40,7 @@ func (f *fixture) expectReplicasWith(name string, want int) {
 }
 
 func TestAllPodsUnderLoad(t *testing.T) {
+	framework.SkipIfShort(t)
 	t.Parallel()
 	f := newFixture(t)
 	pod := framework.NewPod()

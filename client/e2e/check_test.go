@@ -352,6 +352,7 @@ func TestCheckReportsUnsafePods(t *testing.T) {
 }
 
 func TestCheckAgreesWithLimitRanger(t *testing.T) {
+	framework.SkipIfShort(t)
 	for name, test := range map[string]struct {
 		limit       string
 		wantBlocked bool

@@ -61,6 +61,7 @@ func newRunner(f *fixture, groups ...[]steps.Step) (*steps.Runner, *[]steps.Resu
 }
 
 func TestRunExample(t *testing.T) {
+	framework.SkipIfShort(t)
 	t.Parallel()
 	f := newFixture(t)
 	pod := f.Start(framework.NewPod("main"))
@@ -147,6 +148,7 @@ func claim(ctx context.Context, pool *warmpool.Pool, name, script string) (*v1.P
 }
 
 func TestWarmPoolIsRefilled(t *testing.T) {
+	framework.SkipIfShort(t)
 	t.Parallel()
 	f := newFixture(t)
 	const size = 2
@@ -225,9 +227,7 @@ func TestWarmPoolIsReused(t *testing.T) {
 }
 
 func TestWarmPoolUnderLoad(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes several minutes; omit -short")
-	}
+	framework.SkipIfShort(t)
 	f := newFixture(t)
 	const size = 30
 	pool := newPool(f, size, labels.Set{"app": "warm"})

@@ -41,6 +41,7 @@ func unavailable(w http.ResponseWriter, _ *http.Request, _ *httputil.ReverseProx
 
 // A failure that is not a rejection must change neither the result nor the number of runs.
 func TestRunToleratesSingleFaults(t *testing.T) {
+	framework.SkipIfShort(t)
 	t.Parallel()
 	f := newFixture(t)
 	isSubresource := func(name string) func(*http.Request) bool {

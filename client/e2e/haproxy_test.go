@@ -98,14 +98,8 @@ func scaleShop(f *fixture, replicas int) []v1.Pod {
 // TestHAProxy validates that the Service of client/examples/haproxy loses no request while
 // containers are added to its pods. It needs the images from 'hack/build.sh haproxy'.
 func TestHAProxy(t *testing.T) {
-	upgrades := 20
-	runs := 50
-	replicas := 5
-	if testing.Short() {
-		upgrades = 2
-		runs = 5
-		replicas = 2
-	}
+	framework.SkipIfShort(t)
+	const upgrades, runs, replicas = 20, 50, 5
 	cluster := newFixture(t)
 	if !cluster.hasPatchedKubelet() {
 		t.Skip("requires the patched kubelet; with that of Kubernetes 1.38, an addition takes the pod out of its Service")

@@ -103,6 +103,7 @@ func TestFilesInMemoryUnderQuota(t *testing.T) {
 }
 
 func TestSwapUnderQuota(t *testing.T) {
+	framework.SkipIfShort(t)
 	t.Parallel()
 	f := newFixture(t)
 	pod := f.startUnderQuota("main", "old")

@@ -198,6 +198,7 @@ func TestTerminatedRunWaitsForItsCommand(t *testing.T) {
 }
 
 func TestKilledRunExpires(t *testing.T) {
+	framework.SkipIfShort(t)
 	t.Parallel()
 	f := newFixture(t)
 	pruned := f.Start(framework.NewPod("main"))
@@ -230,6 +231,7 @@ func TestKilledRunExpires(t *testing.T) {
 
 // The old container answers the readiness probe of the new container until it has terminated.
 func TestSwapVerifiesWithoutOldContainer(t *testing.T) {
+	framework.SkipIfShort(t)
 	t.Parallel()
 	serve := []string{"sh", "-c", "trap 'exit 0' TERM; echo ok >/tmp/index.html; while :; do httpd -f -p 8080 -h /tmp & wait; sleep 0.1; done"}
 	for name, tc := range map[string]struct {

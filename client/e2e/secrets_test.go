@@ -52,7 +52,10 @@ func TestLateSecret(t *testing.T) {
 			status := dynamiccontainers.FindStatus(f.Get(pod), name)
 			return status != nil && status.State.Waiting != nil && status.State.Waiting.Reason == "CreateContainerConfigError"
 		})
-		f.kubectl("create", "secret", "generic", name, "--from-literal=TOKEN=late")
+		// On a busy machine, starting kubectl can take longer than the command waits for the Secret.
+		secret := &v1.Secret{Name: name, StringData: map[string]string{"TOKEN": "late"}}
+		_, err := f.Client.CoreV1().Secrets(f.Namespace).Create(t.Context(), secret, metav1.CreateOptions{})
+		f.Must(err)
 		if err := command.Wait(); err != nil {
 			t.Errorf("%s: got %v, want success:\n%s", name, err, &output)
 		}

@@ -24,6 +24,8 @@ import (
 	"time"
 
 	v1 "k8s.io/api/core/v1"
+
+	"dynamic-containers/client/e2e/framework"
 )
 
 // startSlowPull returns a pod, and an image whose pull takes that long each time that it begins.
@@ -66,9 +68,7 @@ func (b *slowBody) Write(data []byte) (int, error) {
 // The default timeout is a minute. This test is not parallel, because the node pulls one image at a
 // time.
 func TestRunWaitsForSlowPull(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes 90 seconds")
-	}
+	framework.SkipIfShort(t)
 	f := newFixture(t)
 	pod, image := startSlowPull(f, 80*time.Second)
 

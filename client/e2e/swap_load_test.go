@@ -68,7 +68,7 @@ func TestSwapUnderLoad(t *testing.T) {
 	}{
 		"Restart":             {good: []string{"proxy"}, bad: []string{"proxy"}},
 		"Restart, restricted": {good: []string{"proxy"}, bad: []string{"proxy"}, restricted: true, isSlow: true},
-		"Replace":             {modify: regular, good: []string{"proxy", "v2", "--in-place"}, bad: []string{"v2", "v3", "--in-place"}},
+		"Replace":             {modify: regular, good: []string{"proxy", "v2", "--in-place"}, bad: []string{"v2", "v3", "--in-place"}, isSlow: true},
 		"Replace, restricted": {modify: regular, good: []string{"proxy", "v2", "--in-place"}, bad: []string{"v2", "v3", "--in-place"}, restricted: true, isSlow: true},
 	} {
 		if tc.isSlow && testing.Short() {
@@ -106,9 +106,7 @@ func TestSwapUnderLoad(t *testing.T) {
 	}
 
 	t.Run("requests fail without draining", func(t *testing.T) {
-		if testing.Short() {
-			t.Skip("slow")
-		}
+		framework.SkipIfShort(t)
 		f := newFixture(t)
 		deployHAProxy(f, replicas, func(*v1.PodSpec) {})
 		load := startLoad(f, "web", replicas)

@@ -56,6 +56,7 @@ func shortened(short, long int) int {
 }
 
 func TestSwapWatchesTheApplication(t *testing.T) {
+	framework.SkipIfShort(t)
 	t.Parallel()
 	f := newFixture(t)
 	template := framework.NewPod("main")
@@ -100,6 +101,7 @@ func TestSwapHonorsDisruptionBudget(t *testing.T) {
 
 // Without a Service, only the drain tells the budget that the pod lacks its sidecar.
 func TestSwapKeepsTheOtherReplicaFromBeingEvicted(t *testing.T) {
+	framework.SkipIfShort(t)
 	t.Parallel()
 	for method, args := range map[string][]string{"Restart": {"--image=" + agnhost}, "Replace": {"new", "--in-place"}} {
 		t.Run(method, func(t *testing.T) {
@@ -248,9 +250,7 @@ func TestSwapChecksThePeakQuota(t *testing.T) {
 
 // A Job that completes during the upgrade of its sidecar has not failed.
 func TestSwapInACompletingPod(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
+	framework.SkipIfShort(t)
 	t.Parallel()
 	f := newFixture(t)
 	pod := framework.NewPod("main")

@@ -32,6 +32,7 @@ import (
 )
 
 func TestSwapDoesNotRunTwoWriters(t *testing.T) {
+	framework.SkipIfShort(t)
 	t.Parallel()
 	f := newFixture(t)
 	f.apply(fmt.Sprintf(`
@@ -74,6 +75,7 @@ spec: {accessModes: [ReadWriteOncePod], resources: {requests: {storage: 1Mi}}, s
 // During the upgrade, no container mounts the old container's added volume, except for the command.
 // The test calls the package, so that it can keep the upgrade in each state while the command runs.
 func TestRunInEachStateOfASwap(t *testing.T) {
+	framework.SkipIfShort(t)
 	t.Parallel()
 	for method, wantStates := range map[swap.Method][]swap.State{
 		swap.Overlap: {swap.Preparing, swap.Stopping, swap.Starting, swap.Verifying, swap.RollbackStopping, swap.Restoring, swap.Returning},

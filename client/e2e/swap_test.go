@@ -99,9 +99,7 @@ func TestSwapFindsThePodsOfAnAdoptedReplicaSet(t *testing.T) {
 
 // A custom resource names its pods in its scale subresource.
 func TestSwapCustomWorkload(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
+	framework.SkipIfShort(t)
 	t.Parallel()
 	f := newFixture(t)
 	group := f.Namespace + ".example.com"
@@ -150,8 +148,8 @@ func TestSwapIsKilled(t *testing.T) {
 		"Replace, bad image":  {args: []string{"new", "--in-place", "--image=" + framework.Pause, "--volume=emptydir:/scratch"}, wantImage: framework.Busybox},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if tc.isSlow && testing.Short() {
-				t.Skip("slow")
+			if tc.isSlow {
+				framework.SkipIfShort(t)
 			}
 			t.Parallel()
 			f := newFixture(t)
@@ -206,9 +204,7 @@ func TestSwapIsKilled(t *testing.T) {
 
 // prune must return a pod to its Services, but must leave the only way to restore a container.
 func TestSwapAndPrune(t *testing.T) {
-	if testing.Short() {
-		t.Skip("waits for an expiry")
-	}
+	framework.SkipIfShort(t)
 	t.Parallel()
 	for placeholder, isPruned := range map[string]bool{"swap-drain-": true, "swap-stop-": false} {
 		t.Run(placeholder, func(t *testing.T) {
@@ -242,6 +238,7 @@ func TestSwapAndPrune(t *testing.T) {
 
 // An annotation that the kubelet has ignored must not exempt the replacement of a main container.
 func TestSwapKeepsOnlyEffectiveExemptions(t *testing.T) {
+	framework.SkipIfShort(t)
 	t.Parallel()
 	f := newFixture(t)
 	pod := framework.NewPod("old")

@@ -95,9 +95,7 @@ func byImage(inBusybox, inAgnhost string) []string {
 }
 
 func skipIfShort(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
+	framework.SkipIfShort(t)
 }
 
 func TestSwapNeverDrainsThePrimary(t *testing.T) {

@@ -192,9 +192,7 @@ func TestTaskThatCannotStartDoesNotRunLater(t *testing.T) {
 }
 
 func TestTaskInAllPods(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
+	framework.SkipIfShort(t)
 	f := newTemporaryFixture(t)
 	pods := f.deploy(2, framework.NewPod("main"), nil)
 	everywhere := taskArgs("deployment/web", countedTask, "--all-pods")

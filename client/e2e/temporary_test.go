@@ -167,6 +167,7 @@ func (f *fixture) startStrictJob(initContainers ...v1.Container) (pod *v1.Pod, f
 }
 
 func TestRunDoesNotDecideAJob(t *testing.T) {
+	framework.SkipIfShort(t)
 	t.Parallel()
 	const untilDone = "echo started; until [ -e /dev/shm/done ]; do sleep 0.1; done; "
 	const (
@@ -206,6 +207,7 @@ func TestRunDoesNotDecideAJob(t *testing.T) {
 }
 
 func TestCommandEndsWithItsClient(t *testing.T) {
+	framework.SkipIfShort(t)
 	t.Parallel()
 	expectStop := func(f *fixture, pod *v1.Pod) {
 		killedAt := time.Now()
@@ -244,9 +246,7 @@ func TestCommandEndsWithItsClient(t *testing.T) {
 }
 
 func TestCommandWaitsForALateClient(t *testing.T) {
-	if testing.Short() {
-		t.Skip("the test takes over 35 seconds")
-	}
+	framework.SkipIfShort(t)
 	f := newTemporaryFixture(t)
 	if !f.HasHeldCommands() {
 		t.Skip("the kubelet does not recognize the script as a holder")

@@ -47,6 +47,7 @@ func (b beforePatch) RoundTrip(request *http.Request) (*http.Response, error) {
 
 // The inner removal happens after the outer one has read the pod, so each sees the other container.
 func TestConcurrentRemovalsDeleteTheSharedVolume(t *testing.T) {
+	framework.SkipIfShort(t)
 	t.Parallel()
 	type method func(dynamiccontainers.Client, *v1.Pod, string) (*v1.Pod, error)
 	remove := func(c dynamiccontainers.Client, pod *v1.Pod, name string) (*v1.Pod, error) {

@@ -65,6 +65,7 @@ func TestWarmPoolConcurrentClaimsOfOneName(t *testing.T) {
 }
 
 func TestWarmPoolClaimOfEvictedPod(t *testing.T) {
+	framework.SkipIfShort(t)
 	t.Parallel()
 	f := newFixture(t)
 	pool := newPool(f, 1, idle)

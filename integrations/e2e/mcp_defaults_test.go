@@ -57,6 +57,7 @@ func clusterWithClock(f *framework.Fixture, now func() time.Time) *clientcmdapi.
 }
 
 func TestMCPServerWhoseClockIsAhead(t *testing.T) {
+	framework.SkipIfShort(t)
 	t.Parallel()
 	const annotation = "workspace-expiry"
 	f := newMCPFixture(t)
@@ -86,6 +87,7 @@ func TestMCPServerWhoseClockIsAhead(t *testing.T) {
 }
 
 func TestMCPDefaultTimeoutAndProgress(t *testing.T) {
+	framework.SkipIfShort(t)
 	t.Parallel()
 	a := startAgent(newMCPFixture(t))
 	id, _ := a.createWorkspace()
@@ -160,6 +162,7 @@ func TestMCPAnnotations(t *testing.T) {
 }
 
 func TestMCPProcessWithRotatedLog(t *testing.T) {
+	framework.SkipIfShort(t)
 	t.Parallel()
 	a := startAgent(newMCPFixture(t))
 	id, _ := a.createWorkspace()

@@ -370,6 +370,7 @@ func TestMCPConcurrentCalls(t *testing.T) {
 }
 
 func TestMCPServerIsKilled(t *testing.T) {
+	framework.SkipIfShort(t)
 	t.Parallel()
 	const expireAfter = 10 * time.Second
 	f := newMCPFixture(t)

@@ -90,6 +90,15 @@ func New(t testing.TB) *Fixture {
 	return f
 }
 
+// SkipIfShort leaves a test to 'make test-client'. Call it in a test that generates load, waits for
+// a real timeout, or has many slow cases, because 'make test' has a time limit.
+func SkipIfShort(t testing.TB) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("slow; omit -short")
+	}
+}
+
 // Must fails the test if err is not nil.
 func (f *Fixture) Must(err error) {
 	f.T.Helper()
