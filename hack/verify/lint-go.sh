@@ -36,7 +36,7 @@ source "${REPO_ROOT}/hack/lib/changes.sh"
 cd "${REPO_ROOT}"
 
 # A commit that passed the target tree. To lint fewer packages, advance it to a later one that does.
-BASELINE=8457fe2651312d2471d84f6b561403b1726ff7d8
+BASELINE=06c46976003ce1dc04aa5c7302eabb673c0b7406
 CONFIG=${REPO_ROOT}/_output/golangci.yaml
 
 # lint::write_config adapts upstream's configuration, which loads the custom linters as Go plugins.
