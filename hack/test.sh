@@ -44,8 +44,8 @@
 # Environment:
 #   TEST_GROUPS        space-separated groups to run (default: all)
 #   TEST_REQUIRE_ALL   true fails before the build unless each of those groups can run
-#   TEST_LONG          true runs this project's specs on both clusters, and all of upstream's specs
-#                      for related features
+#   TEST_LONG          true runs this project's specs on both clusters, including those with 100
+#                      containers, and all of upstream's specs for related features
 #
 # Writes the JUnit reports to _output/test, and each group's output to _output/test/logs.
 
@@ -240,7 +240,8 @@ test::e2e() {
 test::e2e_kind() {
   local skip='--skip=\[Slow\]'
   if [[ ${TEST_LONG:-} != true ]]; then
-    skip+='|\[Disruptive\]'
+    # The specs with 100 containers are serial, and take over four minutes. Those with 50 still run.
+    skip+='|\[Disruptive\]|Dynamic Containers with many terminating containers.*100 containers'
   fi
   hack/testing/e2e-kind.sh "${FEATURE_SPECS}" "${skip}"
 }
@@ -279,20 +280,21 @@ test::run fuzz test::fuzz
 test::run_on_cluster sim-runtime hack/testing/sim.sh -runtime
 test::run_on_cluster e2e test::e2e
 test::run_on_cluster client env CLIENT_TESTS=e2e hack/testing/client.sh -short -timeout=45m
-test::run_on_cluster docs hack/testing/docs/run.sh
 test::report verify test::finish_background
-# The specs for disk pressure depend on the host's free space, which builds change.
+# Without the group verify, the builds can still be running.
 test::finish_background
+if test::enabled sim; then
+  test::start_background sim hack/testing/sim.sh
+fi
+test::run_on_cluster docs hack/testing/docs/run.sh
+test::report sim test::finish_background
+# The specs for disk pressure depend on the host's free space, which background commands change.
 test::run_on_cluster e2e-disk env E2E_REPORT=e2e-disk hack/testing/e2e/run.sh "${DISK_SPECS}"
 cluster::release || FAILURES+=$'\n'"cleaning up the local cluster"
 test::run unit hack/testing/unit.sh
 test::run client-unit env CLIENT_TESTS=unit hack/testing/client.sh -short -timeout=45m
 test::run control-plane hack/testing/control-plane.sh
 test::run integration hack/testing/integration.sh
-if test::enabled sim; then
-  test::start_background sim hack/testing/sim.sh
-fi
 test::run e2e-kind test::e2e_kind
-test::report sim test::finish_background
 test::summary "The results are in ${TEST_OUT}." \
   "For the suites that did not run, see docs/development/testing.md#slow-suites."
