@@ -21,6 +21,7 @@ import (
 	"testing"
 
 	"dynamic-containers/client/dynamiccontainers"
+	"dynamic-containers/client/e2e/framework"
 )
 
 func warningLine(err error) string { return "warning: " + err.Error() + "\n" }
@@ -41,7 +42,7 @@ func TestServerDoesNotKeepAFilterOpen(t *testing.T) {
 }
 
 func TestServerThatLooksLikeAFilter(t *testing.T) {
-	skipIfShort(t)
+	framework.SkipIfShort(t)
 	f, pod := startHeldPod(t)
 	f.expectPlugin(125, "exited with code 0, .* idle for 1m0s; .*redirect its stdout and stderr", "run", pod.Name, imageFlag, "--", "sh", "-c", "echo x | sleep 3600 &")
 }

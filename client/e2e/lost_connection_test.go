@@ -69,7 +69,7 @@ func forEachProtocol(t *testing.T, short string, test func(proxiedPod), modifica
 	for _, protocol := range []string{overSPDY, overWebSockets} {
 		t.Run(protocol, func(t *testing.T) {
 			if protocol != short {
-				skipIfShort(t)
+				framework.SkipIfShort(t)
 			}
 			test(startProxiedPod(t, protocol, modifications...))
 		})
@@ -285,7 +285,7 @@ const smallLimitFlag = "--limits=memory=16Mi"
 
 // The next test covers this case too, but not every node has user namespaces.
 func TestCommandSurvivesResetWithSmallLimit(t *testing.T) {
-	skipIfShort(t)
+	framework.SkipIfShort(t)
 	startProxiedPod(t, overSPDY, asBurstableNonRoot).transferWithResets(1, 16e6, smallLimitFlag)
 }
 

@@ -89,7 +89,7 @@ var exitNotices = regexp.MustCompile(notices.String() + `|command terminated wit
 // TestRunIsLikeExec runs each command through both, in a pod of its own whose container has the
 // same image.
 func TestRunIsLikeExec(t *testing.T) {
-	skipIfShort(t)
+	framework.SkipIfShort(t)
 	t.Parallel()
 	for name, tc := range execCases {
 		t.Run(name, func(t *testing.T) {

@@ -46,7 +46,7 @@ func newIstioPod(inAgnhost string) *v1.Pod {
 // This test does not run in parallel, because the default liveness probe can fail 5 seconds after
 // the rollback has begun.
 func TestSwapRollsBackASidecarThatNeverStartsUp(t *testing.T) {
-	skipIfShort(t)
+	framework.SkipIfShort(t)
 	f := newFixture(t)
 	if !f.canDiscard() {
 		t.Skip("requires this project's kubelet")
@@ -62,7 +62,7 @@ func TestSwapRollsBackASidecarThatNeverStartsUp(t *testing.T) {
 }
 
 func TestSwapRollsBackAStuckSidecar(t *testing.T) {
-	skipIfShort(t)
+	framework.SkipIfShort(t)
 	t.Parallel()
 	const rolledBack = "rolled back to container istio-proxy with image " + framework.Busybox
 	const noPlaceholder = "--skip-placeholders=pull"

@@ -94,10 +94,6 @@ func byImage(inBusybox, inAgnhost string) []string {
 	return []string{"sh", "-c", fmt.Sprintf("trap 'exit 0' TERM; if [ -e /agnhost ]; then %s; else %s; fi & wait $!", inAgnhost, inBusybox)}
 }
 
-func skipIfShort(t *testing.T) {
-	framework.SkipIfShort(t)
-}
-
 func TestSwapNeverDrainsThePrimary(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
@@ -119,7 +115,7 @@ func TestSwapNeverDrainsThePrimary(t *testing.T) {
 }
 
 func TestSwapVerifiesUnderTraffic(t *testing.T) {
-	skipIfShort(t)
+	framework.SkipIfShort(t)
 	t.Parallel()
 	f := newFixture(t)
 	template := framework.NewPod("main", "proxy")
@@ -145,7 +141,7 @@ func TestSwapVerifiesUnderTraffic(t *testing.T) {
 }
 
 func TestSwapDoesNotWaitForTheGracePeriod(t *testing.T) {
-	skipIfShort(t)
+	framework.SkipIfShort(t)
 	t.Parallel()
 	f := newFixture(t)
 	template := framework.NewPod("main", "sidecar")
@@ -161,7 +157,7 @@ func TestSwapDoesNotWaitForTheGracePeriod(t *testing.T) {
 }
 
 func TestSwapRollsBackBeforeALivenessProbeFails(t *testing.T) {
-	skipIfShort(t)
+	framework.SkipIfShort(t)
 	t.Parallel()
 	f := newFixture(t)
 	throughProxy := v1.ProbeHandler{TCPSocket: &v1.TCPSocketAction{Port: intstr.FromInt32(8080)}}
@@ -177,7 +173,7 @@ func TestSwapRollsBackBeforeALivenessProbeFails(t *testing.T) {
 }
 
 func TestSwapFitsTheLimitRange(t *testing.T) {
-	skipIfShort(t)
+	framework.SkipIfShort(t)
 	t.Parallel()
 	for name, limit := range map[string]string{"minimum": "min: {memory: 64Mi}", "ratio": "maxLimitRequestRatio: {memory: 2}"} {
 		t.Run(name, func(t *testing.T) {
@@ -197,7 +193,7 @@ func TestSwapFitsTheLimitRange(t *testing.T) {
 }
 
 func TestSwapWithABudgetForThePrimary(t *testing.T) {
-	skipIfShort(t)
+	framework.SkipIfShort(t)
 	t.Parallel()
 	f := newFixture(t)
 	pods := f.deploy(1, framework.NewPod("main", "sidecar"), nil)
@@ -213,7 +209,7 @@ func TestSwapWithABudgetForThePrimary(t *testing.T) {
 }
 
 func TestSwapFixesAPendingPod(t *testing.T) {
-	skipIfShort(t)
+	framework.SkipIfShort(t)
 	t.Parallel()
 	f := newFixture(t)
 	pending, running := framework.NewPod("main", "sidecar"), framework.NewPod("main", "sidecar")
@@ -236,7 +232,7 @@ func TestSwapFixesAPendingPod(t *testing.T) {
 }
 
 func TestSwapUsesTheMirror(t *testing.T) {
-	skipIfShort(t)
+	framework.SkipIfShort(t)
 	t.Parallel()
 	f := newFixture(t)
 	// As a mutator of CREATE under create-equivalent admission, the policy sees only new containers.
@@ -275,7 +271,7 @@ spec: {policyName: %[1]s}`, f.Namespace, framework.MissingImage, agnhost))
 }
 
 func TestSwapRollsBackByDigest(t *testing.T) {
-	skipIfShort(t)
+	framework.SkipIfShort(t)
 	t.Parallel()
 	f := newFixture(t)
 	registry := startRegistry(f, "")
@@ -293,7 +289,7 @@ func TestSwapRollsBackByDigest(t *testing.T) {
 }
 
 func TestSwapFailsIfThePodIsDeleted(t *testing.T) {
-	skipIfShort(t)
+	framework.SkipIfShort(t)
 	t.Parallel()
 	f := newFixture(t)
 	pod := f.Start(framework.NewPod("main", "sidecar"))
@@ -310,7 +306,7 @@ func TestSwapFailsIfThePodIsDeleted(t *testing.T) {
 }
 
 func TestSwapReplacesTheOnlyContainer(t *testing.T) {
-	skipIfShort(t)
+	framework.SkipIfShort(t)
 	t.Parallel()
 	f := newFixture(t)
 	pod := f.Start(framework.NewPod("old"))
