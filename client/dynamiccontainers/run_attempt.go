@@ -111,7 +111,8 @@ func (a *attempt) execute(ctx context.Context) result {
 		seen.attachTime = time.Since(began)
 		a.findWhyUnreleased(ctx, &seen)
 	}
-	hasLostTrack := s.isDisconnected.Load() || seen.stopErr != nil || seen.streamErr != nil
+	seen.isDisconnected = s.isDisconnected.Load()
+	hasLostTrack := seen.isDisconnected || seen.stopErr != nil || seen.streamErr != nil
 	if a.plan.isRelayed && hasLostTrack && !seen.isUnreleased {
 		a.containerID = FindStatus(pod, container.Name).ContainerID
 	}

@@ -55,6 +55,8 @@ type observation struct {
 	isCut bool
 	// isIncomplete is true if the container has exited before the end of its output had arrived.
 	isIncomplete bool
+	// isDisconnected is true if a relay was trying to attach again when the attempt ended.
+	isDisconnected bool
 	// isSignaled is true if the holder has forwarded a stop signal to the command or its filters.
 	isSignaled bool
 	// status is the exit that the pod has reported.
@@ -96,6 +98,9 @@ func (o observation) result() result {
 		return result{err: o.cancellation}
 	case o.isUnreleased:
 		return o.unreleasedResult()
+	case o.stopErr != nil && o.isDisconnected:
+		// The holder of a completed command waits for its client, and is stopped like any other.
+		return result{err: fmt.Errorf("%w; the connection to the container was lost, so the command may have completed", o.stopErr)}
 	case o.stopErr != nil:
 		return result{err: o.stopErr}
 	case o.isSignaled:

@@ -59,6 +59,7 @@ func TestResult(t *testing.T) {
 		"limit, not terminated":  {observation{cancellation: ErrTimeLimit, isStopped: true}, "none wrapError", "w may still be running: the command exceeded"},
 		"signal, then a success": {observation{isSignaled: true, status: &ExitStatus{}}, "none Failure", "stopped by a signal"},
 		"signal, then a failure": {observation{isSignaled: true, status: &ExitStatus{Code: 143}}, "none Failure", "stopped by a signal"},
+		"stop in an outage":      {observation{isDisconnected: true, stopErr: interrupted}, "none Failure", "may have completed"},
 		"signal of an eviction":  {observation{isSignaled: true, stopErr: evicted}, "none Failure", "evicted"},
 		"canceled, output lost":  {observation{cancellation: context.Canceled, isStopped: true, streamErr: lost}, "none joinError", "lost"},
 		"canceled, not released": {observation{cancellation: context.Canceled, isStopped: true, streamErr: lost, isUnreleased: true}, "none wrapError", "canceled"},

@@ -213,6 +213,36 @@ func TestTerminalSurvivesLostConnection(t *testing.T) {
 	})
 }
 
+func TestInterruptInATerminalDuringAnOutage(t *testing.T) {
+	p := startProxiedPod(t, overSPDY)
+	shell := p.startTerminal(p.pod, append(p.flags, imageFlag, "--quiet=false", "--", "sh")...)
+	shell.send("", "# ")
+	shell.send("echo typed", "typed")
+	p.proxy.isDown.Store(true)
+	p.proxy.resetAll()
+	shell.send("", "\r\nwarning: lost the connection")
+
+	shell.send("\x03", "interrupt again to stop waiting")
+	shell.send("\x03", "")
+	if err := shell.command.Wait(); err == nil || err.Error() != "signal: interrupt" {
+		t.Errorf("got %v, want the second Ctrl-C to terminate the plugin", err)
+	}
+}
+
+func TestErrorAfterALongOutageNamesTheConnection(t *testing.T) {
+	framework.SkipIfShort(t)
+	p := startProxiedPod(t, overSPDY)
+	command, stderr := p.startScript(p.pod, "echo started; until [ -e /state/end ]; do sleep 0.1; done", append(p.flags, framework.StateMount)...)
+	p.proxy.isDown.Store(true)
+	p.proxy.resetAll()
+	p.execInMain(p.pod, "touch /state/end")
+	p.Eventually("the kubelet to stop the container", func() bool {
+		return dynamiccontainers.FindStatus(p.Get(p.pod), "w").State.Terminated != nil
+	})
+	p.proxy.isDown.Store(false)
+	p.expectExitWithMessage(command, stderr, 125, "the command may have completed")
+}
+
 // killClientHalfway kills a plugin whose command has received a part of its input. When stop
 // returns, the command must have got the stop signal, and never the end of its input.
 func (p proxiedPod) killClientHalfway(stop func()) {

@@ -24,6 +24,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -57,6 +58,7 @@ var (
 
 		If kubelet-hold runs the command and the node does not log it, the command outlasts a lost connection, such as from a
 		restart of the API server. This command then attaches again for up to five minutes, and no input or output is lost.
+		If the kubelet sees the connection close while the cluster is available, it waits only 30 seconds.
 
 		The exit code is the container's exit code, 124 after --time-limit, 125 if the container could not be run or was stopped
 		from outside, 126 if the command cannot be executed, and 127 if it was not found. If you interrupt this command, it removes the container,
@@ -115,6 +117,8 @@ type RunOptions struct {
 
 	// hasExplicitTimeout is true if --timeout is set, which then also limits the image pull.
 	hasExplicitTimeout bool
+	// disconnected has the container's name while its connection is reported as lost.
+	disconnected atomic.Pointer[string]
 }
 
 // NewRunOptions returns RunOptions with default values.
@@ -291,6 +295,7 @@ func (o *RunOptions) Run(ctx context.Context) error {
 	if !klog.V(1).Enabled() {
 		ctx = klog.NewContext(ctx, klog.Logger{})
 	}
+	defer context.AfterFunc(ctx, o.reportInterruption)()
 	_, err := o.Client.Run(ctx, o.Pod, cmd)
 	return o.withExitCode(err)
 }
@@ -320,26 +325,6 @@ func (o *RunOptions) trace(ctx context.Context, progress *progress) dynamicconta
 		trace.Disconnected, trace.Reconnected = o.reportDisconnection, o.reportReconnection
 	}
 	return trace
-}
-
-func (o *RunOptions) reportDisconnection(name string, _ error) {
-	advice := ""
-	if o.TTY {
-		advice = "; press Ctrl-C to give up"
-	}
-	o.notify("lost the connection to container %s, reconnecting%s", name, advice)
-}
-
-func (o *RunOptions) reportReconnection(name string) {
-	o.notify("restored the connection to container %s", name)
-}
-
-// notify prints a line while the command runs. A raw terminal needs carriage returns.
-func (o *RunOptions) notify(format string, args ...any) {
-	if format = "warning: " + format; o.TTY {
-		format = "\r" + format + "\r"
-	}
-	fmt.Fprintf(o.ErrOut, format+"\n", args...) //nolint:errcheck
 }
 
 // withExitCode gives an error of the library the exit code that a shell would report.

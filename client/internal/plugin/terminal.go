@@ -17,12 +17,17 @@ limitations under the License.
 package plugin
 
 import (
+	"errors"
+	"os"
+	"os/signal"
+
 	"k8s.io/client-go/tools/remotecommand"
 	"k8s.io/kubectl/pkg/cmd/exec"
 	"k8s.io/kubectl/pkg/util/interrupt"
 	"k8s.io/kubectl/pkg/util/term"
 
 	"dynamic-containers/client/dynamiccontainers"
+	"dynamic-containers/client/internal/stdio"
 )
 
 // useTerminal makes the command use the user's terminal, as "kubectl attach" does.
@@ -36,7 +41,13 @@ func (o *RunOptions) useTerminal(cmd *dynamiccontainers.Command) {
 		if size := tty.GetSize(); tty.Raw && size != nil {
 			sizes = sizeQueue{tty.MonitorSize(size)}
 		}
-		return tty.Safe(func() error { return attach(sizes) })
+		err := tty.Safe(func() error { return attach(sizes) })
+		// A raw terminal has sent no signal for the first Ctrl-C, so the next signal is the second one.
+		if errors.Is(err, stdio.ErrInterrupted) {
+			signal.Reset(os.Interrupt)
+			o.reportInterruption()
+		}
+		return err
 	}
 }
 

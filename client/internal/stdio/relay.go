@@ -45,10 +45,10 @@ const (
 // ErrNoRelay means that the holder does not relay, and has not released its command.
 var ErrNoRelay = errors.New("kubelet-hold cannot relay the streams")
 
-var (
-	errOtherContainer = errors.New("the container's name belongs to another command")
-	errInterrupted    = fmt.Errorf("%w by Ctrl-C while the connection to the container was lost", context.Canceled)
-)
+// ErrInterrupted means that the user has pressed Ctrl-C in a terminal during an outage.
+var ErrInterrupted = fmt.Errorf("%w by Ctrl-C while the connection to the container was lost", context.Canceled)
+
+var errOtherContainer = errors.New("the container's name belongs to another command")
 
 // relay is like stream for a holder that relays. The first connection uses the executor, and each
 // further one the dialer.
@@ -155,8 +155,8 @@ type interruptibleReader struct {
 func (r interruptibleReader) Read(buffer []byte) (int, error) {
 	n, err := r.keys.Read(buffer)
 	if r.reconnector.isLost.Load() && bytes.IndexByte(buffer[:n], ctrlC) >= 0 {
-		r.cancel(errInterrupted)
-		return 0, errInterrupted
+		r.cancel(ErrInterrupted)
+		return 0, ErrInterrupted
 	}
 	return n, err
 }
