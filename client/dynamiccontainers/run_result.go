@@ -98,11 +98,8 @@ func (o observation) result() result {
 		return result{err: o.cancellation}
 	case o.isUnreleased:
 		return o.unreleasedResult()
-	case o.stopErr != nil && o.isDisconnected:
-		// The holder of a completed command waits for its client, and is stopped like any other.
-		return result{err: fmt.Errorf("%w; the connection to the container was lost, so the command may have completed", o.stopErr)}
 	case o.stopErr != nil:
-		return result{err: o.stopErr}
+		return o.stopResult()
 	case o.isSignaled:
 		return result{err: &Failure{Container: name, Explanation: "the command was stopped by a signal to process 1 of the container, such as from the container runtime"}}
 	case o.streamErr != nil:
@@ -119,6 +116,18 @@ func (o observation) result() result {
 		return result{err: &StreamError{Err: ErrOutputIncomplete}}
 	}
 	return result{exit: exit}
+}
+
+// stopResult is the result for a released command whose container was stopped from outside.
+func (o observation) stopResult() result {
+	failure, hasFailed := errors.AsType[*Failure](o.stopErr)
+	if !hasFailed || !o.isDisconnected {
+		return result{err: o.stopErr}
+	}
+	// The holder of a completed command waits for its client, and is stopped like any other.
+	explained := *failure
+	explained.Explanation += "; the connection to the container was lost, so the command may have completed"
+	return result{err: &explained}
 }
 
 // startResult is the result for a container that the attempt has not seen start. The error is a
